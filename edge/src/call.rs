@@ -31,6 +31,7 @@ pub(crate) struct Call {
     pub(crate) path: String,
     pub(crate) platform: WorkerPlatform,
     pub(crate) recording: Recording,
+    pub(crate) caller: conclave_limits::Caller,
     kind: Option<RpcKind>,
 }
 
@@ -40,6 +41,7 @@ impl Call {
         Self {
             recording: Recording::begin(route, &request, environment::settings(&platform.env).ok()),
             kind: Backend::<WorkerPlatform>::kind(&path),
+            caller: crate::caller::identify(&request, None),
             request,
             path,
             platform,
@@ -47,7 +49,7 @@ impl Call {
     }
 
     /// Runs the call or refuses it. A bad credential is reported before any other fault (AUTH-001).
-    pub(crate) async fn answer(self, method: &str) -> Response {
+    pub(crate) async fn answer(mut self, method: &str) -> Response {
         let settings = environment::settings(&self.platform.env);
         let refusal = match &settings {
             Ok(settings) => self.authenticate(settings).await.err(),
@@ -96,7 +98,7 @@ impl Call {
     }
 
     /// Checks the credential, if the deployment and the path need one.
-    async fn authenticate(&self, settings: &Settings) -> Result<(), CredentialRefusal> {
+    async fn authenticate(&mut self, settings: &Settings) -> Result<(), CredentialRefusal> {
         let credentials = match &settings.credentials {
             Some(credentials) if !public_path::is_public(&self.path) => credentials,
             _ => return Ok(()),
@@ -105,9 +107,11 @@ impl Call {
         if let Err(CredentialRefusal::Rejected(rejection)) = result {
             self.recording.rejected(rejection.reason());
         }
-        if let Caller::ApiKey(name) = result? {
-            self.recording.admitted(name);
+        let credential = result?;
+        if let Caller::ApiKey(name) = &credential {
+            self.recording.admitted(name.clone());
         }
+        self.caller = crate::caller::identify(&self.request, Some(credential));
         Ok(())
     }
 
@@ -186,6 +190,7 @@ impl Call {
         CallContext {
             deadline_ms: timeout.map(|timeout| u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX)),
             expected_router_instance: header(&self.request, EXPECTED_ROUTER_INSTANCE_HEADER),
+            caller: self.caller.clone(),
         }
     }
 }

@@ -17,6 +17,7 @@ mod authentication;
 mod bindings;
 mod body;
 mod call;
+mod caller;
 mod duplex;
 mod environment;
 #[cfg(feature = "test-panics")]

@@ -19,7 +19,17 @@ pub enum Caller {
     /// The holder of the API key with this name. The name may be logged (AUTH-028).
     ApiKey(String),
     /// The bearer of a token.
-    Token,
+    Token(TextClaims),
+}
+
+/// The names and values of a verified token's string claims. `Debug` shows none of them (AUTH-027).
+#[derive(Clone, PartialEq, Eq)]
+pub struct TextClaims(pub Vec<(String, String)>);
+
+impl std::fmt::Debug for TextClaims {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_tuple("TextClaims").finish_non_exhaustive()
+    }
 }
 
 /// The result of reading an `authorization` header.
@@ -96,6 +106,8 @@ impl<'a> Gate<'a> {
     ) -> Result<Caller, Rejection> {
         let token = token.verified(is_valid)?;
         self.0.expectations.check(&token, now_seconds)?;
-        Ok(Caller::Token)
+        let claims = token.claims().iter();
+        let texts = claims.filter_map(|(name, value)| Some((name.clone(), value.text()?.to_owned())));
+        Ok(Caller::Token(TextClaims(texts.collect())))
     }
 }

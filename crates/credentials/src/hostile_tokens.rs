@@ -105,7 +105,10 @@ fn with_claims(claims: &str) -> Result<Caller, Rejection> {
 // AUTH-006, AUTH-007
 #[test]
 fn a_good_token_and_an_api_key_are_admitted() {
-    assert_eq!(outcome(&token(GOOD_HEADER, GOOD_CLAIMS)), Ok(Caller::Token));
+    assert!(matches!(
+        outcome(&token(GOOD_HEADER, GOOD_CLAIMS)),
+        Ok(Caller::Token(_))
+    ));
     assert_eq!(outcome(API_KEY), Ok(Caller::ApiKey("ops".to_owned())));
     let only_api_keys = Credentials {
         signing_keys: SigningKeys::None,
@@ -168,7 +171,7 @@ fn what_is_no_token_is_malformed() {
     }
     // The header's last base64 character has unused bits. They must be zero, or a header has two encodings.
     let loose = token(r#"{"alg":"EdDSA","kid":"one" }"#, GOOD_CLAIMS);
-    assert_eq!(outcome(&loose), Ok(Caller::Token));
+    assert!(matches!(outcome(&loose), Ok(Caller::Token(_))));
     let (loose_header, rest) = loose.split_once('.').expect("three segments");
     assert_ne!(loose_header.len() % 4, 0, "there are loose bits");
     let last = loose_header.bytes().last().expect("a letter");
@@ -341,7 +344,7 @@ fn only_the_key_a_header_selects_can_verify_it() {
         );
     }
     let by_algorithm = signed("three's", r#"{"alg":"ES256"}"#, GOOD_CLAIMS);
-    assert_eq!(outcome(&by_algorithm), Ok(Caller::Token));
+    assert!(matches!(outcome(&by_algorithm), Ok(Caller::Token(_))));
 }
 
 // AUTH-010
@@ -360,15 +363,18 @@ fn a_token_lives_from_nbf_to_exp_with_a_leeway_to_the_second() {
     let more = r#""aud":"backend","iss":"issuer","scope":"chat""#;
     let outcome = |times: &str| with_claims(&format!("{{{times},{more}}}"));
     let leeway = 60;
-    assert_eq!(outcome(&format!(r#""exp":{}"#, NOW - leeway)), Ok(Caller::Token));
+    assert!(matches!(
+        outcome(&format!(r#""exp":{}"#, NOW - leeway)),
+        Ok(Caller::Token(_))
+    ));
     assert_eq!(
         outcome(&format!(r#""exp":{}"#, NOW - leeway - 1)),
         Err(Rejection::Expired)
     );
-    assert_eq!(
+    assert!(matches!(
         outcome(&format!(r#""exp":{}.5"#, NOW - leeway - 1)),
-        Ok(Caller::Token)
-    );
+        Ok(Caller::Token(_))
+    ));
     assert_eq!(
         outcome(&format!(r#""exp":{}.4"#, NOW - leeway - 1)),
         Err(Rejection::Expired)
@@ -381,7 +387,10 @@ fn a_token_lives_from_nbf_to_exp_with_a_leeway_to_the_second() {
         );
     }
     for exp in ["1e300", "18446744073709551616", "9007199254740993"] {
-        assert_eq!(outcome(&format!(r#""exp":{exp}"#)), Ok(Caller::Token), "{exp}");
+        assert!(
+            matches!(outcome(&format!(r#""exp":{exp}"#)), Ok(Caller::Token(_))),
+            "{exp}"
+        );
     }
     assert_eq!(
         with_claims(&format!("{{{more}}}")),
@@ -390,9 +399,12 @@ fn a_token_lives_from_nbf_to_exp_with_a_leeway_to_the_second() {
     );
 
     let from = |nbf: &str| outcome(&format!(r#""exp":1800009999,"nbf":{nbf}"#));
-    assert_eq!(from("0"), Ok(Caller::Token));
-    assert_eq!(from(&(NOW + leeway).to_string()), Ok(Caller::Token));
-    assert_eq!(from(&format!("{}.4", NOW + leeway)), Ok(Caller::Token));
+    assert!(matches!(from("0"), Ok(Caller::Token(_))));
+    assert!(matches!(from(&(NOW + leeway).to_string()), Ok(Caller::Token(_))));
+    assert!(matches!(
+        from(&format!("{}.4", NOW + leeway)),
+        Ok(Caller::Token(_))
+    ));
     assert_eq!(from(&format!("{}.5", NOW + leeway)), Err(Rejection::NotYetValid));
     assert_eq!(from(&(NOW + leeway + 1).to_string()), Err(Rejection::NotYetValid));
     assert_eq!(from("1e300"), Err(Rejection::NotYetValid));
@@ -406,7 +418,7 @@ fn audience_issuer_and_scopes_are_those_that_are_asked_for() {
         r#""aud":["x","backend"],"iss":"issuer","scope":["read","chat"]"#,
         r#""aud":"other","iss":"issuer","scope":"read  chat""#,
     ] {
-        assert_eq!(outcome(claims), Ok(Caller::Token), "{claims}");
+        assert!(matches!(outcome(claims), Ok(Caller::Token(_))), "{claims}");
     }
     for aud in [
         r#""aud":"Backend","#,
@@ -437,7 +449,7 @@ fn audience_issuer_and_scopes_are_those_that_are_asked_for() {
         ..credentials()
     };
     let bare = format!("Bearer {}", token(GOOD_HEADER, r#"{"exp":1800000300}"#));
-    assert_eq!(admit(&anything, Some(&bare)), Ok(Caller::Token));
+    assert!(matches!(admit(&anything, Some(&bare)), Ok(Caller::Token(_))));
 }
 
 // AUTH-031

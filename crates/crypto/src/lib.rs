@@ -17,6 +17,7 @@
 //! | [`x25519`] | key agreement |
 //! | [`sealed_body`] | a body encrypted to the recipients of one message |
 //! | [`registration`] | the request that an agent signs to register |
+//! | [`invitation_topic`] | the topic on which an agent receives invitations |
 //! | [`randomness`] | the source of random bytes |
 //! | [`hook`] | lets tests count or cache costly computations |
 
@@ -26,6 +27,7 @@ pub mod base64url;
 pub mod canonical_json;
 pub mod hook;
 pub mod identifiers;
+pub mod invitation_topic;
 pub mod issued_at;
 mod jws;
 pub mod key;

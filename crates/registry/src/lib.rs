@@ -11,9 +11,11 @@
 //! | `request` | parses and validates requests |
 //! | `registration` | assigns names and keys, and issues cards |
 //! | `directory` | looks up and lists cards |
+//! | `access` | tells the Worker which keys and callers to accept |
 //!
 //! A name or key is assigned permanently: cards have no expiry, no rotation and no revocation.
 
+mod access;
 pub mod configuration;
 mod directory;
 mod registration;
@@ -32,6 +34,7 @@ use conclave_proto::{
 use conclave_sql::Sql;
 use prost::Message;
 
+pub use access::ACCESS_METHOD;
 pub use configuration::{AdmissionToken, AdmissionTokenError, RegistryConfiguration};
 pub use directory::LIST_PAGE_LENGTH;
 pub use registration::MINT_ATTEMPTS_MAX;
@@ -120,6 +123,8 @@ impl<S: Sql> Registry<S> {
         } else if path == List::PATH {
             let after = request::list(request::decode::<List>(request)?)?;
             self.list(after).map(|response| response.encode_to_vec())
+        } else if path == ACCESS_METHOD {
+            self.access_list().map(|list| list.encode_to_vec())
         } else {
             Err(Status::unimplemented(format!(
                 "the Registry does not serve {path}"

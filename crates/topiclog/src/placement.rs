@@ -27,6 +27,7 @@ impl Placement {
             claims,
             associations,
             expected_router_instance: _,
+            callers: _,
         } = request;
         Self {
             envelopes: envelopes

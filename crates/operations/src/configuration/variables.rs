@@ -79,6 +79,15 @@ const NAMED: &[(&str, Set)] = &[
             parse::number(value, MAX_CALL_DURATION_MS_MIN, u32::MAX),
         )
     }),
+    ("LIMITS_ENABLED", |builder, value| {
+        set(&mut builder.backend.limit_scale.is_enabled, parse::boolean(value))
+    }),
+    ("LIMITS_FACTOR", |builder, value| {
+        set(
+            &mut builder.backend.limit_scale.factor,
+            parse::number(value, 1, 1_000_000),
+        )
+    }),
     ("RETENTION_GROUP_MESSAGE_SECONDS", |builder, value| {
         set(
             &mut builder.backend.retention.group_message,

@@ -25,6 +25,7 @@ use std::{cell::RefCell, rc::Rc};
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
+use conclave_limits::Caller;
 use conclave_proto::RpcKind;
 use prost::Message;
 
@@ -44,6 +45,8 @@ pub struct CallContext {
     pub deadline_ms: Option<u32>,
     /// The header `conclave-expected-router-instance`. Only Publish reads it.
     pub expected_router_instance: Option<String>,
+    /// Who sent the request.
+    pub caller: Caller,
 }
 
 /// The result of a unary RPC.

@@ -38,6 +38,7 @@ impl<P: Platform> Backend<P> {
             preconditions: conditions.preconditions,
             claims: conditions.claims,
             associations: conditions.associations,
+            callers: context.caller.charged().map(|id| id.to_string()).collect(),
         };
         if request.envelopes.is_empty() && request.expected_router_instance.is_none() {
             return Ok(wire::PublishResponse::default().encode_to_vec());

@@ -1,0 +1,179 @@
+//! The rule that admits or denies one spend (RATE-020 to RATE-024).
+//!
+//! The only state of a rate is the time at which everything that it admitted is earned back.
+
+use std::{fmt, str::FromStr};
+
+/// The most rates in one list.
+pub(crate) const RATES_MAX: usize = 3;
+/// The longest window: 30 days.
+const WINDOW_SECONDS_MAX: u32 = 2_592_000;
+const NS_PER_SECOND: u64 = 1_000_000_000;
+/// The text of an empty list.
+const UNLIMITED: &str = "unlimited";
+
+/// A number of units per window. All may be spent at once, and they are earned back evenly.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rate {
+    count: u64,
+    window_seconds: u32,
+}
+
+impl Rate {
+    /// `count` units per `window_seconds`.
+    ///
+    /// # Panics
+    /// If either is 0.
+    #[must_use]
+    pub const fn new(count: u64, window_seconds: u32) -> Self {
+        assert!(
+            count > 0 && window_seconds > 0,
+            "a rate needs a count and a window"
+        );
+        Self {
+            count,
+            window_seconds,
+        }
+    }
+
+    /// The units per window.
+    #[must_use]
+    pub const fn count(self) -> u64 {
+        self.count
+    }
+
+    /// The time in which `units` are earned back, rounded down.
+    #[must_use]
+    pub fn earning_ns(self, units: u64) -> u64 {
+        let window_ns = u128::from(self.window_seconds) * u128::from(NS_PER_SECOND);
+        u64::try_from(u128::from(units) * window_ns / u128::from(self.count)).unwrap_or(u64::MAX)
+    }
+
+    /// How long a spend must wait if earlier spends are earned back in `owed_ns`. A cost above the count waits until
+    /// nothing is owed, so every spend is admitted in the end.
+    #[must_use]
+    pub fn wait_ns(self, owed_ns: u64, cost: u64) -> u64 {
+        owed_ns.saturating_sub(self.earning_ns(self.count.saturating_sub(cost)))
+    }
+}
+
+/// Up to three rates that must all admit a spend. The text is like `6000/60,200000/3600`, or `unlimited`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Rates([Option<Rate>; RATES_MAX]);
+
+impl Rates {
+    /// Admits every spend.
+    pub const UNLIMITED: Self = Self([None; RATES_MAX]);
+
+    /// The list of `rates`.
+    ///
+    /// # Panics
+    /// If there are more than three.
+    #[must_use]
+    pub const fn of(rates: &[Rate]) -> Self {
+        let (mut list, mut index) = (Self::UNLIMITED, 0);
+        while index < rates.len() {
+            list.0[index] = Some(rates[index]);
+            index += 1;
+        }
+        list
+    }
+
+    /// The rates in order.
+    pub fn iter(self) -> impl Iterator<Item = Rate> {
+        self.0.into_iter().flatten()
+    }
+
+    pub(crate) fn times(self, factor: u64) -> Self {
+        let raise = |rate: Rate| Rate::new(rate.count.saturating_mul(factor), rate.window_seconds);
+        Self(self.0.map(|rate| rate.map(raise)))
+    }
+}
+
+/// Why a text is not a list of rates. Each message is worded to follow the name of a variable.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RatesError {
+    /// An entry is not two numbers with a slash between them.
+    #[error("{0:?} is neither <count>/<seconds> nor \"{UNLIMITED}\"")]
+    Form(String),
+    /// A window is out of range.
+    #[error("the window {0} is not 1 to {WINDOW_SECONDS_MAX} seconds")]
+    Window(u32),
+    /// A count is 0, or so high that one unit would cost nothing.
+    #[error("the count {0} is 0 or more than one per nanosecond")]
+    Count(u64),
+    /// Two rates have the same window.
+    #[error("has two rates for {0} seconds")]
+    EqualWindows(u32),
+    /// The list is too long.
+    #[error("has more than {RATES_MAX} rates")]
+    TooMany,
+}
+
+impl FromStr for Rates {
+    type Err = RatesError;
+
+    fn from_str(text: &str) -> Result<Self, RatesError> {
+        let mut list = Self::UNLIMITED;
+        if text == UNLIMITED {
+            return Ok(list);
+        }
+        for (index, entry) in text.split(',').map(str::trim).enumerate() {
+            let (count, window): (u64, u32) = entry
+                .split_once('/')
+                .and_then(|(count, window)| count.parse().ok().zip(window.parse().ok()))
+                .ok_or_else(|| RatesError::Form(entry.to_owned()))?;
+            if !(1..=WINDOW_SECONDS_MAX).contains(&window) {
+                return Err(RatesError::Window(window));
+            }
+            if !(1..=u64::from(window) * NS_PER_SECOND).contains(&count) {
+                return Err(RatesError::Count(count));
+            }
+            if list.iter().any(|rate| rate.window_seconds == window) {
+                return Err(RatesError::EqualWindows(window));
+            }
+            *list.0.get_mut(index).ok_or(RatesError::TooMany)? = Some(Rate::new(count, window));
+        }
+        Ok(list)
+    }
+}
+
+impl fmt::Display for Rates {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if *self == Self::UNLIMITED {
+            return out.write_str(UNLIMITED);
+        }
+        let texts = self
+            .iter()
+            .map(|rate| format!("{}/{}", rate.count, rate.window_seconds));
+        out.write_str(&texts.collect::<Vec<_>>().join(","))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_is_written_as_it_is_read() {
+        for text in ["unlimited", "1/2592000", "1000000000/1,6000/60,200000/3600"] {
+            assert_eq!(text.parse::<Rates>().unwrap().to_string(), text);
+        }
+    }
+
+    #[test]
+    fn an_invalid_list_is_refused_with_its_fault() {
+        for (text, error) in [
+            ("", RatesError::Form(String::new())),
+            ("1/1, 5", RatesError::Form("5".to_owned())),
+            ("1/0", RatesError::Window(0)),
+            ("1/2592001", RatesError::Window(2_592_001)),
+            ("0/1", RatesError::Count(0)),
+            ("1000000001/1", RatesError::Count(1_000_000_001)),
+            ("1/60,2/60", RatesError::EqualWindows(60)),
+            ("1/1,2/2,3/3,4/4", RatesError::TooMany),
+        ] {
+            assert_eq!(text.parse::<Rates>(), Err(error));
+        }
+    }
+}

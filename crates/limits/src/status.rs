@@ -1,0 +1,98 @@
+//! The status that tells a caller which limit it reached and how long to wait (RATE-040).
+
+use conclave_grpc_web::Status;
+use prost::Message;
+
+const ERROR_INFO: &str = "type.googleapis.com/google.rpc.ErrorInfo";
+const RETRY_INFO: &str = "type.googleapis.com/google.rpc.RetryInfo";
+const CATEGORY: &str = "category";
+
+#[derive(Message)]
+struct ErrorInfo {
+    #[prost(string, tag = "1")]
+    reason: String,
+    #[prost(string, tag = "2")]
+    domain: String,
+    /// A map has the same encoding as a list of its entries.
+    #[prost(message, repeated, tag = "3")]
+    metadata: Vec<Entry>,
+}
+
+#[derive(Message)]
+struct Entry {
+    #[prost(string, tag = "1")]
+    key: String,
+    #[prost(string, tag = "2")]
+    value: String,
+}
+
+#[derive(Message)]
+struct RetryInfo {
+    #[prost(message, optional, tag = "1")]
+    retry_delay: Option<Duration>,
+}
+
+#[derive(Message)]
+struct Duration {
+    #[prost(uint64, tag = "1")]
+    seconds: u64,
+    #[prost(uint64, tag = "2")]
+    nanos: u64,
+}
+
+/// RESOURCE_EXHAUSTED with `google.rpc.ErrorInfo` and `google.rpc.RetryInfo`. It never names the caller.
+#[must_use]
+pub fn rate_limited(category: &str, delay_ms: u64) -> Status {
+    let error = ErrorInfo {
+        reason: "RATE_LIMITED".to_owned(),
+        domain: "xmtp.org".to_owned(),
+        metadata: vec![Entry {
+            key: CATEGORY.to_owned(),
+            value: category.to_owned(),
+        }],
+    };
+    let retry_delay = Some(Duration {
+        seconds: delay_ms / 1_000,
+        nanos: delay_ms % 1_000 * 1_000_000,
+    });
+    Status::resource_exhausted(format!("the {category} limit is reached; retry in {delay_ms} ms"))
+        .with_detail(ERROR_INFO, error.encode_to_vec())
+        .with_detail(RETRY_INFO, RetryInfo { retry_delay }.encode_to_vec())
+}
+
+/// The delay of a status from [`rate_limited`], in milliseconds.
+#[must_use]
+pub fn retry_delay_ms(status: &Status) -> Option<u64> {
+    let delay = RetryInfo::decode(status.detail(RETRY_INFO)?).ok()?.retry_delay?;
+    delay
+        .seconds
+        .checked_mul(1_000)?
+        .checked_add(delay.nanos.div_ceil(1_000_000))
+}
+
+/// The category of a status from [`rate_limited`].
+#[must_use]
+pub fn limited_category(status: &Status) -> Option<String> {
+    let metadata = ErrorInfo::decode(status.detail(ERROR_INFO)?).ok()?.metadata;
+    Some(metadata.into_iter().find(|entry| entry.key == CATEGORY)?.value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_details_have_the_published_encoding() {
+        let status = rate_limited("publish", 6_001);
+        assert_eq!(
+            status.detail(ERROR_INFO).unwrap(),
+            b"\x0a\x0cRATE_LIMITED\x12\x08xmtp.org\x1a\x13\x0a\x08category\x12\x07publish"[..]
+        );
+        assert_eq!(
+            status.detail(RETRY_INFO).unwrap(),
+            b"\x0a\x06\x08\x06\x10\xc0\x84\x3d"[..]
+        );
+        assert_eq!(retry_delay_ms(&status), Some(6_001));
+        assert_eq!(limited_category(&status).as_deref(), Some("publish"));
+    }
+}

@@ -1,0 +1,219 @@
+//! Remembers what each key has spent, in bounded memory (RATE-050 to RATE-052).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{Rates, rate::RATES_MAX};
+
+/// A longer step back in time means that the clock was set. Concurrent requests cause shorter ones.
+const CLOCK_JITTER_NS: u64 = 1_000_000_000;
+
+/// For each rate of a key, the time at which its spends are earned back.
+type EarnedBack = [u64; RATES_MAX];
+
+/// A spend was not admitted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Denied {
+    /// The position of the spend that must wait longest.
+    pub index: usize,
+    /// Milliseconds, rounded up, until the same spends are admitted.
+    pub delay_ms: u64,
+}
+
+/// The spends of many keys. A full table forgets the key that is earned back soonest, so a flood of new keys neither
+/// locks anybody out nor frees a heavy spender.
+#[derive(Debug)]
+pub struct Table<K> {
+    entries: BTreeMap<K, EarnedBack>,
+    /// The same keys, by the time at which all their rates are earned back.
+    by_time: BTreeSet<(u64, K)>,
+    entries_max: usize,
+    evictions: u64,
+    /// The table's own time, which never goes back.
+    time_ns: u64,
+    /// The sum of the steps by which the clock was set back.
+    set_back_ns: u64,
+}
+
+impl<K: Ord + Clone> Table<K> {
+    /// Creates a table that remembers at most `entries_max` keys.
+    #[must_use]
+    pub const fn new(entries_max: usize) -> Self {
+        Self {
+            entries: BTreeMap::new(),
+            by_time: BTreeSet::new(),
+            entries_max,
+            evictions: 0,
+            time_ns: 0,
+            set_back_ns: 0,
+        }
+    }
+
+    /// Admits all `spends` or none. Each is a key, its rates and a cost. The keys must differ, and a key must always
+    /// come with the same rates.
+    ///
+    /// # Errors
+    /// If any rate denies its spend. Nothing is charged then.
+    pub fn spend(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) -> Result<(), Denied> {
+        self.check(spends, now_ns)?;
+        for (key, rates, cost) in spends {
+            if *cost > 0 && *rates != Rates::UNLIMITED {
+                self.charge(key, *rates, *cost);
+            }
+        }
+        self.forget();
+        Ok(())
+    }
+
+    /// Like [`Table::spend`], but charges nothing.
+    ///
+    /// # Errors
+    /// If any rate would deny its spend.
+    pub fn check(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) -> Result<(), Denied> {
+        self.advance(now_ns);
+        let mut longest = Denied {
+            index: 0,
+            delay_ms: 0,
+        };
+        for (index, (key, rates, cost)) in spends.iter().enumerate() {
+            let times = self.entries.get(key).filter(|_| *cost > 0);
+            for (rate, earned_ns) in rates.iter().zip(times.into_iter().flatten()) {
+                let wait_ns = rate.wait_ns(earned_ns.saturating_sub(self.time_ns), *cost);
+                let delay_ms = wait_ns.div_ceil(1_000_000);
+                if delay_ms > longest.delay_ms {
+                    longest = Denied { index, delay_ms };
+                }
+            }
+        }
+        if longest.delay_ms == 0 {
+            Ok(())
+        } else {
+            Err(longest)
+        }
+    }
+
+    /// How many keys were forgotten for lack of room before they were earned back.
+    #[must_use]
+    pub const fn evictions(&self) -> u64 {
+        self.evictions
+    }
+
+    fn advance(&mut self, now_ns: u64) {
+        let now_ns = now_ns.saturating_add(self.set_back_ns);
+        let back_ns = self.time_ns.saturating_sub(now_ns);
+        if back_ns > CLOCK_JITTER_NS {
+            self.set_back_ns += back_ns;
+        }
+        self.time_ns = self.time_ns.max(now_ns);
+    }
+
+    fn charge(&mut self, key: &K, rates: Rates, cost: u64) {
+        let latest = |times: &EarnedBack| times.iter().copied().fold(0, u64::max);
+        let times = self.entries.entry(key.clone()).or_default();
+        self.by_time.remove(&(latest(times), key.clone()));
+        for (rate, earned_ns) in rates.iter().zip(times.iter_mut()) {
+            *earned_ns = self.time_ns.max(*earned_ns).saturating_add(rate.earning_ns(cost));
+        }
+        self.by_time.insert((latest(times), key.clone()));
+    }
+
+    fn forget(&mut self) {
+        while let Some((earned_ns, key)) = self.by_time.first() {
+            let is_owed = *earned_ns > self.time_ns;
+            if is_owed && self.entries.len() <= self.entries_max {
+                break;
+            }
+            self.evictions += u64::from(is_owed);
+            self.entries.remove(key);
+            self.by_time.pop_first();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    /// Spends for one key. Returns the delay, which is 0 if the spend is admitted.
+    fn spend(table: &mut Table<u32>, key: u32, rates: &str, cost: u64, now_ms: u64) -> u64 {
+        let result = table.spend(&[(key, rates.parse().unwrap(), cost)], now_ms * 1_000_000);
+        result.err().map_or(0, |denied| denied.delay_ms)
+    }
+
+    #[test]
+    fn the_published_vectors_hold() {
+        let table = &mut Table::new(1);
+        for (now_ms, cost, delay_ms) in [
+            (0, 10, 0),
+            (0, 1, 6_000),
+            (5_999, 1, 1),
+            (6_000, 1, 0),
+            (6_000, 10, 60_000),
+            (66_000, 10, 0),
+            (66_000, 25, 60_000),
+            (126_000, 25, 0),
+            (126_000, 1, 96_000),
+            (126_000, 0, 0),
+            (222_000, 1, 0),
+        ] {
+            assert_eq!(
+                spend(table, 0, "10/60", cost, now_ms),
+                delay_ms,
+                "{cost} at {now_ms}"
+            );
+        }
+        let table = &mut Table::new(1);
+        assert_eq!(spend(table, 0, "7/60", 7, 0), 0);
+        assert_eq!(spend(table, 0, "7/60", 1, 0), 8_572);
+    }
+
+    #[test]
+    fn a_denied_spend_charges_none_of_its_keys() {
+        let (table, rates) = (&mut Table::new(2), "1/60".parse().unwrap());
+        spend(table, 1, "1/60", 1, 0);
+        let denied = table.spend(&[(0, rates, 1), (1, rates, 1)], 0).unwrap_err();
+        assert_eq!((denied.index, denied.delay_ms), (1, 60_000));
+        assert_eq!(spend(table, 0, "1/60", 1, 0), 0);
+    }
+
+    #[test]
+    fn a_flood_of_new_keys_is_admitted_and_does_not_free_a_heavy_spender() {
+        let table = &mut Table::new(4);
+        spend(table, 0, "10/60", 10, 0);
+        for key in 1..100 {
+            assert_eq!(spend(table, key, "10/60", 1, 0), 0);
+        }
+        assert_eq!((table.entries.len(), table.evictions()), (4, 96));
+        assert_eq!(spend(table, 0, "10/60", 1, 0), 6_000);
+        spend(table, 1, "10/60", 1, 60_000);
+        assert_eq!((table.entries.len(), table.evictions()), (1, 96));
+    }
+
+    #[test]
+    fn a_clock_that_is_set_back_does_not_lengthen_a_wait() {
+        let table = &mut Table::new(1);
+        spend(table, 0, "10/60", 10, 3_600_000);
+        assert_eq!(spend(table, 0, "10/60", 1, 0), 6_000);
+        assert_eq!(spend(table, 0, "10/60", 1, 6_000), 0);
+    }
+
+    proptest! {
+        #[test]
+        fn a_spend_is_admitted_after_its_delay_and_not_a_millisecond_earlier(
+            counts in (1..50u64, 1..500u64),
+            costs in prop::collection::vec(1..70u64, 1..30),
+        ) {
+            let rates = format!("{}/7,{}/3600", counts.0, counts.1);
+            let (table, mut now_ms) = (&mut Table::new(1), 0);
+            for cost in costs {
+                let delay_ms = spend(table, 0, &rates, cost, now_ms);
+                if delay_ms > 0 {
+                    now_ms += delay_ms;
+                    prop_assert_eq!(spend(table, 0, &rates, cost, now_ms - 1), 1);
+                    prop_assert_eq!(spend(table, 0, &rates, cost, now_ms), 0);
+                }
+            }
+        }
+    }
+}

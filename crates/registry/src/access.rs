@@ -1,0 +1,19 @@
+//! Lists the keys and the suspended callers, so that the Worker can check callers without asking for each one.
+
+use conclave_grpc_web::Status;
+use conclave_proto::conclave::internal::v1::AccessList;
+use conclave_sql::Sql;
+
+use crate::Registry;
+
+/// The method that returns the [`AccessList`]. It is no RPC path, so only the Worker can call it.
+pub const ACCESS_METHOD: &str = "access";
+
+impl<S: Sql> Registry<S> {
+    pub(crate) fn access_list(&self) -> Result<AccessList, Status> {
+        Ok(AccessList {
+            signer_keys: vec![self.signer().as_bytes().to_vec().into()],
+            suspended: Vec::new(),
+        })
+    }
+}
