@@ -17,6 +17,7 @@ const FILES: &[&str] = &[
     "conclave/router/v1/router.proto",
     "conclave/operator/v1/operator.proto",
     "conclave/internal/v1/internal.proto",
+    "conclave/internal/v1/registry.proto",
 ];
 
 /// Writes one zero-sized type per RPC that implements `crate::Rpc`, grouped in a module per service.

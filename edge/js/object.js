@@ -7,6 +7,7 @@
 import { DurableObject } from "cloudflare:workers";
 import { ObjectHost } from "./index.js";
 import { InstanceWatch, ensureInstance, instanceGeneration, isLosingTurn } from "./instance.js";
+import { claimJurisdiction, enterJurisdiction, isInJurisdiction } from "./placement.js";
 
 /** The storage key of the object's name. The runtime provides the name only when the object is called by name. */
 const NAME_KEY = "conclave.name";
@@ -22,6 +23,19 @@ export function objectClass(/** @type {string} */ role) {
   return class extends DurableObject {
     #name = this.#ownName();
     #life = this.#begin();
+    #jurisdiction = String(Reflect.get(this.env, "CONCLAVE_JURISDICTION") ?? "");
+    #isPlaced = isInJurisdiction(this.ctx.storage, this.#jurisdiction);
+
+    async #place() {
+      const twin = Reflect.get(this.env, role.toUpperCase()).getByName(this.#name);
+      await enterJurisdiction(this.ctx.storage, this.#jurisdiction, () => twin.claimJurisdiction(this.#jurisdiction));
+      this.#isPlaced = true;
+    }
+
+    /** Called by the object of the same name in a jurisdiction. See `placement.js`. */
+    claimJurisdiction(/** @type {string} */ wanted) {
+      return claimJurisdiction(this.ctx.storage, wanted);
+    }
 
     #ownName() {
       const { kv } = this.ctx.storage;
@@ -49,6 +63,7 @@ export function objectClass(/** @type {string} */ role) {
 
     /** Runs `use` on the host, and counts it as work in progress until it settles. */
     async #run(/** @type {(host: ObjectHost) => unknown} */ use) {
+      if (!this.#isPlaced) await this.#place();
       ensureInstance();
       if (this.#life.generation !== instanceGeneration()) {
         if (this.#life.calls > 0) this.#restart("its WebAssembly instance was lost");

@@ -75,6 +75,15 @@ extern "C" {
     ) -> JsValue;
 }
 
+#[wasm_bindgen(raw_module = "./placement.js")]
+extern "C" {
+    pub(crate) fn placed(
+        namespace: &JsValue,
+        location_hint: Option<&str>,
+        jurisdiction: Option<&str>,
+    ) -> JsValue;
+}
+
 #[wasm_bindgen(raw_module = "./platform.js")]
 extern "C" {
     #[wasm_bindgen(catch, js_name = fetchJson)]

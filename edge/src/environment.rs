@@ -6,13 +6,13 @@ use std::{
 };
 
 use conclave_grpc_web::Status;
-use conclave_operations::configuration::{Settings, Value};
+use conclave_operations::configuration::{Placement, Settings, Value};
 use conclave_topiclog::platform::{CallError, ObjectName};
 use js_sys::{Array, JSON, Object};
 use wasm_bindgen::{JsCast as _, JsValue};
 use worker::{Env, ObjectNamespace, console_error, console_warn};
 
-use crate::time;
+use crate::{bindings, time};
 
 /// A shard's name is this prefix and its number.
 const SHARD_PREFIX: &str = "shard-";
@@ -66,17 +66,33 @@ pub(crate) fn warn_of_address(env: &Env, url: &str) {
     }
 }
 
-/// The namespace of `object`. Fails if the deployment does not declare its binding.
+/// The namespace of `object`, with the configured placement. Fails if the deployment does not declare its binding.
 pub(crate) fn namespace(env: &Env, object: ObjectName) -> Result<ObjectNamespace, CallError> {
     let binding = match object {
         ObjectName::Sequencer => "SEQUENCER",
         ObjectName::Shard(_) => "SHARD",
         ObjectName::Registry => "REGISTRY",
     };
-    env.durable_object(binding)
+    let namespace = env
+        .durable_object(binding)
         .map_err(|_| CallError::OutcomeUnknown {
             reason: format!("the deployment declares no binding {binding}"),
-        })
+        })?;
+    // Without valid settings, a call could create an object in the wrong place.
+    let placement = settings(env)
+        .map_err(|status| CallError::OutcomeUnknown {
+            reason: status.message,
+        })?
+        .placement;
+    if placement == Placement::default() {
+        return Ok(namespace);
+    }
+    Ok(bindings::placed(
+        namespace.as_ref(),
+        placement.location_hint,
+        placement.jurisdiction,
+    )
+    .unchecked_into())
 }
 
 /// The name of an object within its namespace.

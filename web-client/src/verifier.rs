@@ -1,7 +1,7 @@
 //! Lets JavaScript verify an export line by line, without an endpoint, a store or a network.
 
 use conclave_conversation::export::{EXPORT_LINE_BYTES_MAX, ExportBegin, ExportError, ExportVerifier};
-use conclave_crypto::{PublicJwk, WireVersions};
+use conclave_crypto::{PublicJwk, RegistryKeys, WireVersions, base64url};
 use serde_json::json;
 use wasm_bindgen::prelude::*;
 
@@ -11,16 +11,18 @@ pub struct Verifier(ExportVerifier);
 
 #[wasm_bindgen]
 impl Verifier {
-    /// Creates a verifier that trusts `registry_key` (canonical JSON), or returns `None` if the key is invalid. With
-    /// `is_excerpt`, the file need not begin with the first post.
-    pub fn create(registry_key: &str, is_excerpt: bool) -> Option<Verifier> {
+    /// Creates a verifier that trusts `registry_key` (canonical JSON) and its `rotations` (base64url). Returns `None` if
+    /// either is invalid. With `is_excerpt`, the file need not begin with the first post.
+    pub fn create(registry_key: &str, rotations: &str, is_excerpt: bool) -> Option<Verifier> {
         let key = PublicJwk::from_canonical_bytes(registry_key.as_bytes()).ok()?;
+        let mut keys = RegistryKeys::from(key.public_key());
+        keys.learn(&base64url::decode(rotations).ok()?).ok()?;
         let begin = if is_excerpt {
             ExportBegin::Anywhere
         } else {
             ExportBegin::Genesis
         };
-        let verifier = ExportVerifier::new(key.public_key(), WireVersions::history(), begin);
+        let verifier = ExportVerifier::new(keys, WireVersions::history(), begin);
         Some(Verifier(verifier))
     }
 

@@ -60,7 +60,7 @@ export class Handle {
 export class Verifier {
   private constructor();
   /** Returns `undefined` if the key is invalid. */
-  static create(registry_key: string, is_excerpt: boolean): Verifier | undefined;
+  static create(registry_key: string, rotations: string, is_excerpt: boolean): Verifier | undefined;
   /** Verifies the next line, given without its line feed. On failure, returns `{ line, reason }` as JSON. */
   line(bytes: Uint8Array): string | undefined;
   /** The maximum length of a line, in bytes. Longer lines are rejected. */

@@ -82,6 +82,12 @@ export type OpenErrorCode =
   | "invalid-options"
   /** The name belongs to another key. Registration is first come, first served. Final: open under another name. */
   | "name-taken"
+  /** The operator has reserved the name. Final: open under another name, or get an `admissionToken` for this one. */
+  | "name-reserved"
+  /** The operator has suspended the name. Final: open under another name, or ask the operator. */
+  | "name-suspended"
+  /** The deployment takes names from its users' tokens, and this token has another. Final: open under the name in the token. */
+  | "name-not-claimed"
   /**
    * The key is registered under another name. Final: open under the name that this store registered, or with another
    * `storageName`.

@@ -124,6 +124,11 @@ export interface Ed25519Jwk {
   readonly crv: "Ed25519";
   /** base64url of 32 bytes. */
   readonly x: string;
+  /**
+   * The keys that followed a Registry's first key, each signed by an earlier one. Absent if the key was never rotated.
+   * `verify` checks these signatures, so only `x` must come from a source that you trust.
+   */
+  readonly rotations?: string;
 }
 
 /** An object with a shareable connection, as returned by `Backend.connect`. */
@@ -175,10 +180,10 @@ export interface EndpointOptions {
   readonly name: string;
   /**
    * The Registry's expected key, or its thumbprint URI (`urn:ietf:params:oauth:jwk-thumbprint:sha-256:…`). Any other
-   * key is rejected. By default, the first key seen is pinned.
+   * key is rejected. By default, the first key seen is pinned. This stays the Registry's first key after a rotation.
    */
   readonly registryKey?: string | Ed25519Jwk;
-  /** Required if the deployment has an admission token. */
+  /** The one-time token for this name, or the deployment's shared admission token, if the operator requires one. */
   readonly admissionToken?: string;
   /** The IndexedDB database's name. The default is built from the deployment's identifier and the agent's name. */
   readonly storageName?: string;

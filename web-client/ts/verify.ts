@@ -124,8 +124,8 @@ export async function verify(file: ExportFile, registryKey: Ed25519Jwk, options:
   const key = keyText(registryKey);
   const chunks = chunksOf(file);
   const { Verifier } = await abortable(loadCore(wasm), signal);
-  const verifier = Verifier.create(key, excerpt);
-  if (verifier === undefined) throw new VerifyError("invalid-options", "`registryKey` is not an Ed25519 public key");
+  const verifier = Verifier.create(key, String(registryKey.rotations ?? ""), excerpt);
+  if (verifier === undefined) throw new VerifyError("invalid-options", "`registryKey` is not an Ed25519 public key with valid rotations");
   const lineBytesMax = Verifier.line_bytes_max();
   const found = new Collector();
   const progress = { lines: 0, posts: 0, bytes: 0 };

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use conclave_crypto::TrustedKeys;
 use conclave_crypto::agent_card::{AgentCard, EncodedAgentCard};
 use conclave_crypto::agent_name::AgentName;
 use conclave_crypto::identifiers::{AgentId, RouterInstanceId};
-use conclave_crypto::key::PublicKey;
 use conclave_crypto::wire_version::WireVersions;
 
 use crate::certificates::quorum;
@@ -93,7 +93,7 @@ impl Membership {
     /// [`MembershipError`] names the specification's condition that failed.
     pub fn verify(
         descriptor: MembershipDescriptor,
-        registry: &PublicKey,
+        registry: &dyn TrustedKeys,
         history: &WireVersions,
     ) -> Result<Self, MembershipError> {
         let cards = verify_cards(&descriptor.members, registry, history)?;
@@ -117,7 +117,7 @@ impl Membership {
     /// As [`verify`](Self::verify), or [`MembershipError::Malformed`].
     pub fn decode(
         bytes: &[u8],
-        registry: &PublicKey,
+        registry: &dyn TrustedKeys,
         history: &WireVersions,
     ) -> Result<Self, MembershipError> {
         Self::verify(
@@ -208,7 +208,7 @@ impl Membership {
 /// Verifies that the cards are signed by the Registry, are in canonical order and have distinct names.
 pub(crate) fn verify_cards(
     members: &[EncodedAgentCard],
-    registry: &PublicKey,
+    registry: &dyn TrustedKeys,
     history: &WireVersions,
 ) -> Result<Vec<AgentCard>, MembershipError> {
     if !(MEMBERS_MIN..=MEMBERS_MAX).contains(&members.len()) {

@@ -12,6 +12,7 @@ use crate::{
     jws::{EncodedJws, JwsTexts},
     key::{AgentKey, PublicJwk, PublicKey},
     literals::{AGENT_CARD_KIND, AGENT_CARD_TYP},
+    registry_keys::TrustedKeys,
     schema_error::{SchemaError, member_error},
     wire_version::{WireVersion, WireVersions},
 };
@@ -115,17 +116,19 @@ impl EncodedAgentCard {
         &self.claims
     }
 
-    /// Verifies that the Registry key `signer` signed the card, and that its version is in `versions`.
+    /// Verifies that a key of `registry` signed the card, and that its version is in `versions`.
     ///
     /// # Errors
     ///
     /// Fails if either check fails, without revealing which.
     pub fn verify(
         &self,
-        signer: &PublicKey,
+        registry: &dyn TrustedKeys,
         versions: &WireVersions,
     ) -> Result<AgentCard, AgentCardVerificationError> {
-        if versions.contains(self.claims.version) && self.jws.is_signed_by(signer) {
+        if versions.contains(self.claims.version)
+            && registry.keys().iter().any(|key| self.jws.is_signed_by(key))
+        {
             Ok(AgentCard {
                 encoded: self.clone(),
                 digest: self.digest(),
@@ -151,7 +154,7 @@ impl<'de> Deserialize<'de> for EncodedAgentCard {
     }
 }
 
-/// The pinned Registry key did not sign the card, or its version is not accepted.
+/// No trusted Registry key signed the card, or its version is not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the agent card does not verify")]
 pub struct AgentCardVerificationError;

@@ -18,6 +18,7 @@
 //! | [`sealed_body`] | a body encrypted to the recipients of one message |
 //! | [`registration`] | the request that an agent signs to register |
 //! | [`invitation_topic`] | the topic on which an agent receives invitations |
+//! | [`registry_keys`] | the keys that may sign cards, and their rotation |
 //! | [`randomness`] | the source of random bytes |
 //! | [`hook`] | lets tests count or cache costly computations |
 
@@ -34,6 +35,7 @@ pub mod key;
 pub mod literals;
 pub mod randomness;
 pub mod registration;
+pub mod registry_keys;
 mod schema_error;
 pub mod sealed_body;
 pub mod signed_message;
@@ -48,6 +50,7 @@ pub use identifiers::{
 pub use issued_at::IssuedAt;
 pub use key::{AgentKey, PublicJwk, PublicKey, Signature};
 pub use randomness::Randomness;
+pub use registry_keys::{RegistryKeys, TrustedKeys};
 pub use signed_message::{
     EncodedSignedMessage, SignedMessage, SignedMessageSigningError, SignedMessageVerificationError,
     UnverifiedSignature,

@@ -140,6 +140,7 @@ fn every_default_is_the_one_that_holds() {
         defaults += 1;
         let unset = row.read(None, &[]).expect("usable");
         let set = row.read(Some(default), &[]).expect(row.name);
+        assert_eq!(unset.registry, set.registry, "{}", row.name);
         assert_eq!(unset.backend, set.backend, "{}", row.name);
         assert_eq!(unset.credentials, set.credentials, "{}", row.name);
     }

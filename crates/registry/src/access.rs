@@ -1,5 +1,6 @@
 //! Lists the keys and the suspended callers, so that the Worker can check callers without asking for each one.
 
+use conclave_crypto::TrustedKeys;
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::AccessList;
 use conclave_sql::Sql;
@@ -12,8 +13,13 @@ pub const ACCESS_METHOD: &str = "access";
 impl<S: Sql> Registry<S> {
     pub(crate) fn access_list(&self) -> Result<AccessList, Status> {
         Ok(AccessList {
-            signer_keys: vec![self.signer().as_bytes().to_vec().into()],
-            suspended: Vec::new(),
+            signer_keys: self
+                .keys()
+                .keys()
+                .iter()
+                .map(|key| key.as_bytes().to_vec().into())
+                .collect(),
+            suspended: self.suspended_agents()?,
         })
     }
 }

@@ -1,5 +1,6 @@
-//! The operator's settings for the Registry: the signing seed and the admission token.
+//! The operator's settings for the Registry: the signing seeds, and who may register which name.
 
+use conclave_limits::{Rate, Rates};
 use sha2::{Digest, Sha256};
 use std::fmt;
 
@@ -9,13 +10,87 @@ pub const ADMISSION_TOKEN_LENGTH_MIN: usize = 8;
 /// The longest admission token, in characters.
 pub const ADMISSION_TOKEN_LENGTH_MAX: usize = 512;
 
+/// Names that users could mistake for the operator.
+pub const RESERVED_NAMES_DEFAULT: [&str; 17] = [
+    "abuse",
+    "admin",
+    "administrator",
+    "conclave",
+    "everyone",
+    "help",
+    "hostmaster",
+    "moderator",
+    "noreply",
+    "official",
+    "operator",
+    "postmaster",
+    "root",
+    "security",
+    "staff",
+    "support",
+    "system",
+];
+
+/// Who may register a name. A one-time token for the name is enough under every policy.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum NamePolicy {
+    /// Any caller may register any free name.
+    #[default]
+    Open,
+    /// Every name needs a one-time token.
+    Token,
+    /// A caller may register the name that this claim of its JSON Web Token contains.
+    Claim(String),
+}
+
+/// The text is not a [`NamePolicy`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("is not open, token, or claim: followed by the name of a claim")]
+pub struct NamePolicyError;
+
+impl std::str::FromStr for NamePolicy {
+    type Err = NamePolicyError;
+
+    fn from_str(text: &str) -> Result<Self, NamePolicyError> {
+        match (text, text.strip_prefix("claim:")) {
+            ("open", _) => Ok(Self::Open),
+            ("token", _) => Ok(Self::Token),
+            (_, Some(claim)) if !claim.is_empty() && claim.trim() == claim => {
+                Ok(Self::Claim(claim.to_owned()))
+            }
+            _ => Err(NamePolicyError),
+        }
+    }
+}
+
 /// A Registry's configuration.
-#[derive(Clone, Default)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct RegistryConfiguration {
     /// The Ed25519 seed that signs cards. If unset, the Registry generates a seed and stores it.
     pub signing_seed: Option<[u8; 32]>,
-    /// The token that an agent must present to register. If unset, anybody may register.
+    /// The seed of the key that the next rotation moves to.
+    pub next_seed: Option<[u8; 32]>,
+    /// A shared token that an agent must present to register, unless it has a one-time token.
     pub admission_token: Option<AdmissionToken>,
+    /// Who may register a name.
+    pub policy: NamePolicy,
+    /// Names that need a one-time token under every policy.
+    pub reserved_names: Vec<String>,
+    /// How many names one caller may register. A registration with a one-time token is not counted.
+    pub rate: Rates,
+}
+
+impl Default for RegistryConfiguration {
+    fn default() -> Self {
+        Self {
+            signing_seed: None,
+            next_seed: None,
+            admission_token: None,
+            policy: NamePolicy::Open,
+            reserved_names: RESERVED_NAMES_DEFAULT.map(str::to_owned).to_vec(),
+            rate: Rates::of(&[Rate::new(100, 3_600), Rate::new(500, 86_400)]),
+        }
+    }
 }
 
 impl fmt::Debug for RegistryConfiguration {
@@ -24,7 +99,10 @@ impl fmt::Debug for RegistryConfiguration {
             .debug_struct("RegistryConfiguration")
             .field("signing_seed", &self.signing_seed.map(|_| "…"))
             .field("admission_token", &self.admission_token)
-            .finish()
+            .field("policy", &self.policy)
+            .field("reserved_names", &self.reserved_names)
+            .field("rate", &self.rate)
+            .finish_non_exhaustive()
     }
 }
 
@@ -133,6 +211,8 @@ mod tests {
         let configuration = RegistryConfiguration {
             signing_seed: Some([7; 32]),
             admission_token: AdmissionToken::parse("let-me-in").ok(),
+            next_seed: Some([7; 32]),
+            ..RegistryConfiguration::default()
         };
         let shown = format!("{configuration:?} {:?}", AdmissionToken::parse("let-me-in"));
         assert!(!shown.contains("let-me-in") && !shown.contains('7'), "{shown}");

@@ -1,6 +1,7 @@
 //! Looks up and lists agent cards (reference section 5.3). Any caller may read them, and must verify them itself.
+//! The cards of suspended names are left out.
 
-use crate::{Registry, request::LookupKey};
+use crate::{Registry, failure::Failure, request::LookupKey};
 use conclave_crypto::AgentId;
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::registry::v1::{ListResponse, LookupResponse};
@@ -13,11 +14,11 @@ impl<S: Sql> Registry<S> {
     pub(crate) fn lookup(&self, key: &LookupKey) -> Result<LookupResponse, Status> {
         let cards = match key {
             LookupKey::AgentId(id) => self.cards(
-                "SELECT card FROM agent WHERE agent_id = ?",
+                "SELECT card FROM agent WHERE agent_id = ? AND agent_name NOT IN suspension",
                 &[Value::from(id.as_bytes().as_slice())],
             ),
             LookupKey::AgentName(name) => self.cards(
-                "SELECT card FROM agent WHERE agent_name = ?",
+                "SELECT card FROM agent WHERE agent_name = ? AND agent_name NOT IN suspension",
                 &[Value::from(name.as_str())],
             ),
         };
@@ -32,7 +33,7 @@ impl<S: Sql> Registry<S> {
         let limit = u32::try_from(LIST_PAGE_LENGTH + 1).unwrap_or(u32::MAX);
         let after = after.map_or(Vec::new(), |id| id.as_bytes().to_vec());
         let mut cards = self.cards(
-            "SELECT card FROM agent WHERE agent_id > ? ORDER BY agent_id LIMIT ?",
+            "SELECT card FROM agent WHERE agent_id > ? AND agent_name NOT IN suspension ORDER BY agent_id LIMIT ?",
             &[after.into(), limit.into()],
         )?;
         let has_more = cards.len() > LIST_PAGE_LENGTH;
@@ -48,6 +49,14 @@ impl<S: Sql> Registry<S> {
             let rows = self.sql.query(statement, parameters)?;
             rows.iter().map(|row| row.blob(0).map(Vec::from)).collect()
         };
-        read().map_err(|error| Status::internal(format!("the Registry's storage failed: {error}")))
+        read().map_err(|error| Failure::from(error).into())
+    }
+
+    /// The number of registered agents, suspended ones included.
+    ///
+    /// # Errors
+    /// `INTERNAL` if storage fails.
+    pub fn agent_count(&self) -> Result<u64, Status> {
+        Ok(self.count("SELECT count(*) FROM agent")?)
     }
 }

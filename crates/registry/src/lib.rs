@@ -10,43 +10,63 @@
 //! | `storage` | creates the tables and checks their signer and version |
 //! | `request` | parses and validates requests |
 //! | `registration` | assigns names and keys, and issues cards |
+//! | `name_token`, `rate` | one-time tokens, and the registration rate of each caller |
+//! | `suspension` | suspends names |
+//! | `rotation` | rotates the key that signs cards |
 //! | `directory` | looks up and lists cards |
 //! | `access` | tells the Worker which keys and callers to accept |
 //!
-//! A name or key is assigned permanently: cards have no expiry, no rotation and no revocation.
+//! A name or key is assigned permanently: a card never expires and never changes.
 
 mod access;
 pub mod configuration;
 mod directory;
+mod failure;
+mod name_token;
+mod rate;
 mod registration;
 mod request;
+mod rotation;
 mod storage;
+mod suspension;
 
-use conclave_crypto::{AgentKey, PublicKey, Randomness, WIRE_VERSION, WireVersion};
+use conclave_crypto::{PublicKey, Randomness, RegistryKeys, WIRE_VERSION, WireVersion};
 use conclave_grpc_web::Status;
 use conclave_proto::{
     Rpc,
     conclave::registry::v1::{
-        GetSignerResponse,
+        GetSignerResponse, RegisterResponse,
         registry_service::{GetSigner, List, Lookup, Register},
     },
 };
-use conclave_sql::Sql;
+use conclave_sql::{Sql, Value};
+use failure::Failure;
 use prost::Message;
+use rotation::Signers;
+use std::cell::RefCell;
 
 pub use access::ACCESS_METHOD;
-pub use configuration::{AdmissionToken, AdmissionTokenError, RegistryConfiguration};
+pub use configuration::{AdmissionToken, AdmissionTokenError, NamePolicy, RegistryConfiguration};
 pub use directory::LIST_PAGE_LENGTH;
+pub use name_token::TOKEN_LIFETIME_SECONDS_DEFAULT;
 pub use registration::MINT_ATTEMPTS_MAX;
 pub use request::REQUEST_BYTES_MAX;
+pub use rotation::Rotated;
 pub use storage::RegistryOpenError;
+pub use suspension::SUSPENDED_NAMES_MAX;
+
+const NANOSECONDS_PER_SECOND: u64 = 1_000_000_000;
+
+const fn seconds(nanoseconds: u64) -> u64 {
+    nanoseconds / NANOSECONDS_PER_SECOND
+}
 
 /// A Registry over its database.
 #[derive(Debug)]
 pub struct Registry<S> {
     sql: S,
-    signer: AgentKey,
-    admission: Option<AdmissionToken>,
+    signers: RefCell<Signers>,
+    configuration: RegistryConfiguration,
     wire_version: WireVersion,
 }
 
@@ -77,18 +97,23 @@ impl<S: Sql> Registry<S> {
         wire_version: WireVersion,
         randomness: &mut dyn Randomness,
     ) -> Result<Self, RegistryOpenError> {
-        let signer = storage::open(&sql, configuration.signing_seed, wire_version, randomness)?;
+        let signers = storage::open(&sql, &configuration, wire_version, randomness)?;
         Ok(Self {
             sql,
-            signer,
-            admission: configuration.admission_token,
+            signers: RefCell::new(signers),
+            configuration,
             wire_version,
         })
     }
 
-    /// The key every card is signed with.
-    pub const fn signer(&self) -> PublicKey {
-        self.signer.public_key()
+    /// The first key, which clients pin.
+    pub fn signer(&self) -> PublicKey {
+        self.signers.borrow().keys.first()
+    }
+
+    /// The first key and its successors. Every card is signed with one of them.
+    pub fn keys(&self) -> RegistryKeys {
+        self.signers.borrow().keys.clone()
     }
 
     /// Rows written since the database was opened.
@@ -97,11 +122,11 @@ impl<S: Sql> Registry<S> {
     }
 
     /// Handles the RPC at `path`, `/conclave.registry.v1.RegistryService/…`. `now_ns` is the time in nanoseconds since
-    /// the Unix epoch; `randomness` generates agent ids.
+    /// the Unix epoch; `randomness` generates agent ids. The request of Register is wrapped in a `RegisterCall`.
     ///
     /// # Errors
     /// `UNIMPLEMENTED` for an unknown path, `INVALID_ARGUMENT` for a malformed request, `UNAUTHENTICATED` for a
-    /// registration without a valid proof or admission token, `RESOURCE_EXHAUSTED` if no free agent id is found, and
+    /// registration without a valid proof or admission token, `RESOURCE_EXHAUSTED` beyond the registration rate, and
     /// `INTERNAL` if storage fails. Nothing is stored after an error.
     pub fn handle(
         &self,
@@ -110,13 +135,14 @@ impl<S: Sql> Registry<S> {
         now_ns: u64,
         randomness: &mut dyn Randomness,
     ) -> Result<Vec<u8>, Status> {
+        self.retire_old_key(now_ns)?;
         if path == GetSigner::PATH {
             request::decode::<GetSigner>(request)?;
             Ok(self.get_signer().encode_to_vec())
         } else if path == Register::PATH {
-            let attempt = request::registration(request::decode::<Register>(request)?)?;
-            self.register(&attempt, now_ns, randomness)
-                .map(|response| response.encode_to_vec())
+            let attempt = request::registration(request)?;
+            let answer = self.write(|| self.register(&attempt, now_ns, randomness))?;
+            Ok(RegisterResponse { result: Some(answer) }.encode_to_vec())
         } else if path == Lookup::PATH {
             let key = request::lookup(request::decode::<Lookup>(request)?)?;
             self.lookup(&key).map(|response| response.encode_to_vec())
@@ -133,10 +159,28 @@ impl<S: Sql> Registry<S> {
     }
 
     fn get_signer(&self) -> GetSignerResponse {
-        let jwk = self.signer.public_key().jwk();
+        let jwk = self.signer().jwk();
         GetSignerResponse {
             public_jwk: jwk.to_canonical_bytes().into(),
             thumbprint_uri: jwk.thumbprint_uri(),
+            rotations: self.keys().rotations().to_vec().into(),
         }
+    }
+
+    /// Runs `body` in a transaction.
+    fn write<T>(&self, body: impl FnOnce() -> Result<T, Failure>) -> Result<T, Status> {
+        Ok(self.sql.transaction(body)?)
+    }
+
+    fn exists(&self, statement: &str, parameters: &[Value]) -> Result<bool, Failure> {
+        Ok(!self.sql.query(statement, parameters)?.is_empty())
+    }
+
+    fn count(&self, statement: &str) -> Result<u64, Failure> {
+        Ok(self
+            .sql
+            .query(statement, &[])?
+            .first()
+            .map_or(Ok(0), |row| row.unsigned(0))?)
     }
 }

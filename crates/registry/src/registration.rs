@@ -1,100 +1,120 @@
 //! Registers an agent's name and key, in one transaction (reference section 5.2).
 //!
-//! An attempt is identified by its key and operation id. An identical retry gets the stored answer, even a refusal. A
-//! retry with different content gets a conflict, which is not stored. A new attempt is refused if the key has a card,
-//! or else if the name is taken. Otherwise it gets a card.
+//! An attempt is identified by its key and operation id. A retry of a successful attempt gets the same card, or a
+//! conflict if its content differs. Refusals are not stored, so a refused caller cannot fill the storage.
 
-use crate::{Registry, request::RegistrationAttempt};
+use crate::{NamePolicy, Registry, failure::Failure, request::RegistrationAttempt, seconds};
 use conclave_crypto::{
-    AgentCard, AgentId, IssuedAt, Randomness, agent_card::AgentCardClaims, randomness::random_array,
-    registration::RegistrationRequest,
+    AgentCard, AgentId, AgentName, IssuedAt, Randomness, agent_card::AgentCardClaims,
+    randomness::random_array, registration::RegistrationRequest,
 };
 use conclave_grpc_web::Status;
-use conclave_proto::conclave::registry::v1::{
-    RegisterResponse,
-    register_response::{Refusal, Result as Answer},
-};
-use conclave_sql::{Sql, SqlError, Value};
+use conclave_proto::conclave::registry::v1::register_response::{Refusal, Result as Answer};
+use conclave_sql::{Sql, Value};
 use sha2::{Digest, Sha256};
 
 /// How many random agent ids a registration tries before it fails. An id has 16 bytes, so collisions mean that the
 /// random source is broken.
 pub const MINT_ATTEMPTS_MAX: usize = 8;
 
-const NANOSECONDS_PER_SECOND: u64 = 1_000_000_000;
-
-/// An internal error. Unlike a refusal, it is not stored as the attempt's answer.
-#[derive(Debug, thiserror::Error)]
-enum Failure {
-    #[error("the Registry's storage failed: {0}")]
-    Sql(#[from] SqlError),
-    #[error("the Registry's storage is inconsistent: {0}")]
-    Inconsistent(&'static str),
-    #[error("no free agent id was found in {MINT_ATTEMPTS_MAX} attempts")]
-    NoFreeAgentId,
-    #[error("the Registry's clock shows no year before 10000")]
-    Clock,
-}
-
-impl From<Failure> for Status {
-    fn from(failure: Failure) -> Self {
-        match failure {
-            Failure::NoFreeAgentId => Self::resource_exhausted(failure.to_string()),
-            Failure::Sql(_) | Failure::Inconsistent(_) | Failure::Clock => {
-                Self::internal(failure.to_string())
-            }
-        }
-    }
-}
-
 impl<S: Sql> Registry<S> {
+    /// Decides an attempt. The caller runs this in a transaction.
     pub(crate) fn register(
         &self,
         attempt: &RegistrationAttempt,
         now_ns: u64,
         randomness: &mut dyn Randomness,
-    ) -> Result<RegisterResponse, Status> {
-        // Both failures give the same error, so that a caller cannot tell which check failed.
-        let admitted = self
-            .admission
-            .as_ref()
-            .is_none_or(|guard| guard.admits(attempt.admission_token.as_deref()));
-        if !(attempt.request.is_proven_by(&attempt.proof) && admitted) {
-            return Err(Status::unauthenticated(
-                "the proof of possession or the admission token is wrong",
-            ));
-        }
-        let issued_at = IssuedAt::from_unix_seconds(now_ns / NANOSECONDS_PER_SECOND).ok_or(Failure::Clock)?;
-        let answer = self
-            .sql
-            .transaction(|| self.answer(&attempt.request, issued_at, randomness))?;
-        Ok(RegisterResponse { result: Some(answer) })
-    }
-
-    fn answer(
-        &self,
-        request: &RegistrationRequest,
-        issued_at: IssuedAt,
-        randomness: &mut dyn Randomness,
     ) -> Result<Answer, Failure> {
-        let thumbprint = request.public_key.thumbprint();
-        if let Some(answer) = self.stored_answer(request, &thumbprint)? {
+        let request = &attempt.request;
+        let stored = self.stored_answer(request)?;
+        let has_token = self.has_name_token(attempt, now_ns)?;
+        // A retry needs no permission, because the first attempt may have used up its token.
+        let is_permitted = stored.is_some() || has_token;
+        // Before the signature check, so that a flood is cheap to refuse.
+        let charge = if is_permitted {
+            None
+        } else {
+            self.check_rate(&attempt.caller, now_ns)?
+        };
+        let shared_token = self.configuration.admission_token.as_ref();
+        let is_admitted =
+            is_permitted || shared_token.is_none_or(|token| token.admits(attempt.admission_token.as_deref()));
+        // Both failures give the same error, so that a caller cannot tell which check failed.
+        if !(request.is_proven_by(&attempt.proof) && is_admitted) {
+            return Err(Failure(Status::unauthenticated(
+                "the proof of possession or the admission token is wrong",
+            )));
+        }
+        if self.is_suspended(&request.agent_name)? {
+            return Ok(Answer::Refusal(Refusal::NameSuspended.into()));
+        }
+        if let Some(answer) = stored {
             return Ok(answer);
         }
+        if let Some(refusal) = self.refusal(attempt, has_token, now_ns)? {
+            return Ok(Answer::Refusal(refusal.into()));
+        }
+        let card = self.issue(request, now_ns, randomness)?;
+        self.delete_name_token(&request.agent_name)?;
+        if let Some(charge) = charge {
+            self.store_charge(&attempt.caller, &charge)?;
+        }
+        Ok(Answer::AgentCard(card.into()))
+    }
+
+    /// Returns the first reason to refuse a new attempt.
+    fn refusal(
+        &self,
+        attempt: &RegistrationAttempt,
+        has_token: bool,
+        now_ns: u64,
+    ) -> Result<Option<Refusal>, Failure> {
+        let name = &attempt.request.agent_name;
         if self.exists(
             "SELECT 1 FROM agent WHERE key_thumbprint = ?",
-            thumbprint.as_slice().into(),
+            &[thumbprint(&attempt.request)],
         )? {
-            return self.refuse(request, &thumbprint, Refusal::KeyAlreadyRegistered);
+            return Ok(Some(Refusal::KeyAlreadyRegistered));
         }
-        if self.exists(
+        if self.is_taken(name)? {
+            return Ok(Some(Refusal::NameTaken));
+        }
+        if has_token {
+            return Ok(None);
+        }
+        let is_reserved = self
+            .configuration
+            .reserved_names
+            .iter()
+            .any(|reserved| reserved == name.as_str());
+        Ok(match &self.configuration.policy {
+            NamePolicy::Token => Some(Refusal::TokenRequired),
+            NamePolicy::Claim(claim) if !attempt.is_claimed_by(claim) => Some(Refusal::NameNotClaimed),
+            _ => (is_reserved || self.is_promised(name, now_ns)?).then_some(Refusal::NameReserved),
+        })
+    }
+
+    pub(crate) fn is_taken(&self, name: &AgentName) -> Result<bool, Failure> {
+        self.exists(
             "SELECT 1 FROM agent WHERE agent_name = ?",
-            request.agent_name.as_str().into(),
-        )? {
-            return self.refuse(request, &thumbprint, Refusal::NameTaken);
-        }
+            &[name.as_str().into()],
+        )
+    }
+
+    /// Signs and stores a card, and returns its canonical bytes.
+    fn issue(
+        &self,
+        request: &RegistrationRequest,
+        now_ns: u64,
+        randomness: &mut dyn Randomness,
+    ) -> Result<Vec<u8>, Failure> {
+        let issued_at = IssuedAt::from_unix_seconds(seconds(now_ns)).ok_or_else(|| {
+            Failure(Status::internal(
+                "the Registry's clock shows no year before 10000",
+            ))
+        })?;
         let card = AgentCard::issue(
-            &self.signer,
+            self.signers.borrow().signing(),
             AgentCardClaims {
                 agent_id: self.mint(randomness)?,
                 principal_id: request.principal_id,
@@ -110,31 +130,30 @@ impl<S: Sql> Registry<S> {
             &[
                 card.agent_id().as_bytes().as_slice().into(),
                 request.agent_name.as_str().into(),
-                thumbprint.as_slice().into(),
+                thumbprint(request),
                 bytes.as_slice().into(),
             ],
         )?;
-        self.store_operation(
-            request,
-            &thumbprint,
-            card.agent_id().as_bytes().as_slice().into(),
-            Value::Null,
+        self.sql.execute(
+            "INSERT INTO operation (key_thumbprint, operation_id, request_hash, agent_id) VALUES (?, ?, ?, ?)",
+            &[
+                thumbprint(request),
+                request.operation_id.as_bytes().as_slice().into(),
+                request_hash(request).as_slice().into(),
+                card.agent_id().as_bytes().as_slice().into(),
+            ],
         )?;
-        Ok(Answer::AgentCard(bytes.into()))
+        Ok(bytes)
     }
 
-    /// Returns the stored answer to this operation, if any, or a conflict if the request has changed.
-    fn stored_answer(
-        &self,
-        request: &RegistrationRequest,
-        thumbprint: &[u8; 32],
-    ) -> Result<Option<Answer>, Failure> {
+    /// Returns the card that this operation got, if any, or a conflict if the request has changed.
+    fn stored_answer(&self, request: &RegistrationRequest) -> Result<Option<Answer>, Failure> {
         let rows = self.sql.query(
-            "SELECT operation.request_hash, operation.refusal, agent.card
-             FROM operation LEFT JOIN agent ON agent.agent_id = operation.agent_id
+            "SELECT operation.request_hash, agent.card
+             FROM operation JOIN agent ON agent.agent_id = operation.agent_id
              WHERE operation.key_thumbprint = ? AND operation.operation_id = ?",
             &[
-                thumbprint.as_slice().into(),
+                thumbprint(request),
                 request.operation_id.as_bytes().as_slice().into(),
             ],
         )?;
@@ -142,71 +161,27 @@ impl<S: Sql> Registry<S> {
         if row.array(0)? != request_hash(request) {
             return Ok(Some(Answer::Refusal(Refusal::IdempotencyConflict.into())));
         }
-        let answer = match row.optional_unsigned(1)? {
-            None => Answer::AgentCard(row.blob(2)?),
-            Some(number) => {
-                let refusal = i32::try_from(number)
-                    .ok()
-                    .and_then(|number| Refusal::try_from(number).ok());
-                Answer::Refusal(
-                    refusal
-                        .ok_or(Failure::Inconsistent("an unknown refusal is stored"))?
-                        .into(),
-                )
-            }
-        };
-        Ok(Some(answer))
-    }
-
-    fn refuse(
-        &self,
-        request: &RegistrationRequest,
-        thumbprint: &[u8; 32],
-        refusal: Refusal,
-    ) -> Result<Answer, Failure> {
-        self.store_operation(
-            request,
-            thumbprint,
-            Value::Null,
-            Value::integer(i32::from(refusal))?,
-        )?;
-        Ok(Answer::Refusal(refusal.into()))
-    }
-
-    fn store_operation(
-        &self,
-        request: &RegistrationRequest,
-        thumbprint: &[u8; 32],
-        agent_id: Value,
-        refusal: Value,
-    ) -> Result<(), Failure> {
-        self.sql.execute(
-            "INSERT INTO operation (key_thumbprint, operation_id, request_hash, agent_id, refusal)
-             VALUES (?, ?, ?, ?, ?)",
-            &[
-                thumbprint.as_slice().into(),
-                request.operation_id.as_bytes().as_slice().into(),
-                request_hash(request).as_slice().into(),
-                agent_id,
-                refusal,
-            ],
-        )?;
-        Ok(())
+        Ok(Some(Answer::AgentCard(row.blob(1)?)))
     }
 
     fn mint(&self, randomness: &mut dyn Randomness) -> Result<AgentId, Failure> {
         for _ in 0..MINT_ATTEMPTS_MAX {
             let bytes = random_array::<16>(randomness);
-            if !self.exists("SELECT 1 FROM agent WHERE agent_id = ?", bytes.as_slice().into())? {
+            if !self.exists(
+                "SELECT 1 FROM agent WHERE agent_id = ?",
+                &[bytes.as_slice().into()],
+            )? {
                 return Ok(AgentId::from_bytes(bytes));
             }
         }
-        Err(Failure::NoFreeAgentId)
+        Err(Failure(Status::resource_exhausted(format!(
+            "no free agent id was found in {MINT_ATTEMPTS_MAX} attempts"
+        ))))
     }
+}
 
-    fn exists(&self, statement: &str, parameter: Value) -> Result<bool, Failure> {
-        Ok(!self.sql.query(statement, &[parameter])?.is_empty())
-    }
+fn thumbprint(request: &RegistrationRequest) -> Value {
+    request.public_key.thumbprint().as_slice().into()
 }
 
 /// Hashes a request, to detect a retry with different content.

@@ -7,7 +7,8 @@ use conclave_crypto::{
 use conclave_grpc_web::Status;
 use conclave_proto::{
     Rpc,
-    conclave::registry::v1::{ListRequest, LookupRequest, RegisterRequest, lookup_request::By},
+    conclave::internal::v1::{RegisterCall, register_call::Claim},
+    conclave::registry::v1::{ListRequest, LookupRequest, lookup_request::By, registry_service::Register},
 };
 use prost::Message;
 use std::{fmt::Display, str::FromStr};
@@ -20,6 +21,19 @@ pub(crate) struct RegistrationAttempt {
     pub(crate) request: RegistrationRequest,
     pub(crate) proof: Signature,
     pub(crate) admission_token: Option<String>,
+    /// The text form of the caller whose rate is charged.
+    pub(crate) caller: String,
+    /// The string claims of the caller's verified token.
+    pub(crate) claims: Vec<Claim>,
+}
+
+impl RegistrationAttempt {
+    /// Whether the claim `name` is exactly the requested name. Any normalising would let two users claim one name.
+    pub(crate) fn is_claimed_by(&self, name: &str) -> bool {
+        self.claims
+            .iter()
+            .any(|claim| claim.name == name && claim.value == self.request.agent_name.as_str())
+    }
 }
 
 pub(crate) enum LookupKey {
@@ -39,7 +53,9 @@ pub(crate) fn decode<R: Rpc>(bytes: &[u8]) -> Result<R::Request, Status> {
         .map_err(|error| Status::invalid_argument(format!("the request does not decode: {error}")))
 }
 
-pub(crate) fn registration(request: RegisterRequest) -> Result<RegistrationAttempt, Status> {
+pub(crate) fn registration(call: &[u8]) -> Result<RegistrationAttempt, Status> {
+    let call = RegisterCall::decode(call).map_err(|error| invalid("the call", error))?;
+    let request = decode::<Register>(&call.request)?;
     let public_jwk =
         PublicJwk::from_canonical_bytes(&request.public_jwk).map_err(|error| invalid("public_jwk", error))?;
     let principal_id = match request.principal_id {
@@ -61,6 +77,8 @@ pub(crate) fn registration(request: RegisterRequest) -> Result<RegistrationAttem
         },
         proof: Signature::from_bytes(proof).map_err(|error| invalid("proof", error))?,
         admission_token: request.admission_token,
+        caller: call.caller,
+        claims: call.claims,
     })
 }
 

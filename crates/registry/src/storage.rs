@@ -1,18 +1,22 @@
 //! Creates the Registry's tables, and checks that an existing database matches the configuration.
 //!
-//! A database is bound to one signer and one wire version when it is created. Neither can change, because issued cards
-//! are signed with that key and pinned to it.
+//! A database is bound to one signer and one wire version when it is created. Clients pin that signer, so only a signed
+//! rotation can bring in another key.
 
+use crate::{RegistryConfiguration, rotation::Signers};
 use conclave_crypto::{AgentKey, Randomness, WireVersion, randomness::random_array};
 use conclave_grpc_web::Status;
 use conclave_sql::{Row, Sql, SqlError, Value};
 
-/// The version of the tables below and of the cards in them. Cards of version 1 have a `typ` that no client accepts.
-const SCHEMA_VERSION: u32 = 2;
+/// The version of the tables below and of the cards in them.
+const SCHEMA_VERSION: u32 = 3;
 
-/// `foundation` has one row; its `seed` is NULL if the operator configures the seed. `agent` has one permanent row per
-/// agent. `operation` has one row per answered attempt, with the new agent or the refusal.
-const TABLES: [&str; 3] = [
+/// The oldest version that can be migrated. Cards of version 1 have a `typ` that no client accepts.
+const SCHEMA_VERSION_MIN: u32 = 2;
+
+/// `foundation` has one row; a `seed` is NULL if it is configured or retired. `agent` has one permanent row per
+/// agent. `operation` has one row per successful attempt; only version 2 used its `refusal`.
+const TABLES: &[&str] = &[
     "CREATE TABLE IF NOT EXISTS foundation (
         id INTEGER PRIMARY KEY CHECK (id = 1),
         schema_version INTEGER NOT NULL,
@@ -35,15 +39,35 @@ const TABLES: [&str; 3] = [
         PRIMARY KEY (key_thumbprint, operation_id),
         CHECK ((agent_id IS NULL) <> (refusal IS NULL))
     ) WITHOUT ROWID",
+    "CREATE TABLE IF NOT EXISTS rotation (
+        id INTEGER PRIMARY KEY,
+        signed BLOB NOT NULL,
+        signs_from_seconds INTEGER NOT NULL,
+        seed BLOB
+    )",
+    "CREATE TABLE IF NOT EXISTS name_token (
+        agent_name TEXT NOT NULL PRIMARY KEY,
+        token_hash BLOB NOT NULL,
+        expires_seconds INTEGER NOT NULL
+    ) WITHOUT ROWID",
+    "CREATE INDEX IF NOT EXISTS name_token_by_expiry ON name_token (expires_seconds)",
+    "CREATE TABLE IF NOT EXISTS suspension (agent_name TEXT NOT NULL PRIMARY KEY) WITHOUT ROWID",
+    "CREATE TABLE IF NOT EXISTS registration_rate (
+        caller TEXT NOT NULL PRIMARY KEY,
+        earned BLOB NOT NULL
+    ) WITHOUT ROWID",
 ];
 
 /// Why a Registry does not open.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RegistryOpenError {
     /// The storage was created with another signer.
-    #[error("the storage belongs to the signer {stored}, but the configured seed is that of {configured}")]
+    #[error(
+        "the storage belongs to the signer {stored}, but the configured seed is that of {configured}. Put the old seed back; \
+         docs/names.md explains how to rotate the key"
+    )]
     SignerMismatch {
-        /// The thumbprint URI of the storage's original signer.
+        /// The thumbprint URI of the storage's newest signer.
         stored: String,
         /// The thumbprint URI of the configured seed.
         configured: String,
@@ -51,7 +75,7 @@ pub enum RegistryOpenError {
     /// The storage was created with a configured seed, but no seed is configured now.
     #[error("the storage belongs to the signer {stored}, whose seed has to be configured")]
     SeedMissing {
-        /// The thumbprint URI of the storage's original signer.
+        /// The thumbprint URI of the storage's newest signer.
         stored: String,
     },
     /// The storage was created for another wire version.
@@ -76,6 +100,9 @@ pub enum RegistryOpenError {
         /// The version found.
         stored: u64,
     },
+    /// A stored rotation is damaged.
+    #[error("a stored key rotation does not verify")]
+    BrokenRotation,
     /// The database failed.
     #[error("the storage failed: {0}")]
     Sql(#[from] SqlError),
@@ -91,35 +118,34 @@ impl RegistryOpenError {
     }
 }
 
-/// Creates the storage, or checks that it matches the configuration. Returns the signing key.
+/// Creates the storage, or checks that it matches the configuration. Returns the signing keys.
 pub(crate) fn open<S: Sql>(
     sql: &S,
-    configured_seed: Option<[u8; 32]>,
+    configuration: &RegistryConfiguration,
     wire_version: WireVersion,
     randomness: &mut dyn Randomness,
-) -> Result<AgentKey, RegistryOpenError> {
+) -> Result<Signers, RegistryOpenError> {
     sql.transaction(|| {
         for table in TABLES {
             sql.execute(table, &[])?;
         }
-        let foundation = sql.query(
-            "SELECT schema_version, wire_version, signer, seed IS NOT NULL, ifnull(seed, x'') FROM foundation",
-            &[],
-        )?;
-        match foundation.first() {
-            Some(foundation) => check(foundation, configured_seed, wire_version),
-            None => found(sql, configured_seed, wire_version, randomness),
-        }
+        let foundation = sql.query("SELECT schema_version, wire_version, signer FROM foundation", &[])?;
+        let first_thumbprint = match foundation.first() {
+            Some(foundation) => check_and_migrate(sql, foundation, wire_version)?,
+            None => create(sql, configuration.signing_seed, wire_version, randomness)?,
+        };
+        Signers::load(sql, &first_thumbprint, configuration)
     })
 }
 
-fn check(
+/// Returns the thumbprint URI of the first key.
+fn check_and_migrate(
+    sql: &impl Sql,
     foundation: &Row,
-    configured_seed: Option<[u8; 32]>,
     wire_version: WireVersion,
-) -> Result<AgentKey, RegistryOpenError> {
+) -> Result<String, RegistryOpenError> {
     let schema_version = foundation.unsigned(0)?;
-    if schema_version < u64::from(SCHEMA_VERSION) {
+    if schema_version < u64::from(SCHEMA_VERSION_MIN) {
         return Err(RegistryOpenError::OutdatedCards);
     }
     if schema_version > u64::from(SCHEMA_VERSION) {
@@ -134,27 +160,23 @@ fn check(
             configured: wire_version,
         });
     }
-    let stored = foundation.text(2)?.to_owned();
-    let seed = match (configured_seed, foundation.unsigned(3)?) {
-        (Some(seed), _) => seed,
-        (None, 0) => return Err(RegistryOpenError::SeedMissing { stored }),
-        (None, _) => foundation.array(4)?,
-    };
-    let signer = AgentKey::from_seed(seed);
-    let configured = signer.public_key().thumbprint_uri();
-    if configured == stored {
-        Ok(signer)
-    } else {
-        Err(RegistryOpenError::SignerMismatch { stored, configured })
+    if schema_version < u64::from(SCHEMA_VERSION) {
+        sql.execute("DELETE FROM operation WHERE agent_id IS NULL", &[])?;
+        sql.execute(
+            "UPDATE foundation SET schema_version = ?",
+            &[SCHEMA_VERSION.into()],
+        )?;
     }
+    Ok(foundation.text(2)?.to_owned())
 }
 
-fn found<S: Sql>(
+/// Returns the thumbprint URI of the first key.
+fn create<S: Sql>(
     sql: &S,
     configured_seed: Option<[u8; 32]>,
     wire_version: WireVersion,
     randomness: &mut dyn Randomness,
-) -> Result<AgentKey, RegistryOpenError> {
+) -> Result<String, RegistryOpenError> {
     let (seed, kept) = match configured_seed {
         Some(seed) => (seed, Value::Null),
         None => {
@@ -162,13 +184,13 @@ fn found<S: Sql>(
             (seed, Value::from(seed.as_slice()))
         }
     };
-    let signer = AgentKey::from_seed(seed);
+    let signer = AgentKey::from_seed(seed).public_key().thumbprint_uri();
     sql.execute(
         "INSERT INTO foundation (id, schema_version, wire_version, signer, seed) VALUES (1, ?, ?, ?, ?)",
         &[
             Value::from(SCHEMA_VERSION),
             wire_version.to_string().into(),
-            signer.public_key().thumbprint_uri().into(),
+            signer.as_str().into(),
             kept,
         ],
     )?;

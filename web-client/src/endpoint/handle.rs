@@ -8,7 +8,7 @@ use conclave_conversation::address::{AddressError, Destination};
 use conclave_conversation::engine::{RequestId, SendRequest};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{Content, ContentPart, PostId};
-use conclave_crypto::{AgentCard, AgentName, WireVersions, canonical_json};
+use conclave_crypto::{AgentCard, AgentName, WireVersions, base64url, canonical_json};
 use futures_channel::oneshot;
 use futures_util::future::join_all;
 use wasm_bindgen::prelude::*;
@@ -132,9 +132,14 @@ impl Handle {
         Ok(card.map_err(|error| registry_failure(&error))?.is_some())
     }
 
-    /// The pinned key of the Registry, as a JWK.
+    /// The pinned key of the Registry, as a JWK with its rotations.
     pub fn registry_key(&self) -> JsValue {
-        to_js(&self.registry.signer().jwk())
+        let mut jwk = serde_json::json!({ "crv": "Ed25519", "kty": "OKP", "x": base64url::encode(self.registry.signer().as_bytes()) });
+        let rotations = base64url::encode(self.registry.keys().rotations());
+        if let (Some(members), false) = (jwk.as_object_mut(), rotations.is_empty()) {
+            members.insert("rotations".to_owned(), rotations.into());
+        }
+        to_js(&jwk)
     }
 
     /// Fails unless `jwk`, which a tab got from the Registry at its own address, is the pinned key.

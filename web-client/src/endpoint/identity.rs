@@ -14,7 +14,7 @@ use conclave_proto::conclave::registry::v1::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::registry::{Registry, open_failure};
+use super::registry::{Registry, RegistryError, open_failure};
 use crate::failure::{Failure, corrupt};
 use crate::observer::{Observer, Phase};
 use crate::platform::BrowserRandomness;
@@ -75,12 +75,13 @@ impl Identity {
         if is_retry {
             // A different deployment would use up the name and return a card that this store cannot use.
             let jwk = registry.current_signer().await;
-            registry.require_pinned(&jwk.map_err(|error| open_failure(&error))?)?;
+            registry.require_pinned(&jwk.map_err(RegistryError::at_open)?)?;
         }
         let bytes = register(&registry.transport, &row, &key, admission_token).await?;
         let card = registry
-            .verify(&bytes)
-            .map_err(|error| Failure::open("registry-untrusted", error))?;
+            .verify_received(&bytes)
+            .await
+            .map_err(RegistryError::at_open)?;
         let card = require_own(card, &key, name)?;
         store.put_local(Key::new([OWN_CARD]), bytes).await?;
         Ok(Identity { card, key })
@@ -156,6 +157,22 @@ fn refusal_failure(refusal: i32, name: &AgentName) -> Failure {
                 "the name {name} is registered to a key that this store does not have. The key is in another browser, under \
                  another page origin or `storageName`, or was deleted. Open the agent there, or choose another name"
             ),
+        ),
+        Ok(Refusal::NameReserved) => Failure::open(
+            "name-reserved",
+            format!("the operator has reserved the name {name}"),
+        ),
+        Ok(Refusal::NameSuspended) => Failure::open(
+            "name-suspended",
+            format!("the operator has suspended the name {name}"),
+        ),
+        Ok(Refusal::TokenRequired) => Failure::open(
+            "not-admitted",
+            format!("the name {name} needs its own `admissionToken`, which is missing, wrong or expired"),
+        ),
+        Ok(Refusal::NameNotClaimed) => Failure::open(
+            "name-not-claimed",
+            format!("the credential was not issued for the name {name}"),
         ),
         Ok(Refusal::KeyAlreadyRegistered) => Failure::open(
             "key-already-registered",

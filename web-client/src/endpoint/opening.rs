@@ -59,7 +59,7 @@ pub(crate) async fn open(
     let identity = Identity::open(&store, &registry, &name, options.admission_token(), &observer).await?;
 
     let rows = store.load().await?;
-    let local = Local::new(identity.card.clone(), identity.key, *registry.signer());
+    let local = Local::new(identity.card.clone(), identity.key, registry.keys().clone());
     let (engine, step) = verify(local, &rows, &observer)
         .await
         .map_err(|error| engine_failure(&error, store.unverified_since()))?;

@@ -1,22 +1,27 @@
 //! The endpoint's Registry client. Pins the Registry's key at first use and stores verified cards permanently.
 
-use std::cell::RefCell;
+use std::cell::{Cell, Ref, RefCell};
 use std::collections::HashMap;
 use std::rc::Rc;
 
 use conclave_conversation::store::Key;
-use conclave_crypto::{AgentCard, AgentId, AgentName, EncodedAgentCard, PublicJwk, PublicKey, WireVersions};
+use conclave_crypto::{
+    AgentCard, AgentId, AgentName, EncodedAgentCard, PublicJwk, PublicKey, RegistryKeys, WireVersions,
+};
 use conclave_proto::conclave::registry::v1::{
-    GetSignerRequest, LookupRequest, lookup_request::By, registry_service::GetSigner,
+    GetSignerRequest, GetSignerResponse, LookupRequest, lookup_request::By, registry_service::GetSigner,
     registry_service::Lookup,
 };
 
 use crate::failure::{Failure, corrupt};
+use crate::platform::now_ms;
 use crate::store::IndexedDbStore;
 use crate::transport::{CallError, ErrorKind, Transport};
 
 /// The store key under which the Registry's key is pinned.
 const SIGNER: &str = "registry-signer";
+/// The store key of the rotations that lead from the pinned key to its successors.
+const ROTATIONS: &str = "registry-rotations";
 /// The key prefix of the pinned cards in the store.
 const CARD: &str = "card";
 
@@ -33,11 +38,25 @@ pub(crate) enum RegistryError {
     Store(#[from] crate::store::StoreFailure),
 }
 
+impl RegistryError {
+    /// Converts the error to a failure of `Endpoint.open`.
+    pub(super) fn at_open(self) -> Failure {
+        match self {
+            Self::Unreachable(error) => open_failure(&error),
+            Self::Untrusted(_) => Failure::open("registry-untrusted", self),
+            Self::Store(failure) => failure.into(),
+        }
+    }
+}
+
 /// A Registry client with a cache of verified cards.
 pub(crate) struct Registry {
     pub(super) transport: Transport,
     store: Rc<IndexedDbStore>,
     signer: PublicKey,
+    keys: RefCell<RegistryKeys>,
+    /// When the Registry was last asked for its keys, in milliseconds since the epoch.
+    pub(super) keys_asked_ms: Cell<u64>,
     cards: RefCell<HashMap<AgentId, AgentCard>>,
 }
 
@@ -54,7 +73,9 @@ impl Registry {
             Some(bytes) => bytes,
             None => ask_for_signer(&transport)
                 .await
-                .map_err(|error| open_failure(&error))?,
+                .map_err(|error| open_failure(&error))?
+                .public_jwk
+                .to_vec(),
         };
         let key = PublicJwk::from_canonical_bytes(&jwk)
             .map(PublicJwk::public_key)
@@ -65,11 +86,16 @@ impl Registry {
         if !is_pinned {
             store.put_local(Key::new([SIGNER]), jwk).await?;
         }
-        let cards = pinned_cards(&store, &key).await?;
+        let mut keys = RegistryKeys::from(key);
+        keys.learn(&store.local(ROTATIONS).await?.unwrap_or_default())
+            .map_err(|_| corrupt("a stored key rotation does not verify"))?;
+        let cards = pinned_cards(&store, &keys).await?;
         Ok(Registry {
             transport,
             store,
             signer: key,
+            keys: RefCell::new(keys),
+            keys_asked_ms: Cell::new(0),
             cards: RefCell::new(cards),
         })
     }
@@ -79,9 +105,26 @@ impl Registry {
         &self.signer
     }
 
-    /// Asks the Registry for its key, as canonical JSON.
-    pub(crate) async fn current_signer(&self) -> Result<Vec<u8>, CallError> {
-        ask_for_signer(&self.transport).await
+    /// The pinned key and its known successors.
+    pub(crate) fn keys(&self) -> Ref<'_, RegistryKeys> {
+        self.keys.borrow()
+    }
+
+    /// Asks the Registry for its keys, and stores new successors of the pinned key. Returns its first key, as canonical
+    /// JSON.
+    pub(crate) async fn current_signer(&self) -> Result<Vec<u8>, RegistryError> {
+        self.keys_asked_ms.set(now_ms());
+        let answer = ask_for_signer(&self.transport).await?;
+        let mut keys = self.keys().clone();
+        // Another deployment's rotations do not verify. `require_pinned` reports that case.
+        if keys.learn(&answer.rotations) == Ok(true) {
+            // Stored before use: a store with a card of an unknown key would not open.
+            self.store
+                .put_local(Key::new([ROTATIONS]), keys.rotations().to_vec())
+                .await?;
+            self.keys.replace(keys);
+        }
+        Ok(answer.public_jwk.to_vec())
     }
 
     /// Fails with `registry-untrusted` unless `jwk` is the canonical JSON of the pinned key.
@@ -125,15 +168,27 @@ impl Registry {
         self.keep(card).await
     }
 
-    /// Verifies a card with the pinned key.
+    /// Verifies a card with the known keys.
     pub(crate) fn verify(&self, card: &[u8]) -> Result<AgentCard, RegistryError> {
-        verify(card, &self.signer).ok_or(RegistryError::Untrusted("the card does not verify"))
+        verify(card, &self.keys()).ok_or(RegistryError::Untrusted("the card does not verify"))
+    }
+
+    /// Verifies a card that the Registry has just sent. Its key may be newer than the known ones.
+    pub(crate) async fn verify_received(&self, card: &[u8]) -> Result<AgentCard, RegistryError> {
+        if let Ok(card) = self.verify(card) {
+            return Ok(card);
+        }
+        self.current_signer().await?;
+        self.verify(card)
     }
 
     async fn look_up(&self, by: By) -> Result<Option<AgentCard>, RegistryError> {
         let request = LookupRequest { by: Some(by) };
         let answer = self.transport.unary::<Lookup>(&request).await?;
-        answer.agent_card.map(|card| self.verify(&card)).transpose()
+        let Some(card) = answer.agent_card else {
+            return Ok(None);
+        };
+        self.verify_received(&card).await.map(Some)
     }
 
     /// Pins a card. Cards are pinned before use, so that a member's identity can never change.
@@ -155,26 +210,25 @@ fn names_key(expected: &str, key: &PublicKey) -> bool {
 
 async fn pinned_cards(
     store: &IndexedDbStore,
-    signer: &PublicKey,
+    keys: &RegistryKeys,
 ) -> Result<HashMap<AgentId, AgentCard>, Failure> {
     let mut cards = HashMap::default();
     for bytes in store.local_below(CARD).await? {
-        let card = verify(&bytes, signer).ok_or_else(|| corrupt("a pinned card does not verify"))?;
+        let card = verify(&bytes, keys).ok_or_else(|| corrupt("a pinned card does not verify"))?;
         cards.insert(card.agent_id(), card);
     }
     Ok(cards)
 }
 
-fn verify(card: &[u8], signer: &PublicKey) -> Option<AgentCard> {
+fn verify(card: &[u8], keys: &RegistryKeys) -> Option<AgentCard> {
     EncodedAgentCard::from_canonical_bytes(card)
         .ok()?
-        .verify(signer, &WireVersions::history())
+        .verify(keys, &WireVersions::history())
         .ok()
 }
 
-async fn ask_for_signer(transport: &Transport) -> Result<Vec<u8>, CallError> {
-    let answer = transport.unary::<GetSigner>(&GetSignerRequest {}).await?;
-    Ok(answer.public_jwk.to_vec())
+async fn ask_for_signer(transport: &Transport) -> Result<GetSignerResponse, CallError> {
+    transport.unary::<GetSigner>(&GetSignerRequest {}).await
 }
 
 /// Converts a failed Registry call to a failure of `Endpoint.open`.

@@ -16,12 +16,13 @@ use crate::{
 const TEST_FEATURE: &str = "test-panics";
 
 /// The hand-written scripts in `edge/js`. The first is the entry point.
-const SCRIPTS: [&str; 6] = [
+const SCRIPTS: [&str; 7] = [
     "entry.js",
     "instance.js",
     "object.js",
     "http.js",
     "platform.js",
+    "placement.js",
     "signatures.js",
 ];
 

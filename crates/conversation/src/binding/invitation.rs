@@ -5,11 +5,11 @@
 
 use conclave_crypto::agent_card::AgentCard;
 use conclave_crypto::identifiers::{AgentId, MessageId};
-use conclave_crypto::key::{AgentKey, PublicKey};
 use conclave_crypto::randomness::{Randomness, random_array};
 use conclave_crypto::sealed_body;
 use conclave_crypto::signed_message::{EncodedSignedMessage, SignedMessage};
 use conclave_crypto::wire_version::{WireVersion, WireVersions};
+use conclave_crypto::{AgentKey, TrustedKeys};
 
 use crate::membership::{Membership, MembershipError};
 use crate::values::{
@@ -114,7 +114,7 @@ pub fn open_invitation(
     inviter: &AgentCard,
     local: &AgentCard,
     key: &AgentKey,
-    registry: &PublicKey,
+    registry: &dyn TrustedKeys,
     live: &WireVersions,
     history: &WireVersions,
 ) -> Result<Invitation, InvitationError> {

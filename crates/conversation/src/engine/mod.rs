@@ -63,7 +63,7 @@ mod text;
 pub mod timing;
 mod vote;
 
-use conclave_crypto::{AgentCard, AgentKey, PublicKey, WireVersion, WireVersions};
+use conclave_crypto::{AgentCard, AgentKey, RegistryKeys, WireVersion, WireVersions};
 
 pub use effect::{
     ConversationStatus, Delivery, Effect, RecoveryPhase, RecoveryReason, RecoveryState, SendMode, SentPost,
@@ -86,8 +86,8 @@ pub struct Local {
     pub card: AgentCard,
     /// The local agent's key.
     pub key: AgentKey,
-    /// The pinned key of the Registry.
-    pub registry: PublicKey,
+    /// The pinned key of the Registry, and its successors.
+    pub registry: RegistryKeys,
     /// The version written into new intents, packets and envelopes.
     pub wire_version: WireVersion,
     /// The versions an outer envelope may carry.
@@ -96,13 +96,22 @@ pub struct Local {
     pub history: WireVersions,
 }
 
+impl Engine {
+    /// Accepts cards signed by any of `keys` from now on. They must include every key that was trusted before.
+    pub fn trust(&mut self, keys: &RegistryKeys) {
+        if self.shared.local.registry != *keys {
+            self.shared.local.registry = keys.clone();
+        }
+    }
+}
+
 impl Local {
     /// Creates a local identity with this build's wire versions.
-    pub fn new(card: AgentCard, key: AgentKey, registry: PublicKey) -> Self {
+    pub fn new(card: AgentCard, key: AgentKey, registry: impl Into<RegistryKeys>) -> Self {
         Local {
             card,
             key,
-            registry,
+            registry: registry.into(),
             wire_version: conclave_crypto::WIRE_VERSION,
             live: WireVersions::live(),
             history: WireVersions::history(),

@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use conclave_crypto::{PublicKey, UnverifiedSignature, WireVersions};
+use conclave_crypto::{TrustedKeys, UnverifiedSignature, WireVersions};
 
 use super::Local;
 use super::action_progress::staged_row_of_text;
@@ -23,7 +23,7 @@ use crate::verification::{
 
 /// The Registry key, accepted versions and cache used to verify stored rows.
 pub(super) struct Trust<'a> {
-    pub(super) registry: &'a PublicKey,
+    pub(super) registry: &'a dyn TrustedKeys,
     pub(super) history: &'a WireVersions,
     pub(super) memory: &'a mut EvidenceMemory,
 }

@@ -10,7 +10,7 @@
 
 mod error;
 
-use conclave_crypto::{PublicKey, WireVersions};
+use conclave_crypto::{RegistryKeys, WireVersions};
 
 pub use error::{ExportError, ExportProblem};
 
@@ -45,7 +45,7 @@ pub enum ExportLine {
 /// Verifies an export line by line.
 #[derive(Debug)]
 pub struct ExportVerifier {
-    registry: PublicKey,
+    registry: RegistryKeys,
     history: WireVersions,
     begin: ExportBegin,
     memory: EvidenceMemory,
@@ -66,9 +66,9 @@ enum State {
 
 impl ExportVerifier {
     /// Creates a verifier that trusts the key `registry` and accepts the versions in `history`.
-    pub fn new(registry: PublicKey, history: WireVersions, begin: ExportBegin) -> Self {
+    pub fn new(registry: impl Into<RegistryKeys>, history: WireVersions, begin: ExportBegin) -> Self {
         ExportVerifier {
-            registry,
+            registry: registry.into(),
             history,
             begin,
             memory: EvidenceMemory::default(),

@@ -10,6 +10,7 @@
 //! `docs/configuration.md` describes the variables for operators. A test checks it against the code.
 
 mod parse;
+mod placement;
 pub mod variables;
 mod warnings;
 
@@ -27,6 +28,7 @@ use conclave_registry::RegistryConfiguration;
 use conclave_topiclog::Configuration;
 use prost::Message as _;
 
+pub use placement::Placement;
 use variables::SettingsBuilder;
 pub use warnings::Warning;
 
@@ -43,6 +45,8 @@ pub struct Settings {
     pub backend: Rc<Configuration>,
     /// The Registry's settings.
     pub registry: RegistryConfiguration,
+    /// Where objects are created.
+    pub placement: Placement,
     /// The credentials that callers must present, if authentication is on.
     pub credentials: CredentialConfiguration,
     /// The settings for logs and metrics.

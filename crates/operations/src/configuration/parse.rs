@@ -1,5 +1,8 @@
 //! Parses the values of variables. Each error message is worded to follow the variable's name.
 
+use std::{fmt::Display, str::FromStr};
+
+use conclave_crypto::{AgentName, base64url};
 use conclave_identity::Handle;
 
 /// The longest identifier, in bytes (CONF-002).
@@ -69,6 +72,35 @@ pub(crate) fn names(value: &str) -> Result<Vec<String>, String> {
             _ => Err(format!("{name:?} is not the name part of a handle")),
         })
         .collect()
+}
+
+/// Parses a comma-separated list of agent names, which may be empty.
+pub(crate) fn agent_names(value: &str) -> Result<Vec<String>, String> {
+    let names = value.split(',').map(str::trim).filter(|_| !value.is_empty());
+    names
+        .map(|name| match name.parse::<AgentName>() {
+            Ok(_) => Ok(name.to_owned()),
+            Err(error) => Err(format!("{name:?}: {error}")),
+        })
+        .collect()
+}
+
+/// Parses a secret seed. The decoder's error is dropped, because it would reveal a character.
+pub(crate) fn seed(value: &str) -> Result<[u8; 32], String> {
+    base64url::decode_array(value).map_err(|_| "is not 32 bytes as unpadded base64url".to_owned())
+}
+
+/// Parses a value whose type has its own parser.
+pub(crate) fn typed<T: FromStr<Err: Display>>(value: &str) -> Result<T, String> {
+    T::from_str(value).map_err(|error| error.to_string())
+}
+
+/// Parses one of `choices`, or an empty string for none.
+pub(crate) fn one_of(value: &str, choices: &[&'static str]) -> Result<Option<&'static str>, String> {
+    match choices.iter().find(|choice| **choice == value) {
+        None if !value.is_empty() => Err(format!("{value:?} is not one of {}", choices.join(", "))),
+        found => Ok(found.copied()),
+    }
 }
 
 /// Parses a SemVer version or an empty string (CONF-067).

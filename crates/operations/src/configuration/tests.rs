@@ -119,6 +119,9 @@ fn a_value_that_is_no_value_is_refused_by_the_name_of_its_variable() {
         ("CONCLAVE_CHAIN_1_RPC_URL", "node.example"),
         ("CONCLAVE_RESTORED", "in two words"),
         ("CONCLAVE_REGISTRY_SEED", "short"),
+        ("CONCLAVE_REGISTRY_POLICY", "closed"),
+        ("CONCLAVE_REGISTRY_POLICY", "claim:sub"),
+        ("CONCLAVE_REGISTRY_RESERVED_NAMES", "Admin"),
         (
             "CONCLAVE_REGISTRY_SEED",
             "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=",

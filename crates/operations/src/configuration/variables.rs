@@ -8,14 +8,13 @@ use conclave_credentials::{
     configuration::{self as credentials, SigningKeys},
     key_set::KeySet,
 };
-use conclave_crypto::base64url;
 use conclave_envelope::Limits;
 use conclave_identity::{
     HandlePolicy,
     handle::{DEFAULT_MIN_NAME_LENGTH, DEFAULT_RESERVED_NAMES, MAX_NAME_LENGTH},
 };
 use conclave_proto::xmtp::backend::v1::{AuthConfiguration, auth_configuration::SigningKey};
-use conclave_registry::{AdmissionToken, RegistryConfiguration};
+use conclave_registry::{AdmissionToken, NamePolicy, RegistryConfiguration};
 use conclave_topiclog::{
     Configuration,
     chain_routes::ChainRoutes,
@@ -23,7 +22,9 @@ use conclave_topiclog::{
     routing::SHARD_COUNT_MAX,
 };
 
-use crate::configuration::{ConfigurationError, OPERATOR, Operations, PREFIX, Settings, Value, parse};
+use crate::configuration::{
+    ConfigurationError, OPERATOR, Operations, PREFIX, Placement, Settings, Value, parse,
+};
 
 /// The highest published limit on the members of a group.
 const GROUP_MEMBERS_MAX: u32 = 65_535;
@@ -123,11 +124,31 @@ const NAMED: &[(&str, Set)] = &[
         set(&mut builder.backend.mls.commit_log_enabled, parse::boolean(value))
     }),
     ("REGISTRY_SEED", |builder, value| {
-        // Drop the decoder's error, which would reveal a character of the secret.
-        let seed = base64url::decode_array(value)
-            .map(Some)
-            .map_err(|_| "is not 32 bytes as unpadded base64url".to_owned());
-        set(&mut builder.registry.signing_seed, seed)
+        set(&mut builder.registry.signing_seed, parse::seed(value).map(Some))
+    }),
+    ("REGISTRY_NEXT_SEED", |builder, value| {
+        set(&mut builder.registry.next_seed, parse::seed(value).map(Some))
+    }),
+    ("REGISTRY_POLICY", |builder, value| {
+        set(&mut builder.registry.policy, parse::typed(value))
+    }),
+    ("REGISTRY_RESERVED_NAMES", |builder, value| {
+        set(&mut builder.registry.reserved_names, parse::agent_names(value))
+    }),
+    ("REGISTRY_RATE", |builder, value| {
+        set(&mut builder.registry.rate, parse::typed(value))
+    }),
+    ("LOCATION_HINT", |builder, value| {
+        set(
+            &mut builder.placement.location_hint,
+            parse::one_of(value, Placement::LOCATION_HINTS),
+        )
+    }),
+    ("JURISDICTION", |builder, value| {
+        set(
+            &mut builder.placement.jurisdiction,
+            parse::one_of(value, Placement::JURISDICTIONS),
+        )
     }),
     ("REGISTRY_ADMISSION_TOKEN", |builder, value| {
         let token = AdmissionToken::parse(value)
@@ -180,6 +201,7 @@ pub(crate) struct SettingsBuilder {
     is_named: bool,
     backend: Configuration,
     registry: RegistryConfiguration,
+    placement: Placement,
     /// The credential variables, which can only be parsed together.
     credentials: Vec<(String, String)>,
     /// The name of a credential variable that is not a string. Ignored if authentication is off.
@@ -196,6 +218,7 @@ impl Default for SettingsBuilder {
             is_named: false,
             backend: Configuration::default(),
             registry: RegistryConfiguration::default(),
+            placement: Placement::default(),
             credentials: Vec::new(),
             unreadable_credential: None,
             operations: Operations::default(),
@@ -296,9 +319,20 @@ impl SettingsBuilder {
                 })?;
             }
         }
+        let verifies_tokens = credentials
+            .as_ref()
+            .is_some_and(|credentials| !matches!(credentials.signing_keys, SigningKeys::None));
+        if matches!(self.registry.policy, NamePolicy::Claim(_)) && !verifies_tokens {
+            return Err(ConfigurationError::Variable {
+                name: format!("{PREFIX}REGISTRY_POLICY"),
+                reason: "names a claim, but no keys are configured to verify tokens".to_owned(),
+            });
+        }
+        self.registry.rate = self.backend.limit_scale.rates(self.registry.rate);
         Ok(Settings {
             backend: Rc::new(self.backend),
             registry: self.registry,
+            placement: self.placement,
             credentials,
             operations: self.operations,
         })

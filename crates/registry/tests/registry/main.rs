@@ -1,7 +1,9 @@
 //! Tests the Registry through its RPCs, on SQLite.
 
 mod directory;
+mod names;
 mod opening;
 mod refused_requests;
 mod registration;
+mod rotation;
 mod support;

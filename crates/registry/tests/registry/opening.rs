@@ -6,10 +6,10 @@ use conclave_registry::{Registry, RegistryConfiguration, RegistryOpenError};
 use conclave_sql::{Sql, native::Database};
 
 /// A database file that outlives the Registry on it.
-struct File(std::path::PathBuf);
+pub(crate) struct File(std::path::PathBuf);
 
 impl File {
-    fn new(name: &str) -> Self {
+    pub(crate) fn new(name: &str) -> Self {
         let path = std::env::temp_dir().join(format!("conclave-registry-{}-{name}", std::process::id()));
         let file = Self(path);
         file.remove();
@@ -24,10 +24,22 @@ impl File {
         }
     }
 
-    fn open(&self, seed: Option<[u8; 32]>, randomness: u64) -> Result<TestRegistry, RegistryOpenError> {
+    pub(crate) fn database(&self) -> Database {
+        Database::open(&self.0).unwrap()
+    }
+
+    pub(crate) fn open_with(&self, configuration: RegistryConfiguration) -> TestRegistry {
+        Registry::open(self.database(), configuration, &mut SeededRandomness::new(1)).unwrap()
+    }
+
+    pub(crate) fn open(
+        &self,
+        seed: Option<[u8; 32]>,
+        randomness: u64,
+    ) -> Result<TestRegistry, RegistryOpenError> {
         let configuration = RegistryConfiguration {
             signing_seed: seed,
-            admission_token: None,
+            ..RegistryConfiguration::default()
         };
         let database = Database::open(&self.0).unwrap();
         Registry::open(database, configuration, &mut SeededRandomness::new(randomness))
@@ -100,7 +112,7 @@ fn a_storage_of_another_wire_version_is_refused() {
     let coming = "2027.101.0".parse().unwrap();
     let configuration = RegistryConfiguration {
         signing_seed: Some([1; 32]),
-        admission_token: None,
+        ..RegistryConfiguration::default()
     };
     let database = Database::open(&file.0).unwrap();
     let refused =
@@ -121,11 +133,11 @@ fn a_storage_of_another_schema_is_refused() {
     drop(file.open(Some([1; 32]), 1).unwrap());
     Database::open(&file.0)
         .unwrap()
-        .execute("UPDATE foundation SET schema_version = 3", &[])
+        .execute("UPDATE foundation SET schema_version = 4", &[])
         .unwrap();
     assert_eq!(
         file.open(Some([1; 32]), 1).unwrap_err(),
-        RegistryOpenError::SchemaVersion { stored: 3 }
+        RegistryOpenError::SchemaVersion { stored: 4 }
     );
 }
 
@@ -170,5 +182,26 @@ fn a_registry_of_another_version_issues_cards_in_it() {
     assert!(
         card.verify(&registry.signer(), &WireVersions::of(&[coming]))
             .is_ok()
+    );
+}
+
+#[test]
+fn the_migration_from_version_2_keeps_cards_and_deletes_refusals() {
+    let file = File::new("version-2");
+    let card = registered(&file.open(None, 1).unwrap(), 1, "alice-agent");
+    for statement in [
+        "UPDATE foundation SET schema_version = 2",
+        "DROP TABLE rotation",
+        "INSERT INTO operation VALUES (x'01', x'02', x'03', NULL, 1)",
+    ] {
+        file.database().execute(statement, &[]).unwrap();
+    }
+    assert_eq!(registered(&file.open(None, 2).unwrap(), 1, "alice-agent"), card);
+    assert_eq!(
+        file.database()
+            .query("SELECT 1 FROM operation", &[])
+            .unwrap()
+            .len(),
+        1
     );
 }

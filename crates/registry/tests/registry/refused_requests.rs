@@ -107,7 +107,12 @@ fn a_request_beyond_its_bound_is_not_read() {
     let long = vec![0; REQUEST_BYTES_MAX + 1];
     for path in [GetSigner::PATH, Register::PATH, Lookup::PATH, List::PATH] {
         let status = registry()
-            .handle(path, &long, NOW_NS, &mut SeededRandomness::new(1))
+            .handle(
+                path,
+                &from_worker(path, long.clone()),
+                NOW_NS,
+                &mut SeededRandomness::new(1),
+            )
             .unwrap_err();
         assert_eq!(status.code, Code::InvalidArgument);
     }
@@ -118,7 +123,12 @@ fn the_greatest_time_is_a_date_a_card_can_say() {
     let registry = registry();
     let request = prost::Message::encode_to_vec(&proven(&asking(1, 1, "alice-agent"), 1));
     let response = registry
-        .handle(Register::PATH, &request, u64::MAX, &mut SeededRandomness::new(1))
+        .handle(
+            Register::PATH,
+            &from_worker(Register::PATH, request),
+            u64::MAX,
+            &mut SeededRandomness::new(1),
+        )
         .unwrap();
     let response = <<Register as Rpc>::Response as prost::Message>::decode(&*response).unwrap();
     let Registered::Card(card) = outcome(&registry, response) else {
@@ -135,7 +145,7 @@ proptest! {
         let registry = registry();
         let path = [GetSigner::PATH, Register::PATH, Lookup::PATH, List::PATH][path];
         let written = registry.rows_written();
-        drop(registry.handle(path, &bytes, NOW_NS, &mut SeededRandomness::new(1)));
+        drop(registry.handle(path, &from_worker(path, bytes), NOW_NS, &mut SeededRandomness::new(1)));
         prop_assert_eq!(registry.rows_written(), written);
     }
 }

@@ -98,24 +98,24 @@ fn a_stored_operation_comes_before_the_key_and_the_key_before_the_name() {
 }
 
 #[test]
-fn a_stored_refusal_is_replayed_and_a_new_operation_decided_anew() {
+fn a_refusal_stores_nothing_and_is_decided_again() {
     let registry = registry();
     registered(&registry, 1, "alice-agent");
-    let taken = Registered::Refused(Refusal::NameTaken);
-    assert_eq!(register(&registry, &asking(2, 1, "alice-agent"), 2), taken);
-    // A new operation registers the key under another name. The old operation still gets its refusal.
-    assert!(matches!(
-        register(&registry, &asking(2, 2, "bob-agent"), 2),
-        Registered::Card(_)
-    ));
-    assert_eq!(register(&registry, &asking(2, 1, "alice-agent"), 2), taken);
-    let known = Registered::Refused(Refusal::KeyAlreadyRegistered);
-    assert_eq!(register(&registry, &asking(2, 3, "carol-agent"), 2), known);
-    assert_eq!(register(&registry, &asking(2, 3, "carol-agent"), 2), known);
-    assert_eq!(
-        register(&registry, &asking(2, 3, "dave-agent"), 2),
-        Registered::Refused(Refusal::IdempotencyConflict)
-    );
+    let written = registry.rows_written();
+    for (number, name, refusal) in [
+        (2, "alice-agent", Refusal::NameTaken),
+        (2, "admin", Refusal::NameReserved),
+        (2, "support", Refusal::NameReserved),
+        (1, "other-name", Refusal::KeyAlreadyRegistered),
+    ] {
+        assert_eq!(
+            register(&registry, &asking(number, 2, name), number),
+            Registered::Refused(refusal)
+        );
+    }
+    assert_eq!(registry.rows_written(), written);
+    // The same key and operation id as in the refused attempts.
+    registered(&registry, 2, "bob-agent");
 }
 
 #[test]
@@ -220,7 +220,7 @@ fn a_registration_writes_four_rows() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
-    /// For any sequence of attempts, a name has one card, a key has one card, and an operation has one answer.
+    /// For any sequence of attempts, a name has one card, a key has one card, and a successful operation keeps its card.
     #[test]
     fn names_keys_and_operations_are_each_given_once(
         attempts in proptest::collection::vec((1_u8..5, 1_u8..4, 0_usize..4), 1..30),
@@ -240,7 +240,7 @@ proptest! {
             if answer == Registered::Refused(Refusal::IdempotencyConflict) {
                 let (asked, _) = &by_operation[&(number, operation)];
                 prop_assert_ne!(*asked, name);
-            } else {
+            } else if matches!(answer, Registered::Card(_)) || by_operation.contains_key(&(number, operation)) {
                 let (asked, first) = by_operation.entry((number, operation)).or_insert_with(|| (name, format!("{answer:?}")));
                 prop_assert_eq!(*asked, name);
                 prop_assert_eq!(first, &format!("{answer:?}"));

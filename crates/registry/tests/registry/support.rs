@@ -8,6 +8,7 @@ use conclave_crypto::{
 use conclave_grpc_web::Status;
 use conclave_proto::{
     Rpc,
+    conclave::internal::v1::RegisterCall,
     conclave::registry::v1::{
         RegisterRequest, RegisterResponse,
         register_response::{Refusal, Result as Answer},
@@ -26,7 +27,7 @@ pub(crate) type TestRegistry = Registry<Database>;
 pub(crate) fn configured() -> RegistryConfiguration {
     RegistryConfiguration {
         signing_seed: Some([9; 32]),
-        admission_token: None,
+        ..RegistryConfiguration::default()
     }
 }
 
@@ -74,8 +75,57 @@ pub(crate) fn call_with<R: Rpc>(
     request: &R::Request,
     randomness: &mut dyn Randomness,
 ) -> Result<R::Response, Status> {
-    let response = registry.handle(R::PATH, &request.encode_to_vec(), NOW_NS, randomness)?;
+    let response = registry.handle(
+        R::PATH,
+        &from_worker(R::PATH, request.encode_to_vec()),
+        NOW_NS,
+        randomness,
+    )?;
     Ok(R::Response::decode(&*response).unwrap())
+}
+
+/// Wraps a request as the Worker does when nobody is charged.
+pub(crate) fn from_worker(path: &str, request: Vec<u8>) -> Vec<u8> {
+    if path != Register::PATH {
+        return request;
+    }
+    RegisterCall {
+        request: request.into(),
+        ..RegisterCall::default()
+    }
+    .encode_to_vec()
+}
+
+/// Builds the call that registers key `number` as `name`, from one fixed address.
+pub(crate) fn attempt(number: u8, name: &str, token: Option<&str>) -> RegisterCall {
+    let mut request = proven(&asking(number, number, name), number);
+    request.admission_token = token.map(str::to_owned);
+    RegisterCall {
+        request: request.encode_to_vec().into(),
+        caller: "ip:192.0.2.1".to_owned(),
+        claims: Vec::new(),
+    }
+}
+
+/// Sends a registration `seconds` after [`NOW_NS`].
+pub(crate) fn send(registry: &TestRegistry, call: &RegisterCall, seconds: u64) -> Result<Registered, Status> {
+    let mut randomness = SeededRandomness::new(rows(registry));
+    let response = registry.handle(
+        Register::PATH,
+        &call.encode_to_vec(),
+        NOW_NS + seconds * 1_000_000_000,
+        &mut randomness,
+    )?;
+    Ok(outcome(registry, RegisterResponse::decode(&*response).unwrap()))
+}
+
+/// Returns the card of a registration that must have succeeded.
+#[track_caller]
+pub(crate) fn card(result: Result<Registered, Status>) -> AgentCard {
+    match result {
+        Ok(Registered::Card(card)) => *card,
+        other => panic!("no card: {other:?}"),
+    }
 }
 
 /// Returns a seed that changes after each registration, so that agents get different ids.
@@ -92,7 +142,7 @@ pub(crate) enum Registered {
 
 pub(crate) fn verified(registry: &TestRegistry, bytes: &[u8]) -> AgentCard {
     let card = EncodedAgentCard::from_canonical_bytes(bytes).unwrap();
-    card.verify(&registry.signer(), &WireVersions::history()).unwrap()
+    card.verify(&registry.keys(), &WireVersions::history()).unwrap()
 }
 
 pub(crate) fn outcome(registry: &TestRegistry, response: RegisterResponse) -> Registered {

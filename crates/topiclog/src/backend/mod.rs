@@ -5,6 +5,7 @@
 //! - [`inboxes`]: serves GetInboxIds;
 //! - `wallets`: VerifySmartContractWalletSignatures;
 //! - [`notification`]: push and attachments, which are not supported;
+//! - [`registry`]: adds the caller to requests for the Registry;
 //! - [`health`]: the health protocol;
 //! - [`streams`]: opens streams;
 //! - [`routes`]: maps paths to RPCs.
@@ -16,6 +17,7 @@ mod inboxes;
 mod notification;
 mod publish;
 mod query;
+mod registry;
 mod routes;
 mod streams;
 mod validation;
@@ -186,7 +188,12 @@ impl<P: Platform> Backend<P> {
             Some(Route::GetInstance) => self.ask_sequencer("instance", context).await,
             Some(Route::GetStatus) => self.ask_sequencer("status", context).await,
             Some(Route::Registry) => self
-                .call(ObjectName::Registry, path, message.into(), context)
+                .call(
+                    ObjectName::Registry,
+                    path,
+                    registry::request(path, message, &context.caller),
+                    context,
+                )
                 .await
                 .map(Vec::from),
             Some(Route::VerifyWalletSignatures) => self.verify_wallet_signatures(message, context).await,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use conclave_crypto::{AgentId, EncodedSignedMessage, PublicKey, WireVersions};
+use conclave_crypto::{AgentId, EncodedSignedMessage, TrustedKeys, WireVersions};
 
 use crate::certificates::{EvidenceMemory, SignerMap};
 use crate::engine::error::Corruption;
@@ -68,7 +68,7 @@ pub fn reads(conversation_id: &ConversationId) -> Vec<Read> {
 pub fn read(
     rows: &Snapshot,
     conversation_id: &ConversationId,
-    registry: &PublicKey,
+    registry: &dyn TrustedKeys,
     history: &WireVersions,
 ) -> Result<Option<History>, Corruption> {
     let key = Key::of(conversation_id);

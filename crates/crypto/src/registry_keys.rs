@@ -1,0 +1,178 @@
+//! The keys that may sign agent cards: the Registry's first key, and each key that an earlier one has signed.
+//!
+//! The first key identifies a Registry for ever. A retired key stays trusted, because its cards are hashed into
+//! conversations and cannot be issued again. See `docs/decisions/0029-names-and-key-rotation.md`.
+
+use crate::key::{AgentKey, PublicKey, Signature};
+
+/// The length of a [`Rotation`], in bytes.
+pub const ROTATION_BYTES: usize = 128;
+
+/// The most rotations of one Registry.
+pub const ROTATIONS_MAX: usize = 64;
+
+/// How long a new key is published before it signs cards, in seconds. Keys fetched more recently verify every card.
+pub const ROTATION_NOTICE_SECONDS: u32 = 600;
+
+/// Precedes the two keys in the signed text. No JWS signing input starts like this.
+const DOMAIN: &[u8] = b"conclave/registry/v1/rotate\0";
+
+/// The old key (32 bytes), the new key (32 bytes), and the old key's signature over both.
+pub type Rotation = [u8; ROTATION_BYTES];
+
+/// Signs `new` as the successor of `old`.
+pub fn sign_rotation(old: &AgentKey, new: &PublicKey) -> Rotation {
+    let mut rotation = [0; ROTATION_BYTES];
+    let (keys, signature) = rotation.split_at_mut(64);
+    keys[..32].copy_from_slice(old.public_key().as_bytes());
+    keys[32..].copy_from_slice(new.as_bytes());
+    signature.copy_from_slice(old.sign(&[DOMAIN, keys].concat()).as_bytes());
+    rotation
+}
+
+/// One key or several that are trusted to sign agent cards.
+pub trait TrustedKeys {
+    /// The keys, oldest first.
+    fn keys(&self) -> &[PublicKey];
+}
+
+impl TrustedKeys for PublicKey {
+    fn keys(&self) -> &[PublicKey] {
+        std::slice::from_ref(self)
+    }
+}
+
+/// Why a rotation is not accepted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RotationError {
+    /// The bytes are not two keys and a signature.
+    #[error("a key rotation is malformed")]
+    Malformed,
+    /// The old key is unknown, or the signature is not its signature.
+    #[error("a key rotation is not signed by a trusted key")]
+    Untrusted,
+    /// There are [`ROTATIONS_MAX`] rotations already.
+    #[error("there are too many key rotations")]
+    TooMany,
+}
+
+/// A Registry's first key, and the verified rotations that follow from it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RegistryKeys {
+    /// Never empty.
+    keys: Vec<PublicKey>,
+    rotations: Vec<u8>,
+}
+
+impl From<PublicKey> for RegistryKeys {
+    fn from(first: PublicKey) -> Self {
+        Self {
+            keys: vec![first],
+            rotations: Vec::new(),
+        }
+    }
+}
+
+impl TrustedKeys for RegistryKeys {
+    fn keys(&self) -> &[PublicKey] {
+        &self.keys
+    }
+}
+
+impl RegistryKeys {
+    /// The key that identifies the Registry.
+    pub fn first(&self) -> PublicKey {
+        self.keys[0]
+    }
+
+    /// The key that was learned last.
+    pub fn newest(&self) -> PublicKey {
+        self.keys[self.keys.len() - 1]
+    }
+
+    /// The rotations one after another, as [`learn`](Self::learn) reads them.
+    pub fn rotations(&self) -> &[u8] {
+        &self.rotations
+    }
+
+    /// Verifies zero or more concatenated rotations and trusts their new keys. Returns whether any key was new.
+    ///
+    /// Any trusted key may sign a rotation, because a Registry that was restored from a backup rotates an older key again.
+    ///
+    /// # Errors
+    /// [`RotationError`] for the first invalid rotation. Those before it are kept.
+    pub fn learn(&mut self, rotations: &[u8]) -> Result<bool, RotationError> {
+        let known = self.keys.len();
+        for rotation in rotations.chunks(ROTATION_BYTES) {
+            let (old, new, signature) = parse(rotation).ok_or(RotationError::Malformed)?;
+            if self.keys.contains(&new) {
+                continue;
+            }
+            if self.keys.len() > ROTATIONS_MAX {
+                return Err(RotationError::TooMany);
+            }
+            let signed = [DOMAIN, &rotation[..64]].concat();
+            if !self.keys.contains(&old) || old.verify(&signed, &signature).is_err() {
+                return Err(RotationError::Untrusted);
+            }
+            self.keys.push(new);
+            self.rotations.extend_from_slice(rotation);
+        }
+        Ok(self.keys.len() > known)
+    }
+}
+
+fn parse(rotation: &[u8]) -> Option<(PublicKey, PublicKey, Signature)> {
+    let (old, rest) = rotation.split_first_chunk()?;
+    let (new, signature) = rest.split_first_chunk()?;
+    Some((
+        PublicKey::from_bytes(*old).ok()?,
+        PublicKey::from_bytes(*new).ok()?,
+        Signature::from_bytes(signature.try_into().ok()?).ok()?,
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn key(number: u8) -> PublicKey {
+        AgentKey::from_seed([number; 32]).public_key()
+    }
+
+    fn rotation(old: u8, new: u8) -> Rotation {
+        sign_rotation(&AgentKey::from_seed([old; 32]), &key(new))
+    }
+
+    #[test]
+    fn a_key_is_trusted_only_after_a_trusted_key_has_signed_it() {
+        let mut keys = RegistryKeys::from(key(0));
+        assert_eq!(keys.learn(&rotation(1, 2)), Err(RotationError::Untrusted));
+        let all = [rotation(0, 1), rotation(1, 2), rotation(0, 3)].concat();
+        assert_eq!(keys.learn(&all), Ok(true));
+        assert_eq!(keys.learn(&all), Ok(false));
+        assert_eq!(keys.keys(), [0, 1, 2, 3].map(key));
+        assert_eq!(keys.rotations(), all);
+    }
+
+    #[test]
+    fn a_changed_or_shortened_rotation_adds_no_key() {
+        let mut keys = RegistryKeys::from(key(0));
+        let valid = rotation(0, 1);
+        for index in 0..ROTATION_BYTES {
+            let mut changed = valid;
+            changed[index] ^= 1;
+            assert!(keys.learn(&changed).is_err(), "{index}");
+            assert_ne!(keys.learn(&valid[..index]), Ok(true));
+        }
+        assert_eq!(keys.keys(), [key(0)]);
+    }
+
+    #[test]
+    fn the_number_of_rotations_is_limited() {
+        let mut keys = RegistryKeys::from(key(0));
+        let all: Vec<u8> = (0..70).flat_map(|old| rotation(old, old + 1)).collect();
+        assert_eq!(keys.learn(&all), Err(RotationError::TooMany));
+        assert_eq!(keys.keys().len(), ROTATIONS_MAX + 1);
+    }
+}

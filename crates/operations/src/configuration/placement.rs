@@ -1,0 +1,44 @@
+//! Where Cloudflare creates a deployment's objects.
+
+/// The place for new objects. An object never moves, so the first call to it decides.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Placement {
+    /// The preferred region. Without it, an object is created near its first caller.
+    pub location_hint: Option<&'static str>,
+    /// The legal area that objects must stay in.
+    pub jurisdiction: Option<&'static str>,
+}
+
+impl Placement {
+    pub(crate) const LOCATION_HINTS: &[&str] = &[
+        "wnam", "enam", "sam", "weur", "eeur", "apac", "apac-ne", "apac-se", "oc", "afr", "me",
+    ];
+    pub(crate) const JURISDICTIONS: &[&str] = &["eu", "us", "fedramp", "fedramp-high"];
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::configuration::{Settings, Value};
+
+    #[test]
+    fn only_known_places_are_accepted() {
+        let read = |hint: &str, jurisdiction: &str| {
+            let variables = [
+                ("CONCLAVE_IDENTIFIER", "x"),
+                ("CONCLAVE_LOCATION_HINT", hint),
+                ("CONCLAVE_JURISDICTION", jurisdiction),
+            ];
+            let settings = Settings::from_variables(
+                variables.map(|(name, text)| (name, Value::Text(text.to_owned()))),
+                0,
+            );
+            settings
+                .ok()
+                .map(|Settings { placement, .. }| (placement.location_hint, placement.jurisdiction))
+        };
+        assert_eq!(read("weur", "eu"), Some((Some("weur"), Some("eu"))));
+        assert_eq!(read("", ""), Some((None, None)));
+        assert_eq!(read("eu", ""), None);
+        assert_eq!(read("", "EU"), None);
+    }
+}

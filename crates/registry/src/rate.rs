@@ -1,0 +1,50 @@
+//! Limits how many names each caller registers. The count is stored, because an idle Registry loses its memory.
+//!
+//! Only a successful registration writes a row, so there are never more rows than agents.
+
+use crate::{Registry, failure::Failure};
+use conclave_limits::{Rates, rate_limited};
+use conclave_sql::Sql;
+
+/// The category in the status of a refused registration.
+const CATEGORY: &str = "register";
+
+/// For each rate, the time at which the caller's registrations are earned back: nanoseconds, 8 bytes, big-endian.
+pub(crate) struct Charge(Vec<u8>);
+
+impl<S: Sql> Registry<S> {
+    /// Fails if `caller` must wait. Otherwise returns the state to store after one more registration, if it is counted.
+    pub(crate) fn check_rate(&self, caller: &str, now_ns: u64) -> Result<Option<Charge>, Failure> {
+        let rates = self.configuration.rate;
+        if caller.is_empty() || rates == Rates::UNLIMITED {
+            return Ok(None);
+        }
+        let rows = self.sql.query(
+            "SELECT earned FROM registration_rate WHERE caller = ?",
+            &[caller.into()],
+        )?;
+        let stored = rows
+            .first()
+            .map(|row| row.blob(0))
+            .transpose()?
+            .unwrap_or_default();
+        let (mut charged, mut wait_ns) = (Vec::new(), 0);
+        for (index, rate) in rates.iter().enumerate() {
+            let earned = stored.get(index * 8..).and_then(<[u8]>::first_chunk);
+            let earned_ns = earned.map_or(0, |bytes| u64::from_be_bytes(*bytes)).max(now_ns);
+            wait_ns = rate.wait_ns(earned_ns - now_ns, 1).max(wait_ns);
+            charged.extend(earned_ns.saturating_add(rate.earning_ns(1)).to_be_bytes());
+        }
+        if wait_ns > 0 {
+            return Err(Failure(rate_limited(CATEGORY, wait_ns.div_ceil(1_000_000))));
+        }
+        Ok(Some(Charge(charged)))
+    }
+
+    pub(crate) fn store_charge(&self, caller: &str, charge: &Charge) -> Result<(), Failure> {
+        Ok(self.sql.execute(
+            "INSERT INTO registration_rate (caller, earned) VALUES (?, ?) ON CONFLICT DO UPDATE SET earned = excluded.earned",
+            &[caller.into(), charge.0.as_slice().into()],
+        )?)
+    }
+}

@@ -1,0 +1,77 @@
+//! Suspends names. A suspended name cannot be looked up or registered, and the Worker refuses its agent's proofs.
+
+use crate::{Registry, failure::Failure};
+use conclave_crypto::{AgentId, AgentName};
+use conclave_grpc_web::Status;
+use conclave_limits::CallerId;
+use conclave_sql::Sql;
+
+/// The most suspended names. Every isolate keeps the list in memory.
+pub const SUSPENDED_NAMES_MAX: u64 = 10_000;
+
+impl<S: Sql> Registry<S> {
+    /// Suspends `name`, which need not be registered. Returns `false` if it was suspended already.
+    ///
+    /// # Errors
+    /// `FAILED_PRECONDITION` if [`SUSPENDED_NAMES_MAX`] names are suspended, and `INTERNAL` if storage fails.
+    pub fn suspend(&self, name: &AgentName) -> Result<bool, Status> {
+        if self.is_suspended(name)? {
+            return Ok(false);
+        }
+        if self.count("SELECT count(*) FROM suspension")? >= SUSPENDED_NAMES_MAX {
+            return Err(Status::failed_precondition(format!(
+                "at most {SUSPENDED_NAMES_MAX} names can be suspended"
+            )));
+        }
+        self.write(|| {
+            Ok(self
+                .sql
+                .execute("INSERT INTO suspension VALUES (?)", &[name.as_str().into()])?)
+        })?;
+        Ok(true)
+    }
+
+    /// Ends the suspension of `name`. Returns `false` if it was not suspended.
+    ///
+    /// # Errors
+    /// `INTERNAL` if storage fails.
+    pub fn resume(&self, name: &AgentName) -> Result<bool, Status> {
+        self.write(|| {
+            self.exists(
+                "DELETE FROM suspension WHERE agent_name = ? RETURNING 1",
+                &[name.as_str().into()],
+            )
+        })
+    }
+
+    /// The suspended names, in alphabetical order.
+    ///
+    /// # Errors
+    /// `INTERNAL` if storage fails.
+    pub fn suspended_names(&self) -> Result<Vec<String>, Status> {
+        let rows = self
+            .sql
+            .query("SELECT agent_name FROM suspension ORDER BY 1", &[]);
+        rows.and_then(|rows| rows.iter().map(|row| row.text(0).map(str::to_owned)).collect())
+            .map_err(|error| Failure::from(error).into())
+    }
+
+    pub(crate) fn is_suspended(&self, name: &AgentName) -> Result<bool, Failure> {
+        self.exists(
+            "SELECT 1 FROM suspension WHERE agent_name = ?",
+            &[name.as_str().into()],
+        )
+    }
+
+    /// The agents of the suspended names, each as the text of its [`CallerId`].
+    pub(crate) fn suspended_agents(&self) -> Result<Vec<String>, Failure> {
+        // CROSS JOIN makes SQLite scan the short table.
+        let rows = self.sql.query(
+            "SELECT agent_id FROM suspension CROSS JOIN agent USING (agent_name)",
+            &[],
+        )?;
+        rows.iter()
+            .map(|row| Ok(CallerId::agent(AgentId::from_bytes(row.array(0)?)).to_string()))
+            .collect()
+    }
+}

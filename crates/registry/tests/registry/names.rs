@@ -1,0 +1,202 @@
+//! Tests who may register which name: policies, one-time tokens, suspension and the rate.
+
+use crate::{opening::File, support::*};
+use conclave_crypto::randomness::SeededRandomness;
+use conclave_grpc_web::{Code, Status};
+use conclave_limits::retry_delay_ms;
+use conclave_proto::conclave::{
+    internal::v1::{AccessList, register_call::Claim},
+    registry::v1::{
+        ListRequest, LookupRequest,
+        lookup_request::By,
+        register_response::Refusal,
+        registry_service::{List, Lookup},
+    },
+};
+use conclave_registry::{ACCESS_METHOD, AdmissionToken, NamePolicy, Registry, RegistryConfiguration};
+use conclave_sql::native::Database;
+use prost::Message;
+
+fn registry_with(change: impl FnOnce(&mut RegistryConfiguration)) -> TestRegistry {
+    let mut configuration = configured();
+    change(&mut configuration);
+    Registry::open(
+        Database::in_memory().unwrap(),
+        configuration,
+        &mut SeededRandomness::new(1),
+    )
+    .unwrap()
+}
+
+/// Issues a token that is valid for a minute.
+fn token(registry: &TestRegistry, name: &str) -> Result<String, Status> {
+    registry.issue_token(
+        &name.parse().unwrap(),
+        60,
+        NOW_NS,
+        &mut SeededRandomness::new(registry.rows_written()),
+    )
+}
+
+#[track_caller]
+fn assert_refused(result: Result<Registered, Status>, refusal: Refusal) {
+    assert_eq!(result.unwrap(), Registered::Refused(refusal));
+}
+
+#[test]
+fn a_token_registers_its_own_name_once_before_it_expires() {
+    let registry = registry_with(|configuration| configuration.policy = NamePolicy::Token);
+    let (replaced, valid) = (
+        token(&registry, "alice").unwrap(),
+        token(&registry, "alice").unwrap(),
+    );
+    let valid = Some(valid.as_str());
+    for (name, token, seconds) in [
+        ("alice", None, 0),
+        ("alice", Some(&*replaced), 0),
+        ("bob", valid, 0),
+        ("alice", valid, 60),
+    ] {
+        assert_refused(
+            send(&registry, &attempt(1, name, token), seconds),
+            Refusal::TokenRequired,
+        );
+    }
+    let first = card(send(&registry, &attempt(1, "alice", valid), 59));
+    assert_eq!(
+        card(send(&registry, &attempt(1, "alice", valid), 99)),
+        first,
+        "a retry"
+    );
+    assert_refused(
+        send(&registry, &attempt(2, "alice", valid), 59),
+        Refusal::NameTaken,
+    );
+    assert_eq!(
+        token(&registry, "alice").unwrap_err().code,
+        Code::FailedPrecondition
+    );
+}
+
+#[test]
+fn a_token_opens_a_reserved_name_without_the_shared_token() {
+    let registry = registry_with(|configuration| {
+        configuration.admission_token = AdmissionToken::parse("let-me-in").ok()
+    });
+    assert_refused(
+        send(&registry, &attempt(1, "admin", Some("let-me-in")), 0),
+        Refusal::NameReserved,
+    );
+    let call = attempt(1, "admin", Some(&token(&registry, "admin").unwrap()));
+    assert_eq!(card(send(&registry, &call, 0)), card(send(&registry, &call, 1)));
+}
+
+#[test]
+fn a_name_is_reserved_while_its_token_is_valid() {
+    let registry = registry();
+    token(&registry, "alice").unwrap();
+    assert_refused(
+        send(&registry, &attempt(1, "alice", None), 59),
+        Refusal::NameReserved,
+    );
+    card(send(&registry, &attempt(1, "alice", None), 60));
+}
+
+#[test]
+fn only_the_configured_claim_with_the_exact_name_registers() {
+    let registry = registry_with(|configuration| configuration.policy = "claim:nickname".parse().unwrap());
+    let claim = |wanted, name: &str, value: &str| {
+        let mut call = attempt(1, wanted, None);
+        call.claims.push(Claim {
+            name: name.to_owned(),
+            value: value.to_owned(),
+        });
+        send(&registry, &call, 0)
+    };
+    for (name, value) in [("sub", "alice"), ("nickname", "Alice"), ("nickname", "bob")] {
+        assert_refused(claim("alice", name, value), Refusal::NameNotClaimed);
+    }
+    assert_refused(claim("admin", "nickname", "admin"), Refusal::NameReserved);
+    card(claim("alice", "nickname", "alice"));
+}
+
+#[test]
+fn a_suspended_name_is_hidden_and_listed_for_the_worker_until_it_is_resumed() {
+    let registry = registry();
+    let alice = registered(&registry, 1, "alice");
+    let observe = || {
+        let found = [
+            By::AgentName("alice".to_owned()),
+            By::AgentId(alice.agent_id().to_string()),
+        ]
+        .map(|by| {
+            call::<Lookup>(&registry, &LookupRequest { by: Some(by) })
+                .unwrap()
+                .agent_card
+                .is_some()
+        });
+        let listed = call::<List>(&registry, &ListRequest::default())
+            .unwrap()
+            .agent_cards
+            .len();
+        let access = registry
+            .handle(ACCESS_METHOD, &[], NOW_NS, &mut SeededRandomness::new(1))
+            .unwrap();
+        (found, listed, AccessList::decode(&*access).unwrap().suspended)
+    };
+    for (number, name) in [(1, "alice"), (2, "unused")] {
+        assert_eq!(
+            [(); 2].map(|()| registry.suspend(&name.parse().unwrap()).unwrap()),
+            [true, false]
+        );
+        assert_refused(
+            send(&registry, &attempt(number, name, None), 0),
+            Refusal::NameSuspended,
+        );
+    }
+    assert_eq!(
+        observe(),
+        ([false; 2], 0, vec![format!("agent:{}", alice.agent_id())])
+    );
+    assert_eq!(
+        [(); 2].map(|()| registry.resume(alice.agent_name()).unwrap()),
+        [true, false]
+    );
+    assert_eq!(observe(), ([true; 2], 1, Vec::new()));
+    assert_eq!(registry.suspended_names().unwrap(), ["unused"]);
+    assert_eq!(registry.agent_count().unwrap(), 1);
+}
+
+#[test]
+fn the_rate_counts_only_new_cards_of_one_caller_and_survives_a_restart() {
+    let file = File::new("rate");
+    let open = || {
+        file.open_with(RegistryConfiguration {
+            rate: "2/60,3/3600".parse().unwrap(),
+            ..configured()
+        })
+    };
+    let register = |number, seconds| {
+        send(
+            &open(),
+            &attempt(number, &format!("name-{number}"), None),
+            seconds,
+        )
+    };
+    assert_refused(
+        send(&open(), &attempt(1, "admin", None), 0),
+        Refusal::NameReserved,
+    );
+    for number in [1, 1, 2, 2] {
+        card(register(number, 0));
+    }
+    assert_eq!(retry_delay_ms(&register(3, 0).unwrap_err()), Some(30_000));
+    card(register(3, 30));
+    assert_eq!(retry_delay_ms(&register(4, 200).unwrap_err()), Some(1_000_000));
+
+    let mut other = attempt(5, "other", None);
+    other.caller = "ip:192.0.2.2".to_owned();
+    card(send(&open(), &other, 30));
+    let invited = attempt(6, "invited", Some(&token(&open(), "invited").unwrap()));
+    card(send(&open(), &invited, 30));
+}
