@@ -7,7 +7,7 @@ import { chromium } from "playwright-core";
 import { LAUNCH } from "../tests/support/browser.mjs";
 import { Deployment, temporaryFolder } from "../tests/support/deployment.mjs";
 import { isQuick, report } from "./support/figures.mjs";
-import { median } from "./support/load.mjs";
+import { RAISED_LIMITS, median } from "./support/load.mjs";
 
 const TURNS = isQuick ? 2 : 5;
 const TURN_MS = isQuick ? 2_000 : 6_000;
@@ -162,7 +162,7 @@ async function memory(page) {
   return { module: module / MIB, heap: (usedSize + backingStorageSize - Math.min(backingStorageSize, module)) / MIB };
 }
 
-const deployment = await Deployment.start();
+const deployment = await Deployment.start({ variables: RAISED_LIMITS });
 const profile = temporaryFolder();
 // Keep the profile on disk. In memory, durable transactions would cost nothing.
 const context = await chromium.launchPersistentContext(profile.path, LAUNCH);

@@ -7,7 +7,7 @@ import * as envelopes from "../tests/support/envelopes.mjs";
 import { isQuick, report } from "./support/figures.mjs";
 import { startFloor } from "./support/floor.mjs";
 import { Connection } from "./support/http.mjs";
-import { Side, addressOf, median } from "./support/load.mjs";
+import { RAISED_LIMITS, Side, addressOf, median } from "./support/load.mjs";
 import * as requests from "./support/requests.mjs";
 
 const STEPS = isQuick ? [100, 10_000] : [100, 10_000, 1_000_000];
@@ -55,7 +55,7 @@ async function cost(address, name, next) {
 
 try {
   for (const what of ["envelopes on one topic", "topics of one envelope"]) {
-    const deployment = await Deployment.start({ shards: 1, direct: true });
+    const deployment = await Deployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
     try {
       const address = addressOf(deployment);
       const [hot] = requests.groups(1);

@@ -4,7 +4,7 @@ import { Deployment } from "../tests/support/deployment.mjs";
 import * as envelopes from "../tests/support/envelopes.mjs";
 import { MEASURES, compare } from "./support/figures.mjs";
 import { startFloor } from "./support/floor.mjs";
-import { addressOf } from "./support/load.mjs";
+import { RAISED_LIMITS, addressOf } from "./support/load.mjs";
 import * as requests from "./support/requests.mjs";
 
 const BODY_BYTES = 1024;
@@ -52,7 +52,7 @@ try {
     return { port: floor.port, pid: floor.pid, next: () => fresh.take(), expect: requests.expectStatusOk };
   };
   for (const shards of [1, 16]) {
-    const deployment = await Deployment.start({ shards, direct: true });
+    const deployment = await Deployment.start({ shards, variables: RAISED_LIMITS, direct: true });
     const on = (next) => ({ ...addressOf(deployment), next, expect: requests.expectSuccess });
     const where = shards === 1 ? "one shard" : `${shards} shards`;
     const goals = shards === 1 ? { 1: 0.6, 64: 1.2 } : { 1: null, 64: 0.8 };

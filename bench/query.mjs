@@ -5,7 +5,7 @@ import * as envelopes from "../tests/support/envelopes.mjs";
 import { MEASURES, compare } from "./support/figures.mjs";
 import { startFloor } from "./support/floor.mjs";
 import { Connection } from "./support/http.mjs";
-import { addressOf } from "./support/load.mjs";
+import { RAISED_LIMITS, addressOf } from "./support/load.mjs";
 import * as requests from "./support/requests.mjs";
 
 const BODY_BYTES = 1024;
@@ -37,7 +37,7 @@ async function lengthOf(port, request) {
 const floor = await startFloor();
 try {
   for (const shards of [1, 16]) {
-    const deployment = await Deployment.start({ shards, direct: true });
+    const deployment = await Deployment.start({ shards, variables: RAISED_LIMITS, direct: true });
     const { port, pid } = addressOf(deployment);
     const where = shards === 1 ? "one shard" : `${shards} shards`;
     try {

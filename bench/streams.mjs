@@ -10,7 +10,7 @@ import { isQuick, report } from "./support/figures.mjs";
 import { startFloor } from "./support/floor.mjs";
 import { Connection } from "./support/http.mjs";
 import { Listener } from "./support/listener.mjs";
-import { addressOf, median } from "./support/load.mjs";
+import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
 import * as requests from "./support/requests.mjs";
 
 const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
@@ -31,7 +31,7 @@ const IDLE_KEEPALIVES = 120;
 
 const text = requests.payload(BODY_BYTES);
 /** Prevents Pings, which would be counted as deliveries. */
-const variables = { CONCLAVE_KEEPALIVE_INTERVAL_MS: "3600000", CONCLAVE_MAX_PONG_WAIT_MS: "7200000" };
+const variables = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: "3600000", CONCLAVE_MAX_PONG_WAIT_MS: "7200000" };
 
 const subscribeRequest = (request) => frame(Buffer.from(encode("xmtp.backend.v1.SubscribeRequest", { request })));
 const updateOf = (groups) => {
@@ -193,7 +193,7 @@ async function slowReaders() {
 
 /** Counts the requests, messages and alarms that reach a shard while its streams are idle. */
 async function idle() {
-  const keepalive = { CONCLAVE_KEEPALIVE_INTERVAL_MS: String(IDLE_KEEPALIVE_MS) };
+  const keepalive = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: String(IDLE_KEEPALIVE_MS) };
   const deployment = await Deployment.start({ shards: 1, testBuild: true, variables: keepalive, direct: true });
   try {
     const activity = async () => Number((await request(deployment.url, "/fail/shard/activity", { method: "GET" })).body);

@@ -43,13 +43,13 @@ export function report({ what, floor, backend, ratio, cpuRatio, goal, isMoreBett
 }
 
 /** Runs `floor` and `backend` (both options for `Side.open`) alternately and reports the medians. */
-export async function compare(what, { measure, goal = null, floor, backend }) {
+export async function compare(what, { measure, goal = null, floor, backend, turnCount = TURNS, turnMs = TURN_MS, warmUpMs = WARM_UP_MS }) {
   const sides = [await Side.open(floor), await Side.open(backend)];
   const turns = [];
   try {
-    for (const side of sides) await side.run(WARM_UP_MS);
-    for (let turn = 0; turn < TURNS; turn += 1) {
-      turns.push([await sides[0].run(TURN_MS), await sides[1].run(TURN_MS)]);
+    for (const side of sides) await side.run(warmUpMs);
+    for (let turn = 0; turn < turnCount; turn += 1) {
+      turns.push([await sides[0].run(turnMs), await sides[1].run(turnMs)]);
     }
   } finally {
     for (const side of sides) side.close();

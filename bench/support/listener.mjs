@@ -58,7 +58,7 @@ export class Listener {
         resolve(listener);
       });
       const lines = [
-        `GET ${path} HTTP/1.1`, "Host: bench", "Upgrade: websocket", "Connection: Upgrade",
+        `GET ${path} HTTP/1.1`, "Host: localhost", "Upgrade: websocket", "Connection: Upgrade",
         "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==", "Sec-WebSocket-Version: 13",
       ];
       connection.write(`${lines.join("\r\n")}\r\n\r\n`);

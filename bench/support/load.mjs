@@ -3,6 +3,9 @@
 import { cpuMs } from "./cpu.mjs";
 import { Connection } from "./http.mjs";
 
+/** Variables under which every limit is counted and none is reached. */
+export const RAISED_LIMITS = { CONCLAVE_LIMITS_FACTOR: 10_000 };
+
 /** The middle value of a list. */
 export function median(values) {
   const sorted = [...values].sort((one, other) => one - other);

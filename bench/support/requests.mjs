@@ -41,13 +41,13 @@ export class Fresh {
 }
 
 /** Encodes a unary call. */
-export function unary(path, type, fields) {
-  return post(path, HEADERS, frame(Buffer.from(encode(type, fields))));
+export function unary(path, type, fields, headers) {
+  return post(path, { ...HEADERS, ...headers }, frame(Buffer.from(encode(type, fields))));
 }
 
 /** Builds a Publish request. The envelopes' payloads must come from `payload`. */
-export function publish(list) {
-  const bytes = unary("/xmtp.backend.v1.PublishService/Publish", "xmtp.backend.v1.PublishRequest", { envelopes: list });
+export function publish(list, headers) {
+  const bytes = unary("/xmtp.backend.v1.PublishService/Publish", "xmtp.backend.v1.PublishRequest", { envelopes: list }, headers);
   return new Fresh(bytes);
 }
 

@@ -55,15 +55,6 @@ impl Refusal {
             Self::NoKeys => Status::unavailable("the keys that tokens are signed with cannot be had"),
         }
     }
-
-    /// The HTTP status any other caller gets.
-    pub(crate) fn http_status(self) -> u16 {
-        match self {
-            Self::Rejected(rejection) if rejection.is_permission() => 403,
-            Self::Rejected(_) => 401,
-            Self::NoKeys => 503,
-        }
-    }
 }
 
 /// Returns a request's credential in the form of an `authorization` header. On a WebSocket, where a page cannot set

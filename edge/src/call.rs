@@ -3,12 +3,12 @@
 use std::{rc::Rc, time::Duration};
 
 use bytes::Bytes;
-use conclave_credentials::{Caller, public_path};
 use conclave_grpc_web::{
     Code, Encoding, Status,
     cors::{self, EXPECTED_ROUTER_INSTANCE_HEADER},
     server::{self, Accepted, Refusal, RequestHead, UnaryRequest},
 };
+use conclave_limits::Caller;
 use conclave_operations::configuration::Settings;
 use conclave_operations::telemetry::Route;
 use conclave_proto::{Rpc as _, RpcKind, xmtp::backend::v1::configuration_service::GetConfiguration};
@@ -31,7 +31,7 @@ pub(crate) struct Call {
     pub(crate) path: String,
     pub(crate) platform: WorkerPlatform,
     pub(crate) recording: Recording,
-    pub(crate) caller: conclave_limits::Caller,
+    pub(crate) caller: Caller,
     kind: Option<RpcKind>,
 }
 
@@ -41,33 +41,37 @@ impl Call {
         Self {
             recording: Recording::begin(route, &request, environment::settings(&platform.env).ok()),
             kind: Backend::<WorkerPlatform>::kind(&path),
-            caller: crate::caller::identify(&request, None),
+            caller: Caller::default(),
             request,
             path,
             platform,
         }
     }
 
-    /// Runs the call or refuses it. A bad credential is reported before any other fault (AUTH-001).
+    /// Runs the call or refuses it. A refused caller is reported before any other fault (AUTH-001, RATE-014).
     pub(crate) async fn answer(mut self, method: &str) -> Response {
         let settings = environment::settings(&self.platform.env);
         let refusal = match &settings {
-            Ok(settings) => self.authenticate(settings).await.err(),
+            Ok(settings) => self.admit(settings).await.err(),
             Err(_) => None,
         };
         if self.is_bidirectional() && self.asks_for_socket() {
-            return match (refusal.map(CredentialRefusal::status), settings) {
+            return match (refusal, settings) {
                 (Some(status), _) | (None, Err(status)) => self.refuse_socket(&status),
                 (None, Ok(settings)) => self.run_on_socket(&settings.backend).await,
             };
         }
         match (refusal, self.check_head(method)) {
             (Some(refusal), Ok(Accepted { encoding, .. }) | Err(Refusal::Call { encoding, .. })) => {
-                self.refuse(encoding, &refusal.status()).await
+                self.refuse(encoding, &refusal).await
             }
             (Some(refusal), Err(Refusal::Http { .. })) => {
-                let fields = [&cors::RESPONSE_HEADERS[..], &[("www-authenticate", "Bearer")]].concat();
-                self.refuse_http(refusal.http_status(), &fields).await
+                let retry_after = self.note_limit(&refusal);
+                let advice = retry_after
+                    .as_deref()
+                    .map_or(("www-authenticate", "Bearer"), |seconds| ("retry-after", seconds));
+                let fields = [&cors::RESPONSE_HEADERS[..], &[advice]].concat();
+                self.refuse_http(http_status(&refusal), &fields).await
             }
             (None, Err(Refusal::Http { .. })) if !is_rpc_path(&self.path) => self.refuse_http(404, &[]).await,
             (None, Err(Refusal::Http { status })) => self.refuse_http(status, &cors::RESPONSE_HEADERS).await,
@@ -97,22 +101,9 @@ impl Call {
         .check()
     }
 
-    /// Checks the credential, if the deployment and the path need one.
-    async fn authenticate(&mut self, settings: &Settings) -> Result<(), CredentialRefusal> {
-        let credentials = match &settings.credentials {
-            Some(credentials) if !public_path::is_public(&self.path) => credentials,
-            _ => return Ok(()),
-        };
-        let result = authentication::authenticate(credentials, &self.request, &self.platform).await;
-        if let Err(CredentialRefusal::Rejected(rejection)) = result {
-            self.recording.rejected(rejection.reason());
-        }
-        let credential = result?;
-        if let Caller::ApiKey(name) = &credential {
-            self.recording.admitted(name.clone());
-        }
-        self.caller = crate::caller::identify(&self.request, Some(credential));
-        Ok(())
+    /// Whether the path is one of the deployment's RPCs.
+    pub(crate) fn is_served(&self) -> bool {
+        self.kind.is_some()
     }
 
     /// Refuses a client that does not speak gRPC-Web.
@@ -192,6 +183,16 @@ impl Call {
             expected_router_instance: header(&self.request, EXPECTED_ROUTER_INSTANCE_HEADER),
             caller: self.caller.clone(),
         }
+    }
+}
+
+/// The HTTP status for a refused caller that does not speak gRPC-Web.
+fn http_status(refusal: &Status) -> u16 {
+    match refusal.code {
+        Code::Unauthenticated => 401,
+        Code::PermissionDenied => 403,
+        Code::ResourceExhausted => 429,
+        _ => 503,
     }
 }
 

@@ -1,17 +1,113 @@
-//! Finds out who sent a request.
+//! Finds out who sent a request, and whether it is served. Start at [`Call::admit`].
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 
-use conclave_credentials::Caller as Credential;
-use conclave_limits::{Caller, CallerId};
+use conclave_credentials::{Caller as Credential, Rejection, bearer, public_path};
+use conclave_grpc_web::{Code, Status, cors::AGENT_HEADER};
+use conclave_limits::{Caller, CallerId, rate_limited, retry_delay_ms};
+use conclave_operations::configuration::{Arrival, OPERATOR, Settings};
 use worker::Request;
 
-use crate::bindings::header;
+use crate::{
+    authentication::{self, Refusal},
+    bindings::header,
+    call::Call,
+    environment,
+};
+
+/// The name of Cloudflare's optional rate limiting binding.
+const LOCATION_LIMITER: &str = "RATE_LIMITER";
+/// That binding reports no delay. This is its shortest period.
+const LOCATION_DELAY_MS: u64 = 10_000;
+
+impl Call {
+    /// Checks the request's origin, credential, agent and rate limit, in that order, and sets `self.caller`.
+    pub(crate) async fn admit(&mut self, settings: &Settings) -> Result<(), Status> {
+        // Cloudflare and the gateway overwrite this header.
+        let address = header(&self.request, "cf-connecting-ip").and_then(|address| address.parse().ok());
+        let (url, origin) = (self.request.inner().url(), header(&self.request, "origin"));
+        let arrival = Arrival {
+            url: &url,
+            origin: origin.as_deref(),
+            address,
+        };
+        environment::warn_of_address(settings, &arrival);
+        settings.check_arrival(&arrival)?;
+        if public_path::is_public(&self.path) {
+            self.caller = identify(address, None);
+            return Ok(());
+        }
+        // An unknown path is not charged, so a proof is not verified there and must not count.
+        let proof =
+            proof_of(&self.request).filter(|_| self.is_served() && !public_path::is_for_joining(&self.path));
+        self.caller = identify(address, self.authenticate(settings, proof.is_some()).await?);
+        if !self.is_served() {
+            return Ok(());
+        }
+        let backend = self.platform.backend(&settings.backend);
+        let admitted = backend.admit(&mut self.caller, proof.as_deref()).await;
+        if admitted
+            .as_ref()
+            .is_err_and(|status| status.code == Code::Unauthenticated)
+        {
+            self.recording.rejected("agent_proof");
+        }
+        admitted?;
+        self.check_location_limit(settings).await
+    }
+
+    /// Counts a refusal at a limit, and returns its `retry-after` header. The gateway slows callers that get many.
+    pub(crate) fn note_limit(&self, status: &Status) -> Option<String> {
+        let delay_ms = retry_delay_ms(status)?;
+        let settings = environment::settings(&self.platform.env).ok()?;
+        self.platform
+            .backend(&settings.backend)
+            .count_refusal(&self.caller, status);
+        Some(delay_ms.div_ceil(1_000).to_string())
+    }
+
+    /// Checks the credential. Returns `None` if the request needs none.
+    async fn authenticate(&self, settings: &Settings, has_proof: bool) -> Result<Option<Credential>, Status> {
+        let Some(credentials) = &settings.credentials else {
+            return Ok(None);
+        };
+        let is_optional =
+            credentials.accepts_agents && (has_proof || public_path::is_for_joining(&self.path));
+        let result = authentication::authenticate(credentials, &self.request, &self.platform).await;
+        match &result {
+            Err(Refusal::Rejected(Rejection::Missing)) if is_optional => return Ok(None),
+            Err(Refusal::Rejected(rejection)) => self.recording.rejected(rejection.reason()),
+            Ok(Credential::ApiKey(name)) => self.recording.admitted(name.clone()),
+            Ok(Credential::Token(_)) | Err(Refusal::NoKeys) => {}
+        }
+        result.map(Some).map_err(Refusal::status)
+    }
+
+    /// Asks Cloudflare's counter, which all isolates of a location share. If the counter fails, the call is served.
+    async fn check_location_limit(&self, settings: &Settings) -> Result<(), Status> {
+        if settings.backend.limit_scale.is_enabled
+            && let Some(account) = &self.caller.account
+            && let Ok(limiter) = self.platform.env.rate_limiter(LOCATION_LIMITER)
+            && limiter
+                .limit(account.to_string())
+                .await
+                .is_ok_and(|outcome| !outcome.success)
+        {
+            return Err(rate_limited("location", LOCATION_DELAY_MS));
+        }
+        Ok(())
+    }
+}
+
+fn proof_of(request: &Request) -> Option<String> {
+    header(request, AGENT_HEADER).or_else(|| {
+        bearer::proof_of_subprotocols(&header(request, "sec-websocket-protocol")?).map(str::to_owned)
+    })
+}
 
 /// The caller of a request that passed authentication with `credential`, or needed none.
-pub(crate) fn identify(request: &Request, credential: Option<Credential>) -> Caller {
-    // Cloudflare and the gateway overwrite this header. Requests that came another way count as one caller.
-    let address = header(request, "cf-connecting-ip").and_then(|address| address.parse().ok());
+fn identify(address: Option<IpAddr>, credential: Option<Credential>) -> Caller {
+    // Requests without an address count as one caller.
     let address = CallerId::address(address.unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
     let mut caller = Caller {
         account: Some(address.clone()),
@@ -19,6 +115,7 @@ pub(crate) fn identify(request: &Request, credential: Option<Credential>) -> Cal
         ..Caller::default()
     };
     match credential {
+        Some(Credential::ApiKey(name)) if name == OPERATOR => return Caller::default(),
         Some(Credential::ApiKey(name)) => caller.account = Some(CallerId::api_key(&name)),
         Some(Credential::Token(claims)) => caller.claims = claims.0,
         None => {}

@@ -55,7 +55,7 @@ impl Call {
             Ok(opened) => opened,
             Err(status) => return self.refuse_socket(&status),
         };
-        let headers = self.socket_headers(session.router_instance());
+        let headers = self.socket_headers(session.router_instance(), None);
         let max_bytes = bytes_limit(configuration.limits.max_response_bytes);
         let source = BodySource::new(session, Encoding::Binary, max_bytes, self.recording);
         bindings::stream_socket(headers, source.frame_by_frame(), requests)
@@ -66,16 +66,20 @@ impl Call {
         let trailers = server::error_response(Encoding::Binary, status);
         self.recording.ended(status.code);
         self.recording.sent(trailers.len());
-        let headers = self.socket_headers(None);
+        let headers = self.socket_headers(None, self.note_limit(status).as_deref());
         bindings::refuse_socket(headers, trailers[..].into(), status.code.number().into())
     }
 
     /// The headers of the handshake. A browser that offered subprotocols requires the server to choose one.
-    fn socket_headers(&self, router_instance: Option<&str>) -> Headers {
+    fn socket_headers(&self, router_instance: Option<&str>, retry_after: Option<&str>) -> Headers {
         let offered = header(&self.request, SUBPROTOCOL_HEADER);
         let chosen = offered.and_then(|offered| bearer::chosen_subprotocol(&offered));
         let field = chosen.as_deref().map(|chosen| (SUBPROTOCOL_HEADER, chosen));
-        self.headers(field.as_slice(), router_instance)
+        let retry_after = retry_after.map(|seconds| ("retry-after", seconds));
+        self.headers(
+            &[field.as_slice(), retry_after.as_slice()].concat(),
+            router_instance,
+        )
     }
 
     async fn open_duplex(

@@ -6,7 +6,7 @@ use std::{
 };
 
 use conclave_grpc_web::Status;
-use conclave_operations::configuration::{Placement, Settings, Value};
+use conclave_operations::configuration::{Arrival, Placement, Settings, Value};
 use conclave_topiclog::platform::{CallError, ObjectName};
 use js_sys::{Array, JSON, Object};
 use wasm_bindgen::{JsCast as _, JsValue};
@@ -56,10 +56,10 @@ fn to_value(value: &JsValue) -> Value {
     text.map_or(Value::Other, Value::Text)
 }
 
-/// Logs a warning if the settings are unsafe for a deployment at `url`. Once per isolate, so callers cannot fill the log.
-pub(crate) fn warn_of_address(env: &Env, url: &str) {
+/// Logs a warning if the settings are unsafe for this request. Once per isolate, so callers cannot fill the log.
+pub(crate) fn warn_of_address(settings: &Settings, arrival: &Arrival<'_>) {
     if !WARNED_OF_ADDRESS.get()
-        && let Some(warning) = settings(env).ok().and_then(|settings| settings.warning_at(url))
+        && let Some(warning) = settings.warning_at(arrival)
     {
         WARNED_OF_ADDRESS.set(true);
         console_warn!("warning: {warning}");

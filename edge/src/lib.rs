@@ -4,7 +4,8 @@
 //!
 //! - [`call`] runs one RPC and [`response`] writes its response. [`duplex`] opens bidirectional streams.
 //! - [`body`] produces the frames that a stream sends. [`requests`] takes the frames that it receives.
-//! - [`authentication`] checks credentials. [`recording`] logs and counts requests. [`metrics`] serves the counts.
+//! - [`caller`] decides whether a caller is served. [`authentication`] checks its credential.
+//! - [`recording`] logs and counts requests. [`metrics`] serves the counts.
 //! - [`platform`] and [`object_platform`] implement `topiclog`'s traits with [`sql`], [`time`] and [`upstream`].
 //! - [`outbound`] sends HTTP requests to token issuers and chain nodes.
 //! - [`environment`] reads the Worker's variables and bindings.

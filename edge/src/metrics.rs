@@ -41,7 +41,8 @@ pub(crate) async fn answer(request: &Request, platform: &WorkerPlatform) -> Resp
         return plain(405, &[("allow", "GET")], &[]);
     }
     let gauges = gauges(platform, &settings).await;
-    let text = exposition::exposition(&recording::counters(), &gauges);
+    let limits = platform.backend(&settings.backend).limit_counters();
+    let text = exposition::exposition(&recording::counters(), &gauges) + &exposition::rate_limits(&limits);
     let headers = [
         ("content-type", exposition::CONTENT_TYPE),
         ("cache-control", "no-store"),

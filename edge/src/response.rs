@@ -2,7 +2,7 @@
 
 use conclave_grpc_web::{
     Code, Encoding, Status,
-    cors::{REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
+    cors::{NOW_HEADER, REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
     server::{self, RESPONSE_HTTP_STATUS},
 };
 use conclave_topiclog::{Reply, TRANSPORT_CEILING_BYTES};
@@ -16,6 +16,7 @@ use crate::{
     bindings::{header, whole_response},
     call::{Call, bytes_limit},
     platform::PassedResponse,
+    time,
 };
 
 /// A response that does not belong to an RPC.
@@ -35,11 +36,13 @@ fn to_headers<'a>(fields: impl Iterator<Item = (&'a str, &'a str)>) -> Headers {
 }
 
 impl Call {
-    /// The response headers: `fields`, the request id, and the Router instance if it is known.
+    /// The response headers: `fields`, the request id, the time, and the Router instance if it is known.
     pub(crate) fn headers(&self, fields: &[(&str, &str)], instance: Option<&str>) -> Headers {
         let request_id = (REQUEST_ID_HEADER, self.recording.request_id());
         let instance = instance.map(|instance| (ROUTER_INSTANCE_HEADER, instance));
-        to_headers(fields.iter().copied().chain([request_id]).chain(instance))
+        let now = (time::now_ms() / 1_000).to_string();
+        let own = [request_id, (NOW_HEADER, &now)];
+        to_headers(fields.iter().copied().chain(own).chain(instance))
     }
 
     /// The response of a unary RPC.
@@ -77,6 +80,8 @@ impl Call {
     ) -> Response {
         let trailers = server::trailers_only(status).filter(|_| !self.may_be_translated());
         let mut fields = server::response_headers(encoding).to_vec();
+        let retry_after = self.note_limit(status);
+        fields.extend(retry_after.as_deref().map(|seconds| ("retry-after", seconds)));
         let mut parts = Vec::new();
         match &trailers {
             Some(trailers) => fields.extend(trailers.iter()),

@@ -13,7 +13,7 @@ use worker::{
 use crate::{
     bindings::header,
     call::{Call, is_rpc_path},
-    environment, metrics,
+    metrics,
     platform::WorkerPlatform,
     response::plain,
 };
@@ -36,10 +36,7 @@ pub async fn handle_fetch(request: web_sys::Request, env: Env, context: worker_s
         "OPTIONS" => preflight(&request),
         _ if path == metrics::PATH => metrics::answer(&request, &platform).await,
         "GET" | "HEAD" if !is_rpc_path(&path) => serve_file(request, &platform.env).await,
-        _ => {
-            environment::warn_of_address(&platform.env, &request.inner().url());
-            Call::new(request, path, platform).answer(&method).await
-        }
+        _ => Call::new(request, path, platform).answer(&method).await,
     }
 }
 

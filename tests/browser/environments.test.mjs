@@ -30,7 +30,7 @@ describe("the package in unusual places", () => {
   let deployment, browser, project;
   before(async () => {
     project = makeProject({ "index.html": "<!doctype html>" });
-    deployment = await Deployment.start();
+    deployment = await Deployment.start({ variables: { CONCLAVE_ALLOWED_ORIGINS: "*" } });
     browser = await launch("--host-resolver-rules=MAP plain.test 127.0.0.1", "--no-proxy-server");
   });
   after(async () => {

@@ -55,7 +55,7 @@ describe("variables", () => {
 
 // CONF-095
 test("a chain over plain http and a public address without credentials each log one warning", async (t) => {
-  const variables = { CONCLAVE_CHAIN_5_RPC_URL: "http://127.0.0.1:1", CONCLAVE_REQUEST_LOGGER: "true" };
+  const variables = { CONCLAVE_CHAIN_5_RPC_URL: "http://127.0.0.1:1", CONCLAVE_REQUEST_LOGGER: "true", CONCLAVE_OPEN: "true" };
   const deployment = await Deployment.start({ shards: 1, variables });
   t.after(() => deployment.stop());
   const warnings = () => [...deployment.log.matchAll(/warning: (CONCLAVE_\w+)/g)].map(([, name]) => name);

@@ -22,7 +22,7 @@ describe("the transport", () => {
   let send;
 
   before(async () => {
-    deployment = await Deployment.start();
+    deployment = await Deployment.start({ variables: { CONCLAVE_ALLOWED_ORIGINS: "*" } });
     send = (path, options) => request(deployment.url, path, options);
   });
   after(() => deployment?.stop());

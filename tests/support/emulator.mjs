@@ -12,7 +12,7 @@ export const SCRIPT = "conclave";
 const built = (name) => fs.readFileSync(new URL(`../../target/worker/${name}`, import.meta.url));
 
 /** Starts an emulator. `variables` may be strings or other JSON values. `state` is an optional folder to persist in. */
-export function startEmulator({ variables, state }) {
+export function startEmulator({ variables, state, bindings }) {
   const classes = { SEQUENCER: "Sequencer", SHARD: "Shard", REGISTRY: "Registry" };
   const toBinding = (value) => ({ type: typeof value === "string" ? "text" : "json", value });
   const config = {
@@ -27,6 +27,7 @@ export function startEmulator({ variables, state }) {
     },
     exports: Object.fromEntries(Object.values(classes).map((name) => [name, { type: "durable-object", storage: "sqlite" }])),
     env: {
+      ...bindings,
       ...Object.fromEntries(Object.entries(classes).map(([binding, exportName]) =>
         [binding, { type: "durable-object", worker: SCRIPT, exportName }])),
       ...Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, toBinding(value)])),

@@ -122,9 +122,9 @@ class DuplexSubscriber extends Subscriber {
 class SocketSubscriber extends Subscriber {
   #socket;
 
-  static open(url) {
+  static open(url, { protocols } = {}) {
     const subscriber = new SocketSubscriber();
-    const socket = new WebSocket(new URL(PATH, url.replace(/^http/, "ws")));
+    const socket = new WebSocket(new URL(PATH, url.replace(/^http/, "ws")), protocols);
     socket.binaryType = "arraybuffer";
     subscriber.#socket = socket;
     return new Promise((resolve, reject) => {

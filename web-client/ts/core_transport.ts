@@ -2,7 +2,9 @@
  * The connection as the wasm module uses it; `src/transport/call.rs` is the other side. A call never throws: a failure is a plain
  * object. Bytes from the module are copied before a method returns, because its memory can move.
  */
+import { askForIdentifier } from "./deployment.js";
 import { Feed, type FeedEvent } from "./feed.js";
+import { ProofSource, type Sign } from "./transport/agent_proof.js";
 import type { Answer, Connection } from "./transport/connection.js";
 import { delayAfter, isCredentialRefused, isRefusal, isRetryable } from "./transport/retry.js";
 import { CallFailure, type End, localEnd } from "./transport/status.js";
@@ -24,9 +26,18 @@ export interface Call {
 /** The transport that is passed to the wasm module. */
 export class CoreTransport {
   readonly #connection: Connection;
+  readonly #proofs = new ProofSource(() => askForIdentifier(this.#connection));
 
   constructor(connection: Connection) {
-    this.#connection = connection;
+    this.#connection = connection.forAgent(this.#proofs);
+  }
+
+  prove_with(sign: Sign): void {
+    this.#proofs.sign = sign;
+  }
+
+  proof_refused(): Promise<void> {
+    return this.#proofs.nextRefusal();
   }
 
   start_call(path: string, message: Uint8Array, expectedRouterInstance: string | undefined): Call {

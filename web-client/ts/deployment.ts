@@ -49,7 +49,7 @@ export async function identify(connection: Connection, signal?: AbortSignal): Pr
 /** Like {@link identify}, without the fallback. */
 export async function fetchIdentifier(connection: Connection, options: CallOptions = {}): Promise<string> {
   try {
-    const identifier = await askForText(connection, GET_CONFIGURATION.path, { isPublic: true, ...options });
+    const identifier = await askForIdentifier(connection, options);
     if (!IDENTIFIER.test(identifier)) throw new TypeError("the answer has no valid identifier");
     return identifier;
   } catch (thrown) {
@@ -80,6 +80,11 @@ export async function checkDeployment(connection: Connection, client: EndpointCl
     clearTimeout(timer);
   }
   await client.request("checkRegistryKey", [key]);
+}
+
+/** Returns the identifier that the deployment publishes. Throws a {@link CallFailure}. */
+export function askForIdentifier(connection: Connection, options: CallOptions = {}): Promise<string> {
+  return askForText(connection, GET_CONFIGURATION.path, { isPublic: true, ...options });
 }
 
 /** Calls an RPC with an empty request, and returns field 1 of the response. */

@@ -248,6 +248,8 @@ pub(crate) enum Family {
     Publish,
     /// Reading pages.
     Query,
+    /// What the rate limits and budgets cost a caller that stays within them.
+    Limits,
     /// Publish and query cost with up to a million rows. Takes several minutes.
     Growth,
     /// Delivering envelopes to streams.

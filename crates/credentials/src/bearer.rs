@@ -15,6 +15,17 @@ const SCHEME: &str = "bearer";
 /// A web page cannot set headers on a WebSocket, and a token in the URL would end up in logs.
 pub const SUBPROTOCOL_PREFIX: &str = "conclave.bearer.";
 
+/// The prefix of the subprotocol that carries an agent's proof. The proof follows unchanged.
+const PROOF_PREFIX: &str = "conclave.agent.";
+
+/// Extracts an agent's proof from a WebSocket's `sec-websocket-protocol`.
+#[must_use]
+pub fn proof_of_subprotocols(offered: &str) -> Option<&str> {
+    offered
+        .split(',')
+        .find_map(|protocol| protocol.trim().strip_prefix(PROOF_PREFIX))
+}
+
 /// Extracts the token from an `authorization` header.
 ///
 /// # Errors
@@ -46,13 +57,13 @@ pub fn header_of_subprotocols(offered: &str) -> Option<String> {
 
 /// Chooses the subprotocol for the WebSocket response: the first one without a bearer token, so that the secret is not
 /// echoed. If there is none, chooses the one with the token, because a browser closes the socket when the server
-/// chooses nothing. Ignores entries that do not match the `token` grammar of RFC 9110.
+/// chooses nothing. Ignores an agent's proof, and entries that do not match the `token` grammar of RFC 9110.
 #[must_use]
 pub fn chosen_subprotocol(offered: &str) -> Option<String> {
     let mut protocols = offered
         .split(',')
         .map(str::trim)
-        .filter(|protocol| is_http_token(protocol));
+        .filter(|protocol| is_http_token(protocol) && !protocol.starts_with(PROOF_PREFIX));
     let without_token = protocols
         .clone()
         .find(|protocol| !protocol.starts_with(SUBPROTOCOL_PREFIX));
@@ -95,6 +106,14 @@ mod tests {
         ] {
             assert_eq!(from_header(Some(value)), Err(Rejection::NotBearer), "{value:?}");
         }
+    }
+
+    #[test]
+    fn a_proof_is_read_from_the_subprotocols_and_never_sent_back() {
+        let offered = "conclave.agent.a.b.c, grpc-web";
+        assert_eq!(proof_of_subprotocols(offered), Some("a.b.c"));
+        assert_eq!(chosen_subprotocol(offered).as_deref(), Some("grpc-web"));
+        assert_eq!(chosen_subprotocol("conclave.agent.a.b.c"), None);
     }
 
     #[test]

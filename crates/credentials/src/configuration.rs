@@ -21,6 +21,7 @@ pub const API_KEY_PREFIX: &str = "CONCLAVE_AUTH_API_KEY_";
 pub const JWKS_URL: &str = "CONCLAVE_AUTH_JWKS_URL";
 /// The variable for inline signing keys.
 pub const KEYS: &str = "CONCLAVE_AUTH_KEYS";
+const AGENTS: &str = "CONCLAVE_AUTH_AGENTS";
 const AUDIENCES: &str = "CONCLAVE_AUTH_AUDIENCES";
 const ISSUERS: &str = "CONCLAVE_AUTH_ISSUERS";
 const REQUIRED_SCOPES: &str = "CONCLAVE_AUTH_REQUIRED_SCOPES";
@@ -29,8 +30,9 @@ const REFRESH_SECONDS: &str = "CONCLAVE_AUTH_JWKS_REFRESH_SECONDS";
 const STALE_SECONDS_MAX: &str = "CONCLAVE_AUTH_JWKS_MAX_STALE_SECONDS";
 
 /// Every variable about credentials; `<name>` stands for what the operator chooses.
-pub const ALL_NAMES: [&str; 10] = [
+pub const ALL_NAMES: [&str; 11] = [
     ENABLED,
+    AGENTS,
     "CONCLAVE_AUTH_API_KEY_<name>",
     JWKS_URL,
     KEYS,
@@ -177,10 +179,12 @@ pub enum SigningKeys {
 pub struct Credentials {
     /// The accepted API keys.
     pub api_keys: ApiKeys,
-    /// The keys that verify signed tokens. `None` only if there is at least one API key.
+    /// The keys that verify signed tokens. `None` only if API keys or agents are accepted.
     pub signing_keys: SigningKeys,
     /// The claims that a signed token must have.
     pub expectations: Expectations,
+    /// Whether an agent's proof is enough for a request without a credential.
+    pub accepts_agents: bool,
 }
 
 /// The accepted credentials, or `None` if authentication is off.
@@ -198,6 +202,7 @@ impl Credentials {
     /// |---|---|
     /// | `CONCLAVE_AUTH_ENABLED` | `true` or `false`; required if any of the others is set |
     /// | `CONCLAVE_AUTH_API_KEY_<name>` | 32 to 8192 visible ASCII characters; a secret |
+    /// | `CONCLAVE_AUTH_AGENTS` | `true` or `false`, by default `false` |
     /// | `CONCLAVE_AUTH_JWKS_URL` | an `https` URL, or `http` with a loopback host |
     /// | `CONCLAVE_AUTH_KEYS` | a JSON list of `{"kid", "alg", "public_key"}` with PEM public keys, in place of the URL |
     /// | `CONCLAVE_AUTH_AUDIENCES`, `…_ISSUERS` | comma-separated; a token must have one of them |
@@ -242,6 +247,7 @@ impl Credentials {
 #[derive(Default)]
 struct Parts {
     api_keys: ApiKeys,
+    accepts_agents: bool,
     url: Option<JwksUrl>,
     inline: Option<KeySet>,
     expectations: Expectations,
@@ -254,6 +260,9 @@ impl Parts {
         let refuse = |reason: &dyn fmt::Display| error(key, reason);
         match key {
             ENABLED => {}
+            AGENTS => {
+                self.accepts_agents = value.parse().map_err(|_| refuse(&"is neither true nor false"))?
+            }
             JWKS_URL => self.url = Some(JwksUrl::parse(value).map_err(|reason| refuse(&reason))?),
             KEYS => self.inline = Some(inline_key::parse(value).map_err(|reason| refuse(&reason))?),
             AUDIENCES => self.expectations.audiences = parse_list(key, value)?,
@@ -297,7 +306,7 @@ impl Parts {
             }
             (Some(url), None) => SigningKeys::Fetched { url, timing },
             (None, Some(keys)) => SigningKeys::Inline(Rc::new(keys)),
-            (None, None) if self.api_keys.is_empty() => {
+            (None, None) if self.api_keys.is_empty() && !self.accepts_agents => {
                 return Err(error(
                     ENABLED,
                     "is true without any API key, key set or key: nobody could be admitted",
@@ -309,6 +318,7 @@ impl Parts {
             api_keys: self.api_keys,
             signing_keys,
             expectations: self.expectations,
+            accepts_agents: self.accepts_agents,
         })
     }
 }

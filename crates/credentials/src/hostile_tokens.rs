@@ -43,6 +43,7 @@ fn credentials() -> Credentials {
     let mut api_keys = ApiKeys::default();
     api_keys.add("ops", API_KEY).expect("a key");
     Credentials {
+        accepts_agents: false,
         api_keys,
         signing_keys: SigningKeys::Inline(Rc::new(keys())),
         expectations: Expectations {

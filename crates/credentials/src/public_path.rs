@@ -9,6 +9,16 @@ pub fn is_public(path: &str) -> bool {
     PUBLIC_PREFIXES.iter().any(|prefix| path.starts_with(prefix))
 }
 
+/// Whether an endpoint calls this path before it has an agent that the deployment knows. An agent's proof is ignored
+/// there, and a deployment that accepts proofs alone asks for no credential.
+#[must_use]
+pub fn is_for_joining(path: &str) -> bool {
+    matches!(
+        path.strip_prefix("/conclave.registry.v1.RegistryService/"),
+        Some("GetSigner" | "Register")
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

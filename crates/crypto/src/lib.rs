@@ -17,6 +17,7 @@
 //! | [`x25519`] | key agreement |
 //! | [`sealed_body`] | a body encrypted to the recipients of one message |
 //! | [`registration`] | the request that an agent signs to register |
+//! | [`agent_proof`] | the token with which an endpoint proves its agent to a deployment |
 //! | [`invitation_topic`] | the topic on which an agent receives invitations |
 //! | [`registry_keys`] | the keys that may sign cards, and their rotation |
 //! | [`randomness`] | the source of random bytes |
@@ -24,6 +25,7 @@
 
 pub mod agent_card;
 pub mod agent_name;
+pub mod agent_proof;
 pub mod base64url;
 pub mod canonical_json;
 pub mod hook;

@@ -1,6 +1,7 @@
 //! CORS headers that let a page on another origin call an RPC and read its status (API-285).
 //!
-//! Allowing every origin is safe: the service uses no cookies, and the page itself sets the credential header.
+//! These headers allow every origin, which is safe because the service uses no cookies. The Worker itself refuses the
+//! calls of an origin that the operator has not allowed: CORS would not stop a WebSocket.
 
 use std::borrow::Cow;
 
@@ -8,17 +9,20 @@ use std::borrow::Cow;
 pub const ROUTER_INSTANCE_HEADER: &str = "conclave-router-instance";
 /// The request header in which a publish declares the Router instance it expects.
 pub const EXPECTED_ROUTER_INSTANCE_HEADER: &str = "conclave-expected-router-instance";
+/// The request header that carries an agent's proof.
+pub const AGENT_HEADER: &str = "conclave-agent";
+/// The response header with the server's time, in seconds since the Unix epoch. Clients date their proofs by it.
+pub const NOW_HEADER: &str = "conclave-now";
 /// The header that identifies a request in the log.
 pub const REQUEST_ID_HEADER: &str = "x-request-id";
 
 /// The response headers a page of another origin may read.
-pub const EXPOSED_HEADERS: &str =
-    "grpc-status, grpc-message, grpc-status-details-bin, x-request-id, conclave-router-instance";
+pub const EXPOSED_HEADERS: &str = "grpc-status, grpc-message, grpc-status-details-bin, x-request-id, conclave-router-instance, conclave-now";
 /// The methods a page of another origin may use.
 pub const ALLOWED_METHODS: &str = "POST, OPTIONS";
 /// The allowed request headers if a preflight does not list any.
 pub const DEFAULT_ALLOWED_HEADERS: &str = "content-type, grpc-timeout, x-grpc-web, x-user-agent, authorization, \
-     x-request-id, traceparent, tracestate, conclave-expected-router-instance";
+     x-request-id, traceparent, tracestate, conclave-expected-router-instance, conclave-agent";
 /// How long a browser may cache a preflight response, in seconds. Browsers apply their own lower limit.
 pub const PREFLIGHT_MAX_AGE_SECONDS: &str = "86400";
 

@@ -6,17 +6,25 @@
 //! | `caller` | who sent a request, and who is charged for it |
 //! | `rate` | the rule that admits or denies one spend |
 //! | `table` | the state of that rule for many keys, in bounded memory |
+//! | `category`, `settings` | what is charged, at the default rates or the operator's |
+//! | `limiter` | counts all callers of one process; start here |
 //! | `scale` | turns all limits off, or raises them together |
-//! | `status` | the status that tells a caller how long to wait |
+//! | `status` | the statuses that tell a caller to wait, or to sign a new proof |
 
 mod caller;
+mod category;
+mod limiter;
 mod rate;
 mod scale;
+mod settings;
 mod status;
 mod table;
 
 pub use caller::{Caller, CallerId, CallerIdError, CallerKind, network_of};
+pub use category::Category;
+pub use limiter::{LimitCounters, Limiter, Rejections};
 pub use rate::{Rate, Rates, RatesError};
 pub use scale::Scale;
-pub use status::{limited_category, rate_limited, retry_delay_ms};
+pub use settings::RateSettings;
+pub use status::{limited_category, proof_refused, rate_limited, retry_delay_ms};
 pub use table::{Denied, Table};

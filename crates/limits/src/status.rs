@@ -1,5 +1,6 @@
-//! The status that tells a caller which limit it reached and how long to wait (RATE-040).
+//! The statuses that tell a caller to wait (RATE-040), or to sign a new proof.
 
+use conclave_crypto::agent_proof::ProofError;
 use conclave_grpc_web::Status;
 use prost::Message;
 
@@ -58,6 +59,17 @@ pub fn rate_limited(category: &str, delay_ms: u64) -> Status {
     Status::resource_exhausted(format!("the {category} limit is reached; retry in {delay_ms} ms"))
         .with_detail(ERROR_INFO, error.encode_to_vec())
         .with_detail(RETRY_INFO, RetryInfo { retry_delay }.encode_to_vec())
+}
+
+/// UNAUTHENTICATED with an `ErrorInfo`, by which a client tells a refused proof from a refused credential.
+#[must_use]
+pub fn proof_refused(error: ProofError) -> Status {
+    let info = ErrorInfo {
+        reason: "AGENT_PROOF_REFUSED".to_owned(),
+        domain: "conclave".to_owned(),
+        metadata: Vec::new(),
+    };
+    Status::unauthenticated(error.to_string()).with_detail(ERROR_INFO, info.encode_to_vec())
 }
 
 /// The delay of a status from [`rate_limited`], in milliseconds.

@@ -3,7 +3,7 @@
 
 use conclave_envelope::{Limits, RetentionSeconds};
 use conclave_identity::HandlePolicy;
-use conclave_limits::Scale;
+use conclave_limits::{RateSettings, Scale};
 use conclave_proto::xmtp::backend::v1 as wire;
 
 use crate::{chain_routes::ChainRoutes, session::output::OUTPUT_BYTES_MAX};
@@ -35,6 +35,8 @@ pub struct Configuration {
     pub shard_count: u32,
     /// The published limits.
     pub limits: Limits,
+    /// The rate limits of callers.
+    pub rates: RateSettings,
     /// Turns off or raises every rate limit and budget. It does not change the published limits.
     pub limit_scale: Scale,
     /// Minimum time to keep each kind of envelope, in seconds.
@@ -88,6 +90,7 @@ impl Default for Configuration {
             identifier: DEFAULT_IDENTIFIER.to_owned(),
             shard_count: DEFAULT_SHARD_COUNT,
             limits: Limits::default(),
+            rates: RateSettings::default(),
             limit_scale: Scale::default(),
             retention: RetentionSeconds::default(),
             keepalive_interval_ms: DEFAULT_KEEPALIVE_INTERVAL_MS,

@@ -1,10 +1,17 @@
-//! State that one process shares between requests. Losing it affects only speed.
+//! State that one process shares between requests. Losing it costs time and resets the rate limits.
 
-use std::{cell::RefCell, rc::Rc};
+use std::{
+    cell::{OnceCell, RefCell},
+    rc::Rc,
+};
 
 use conclave_identity::StateCache;
 
-use crate::chains::{Chains, NoChains};
+use crate::{
+    Configuration,
+    callers::Callers,
+    chains::{Chains, NoChains},
+};
 
 /// Size of the cache of verified association states, in bytes. Enough for a few thousand inboxes.
 const STATE_CACHE_BYTES: usize = 8 << 20;
@@ -12,6 +19,7 @@ const STATE_CACHE_BYTES: usize = 8 << 20;
 /// The cache and the chains shared by every [`crate::Backend`] in a process.
 #[derive(Debug)]
 pub struct Isolate {
+    callers: OnceCell<Rc<RefCell<Callers>>>,
     states: RefCell<StateCache>,
     chains: Rc<dyn Chains>,
 }
@@ -21,9 +29,15 @@ impl Isolate {
     #[must_use]
     pub fn new(chains: Rc<dyn Chains>) -> Self {
         Self {
+            callers: OnceCell::new(),
             states: RefCell::new(StateCache::new(STATE_CACHE_BYTES)),
             chains,
         }
+    }
+
+    pub(crate) fn callers(&self, configuration: &Configuration) -> &Rc<RefCell<Callers>> {
+        self.callers
+            .get_or_init(|| Rc::new(RefCell::new(Callers::new(configuration))))
     }
 
     /// Returns the cache of verified association states. Never borrow it across an await.

@@ -9,6 +9,7 @@
 //! - [`backend`]: handles each RPC in the Worker by calling the objects. Start here;
 //! - [`chains`], [`chain_routes`]: the interface for wallet checks, and the nodes of each chain;
 //! - [`isolate`]: the state that a process keeps between requests;
+//! - `callers`: the part of that state that counts and checks callers;
 //! - [`evm`]: verifies wallet signatures on the nodes of EVM chains;
 //! - [`session`]: a client's stream, run by the Worker over message streams to the shards;
 //! - [`shard`]: the object that stores and orders topics;
@@ -21,6 +22,7 @@
 
 pub mod answer;
 pub mod backend;
+mod callers;
 pub mod chain_routes;
 pub mod chains;
 pub mod configuration;

@@ -19,6 +19,7 @@ mod invitations;
 mod opening;
 mod pending;
 mod progress;
+mod proofs;
 mod registry;
 mod send_queue;
 mod timers;

@@ -16,6 +16,7 @@ use super::identity::Identity;
 use super::invitations::run_invitations;
 use super::pending::Pending;
 use super::progress::ProgressTracker;
+use super::proofs::Prover;
 use super::registry::Registry;
 use super::timers::Timers;
 use super::verification::verify;
@@ -58,6 +59,7 @@ pub(crate) async fn open(
     let registry = Registry::open(transport.clone(), Rc::clone(&store), registry_key.as_deref()).await?;
     let identity = Identity::open(&store, &registry, &name, options.admission_token(), &observer).await?;
 
+    let prover = Prover::start(&transport, &identity.card, &identity.key);
     let rows = store.load().await?;
     let local = Local::new(identity.card.clone(), identity.key, registry.keys().clone());
     let (engine, step) = verify(local, &rows, &observer)
@@ -92,6 +94,7 @@ pub(crate) async fn open(
         timers: Timers::default(),
         alarm: None,
     };
+    driver.keep_proving(prover);
     for post in &unfinished_posts {
         driver.report_post(post);
     }

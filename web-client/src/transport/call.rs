@@ -37,6 +37,14 @@ extern "C" {
     #[wasm_bindgen(method)]
     pub(crate) fn reconnect_now(this: &Transport);
 
+    /// Makes every later call carry a proof. `sign` takes the deployment's identifier and its time in seconds.
+    #[wasm_bindgen(method)]
+    pub(crate) fn prove_with(this: &Transport, sign: &Closure<dyn FnMut(String, u32) -> String>);
+
+    /// Resolves when the deployment next refuses a proof.
+    #[wasm_bindgen(method)]
+    pub(crate) async fn proof_refused(this: &Transport);
+
     /// A call under way.
     type Call;
 

@@ -1,5 +1,6 @@
 /** Typed unary calls to the backend, with retries and with batching to fit the deployment's limits. */
 import type { CallOptions, Connection } from "../transport/connection.js";
+import { limitDelayOf } from "../transport/details.js";
 import { delayAfter, isRetryable } from "../transport/retry.js";
 import { CallFailure, localEnd } from "../transport/status.js";
 import { decode, encode, type Table, WireError } from "./wire.js";
@@ -25,6 +26,8 @@ export async function call(connection: Connection, rpc: Rpc, value: unknown, opt
       return await send(connection, rpc, request, options);
     } catch (thrown) {
       if (!(thrown instanceof CallFailure) || attempt === ATTEMPTS_MAX || !isRetryable(thrown.end)) throw thrown;
+      // The connection has already waited for this limit as often as it may.
+      if (limitDelayOf(thrown.end) !== undefined) throw thrown;
       await connection.pause(delayAfter(attempt), options.signal);
     }
   }

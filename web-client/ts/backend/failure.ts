@@ -1,12 +1,9 @@
 /** Turns a failed call into a typed error with advice for the caller (API-224, API-284). */
 import { BackendError, type BackendErrorCode, PublishError, type PublishErrorReason } from "../errors.js";
+import { detailOf } from "../transport/details.js";
 import { isRetryable } from "../transport/retry.js";
 import { type CallFailure, type Code, describe, type End } from "../transport/status.js";
 import * as tables from "./tables.js";
-import { decode } from "./wire.js";
-
-/** The end of the type URL of a publish error's detail. */
-const PUBLISH_ERROR = "/xmtp.backend.v1.PublishError";
 
 /** The advice when the status did not come from the deployment, whatever its code. */
 const NO_ANSWER_ADVICE = "Try again later. Check the address, and any proxy or login in front of the deployment, if this lasts.";
@@ -44,7 +41,7 @@ export function backendError(method: string, failure: CallFailure): BackendError
 /** The typed error for a publish that failed. */
 export function publishError(failure: CallFailure): PublishError {
   const { end } = failure;
-  const refusal = end.code === "invalid-argument" ? detailOf(end.details) : undefined;
+  const refusal = end.code === "invalid-argument" ? refusalOf(end) : undefined;
   const advice = end.isFromServer ? (PUBLISH_ADVICE[end.code] ?? ADVICE[end.code]) : PUBLISH_ADVICE.unavailable;
   return new PublishError(codeOf(end), messageOf("Publish", end, advice), {
     // No other status proves that nothing was stored (API-224).
@@ -70,14 +67,7 @@ interface Refusal {
 }
 
 /** Returns the `PublishError` in a status's details, if there is one and it decodes. */
-function detailOf(details: Uint8Array): Refusal | undefined {
-  try {
-    const status = decode(tables.status, details) as { details: { typeUrl: string; value: Uint8Array }[] };
-    const detail = status.details.find(({ typeUrl }) => typeUrl.endsWith(PUBLISH_ERROR));
-    if (detail === undefined) return undefined;
-    const read = decode(tables.publishError, detail.value) as { reason: PublishErrorReason | number; index?: number };
-    return { ...read, reason: typeof read.reason === "number" ? "unspecified" : read.reason };
-  } catch {
-    return undefined;
-  }
+function refusalOf(end: End): Refusal | undefined {
+  const read = detailOf<{ reason: PublishErrorReason | number; index?: number }>(end, "xmtp.backend.v1.PublishError", tables.publishError);
+  return read && { ...read, reason: typeof read.reason === "number" ? "unspecified" : read.reason };
 }

@@ -6,7 +6,8 @@
  */
 import { whenAborted } from "../abort.js";
 import type { Connection } from "../transport/connection.js";
-import { delayAfter, isRefusal, LONGEST_DELAY_MS } from "../transport/retry.js";
+import { limitDelayOf } from "../transport/details.js";
+import { delayAfter, isRefusal, LONGEST_DELAY_MS, waitOut } from "../transport/retry.js";
 import { CallFailure, localEnd, type End } from "../transport/status.js";
 import type { Attempt } from "./attempt.js";
 import type { Interest, Registration } from "./interest.js";
@@ -86,7 +87,9 @@ export class TopicReader {
       if (isRefusal(end) && !hasExpired) return this.#consumer.refused(end);
       failures = connectedAt === undefined ? failures + 1 : (briefAttempts += 1);
       const delayMs = delayAfter(failures);
-      this.#consumer.retrying(end, failures, delayMs);
+      const limitMs = limitDelayOf(end) ?? 0;
+      this.#consumer.retrying(end, failures, limitMs + delayMs);
+      if (limitMs > 0) await waitOut(limitMs, signal);
       await this.#connection.pause(delayMs, signal);
     }
   }

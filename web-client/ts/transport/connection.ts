@@ -3,19 +3,26 @@
  * messages as bytes, and runs in windows, workers and Node.
  */
 import { abortable } from "../abort.js";
-import { type Credential, CredentialSource } from "./credential.js";
+import type { ProofSource } from "./agent_proof.js";
+import { type Caller, type Credential, CredentialSource } from "./credential.js";
+import { isProofRefused, limitDelayOf } from "./details.js";
 import { type Arrival, frame } from "./frames.js";
 import { type HttpOptions, type HttpSettings, parseHttpOptions } from "./http_options.js";
 import { request, type RequestOptions } from "./response.js";
+import { delayAfter, waitOut } from "./retry.js";
 import { carryBySocket } from "./socket.js";
 import { Counters } from "./statistics.js";
 import { CallFailure, localEnd } from "./status.js";
-import { type Carrier, Stream } from "./stream.js";
+import { type Carrier, type Carry, Stream } from "./stream.js";
 
 /** The default timeout of a unary call. */
 const UNARY_TIMEOUT_MS = 15_000;
 /** How long to avoid WebSockets after one failed while a streaming response worked. */
 const SOCKETS_BLOCKED_MS = 10 * 60_000;
+/** How often a call waits for a rate limit before it fails. */
+const LIMIT_WAITS_MAX = 10;
+/** The longest delay that an endpoint waits out before it is registered. Somebody is waiting for `Endpoint.open`. */
+const JOINING_DELAY_MS_MAX = 10_000;
 
 /** The property under which an object exposes its shareable connection. */
 export const CONNECTION: unique symbol = Symbol("connection");
@@ -25,7 +32,7 @@ export interface CallOptions {
   readonly timeoutMs?: number;
   /** The only Router instance that may run the call. */
   readonly expectedRouterInstance?: string | undefined;
-  /** Sends no credential (CONF-029). */
+  /** Sends no credential and no proof (CONF-029). */
   readonly isPublic?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
@@ -37,22 +44,36 @@ export interface Answer {
   readonly routerInstance: string | undefined;
 }
 
+/** The state that a connection shares with its views for agents. */
+class Shared {
+  readonly credential: CredentialSource;
+  readonly counters = new Counters();
+  readonly streams = new Set<Stream>();
+  /** The streams that use a response body instead of a WebSocket. */
+  readonly bodies = new Set<Stream>();
+  readonly pauses = new Set<() => void>();
+  isTrying = false;
+  /** The path at which a WebSocket failed. That suggests blocking only if a response body gets through. */
+  suspect: string | undefined;
+  socketsBlockedUntil = 0;
+
+  constructor(credential: CredentialSource) {
+    this.credential = credential;
+  }
+
+  readonly reconnect = (): void => {
+    for (const stop of [...this.pauses]) stop();
+    for (const stream of [...this.streams]) stream.check();
+  };
+}
+
 /** A logical connection. It keeps nothing open while there are no calls or streams. */
 export class Connection {
   /** The deployment's base address, without a trailing slash. */
   readonly url: string;
-  /** How often each RPC was called. */
-  readonly counters = new Counters();
-  readonly #credential: CredentialSource;
   readonly #http: HttpSettings;
-  readonly #streams = new Set<Stream>();
-  /** The streams that use a response body instead of a WebSocket. */
-  readonly #bodies = new Set<Stream>();
-  #isTrying = false;
-  readonly #pauses = new Set<() => void>();
-  /** The path at which a WebSocket failed. That suggests blocking only if a response body gets through. */
-  #suspect: string | undefined;
-  #socketsBlockedUntil = 0;
+  #shared: Shared;
+  #proofs: ProofSource | undefined;
 
   /** @throws TypeError that names the wrong option. */
   constructor(url: string, credential?: Credential, http: HttpOptions = {}) {
@@ -61,58 +82,71 @@ export class Connection {
       throw new TypeError("`credential` is sent as the authorization header: leave that header out of `headers`");
     }
     this.url = url;
-    this.#credential = new CredentialSource(credential);
+    this.#shared = new Shared(new CredentialSource(credential));
+  }
+
+  /** Returns a view of this connection whose calls and streams carry one agent's proof. It shares everything else. */
+  forAgent(proofs: ProofSource): Connection {
+    const view = new Connection(this.url, undefined, this.#http);
+    view.#shared = this.#shared;
+    view.#proofs = proofs;
+    return view;
+  }
+
+  /** How often each RPC was called. */
+  get counters(): Counters {
+    return this.#shared.counters;
   }
 
   /**
-   * Calls a unary RPC. After `unauthenticated`, retries once with a new token if the credential is renewable.
+   * Calls a unary RPC. Retries once with a new token or proof if either is refused. At a rate limit, waits as long as the
+   * deployment says and retries.
    *
    * @throws {@link CallFailure}, or the signal's reason.
    */
   async unary(path: string, message: Uint8Array, options: CallOptions = {}): Promise<Answer> {
     // Copy into a frame before any `await`: the bytes may be in wasm memory, which can move.
     const body = frame(message);
-    options.signal?.throwIfAborted();
-    const credential = options.isPublic === true ? new CredentialSource(undefined) : this.#credential;
-    const token = await abortable(credential.token(), options.signal);
-    try {
-      return await this.#attempt(path, body, token, options);
-    } catch (thrown) {
-      // A proxy that checks the token answers HTTP 401. A new token helps there too.
-      const isRefused = thrown instanceof CallFailure && thrown.end.code === "unauthenticated";
-      if (!isRefused || !credential.isRenewable) throw thrown;
-      const another = await abortable(credential.token(token), options.signal);
-      return await this.#attempt(path, body, another, options);
+    for (let waits = 0; ; waits += 1) {
+      options.signal?.throwIfAborted();
+      try {
+        return await (options.isPublic === true ? this.#attempt(path, body, {}, options) : this.#attemptAsCaller(path, body, options));
+      } catch (thrown) {
+        const delayMs = thrown instanceof CallFailure ? limitDelayOf(thrown.end) : undefined;
+        if (delayMs === undefined || !this.#mayWait(delayMs, waits)) throw thrown;
+        // Calls that were refused together get the same delay, but there will be room for only one. The back-off spreads them.
+        await waitOut(delayMs + delayAfter(waits + 1), options.signal);
+      }
     }
   }
 
   /** Opens a stream whose request is one message. */
   open(path: string, message: Uint8Array): Stream {
     const body = frame(message);
-    const stream = this.#opened(path, (token, sink) => this.#carryByBody(path, body, token, sink));
-    this.#bodies.add(stream);
+    const stream = this.#opened(path, (caller, sink) => this.#carryByBody(path, body, caller, sink));
+    this.#shared.bodies.add(stream);
     return stream;
   }
 
   /** Opens a stream in both directions, over a WebSocket. */
   openDuplex(path: string): Stream {
-    return this.#opened(path, (token, sink) =>
-      carryBySocket(this.url + path, token, sink, (gotThrough) => {
-        this.#suspect = gotThrough ? undefined : path;
+    return this.#opened(path, (caller, sink) =>
+      carryBySocket(this.url + path, caller, sink, (gotThrough) => {
+        this.#shared.suspect = gotThrough ? undefined : path;
       }),
     );
   }
 
   /** Whether to try a WebSocket: they are not blocked, and none has just failed. */
   get canDuplex(): boolean {
-    return this.#suspect === undefined && !this.isDuplexBlocked;
+    return this.#shared.suspect === undefined && !this.isDuplexBlocked;
   }
 
   /** Whether WebSockets are known to be unusable. One failure is no proof, because the network may be down. */
   get isDuplexBlocked(): boolean {
     // A WebSocket would bypass the caller's headers and `fetch`.
     if (this.#http.headers !== undefined || this.#http.fetch !== undefined) return true;
-    return typeof WebSocket !== "function" || Date.now() < this.#socketsBlockedUntil;
+    return typeof WebSocket !== "function" || Date.now() < this.#shared.socketsBlockedUntil;
   }
 
   /** Waits `delayMs` before a retry. Resolves early on {@link reconnectNow} or when the signal aborts. */
@@ -121,12 +155,12 @@ export class Connection {
       const stop = () => {
         clearTimeout(timer);
         signal?.removeEventListener("abort", stop);
-        this.#pauses.delete(stop);
+        this.#shared.pauses.delete(stop);
         this.#watchNetwork();
         resolve();
       };
       const timer = setTimeout(stop, delayMs);
-      this.#pauses.add(stop);
+      this.#shared.pauses.add(stop);
       this.#watchNetwork();
       if (signal?.aborted === true) stop();
       else signal?.addEventListener("abort", stop);
@@ -137,15 +171,40 @@ export class Connection {
    * Runs all waiting retries now and checks that every open stream is alive. Call it when the network may have changed
    * or the computer may have slept. It runs automatically when the browser goes online.
    */
-  readonly reconnectNow = (): void => {
-    for (const stop of [...this.#pauses]) stop();
-    for (const stream of [...this.#streams]) stream.check();
-  };
+  reconnectNow(): void {
+    this.#shared.reconnect();
+  }
+
+  #mayWait(delayMs: number, waits: number): boolean {
+    // A running endpoint would only send the same call again, so its calls wait until it closes.
+    if (this.#proofs?.sign !== undefined) return true;
+    return waits < LIMIT_WAITS_MAX && (this.#proofs === undefined || delayMs <= JOINING_DELAY_MS_MAX);
+  }
+
+  async #attemptAsCaller(path: string, body: Uint8Array<ArrayBuffer>, options: CallOptions): Promise<Answer> {
+    const { credential } = this.#shared;
+    const proofs = this.#proofs;
+    let refusedToken: string | undefined;
+    for (let isFirst = true; ; isFirst = false) {
+      const [token, proof] = await abortable(Promise.all([credential.token(refusedToken), proofs?.proof()]), options.signal);
+      try {
+        return await this.#attempt(path, body, { token, proof }, options);
+      } catch (thrown) {
+        // A proxy that checks the token answers HTTP 401. A new token helps there too.
+        if (!(thrown instanceof CallFailure) || thrown.end.code !== "unauthenticated") throw thrown;
+        if (proofs !== undefined && isProofRefused(thrown.end)) {
+          const end = proofs.review(thrown.end);
+          if (!isFirst) throw new CallFailure(end);
+        } else if (credential.isRenewable && refusedToken === undefined) refusedToken = token ?? "";
+        else throw thrown;
+      }
+    }
+  }
 
   async #attempt(
     path: string,
     body: Uint8Array<ArrayBuffer>,
-    token: string | undefined,
+    caller: Caller,
     { timeoutMs = UNARY_TIMEOUT_MS, expectedRouterInstance, signal }: CallOptions,
   ): Promise<Answer> {
     this.counters.count(path);
@@ -159,7 +218,8 @@ export class Connection {
     signal?.addEventListener("abort", stop);
     try {
       signal?.throwIfAborted();
-      return await unaryOf(this.url + path, body, { http: this.#http, token, timeoutMs, expectedRouterInstance, signal: abort.signal });
+      const options = { ...caller, http: this.#http, onTime: this.#proofs?.setTime, timeoutMs, expectedRouterInstance };
+      return await unaryOf(this.url + path, body, { ...options, signal: abort.signal });
     } catch (thrown) {
       signal?.throwIfAborted();
       if (isLate) throw new CallFailure(localEnd("deadline-exceeded", `no answer within ${timeoutMs} ms`));
@@ -170,17 +230,17 @@ export class Connection {
     }
   }
 
-  #opened(path: string, carry: ConstructorParameters<typeof Stream>[1]): Stream {
-    const counted: typeof carry = (token, sink) => {
+  #opened(path: string, carry: Carry): Stream {
+    const counted: typeof carry = (caller, sink) => {
       this.counters.count(path);
-      return carry(token, sink);
+      return carry(caller, sink);
     };
-    const stream: Stream = new Stream(this.#credential, counted, () => {
-      this.#streams.delete(stream);
-      this.#bodies.delete(stream);
+    const stream: Stream = new Stream(this.#shared.credential, this.#proofs, counted, () => {
+      this.#shared.streams.delete(stream);
+      this.#shared.bodies.delete(stream);
       this.#watchNetwork();
     });
-    this.#streams.add(stream);
+    this.#shared.streams.add(stream);
     this.#watchNetwork();
     return stream;
   }
@@ -188,11 +248,11 @@ export class Connection {
   #carryByBody(
     path: string,
     body: Uint8Array<ArrayBuffer>,
-    token: string | undefined,
+    caller: Caller,
     sink: (arrival: Arrival) => void,
   ): Carrier {
     const abort = new AbortController();
-    const response = request(this.url + path, body, { http: this.#http, token, signal: abort.signal });
+    const response = request(this.url + path, body, { ...caller, http: this.#http, signal: abort.signal });
     // `pull` reports a failure, but a stream may be closed before it is read.
     response.catch(() => undefined);
     let isPulling = false;
@@ -205,8 +265,8 @@ export class Connection {
           thrown instanceof CallFailure ? { end: thrown.end } : { end: localEnd("internal", String(thrown), thrown) },
         );
       isPulling = false;
-      if (arrival === undefined || !("message" in arrival)) this.#suspect = undefined;
-      else if (this.#suspect !== undefined) this.#try(this.#suspect, token);
+      if (arrival === undefined || !("message" in arrival)) this.#shared.suspect = undefined;
+      else if (this.#shared.suspect !== undefined) this.#try(this.#shared.suspect, caller);
       sink(arrival ?? { end: localEnd("unavailable", "the stream has ended") });
     };
     return {
@@ -220,23 +280,23 @@ export class Connection {
    * Tests a WebSocket after one failed but a response body worked, because the network may just have been down. On
    * success, reopens the body streams so that they can switch. On failure, avoids WebSockets for a while.
    */
-  #try(path: string, token: string | undefined): void {
-    if (this.#isTrying) return;
-    this.#isTrying = true;
+  #try(path: string, caller: Caller): void {
+    if (this.#shared.isTrying) return;
+    this.#shared.isTrying = true;
     this.counters.count(path);
     const trial = carryBySocket(
       this.url + path,
-      token,
+      caller,
       () => undefined,
       (gotThrough) => {
-        this.#isTrying = false;
-        this.#suspect = undefined;
+        this.#shared.isTrying = false;
+        this.#shared.suspect = undefined;
         if (!gotThrough) {
-          this.#socketsBlockedUntil = Date.now() + SOCKETS_BLOCKED_MS;
+          this.#shared.socketsBlockedUntil = Date.now() + SOCKETS_BLOCKED_MS;
           return;
         }
         trial.close();
-        for (const stream of [...this.#bodies]) stream.reopen();
+        for (const stream of [...this.#shared.bodies]) stream.reopen();
       },
     );
   }
@@ -244,8 +304,8 @@ export class Connection {
   /** Listens for `online` only while a stream is open or a retry is waiting. */
   #watchNetwork(): void {
     if (typeof globalThis.addEventListener !== "function") return;
-    if (this.#streams.size + this.#pauses.size > 0) globalThis.addEventListener("online", this.reconnectNow);
-    else globalThis.removeEventListener("online", this.reconnectNow);
+    if (this.#shared.streams.size + this.#shared.pauses.size > 0) globalThis.addEventListener("online", this.#shared.reconnect);
+    else globalThis.removeEventListener("online", this.#shared.reconnect);
   }
 }
 

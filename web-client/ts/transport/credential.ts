@@ -7,6 +7,13 @@ import { CallFailure, localEnd } from "./status.js";
  */
 export type Credential = string | (() => string | Promise<string>);
 
+/** What a request shows to say who sends it. */
+export interface Caller {
+  readonly token?: string | undefined;
+  /** The proof of an endpoint's agent. */
+  readonly proof?: string | undefined;
+}
+
 /** Caches the latest token. Calls that are rejected at the same time share one renewal. */
 export class CredentialSource {
   readonly #credential: Credential | undefined;

@@ -1,5 +1,6 @@
 /** Sends gRPC-Web requests with `fetch` and reads their responses. */
 import { abortable } from "../abort.js";
+import type { Caller } from "./credential.js";
 import { type Arrival, FrameReader } from "./frames.js";
 import type { HttpSettings } from "./http_options.js";
 import { CallFailure, localEnd, type End, endOfHead } from "./status.js";
@@ -9,9 +10,10 @@ const ROUTER_INSTANCE = "conclave-router-instance";
 /** The header that restricts a publish to one Router instance. */
 const EXPECTED_ROUTER_INSTANCE = "conclave-expected-router-instance";
 
-export interface RequestOptions {
+export interface RequestOptions extends Caller {
   readonly http: HttpSettings;
-  readonly token?: string | undefined;
+  /** Receives the deployment's time, in seconds since the Unix epoch. */
+  readonly onTime?: ((seconds: number) => void) | undefined;
   /** How long the server may take, in milliseconds. */
   readonly timeoutMs?: number | undefined;
   readonly expectedRouterInstance?: string | undefined;
@@ -33,12 +35,13 @@ export interface ResponseStream {
 export async function request(
   url: string,
   body: Uint8Array<ArrayBuffer>,
-  { http, token, timeoutMs, expectedRouterInstance, signal }: RequestOptions,
+  { http, token, proof, onTime, timeoutMs, expectedRouterInstance, signal }: RequestOptions,
 ): Promise<ResponseStream> {
   const type = "application/grpc-web+proto";
   const headers: Record<string, string> = { ...http.headers, "content-type": type, accept: type, "x-grpc-web": "1" };
   if (timeoutMs !== undefined) headers["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;
   if (token !== undefined) headers["authorization"] = `Bearer ${token}`;
+  if (proof !== undefined) headers["conclave-agent"] = proof;
   if (expectedRouterInstance !== undefined) headers[EXPECTED_ROUTER_INSTANCE] = expectedRouterInstance;
   // Browsers refuse a `fetch` that is called as a method of another object.
   const { fetch: send = fetch, credentials } = http;
@@ -47,6 +50,8 @@ export async function request(
     // The caller's own `fetch` may ignore the signal.
     const sent = Promise.resolve(send(url, { method: "POST", headers, body, credentials, redirect, signal }));
     const response = await abortable(sent, signal);
+    const now = Number(response.headers.get("conclave-now"));
+    if (now > 0) onTime?.(now);
     return { routerInstance: response.headers.get(ROUTER_INSTANCE) ?? undefined, arrivals: read(response) };
   } catch (cause) {
     throw new CallFailure(lost(cause));

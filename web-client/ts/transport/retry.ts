@@ -6,6 +6,9 @@ const FIRST_DELAY_MS = 100;
 /** The longest delay, before jitter, in milliseconds. */
 export const LONGEST_DELAY_MS = 5_000;
 
+/** A longer timer overflows and fires at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
 const TRANSIENT: readonly Code[] = ["unavailable", "deadline-exceeded", "resource-exhausted", "cancelled"];
 const REFUSALS: readonly Code[] = ["invalid-argument", "out-of-range", "unimplemented", "unauthenticated", "permission-denied"];
 
@@ -36,4 +39,18 @@ export function isCredentialRefused({ code, isFromServer }: End): boolean {
 export function delayAfter(failures: number, longestMs = LONGEST_DELAY_MS): number {
   const delay = Math.min(FIRST_DELAY_MS * 2 ** (failures - 1), longestMs);
   return delay * (0.8 + 0.4 * Math.random());
+}
+
+/** Waits for a rate limit. Only the signal ends the wait early: a page that wakes up has no more room than before. */
+export function waitOut(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve) => {
+    const stop = () => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", stop);
+      resolve();
+    };
+    const timer = setTimeout(stop, Math.min(delayMs, TIMER_MS_MAX));
+    if (signal?.aborted === true) stop();
+    else signal?.addEventListener("abort", stop);
+  });
 }

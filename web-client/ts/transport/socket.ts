@@ -3,6 +3,7 @@
  * message is a trailer frame.
  */
 import { toBase64url } from "../base64url.js";
+import type { Caller } from "./credential.js";
 import { type Arrival, frame, FrameReader } from "./frames.js";
 import { CODES, localEnd, type End } from "./status.js";
 import type { Carrier } from "./stream.js";
@@ -13,7 +14,9 @@ const START_MS = 10_000;
 const CLOSE_CODE_BASE = 4000;
 /** The subprotocol prefix that carries the token, because a page cannot set WebSocket headers. */
 const TOKEN_SUBPROTOCOL = "conclave.bearer.";
-/** A second subprotocol for the server to choose, so that it does not echo the token. */
+/** The same for the proof of an agent. */
+const PROOF_SUBPROTOCOL = "conclave.agent.";
+/** A subprotocol for the server to choose, so that it echoes neither of them. */
 const SUBPROTOCOL = "grpc-web";
 
 /**
@@ -22,11 +25,13 @@ const SUBPROTOCOL = "grpc-web";
  */
 export function carryBySocket(
   url: string,
-  token: string | undefined,
+  { token, proof }: Caller,
   sink: (arrival: Arrival) => void,
   onVerdict: (gotThrough: boolean) => void,
 ): Carrier {
-  const protocols = token === undefined ? [] : [SUBPROTOCOL, TOKEN_SUBPROTOCOL + toBase64url(new TextEncoder().encode(token))];
+  const protocols = token === undefined ? [] : [TOKEN_SUBPROTOCOL + toBase64url(new TextEncoder().encode(token))];
+  if (proof !== undefined) protocols.push(PROOF_SUBPROTOCOL + proof);
+  if (protocols.length > 0) protocols.unshift(SUBPROTOCOL);
   let socket: WebSocket;
   try {
     socket = new WebSocket(url.replace(/^http/, "ws"), protocols);

@@ -2,7 +2,8 @@
  * Reads a stream's messages and final status over either transport, with a silence timeout and token renewal. Over a
  * WebSocket it can also send.
  */
-import type { CredentialSource } from "./credential.js";
+import type { ProofSource } from "./agent_proof.js";
+import type { Caller, CredentialSource } from "./credential.js";
 import type { Arrival } from "./frames.js";
 import { CallFailure, localEnd } from "./status.js";
 
@@ -28,11 +29,12 @@ export interface Carrier {
 }
 
 /** Starts a transport. It passes each arrival to `sink`, until the stream ends or is closed. */
-export type Carry = (token: string | undefined, sink: (arrival: Arrival) => void) => Carrier;
+export type Carry = (caller: Caller, sink: (arrival: Arrival) => void) => Carrier;
 
 /** An open stream with one reader. */
 export class Stream {
   readonly #credential: CredentialSource;
+  readonly #proofs: ProofSource | undefined;
   readonly #carry: Carry;
   readonly #onClosed: () => void;
   readonly #arrived: Arrival[] = [];
@@ -49,8 +51,9 @@ export class Stream {
   #probe: Uint8Array | undefined;
   #isProbing = false;
 
-  constructor(credential: CredentialSource, carry: Carry, onClosed: () => void) {
+  constructor(credential: CredentialSource, proofs: ProofSource | undefined, carry: Carry, onClosed: () => void) {
     this.#credential = credential;
+    this.#proofs = proofs;
     this.#carry = carry;
     this.#onClosed = onClosed;
     void this.#start();
@@ -113,16 +116,16 @@ export class Stream {
   }
 
   async #start(refused?: string): Promise<void> {
-    let token: string | undefined;
+    let caller: Caller;
     try {
-      token = await this.#credential.token(refused);
+      caller = { token: await this.#credential.token(refused), proof: await this.#proofs?.proof() };
     } catch (thrown) {
       const end = thrown instanceof CallFailure ? thrown.end : localEnd("internal", "the stream can not be opened", thrown);
       return this.#end({ end });
     }
     if (this.#isClosed) return;
-    const carrier = this.#carry(token, (arrival) => {
-      if (!this.#isClosed && this.#carrier === carrier) this.#take(arrival, token);
+    const carrier = this.#carry(caller, (arrival) => {
+      if (!this.#isClosed && this.#carrier === carrier) this.#take(arrival, caller.token);
     });
     this.#carrier = carrier;
     for (const message of this.#unconfirmed ?? []) carrier.send(message);
@@ -131,9 +134,10 @@ export class Stream {
 
   #take(arrival: Arrival, token: string | undefined): void {
     if ("end" in arrival) {
-      const isRefused = arrival.end.code === "unauthenticated";
+      const end = this.#proofs?.review(arrival.end) ?? arrival.end;
+      const isRefused = end.code === "unauthenticated";
       if (!isRefused || this.#unconfirmed === undefined || this.#isRenewed || !this.#credential.isRenewable) {
-        return this.#end(arrival);
+        return this.#end({ end });
       }
       this.#isRenewed = true;
       this.#carrier?.close();

@@ -51,6 +51,7 @@ impl Family {
         match self {
             Self::Publish => "publish",
             Self::Query => "query",
+            Self::Limits => "limits",
             Self::Growth => "growth",
             Self::Streams => "streams",
             Self::Verification => "verification",
@@ -68,7 +69,7 @@ impl Family {
     fn parts(self) -> &'static [Part] {
         match self {
             Self::Conversation | Self::Verification => &[],
-            Self::Publish | Self::Query | Self::Growth | Self::Streams => &[Part::Worker],
+            Self::Publish | Self::Query | Self::Limits | Self::Growth | Self::Streams => &[Part::Worker],
             Self::Browser => &[Part::Worker, Part::Client, Part::Site],
         }
     }

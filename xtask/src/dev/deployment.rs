@@ -27,6 +27,7 @@ const OF_NO_CONCERN: &[&str] = &[
     "placement",
     "preserve_file_names",
     "preview_urls",
+    "ratelimits",
     "route",
     "routes",
     "rules",

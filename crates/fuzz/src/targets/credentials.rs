@@ -72,6 +72,7 @@ fn keys() -> KeySet {
 
 fn credentials() -> Credentials {
     Credentials {
+        accepts_agents: false,
         api_keys: ApiKeys::default(),
         signing_keys: SigningKeys::Inline(Rc::new(keys())),
         expectations: Expectations {

@@ -5,10 +5,12 @@
 //!
 //! - [`variables`]: the list of variables, and the setting that each controls;
 //! - [`Warning`]: settings that work but are unsafe;
+//! - [`Exposure`]: which pages and machines may call;
 //! - `parse`: parsers for values.
 //!
 //! `docs/configuration.md` describes the variables for operators. A test checks it against the code.
 
+mod exposure;
 mod parse;
 mod placement;
 pub mod variables;
@@ -28,6 +30,7 @@ use conclave_registry::RegistryConfiguration;
 use conclave_topiclog::Configuration;
 use prost::Message as _;
 
+pub use exposure::{Arrival, Exposure};
 pub use placement::Placement;
 use variables::SettingsBuilder;
 pub use warnings::Warning;
@@ -49,6 +52,8 @@ pub struct Settings {
     pub placement: Placement,
     /// The credentials that callers must present, if authentication is on.
     pub credentials: CredentialConfiguration,
+    /// Which pages and machines may call.
+    pub exposure: Exposure,
     /// The settings for logs and metrics.
     pub operations: Operations,
 }

@@ -334,7 +334,14 @@ fn a_chain_over_plain_http_gets_a_warning_that_hides_its_url() {
 // CONF-095
 #[test]
 fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
-    let open = read(&[]).expect("usable");
+    let warning_at = |settings: &Settings, url: &str| {
+        settings.warning_at(&Arrival {
+            url,
+            origin: None,
+            address: None,
+        })
+    };
+    let open = read(&[("CONCLAVE_OPEN", "true")]).expect("usable");
     let closed = read(&[
         ("CONCLAVE_AUTH_ENABLED", "true"),
         ("CONCLAVE_AUTH_API_KEY_app", API_KEY),
@@ -347,7 +354,7 @@ fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
         "[::1]",
         "[::1]:8787",
     ] {
-        assert_eq!(open.warning_at(&format!("http://{host}/a")), None, "{host}");
+        assert_eq!(warning_at(&open, &format!("http://{host}/a")), None, "{host}");
     }
     for host in [
         "talk.example",
@@ -358,10 +365,10 @@ fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
     ] {
         let url = format!("https://{host}/localhost");
         assert_eq!(
-            open.warning_at(&url),
+            warning_at(&open, &url),
             Some(Warning::PublicWithoutCredentials),
             "{host}"
         );
-        assert_eq!(closed.warning_at(&url), None, "{host}");
+        assert_eq!(warning_at(&closed, &url), None, "{host}");
     }
 }

@@ -23,7 +23,8 @@ use conclave_topiclog::{
 };
 
 use crate::configuration::{
-    ConfigurationError, OPERATOR, Operations, PREFIX, Placement, Settings, Value, parse,
+    ConfigurationError, Exposure, OPERATOR, Operations, PREFIX, Placement, Settings, Value,
+    exposure::Allowed, parse,
 };
 
 /// The highest published limit on the members of a group.
@@ -78,6 +79,24 @@ const NAMED: &[(&str, Set)] = &[
         set(
             &mut builder.backend.max_call_duration_ms,
             parse::number(value, MAX_CALL_DURATION_MS_MIN, u32::MAX),
+        )
+    }),
+    ("OPEN", |builder, value| {
+        set(&mut builder.exposure.is_open, parse::boolean(value))
+    }),
+    ("ALLOWED_ORIGINS", |builder, value| {
+        set(
+            &mut builder.exposure.origins,
+            Allowed::parse_list(value).map(Some),
+        )
+    }),
+    ("RATE_OVERRIDES", |builder, value| {
+        builder.backend.rates.set_overrides(value)
+    }),
+    ("RATE_MAX_MEMORY_MIB", |builder, value| {
+        set(
+            &mut builder.backend.rates.max_memory_mib,
+            parse::number(value, 1, 1_024),
         )
     }),
     ("LIMITS_ENABLED", |builder, value| {
@@ -178,6 +197,9 @@ fn set<T>(field: &mut T, value: Result<T, String>) -> Result<(), String> {
 /// The name pattern of the per-chain variables, as the operator's documentation writes it.
 pub const CHAIN_VARIABLES: &str = "CONCLAVE_CHAIN_<number>_RPC_URL";
 
+/// The name patterns of the rate variables.
+const RATE_VARIABLES: [&str; 2] = ["CONCLAVE_RATE_<category>", "CONCLAVE_RATE_<category>_<kind>"];
+
 /// Returns the names of all variables. [`CHAIN_VARIABLES`] represents all chains.
 #[must_use]
 pub fn all_names() -> Vec<String> {
@@ -187,6 +209,7 @@ pub fn all_names() -> Vec<String> {
     named
         .chain(limits)
         .chain(of_credentials)
+        .chain(RATE_VARIABLES.map(str::to_owned))
         .chain([CHAIN_VARIABLES.to_owned()])
         .collect()
 }
@@ -206,6 +229,7 @@ pub(crate) struct SettingsBuilder {
     credentials: Vec<(String, String)>,
     /// The name of a credential variable that is not a string. Ignored if authentication is off.
     unreadable_credential: Option<String>,
+    exposure: Exposure,
     operations: Operations,
     operator_token: Option<String>,
     min_name_length: u32,
@@ -221,6 +245,7 @@ impl Default for SettingsBuilder {
             placement: Placement::default(),
             credentials: Vec::new(),
             unreadable_credential: None,
+            exposure: Exposure::default(),
             operations: Operations::default(),
             operator_token: None,
             min_name_length: DEFAULT_MIN_NAME_LENGTH,
@@ -248,6 +273,9 @@ impl SettingsBuilder {
         if name.starts_with(credentials::PREFIX) {
             self.credentials.push((name, value.clone()));
             return Ok(());
+        }
+        if let Some(rate) = own_name.strip_prefix("RATE_") {
+            return self.backend.rates.set(rate, value);
         }
         if let Some(chain_id) = ChainRoutes::chain_of_key(own_name) {
             return self.backend.chains.set(chain_id, value).map_err(str::to_owned);
@@ -334,6 +362,7 @@ impl SettingsBuilder {
             registry: self.registry,
             placement: self.placement,
             credentials,
+            exposure: self.exposure,
             operations: self.operations,
         })
     }

@@ -1,6 +1,6 @@
 //! Finds settings that work but are unsafe, so that the operator can be warned (CONF-095).
 
-use std::{fmt, net::IpAddr};
+use std::fmt;
 
 use conclave_credentials::configuration::ENABLED;
 
@@ -11,6 +11,8 @@ use crate::configuration::{PREFIX, Settings};
 pub enum Warning {
     /// Credentials are off, and other machines can reach the deployment.
     PublicWithoutCredentials,
+    /// The same, but the operator has not declared the deployment open, so those machines are refused.
+    NotOpen,
     /// The node of a chain is called without TLS.
     PlainHttpChain {
         /// The EIP-155 number of the chain.
@@ -24,6 +26,11 @@ impl fmt::Display for Warning {
             Warning::PublicWithoutCredentials => write!(
                 out,
                 "{ENABLED}: credentials are off on a public address, so anybody can publish and read"
+            ),
+            Warning::NotOpen => write!(
+                out,
+                "{PREFIX}OPEN: credentials are off on a public address, so nothing is served. \
+                 Set {ENABLED}, or set {PREFIX}OPEN to true to let anybody call"
             ),
             Warning::PlainHttpChain { chain_id } => write!(
                 out,
@@ -42,23 +49,4 @@ impl Settings {
             .plain_http()
             .map(|chain_id| Warning::PlainHttpChain { chain_id })
     }
-
-    /// The warning for a deployment that received a request for `url`, an absolute URL as the runtime normalises it.
-    /// A Worker learns its address only from requests. Every address but a loopback address counts as public.
-    #[must_use]
-    pub fn warning_at(&self, url: &str) -> Option<Warning> {
-        (self.credentials.is_none() && !is_loopback(url)).then_some(Warning::PublicWithoutCredentials)
-    }
-}
-
-fn is_loopback(url: &str) -> bool {
-    let authority = url.split('/').nth(2).unwrap_or_default();
-    let host = match authority.strip_prefix('[') {
-        Some(ipv6) => ipv6.split(']').next(),
-        None => authority.split(':').next(),
-    };
-    host.is_some_and(|host| {
-        host.rsplit('.').next() == Some("localhost")
-            || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
-    })
 }

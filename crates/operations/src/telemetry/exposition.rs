@@ -6,6 +6,8 @@
 
 use std::fmt::{self, Display, Write as _};
 
+use conclave_limits::LimitCounters;
+
 use crate::telemetry::{
     Counters,
     counters::{BUCKETS, Histogram, RouteCounters},
@@ -59,6 +61,37 @@ pub fn exposition(counters: &Counters, gauges: &Gauges) -> String {
         for (result, count) in fetches.iter().filter(|(_, count)| *count > 0) {
             text.sample(name, &[("result", result)], count);
         }
+    }
+    text.0
+}
+
+/// Formats the metrics of the rate limits as Prometheus text.
+#[must_use]
+pub fn rate_limits(counters: &LimitCounters) -> String {
+    let mut text = Text(String::new());
+    if !counters.rejections.is_empty() {
+        let name = "xmtp_rate_limit_rejections_total";
+        text.family(
+            name,
+            "counter",
+            "Refusals at a limit, by category and kind of caller.",
+        );
+        for counted in &counters.rejections {
+            let labels = [
+                ("category", counted.category.as_str()),
+                ("auth_type", counted.kind.name()),
+            ];
+            text.sample(name, &labels, counted.count);
+        }
+    }
+    if counters.evictions > 0 {
+        let name = "xmtp_rate_limit_evictions_total";
+        text.family(
+            name,
+            "counter",
+            "Counts of callers that were forgotten for lack of memory.",
+        );
+        text.sample(name, &[], counters.evictions);
     }
     text.0
 }

@@ -17,6 +17,7 @@ mod retention;
 mod services;
 mod spanning;
 mod spanning_faults;
+mod stream_charges;
 mod streams;
 mod streams_faults;
 mod subscribe;

@@ -1,5 +1,6 @@
 //! The stateless part of the backend: validates a request, calls the objects and responds. Start at `Backend::unary`.
 //!
+//! - `admission`: checks and charges the caller of each request; `publish_cost` charges for envelopes;
 //! - [`publish`]: Publish; its [`validation`] reads stored state through [`histories`] and [`finds`];
 //! - [`query`]: Query and QueryNewest;
 //! - [`inboxes`]: serves GetInboxIds;
@@ -10,12 +11,14 @@
 //! - [`streams`]: opens streams;
 //! - [`routes`]: maps paths to RPCs.
 
+mod admission;
 mod finds;
 mod health;
 mod histories;
 mod inboxes;
 mod notification;
 mod publish;
+mod publish_cost;
 mod query;
 mod registry;
 mod routes;
@@ -199,8 +202,13 @@ impl<P: Platform> Backend<P> {
             Some(Route::VerifyWalletSignatures) => self.verify_wallet_signatures(message, context).await,
             Some(Route::RegisterRecipient) => Err(notification::register(message)),
             Some(Route::UnregisterRecipient) => Err(notification::unregister(message)),
-            Some(Route::UpdateSubscriptions) => Err(notification::update_subscriptions(message)),
-            Some(Route::CreateUpload) => Err(notification::create_upload(message)),
+            Some(Route::UpdateSubscriptions) => Err(notification::update_subscriptions(
+                message,
+                &self.meter(&context.caller),
+            )),
+            Some(Route::CreateUpload) => {
+                Err(notification::create_upload(message, &self.meter(&context.caller)))
+            }
             Some(Route::HealthCheck) => self.check_health(message, context).await,
             Some(Route::HealthList) => self.list_health(context).await,
             _ => Err(routes::not_served(path)),

@@ -3,11 +3,13 @@
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
+use conclave_limits::Category;
 use conclave_proto::xmtp::backend::v1::{
     CreateUploadRequest, RegisterRequest, UnregisterRequest, UpdateSubscriptionsRequest,
 };
 
 use super::decode;
+use crate::callers::Meter;
 
 /// Length of a recipient's id and of its secret, in bytes.
 const RECIPIENT_BYTES: usize = 32;
@@ -33,16 +35,18 @@ pub(super) fn unregister(message: Bytes) -> Status {
 }
 
 /// Returns NOT_FOUND without checking the subscriptions, because no recipient exists.
-pub(super) fn update_subscriptions(message: Bytes) -> Status {
+pub(super) fn update_subscriptions(message: Bytes, meter: &Meter) -> Status {
     let checked = decode(message).and_then(|request: UpdateSubscriptionsRequest| {
+        meter.spend(Category::Push, request.adds.len())?;
         check_recipient(&request.recipient_id, &request.recipient_secret)
     });
     checked.err().unwrap_or_else(no_recipient)
 }
 
 /// Returns UNIMPLEMENTED: there is no attachment storage, and the published `attachments` is unset.
-pub(super) fn create_upload(message: Bytes) -> Status {
+pub(super) fn create_upload(message: Bytes, meter: &Meter) -> Status {
     decode::<CreateUploadRequest>(message)
+        .and_then(|_| meter.spend(Category::Upload, 1))
         .err()
         .unwrap_or_else(|| Status::unimplemented("this deployment stores no attachments"))
 }

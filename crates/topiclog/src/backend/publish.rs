@@ -12,7 +12,7 @@ use conclave_proto::{
 };
 use prost::Message as _;
 
-use super::{Backend, CallContext, decode_message, validation::Rejection};
+use super::{Backend, CallContext, decode_message, publish_cost, validation::Rejection};
 use crate::{
     meta,
     placement::Placement,
@@ -21,7 +21,10 @@ use crate::{
 
 impl<P: Platform> Backend<P> {
     pub(super) async fn publish(&self, message: Bytes, context: &CallContext) -> Result<Vec<u8>, Status> {
+        let meter = self.meter(&context.caller);
+        publish_cost::refuse_early(&meter, &message)?;
         let (publish, failure) = AdmittedPublish::decode_prefix(message, &self.configuration.limits);
+        publish_cost::charge(&meter, &context.caller, publish.envelopes())?;
         let conditions = match failure {
             None => self
                 .validate(&publish, context)

@@ -21,6 +21,8 @@ use crate::{
 impl<P: Platform> Backend<P> {
     pub(super) async fn query(&self, message: Bytes, context: &CallContext) -> Result<P::Passed, Status> {
         let plan = ReadPlan::decode(message, &self.configuration.limits).map_err(|error| invalid(&error))?;
+        self.meter(&context.caller)
+            .check_may_read(plan.positions.iter().map(|position| &position.topic))?;
         let max_bytes = self.configuration.limits.max_response_bytes;
         let mut by_shard: BTreeMap<u32, Vec<internal::TopicPosition>> = BTreeMap::new();
         for position in &plan.positions {
@@ -64,6 +66,7 @@ impl<P: Platform> Backend<P> {
     ) -> Result<Vec<u8>, Status> {
         let plan =
             NewestPlan::decode(message, &self.configuration.limits).map_err(|error| invalid(&error))?;
+        self.meter(&context.caller).check_may_read(&plan.topics)?;
         let mut by_shard: BTreeMap<u32, Vec<Bytes>> = BTreeMap::new();
         for topic in &plan.topics {
             let shard = self.routing.shard_of(topic.as_bytes());

@@ -14,7 +14,7 @@ use prost::Message as _;
 use super::{Backend, CallContext, decode, health, query::invalid};
 use crate::{
     platform::Platform,
-    session::{Requests, StreamSession, open_bidirectional, open_static},
+    session::{Charges, Requests, StreamSession, open_bidirectional, open_static},
 };
 
 /// Time between the health checks of a Watch, in milliseconds.
@@ -28,11 +28,13 @@ impl<P: Platform> Backend<P> {
     ) -> Result<StreamSession<P>, Status> {
         let plan =
             StaticPlan::decode(message, &self.configuration.limits).map_err(|error| invalid(&error))?;
+        let charges = Charges::open(self.meter(&context.caller), &plan.positions)?;
         let session = open_static(
             &self.platform,
             &self.configuration,
             &self.routing,
             plan,
+            charges,
             context.deadline_ms,
         )
         .await?;
@@ -45,6 +47,7 @@ impl<P: Platform> Backend<P> {
         &self,
         context: &CallContext,
     ) -> Result<(StreamSession<P>, Requests<P>), Status> {
+        let charges = Charges::open(self.meter(&context.caller), &[])?;
         self.ask_sequencer("instance", context).await?;
         let router_instance = self.router_instance.borrow().clone();
         open_bidirectional(
@@ -52,6 +55,7 @@ impl<P: Platform> Backend<P> {
             &self.configuration,
             &self.routing,
             router_instance,
+            charges,
             context.deadline_ms,
         )
     }

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use conclave_envelope::request::decode_verification;
 use conclave_grpc_web::Status;
 use conclave_identity::AccountId;
+use conclave_limits::Category;
 use conclave_proto::xmtp::backend::v1::{
     VerifySmartContractWalletSignaturesRequest, VerifySmartContractWalletSignaturesResponse,
     verify_smart_contract_wallet_signatures_request::Signature,
@@ -32,6 +33,8 @@ impl<P: Platform> Backend<P> {
     ) -> Result<Vec<u8>, Status> {
         let limits = &self.configuration.limits;
         let request = decode_verification(message, limits).map_err(|error| invalid(&error))?;
+        self.meter(&context.caller)
+            .spend(Category::ChainVerify, request.signatures.len().max(1))?;
         let questions = read(request)?;
         let verdicts = self
             .isolate

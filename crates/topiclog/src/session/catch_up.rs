@@ -124,7 +124,8 @@ impl Session {
 
     /// Starts the next read if the output has room. It covers consecutive queued topics on the same shard.
     pub(super) fn plan_reads(&mut self) {
-        if self.read.is_some() || self.updates.is_ended || !self.output.has_room_for_history(PAGE_BYTES) {
+        let is_waiting = self.read.is_some() || self.charges.read_delay_ms.is_some();
+        if is_waiting || self.updates.is_ended || !self.output.has_room_for_history(PAGE_BYTES) {
             return;
         }
         let (mut place, mut asked, mut positions) = (None, Vec::new(), Vec::new());
@@ -145,6 +146,12 @@ impl Session {
             asked.push((id, registration.wanted));
         }
         let Some(place) = place else { return };
+        if !self.charges.pay_read() {
+            for (id, _) in asked.into_iter().rev() {
+                self.registrations.return_turn(id);
+            }
+            return;
+        }
         self.last_read += 1;
         let id = self.last_read;
         self.read = Some(PendingRead {

@@ -25,6 +25,7 @@ use futures_util::{
 
 use super::{
     StreamSession,
+    charges::{ChargeTimers, Charges},
     machine::{PATIENCE_MS, Session},
 };
 use crate::{
@@ -40,7 +41,7 @@ const MESSAGES_PER_POLL: usize = 64;
 /// How long a static stream may take to start, in milliseconds.
 const START_DEADLINE_MS: u32 = 10_000;
 
-type Timer = Pin<Box<dyn Future<Output = ()>>>;
+pub(super) type Timer = Pin<Box<dyn Future<Output = ()>>>;
 type Connecting<U> = Pin<Box<dyn Future<Output = (usize, Result<U, CallError>)>>>;
 
 /// The connection to one shard. Messages are buffered until it is open.
@@ -80,10 +81,11 @@ pub(crate) async fn open_static<P: Platform>(
     configuration: &Configuration,
     routing: &Routing,
     plan: StaticPlan,
+    charges: Charges,
     deadline_ms: Option<u32>,
 ) -> Result<StreamSession<P>, Status> {
     let session = Session::new_static(plan, configuration, routing, platform.now_ns())?;
-    let driver = start(platform, session, configuration, deadline_ms);
+    let driver = start(platform, session, charges, configuration, deadline_ms);
     let limit = platform.clone();
     let deadline = Box::pin(async move { limit.delay(START_DEADLINE_MS).await });
     match select(poll_fn(|context| driver.poll_started(context)), deadline).await {
@@ -101,10 +103,11 @@ pub(crate) fn open_bidirectional<P: Platform>(
     configuration: &Configuration,
     routing: &Routing,
     router_instance: Option<String>,
+    charges: Charges,
     deadline_ms: Option<u32>,
 ) -> Result<(StreamSession<P>, Requests<P>), Status> {
     let session = Session::new_bidirectional(configuration, routing, platform.now_ns())?;
-    let driver = start(platform, session, configuration, deadline_ms);
+    let driver = start(platform, session, charges, configuration, deadline_ms);
     let requests = Requests {
         shared: Rc::downgrade(&driver.shared),
     };
@@ -113,10 +116,12 @@ pub(crate) fn open_bidirectional<P: Platform>(
 
 fn start<P: Platform>(
     platform: &P,
-    session: Session,
+    mut session: Session,
+    charges: Charges,
     configuration: &Configuration,
     deadline_ms: Option<u32>,
 ) -> Driver<P> {
+    session.charges = charges;
     let shared = Rc::new(RefCell::new(Shared {
         platform: platform.clone(),
         session,
@@ -131,6 +136,7 @@ fn start<P: Platform>(
     let timers = Timers {
         silence: start_timer(platform, configuration.keepalive_interval_ms),
         patience: start_timer(platform, PATIENCE_MS),
+        charges: ChargeTimers::default(),
         pause: None,
         pong: None,
         max_pong_wait_ms: configuration.max_pong_wait_ms,
@@ -151,7 +157,9 @@ impl<P: Platform> Driver<P> {
             // Wake the task to time a Ping that was just sent, to exit after the last frame, or to time the pause
             // before a read that this frame made room for.
             let is_last = shared.session.is_finished() || shared.is_over;
-            if shared.session.awaited_pong().is_some() || is_last || shared.session.outbox.needs_pause() {
+            let needs_pause =
+                shared.session.outbox.needs_pause() || shared.session.charges.read_delay_ms.is_some();
+            if shared.session.awaited_pong().is_some() || is_last || needs_pause {
                 shared.wake_task();
             }
             return Poll::Ready(Some(Ok(frame)));
@@ -342,6 +350,7 @@ impl<P: Platform> Shared<P> {
 struct Timers {
     silence: Timer,
     patience: Timer,
+    charges: ChargeTimers,
     /// Set while the session lets other calls run.
     pause: Option<Timer>,
     /// The nonce of the unanswered Ping, and its timeout.
@@ -376,6 +385,8 @@ impl Timers {
             self.patience = start_timer(&shared.platform, PATIENCE_MS);
             shared.session.check_waiting()?;
         }
+        self.charges
+            .poll(&mut shared.session, &shared.platform, context)?;
         let awaited = shared.session.awaited_pong();
         if self.pong.as_ref().map(|(nonce, _)| *nonce) != awaited {
             self.pong = awaited.map(|nonce| (nonce, start_timer(&shared.platform, self.max_pong_wait_ms)));
@@ -466,7 +477,7 @@ async fn run<P: Platform>(shared: Rc<RefCell<Shared<P>>>, mut timers: Timers) {
     .await;
 }
 
-fn start_timer<P: Platform>(platform: &P, milliseconds: u32) -> Timer {
+pub(super) fn start_timer<P: Platform>(platform: &P, milliseconds: u32) -> Timer {
     let platform = platform.clone();
     Box::pin(async move { platform.delay(milliseconds).await })
 }

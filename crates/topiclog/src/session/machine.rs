@@ -22,6 +22,7 @@ use prost::Message as _;
 use super::{
     bucket::Bucket,
     catch_up::PendingRead,
+    charges::Charges,
     frames,
     liveness::{Liveness, Silence},
     outbox::Outbox,
@@ -45,6 +46,7 @@ pub(super) struct Session {
     pub(super) updates: Updates,
     update_bucket: Bucket,
     ping_bucket: Bucket,
+    pub(super) charges: Charges,
     liveness: Liveness,
     pub(super) output: Output,
     pub(super) outbox: Outbox,
@@ -71,6 +73,7 @@ impl Session {
                 now_ns,
             ),
             ping_bucket: Bucket::new(limits.max_ping_frames_per_second, limits.max_ping_burst, now_ns),
+            charges: Charges::default(),
             liveness: Liveness::new(configuration.keepalive_interval_ms, now_ns),
             output: Output::new(
                 kind,
@@ -327,6 +330,7 @@ impl Session {
                 "the update makes {count} topics, and max_stream_topics is {max}"
             )));
         }
+        self.charges.update(&adds, count)?;
         let mut removes: BTreeMap<usize, Vec<Bytes>> = BTreeMap::new();
         for topic in &plan.removes {
             if let Some(removed) = self.registrations.remove(topic.as_bytes()) {

@@ -4,12 +4,14 @@
 //! - `driver`: the I/O and timers;
 //! - `registering`: registers topics with the shards;
 //! - `catch_up`: delivers history and new envelopes;
+//! - `charges`: applies the caller's rate limits;
 //! - `outbox`: queues messages to the shards, with pauses for other calls;
 //! - `output`, `frames`: the bounded queue to the client, and the control frames;
 //! - `registrations`, `updates`, `liveness`, `bucket`: topics, pending updates, keepalives and rate limits.
 
 mod bucket;
 mod catch_up;
+mod charges;
 mod driver;
 mod frames;
 mod liveness;
@@ -28,6 +30,7 @@ use conclave_grpc_web::Status;
 use futures_util::stream::{Stream, StreamExt as _};
 
 use crate::platform::Platform;
+pub(crate) use charges::Charges;
 pub use driver::Requests;
 pub(crate) use driver::{open_bidirectional, open_static};
 

@@ -1,0 +1,100 @@
+//! What callers are charged for, and the default rates (RATE-010, RATE-011).
+
+use crate::{CallerKind, Rate, Rates};
+
+/// A kind of work with rates of its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Category {
+    /// Calls, catch-up reads, and stream updates that add a topic.
+    Request,
+    /// Published envelopes.
+    Publish,
+    /// Published identity updates.
+    IdentityUpdate,
+    /// Wallet signatures that need a chain node.
+    ChainVerify,
+    /// Added push subscriptions.
+    Push,
+    /// Attachment uploads.
+    Upload,
+    /// Open streams, by their number of topics.
+    StreamRent,
+    /// Envelopes published to invitation topics. Not in the published specification.
+    Invitation,
+    /// Agent proofs that must be verified. Not in the published specification.
+    Proof,
+}
+
+impl Category {
+    /// Every category.
+    pub const ALL: [Self; 9] = [
+        Self::Request,
+        Self::Publish,
+        Self::IdentityUpdate,
+        Self::ChainVerify,
+        Self::Push,
+        Self::Upload,
+        Self::StreamRent,
+        Self::Invitation,
+        Self::Proof,
+    ];
+
+    /// The name in statuses, metrics and settings.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Request => "request",
+            Self::Publish => "publish",
+            Self::IdentityUpdate => "identity_update",
+            Self::ChainVerify => "chain_verify",
+            Self::Push => "push",
+            Self::Upload => "upload",
+            Self::StreamRent => "stream_rent",
+            Self::Invitation => "invitation",
+            Self::Proof => "proof",
+        }
+    }
+
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|category| category.name() == name)
+    }
+
+    /// docs/decisions/0027-rate-limits.md derives these numbers.
+    pub(crate) fn default_rates(self, kind: CallerKind) -> Rates {
+        let minute = |count| Rates::of(&[Rate::new(count, 60)]);
+        let minute_and_hour = |minute, hour| Rates::of(&[Rate::new(minute, 60), Rate::new(hour, 3_600)]);
+        match (self, kind) {
+            (Self::Request | Self::Publish, CallerKind::Agent) => minute_and_hour(12_000, 360_000),
+            (Self::Request | Self::Publish, _) => minute_and_hour(60_000, 1_800_000),
+            (Self::IdentityUpdate, _) => minute_and_hour(60, 600),
+            (Self::ChainVerify, _) => minute_and_hour(200, 2_000),
+            (Self::Push, _) => minute_and_hour(2_000, 20_000),
+            (Self::Upload, _) => minute_and_hour(120, 2_000),
+            (Self::StreamRent, CallerKind::Agent) => minute(480),
+            (Self::StreamRent, _) => minute(2_400),
+            (Self::Invitation, CallerKind::Agent) => minute_and_hour(600, 6_000),
+            (Self::Invitation, _) => minute_and_hour(3_000, 30_000),
+            (Self::Proof, _) => minute(600),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_documentation_shows_every_default() {
+        for category in Category::ALL {
+            let [account, agent] =
+                [CallerKind::Ip, CallerKind::Agent].map(|kind| category.default_rates(kind));
+            let agent = if agent == account {
+                String::new()
+            } else {
+                format!("`{agent}` ")
+            };
+            let row = format!("| `{}` | `{account}` | {agent}|", category.name());
+            assert!(include_str!("../../../docs/limits.md").contains(&row), "{row}");
+        }
+    }
+}

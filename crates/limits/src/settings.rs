@@ -1,0 +1,168 @@
+//! The operator's rates, and which of them apply to a caller (RATE-025).
+
+use std::collections::BTreeMap;
+
+use crate::{CallerId, CallerKind, Category, Rates};
+
+/// The issuer in an override that matches a subject of every issuer.
+const ANY_ISSUER: &str = "*";
+
+/// The rates that differ from the defaults.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RateSettings {
+    /// The most memory that one process uses to count callers, in MiB.
+    pub max_memory_mib: u32,
+    /// Without a kind, the rates apply to every kind that has none of its own.
+    rates: Vec<(Category, Option<CallerKind>, Rates)>,
+    /// By the text of the caller.
+    overrides: BTreeMap<String, Vec<(Category, Rates)>>,
+}
+
+impl Default for RateSettings {
+    fn default() -> Self {
+        Self {
+            max_memory_mib: 8,
+            rates: Vec::new(),
+            overrides: BTreeMap::new(),
+        }
+    }
+}
+
+impl RateSettings {
+    /// Sets the rates called `name`: a category such as `PUBLISH`, or a category and a kind such as `PUBLISH_API_KEY`.
+    ///
+    /// # Errors
+    /// The fault of the name or the value, worded to follow the name of the variable.
+    pub fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
+        let without_kind = |kind: CallerKind| {
+            let category = name.strip_suffix(&kind.name().to_ascii_uppercase())?;
+            Some((category.strip_suffix('_')?, Some(kind)))
+        };
+        let (name, kind) = CallerKind::ALL
+            .into_iter()
+            .find_map(without_kind)
+            .unwrap_or((name, None));
+        let category = Category::ALL
+            .into_iter()
+            .find(|category| category.name().to_ascii_uppercase() == name)
+            .ok_or("names no category of rate limit")?;
+        self.rates.push((category, kind, parse_rates(value)?));
+        Ok(())
+    }
+
+    /// Sets the rates of single callers. Semicolons or line breaks separate entries such as
+    /// `api_key:app publish=90000/60 request=unlimited`.
+    ///
+    /// # Errors
+    /// The first fault, with the caller in whose entry it is.
+    pub fn set_overrides(&mut self, text: &str) -> Result<(), String> {
+        for entry in text.split([';', '\n']) {
+            let mut words = entry.split_whitespace();
+            let Some(name) = words.next() else { continue };
+            let caller: CallerId = name.parse().map_err(|error| format!("{name}: {error}"))?;
+            let rates = parse_override(words).map_err(|error| format!("{name}: {error}"))?;
+            if self.overrides.insert(caller.to_string(), rates).is_some() {
+                return Err(format!("{name}: this caller has two entries"));
+            }
+        }
+        Ok(())
+    }
+
+    /// The caller's override, or else the rates of its kind, or else those of the category, or else the default.
+    pub(crate) fn rates(&self, category: Category, caller: &CallerId) -> Rates {
+        let of_caller = |caller: &str| {
+            let mut rates = self.overrides.get(caller)?.iter();
+            rates.find_map(|(other, rates)| (*other == category).then_some(*rates))
+        };
+        let of_subject = || {
+            let (_, subject) = caller.as_str().split_once('#')?;
+            of_caller(&format!("jwt:{ANY_ISSUER}#{subject}"))
+        };
+        let of_kind = |kind| {
+            let mut rates = self.rates.iter();
+            rates.find_map(|(other, of, rates)| ((*other, *of) == (category, kind)).then_some(*rates))
+        };
+        of_caller(caller.as_str())
+            .or_else(of_subject)
+            .or_else(|| of_kind(Some(caller.kind())))
+            .or_else(|| of_kind(None))
+            .unwrap_or_else(|| category.default_rates(caller.kind()))
+    }
+}
+
+fn parse_rates(text: &str) -> Result<Rates, String> {
+    let rates = text.parse::<Rates>().map_err(|error| error.to_string())?;
+    if rates.iter().any(|rate| rate.count() > u32::MAX.into()) {
+        return Err(format!("has a count above {}", u32::MAX));
+    }
+    Ok(rates)
+}
+
+fn parse_override<'a>(words: impl Iterator<Item = &'a str>) -> Result<Vec<(Category, Rates)>, String> {
+    let mut all = Vec::new();
+    for word in words {
+        let (category, rates) = word
+            .split_once('=')
+            .and_then(|(name, rates)| Some((Category::named(name)?, rates)))
+            .ok_or_else(|| format!("{word:?} is not <category>=<rates>"))?;
+        if all.iter().any(|(other, _)| *other == category) {
+            return Err(format!("{} is set twice", category.name()));
+        }
+        all.push((category, parse_rates(rates)?));
+    }
+    if all.is_empty() {
+        return Err("no rates follow this caller".to_owned());
+    }
+    Ok(all)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // RATE-025
+    #[test]
+    fn the_most_specific_setting_applies() {
+        let mut settings = RateSettings::default();
+        settings.set("UPLOAD", "1/1").unwrap();
+        settings.set("UPLOAD_JWT", "2/1").unwrap();
+        settings.set("UPLOAD_API_KEY", "unlimited").unwrap();
+        settings
+            .set_overrides("jwt:*#ann upload=3/1; jwt:a#ann upload=4/1\njwt:a#bob push=5/1;")
+            .unwrap();
+        let rates = |category, caller: &str| settings.rates(category, &caller.parse().unwrap()).to_string();
+        let callers = [
+            "ip:192.0.2.1",
+            "jwt:a#bob",
+            "jwt:b#ann",
+            "jwt:a#ann",
+            "api_key:ann",
+        ];
+        assert_eq!(
+            callers.map(|caller| rates(Category::Upload, caller)),
+            ["1/1", "2/1", "3/1", "4/1", "unlimited"]
+        );
+        assert_eq!(rates(Category::Push, "jwt:a#ann"), "2000/60,20000/3600");
+    }
+
+    #[test]
+    fn an_invalid_setting_is_refused_with_its_fault() {
+        for (text, fault) in [
+            ("publish=1/1", "a caller is"),
+            ("api_key:a", "no rates"),
+            ("api_key:a ip:192.0.2.1 publish=1/1", "is not <category>"),
+            ("api_key:a publish=1/1 publish=2/1", "twice"),
+            ("api_key:a publish=4294967296/60", "count above"),
+            (
+                "ip:2001:db8::1 push=1/1; ip:2001:db8::2 upload=1/1",
+                "two entries",
+            ),
+        ] {
+            let error = RateSettings::default().set_overrides(text).unwrap_err();
+            assert!(error.contains(fault), "{error}");
+        }
+        for name in ["IP", "publish", "PUBLISH_USER", "PUBLISHIP"] {
+            assert!(RateSettings::default().set(name, "1/1").is_err(), "{name}");
+        }
+    }
+}

@@ -1,0 +1,254 @@
+//! Decides which web pages may call a deployment, and whether other machines may call it without a credential.
+
+use std::net::IpAddr;
+
+use conclave_grpc_web::Status;
+
+use crate::configuration::{Settings, Warning};
+
+/// The operator's choice of who can reach the deployment.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Exposure {
+    /// Whether other machines are served although credentials are off.
+    pub(super) is_open: bool,
+    /// If unset, a public request may come from any page, and a local request only from a local page.
+    pub(super) origins: Option<Vec<Allowed>>,
+}
+
+/// An entry of `CONCLAVE_ALLOWED_ORIGINS`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Allowed {
+    Any,
+    Localhost,
+    Origin(String),
+    /// The text before and after the star of `https://*.example.org`.
+    Subdomains(String, String),
+}
+
+/// Where a request came from, and where it was sent.
+#[derive(Clone, Copy, Debug)]
+pub struct Arrival<'a> {
+    /// The absolute URL, as the runtime normalises it.
+    pub url: &'a str,
+    /// The `origin` header. Only browsers send it.
+    pub origin: Option<&'a str>,
+    /// The client's address, if the platform reports it.
+    pub address: Option<IpAddr>,
+}
+
+impl Arrival<'_> {
+    /// A stranger can send `host: localhost`, and a hostile page can point its own name at this machine. So the host
+    /// and the address must both be local.
+    fn is_local(&self) -> bool {
+        is_loopback(self.url)
+            && self
+                .address
+                .is_none_or(|address| address.to_canonical().is_loopback())
+    }
+
+    /// Behind a proxy that ends TLS, an `https` page calls an `http` URL.
+    fn is_own(&self, origin: &str) -> bool {
+        authority(origin) == authority(self.url)
+            && (origin.starts_with("https:") || self.url.starts_with("http:"))
+    }
+}
+
+impl Settings {
+    /// The warning for a deployment that received this request. A Worker learns its address only from requests.
+    #[must_use]
+    pub fn warning_at(&self, arrival: &Arrival<'_>) -> Option<Warning> {
+        let warning = if self.exposure.is_open {
+            Warning::PublicWithoutCredentials
+        } else {
+            Warning::NotOpen
+        };
+        (self.credentials.is_none() && !arrival.is_local()).then_some(warning)
+    }
+
+    /// Checks where a call or a WebSocket comes from.
+    ///
+    /// # Errors
+    /// UNAVAILABLE for a public request if credentials are off and the deployment is not open. PERMISSION_DENIED for a
+    /// page whose origin is not allowed.
+    pub fn check_arrival(&self, arrival: &Arrival<'_>) -> Result<(), Status> {
+        if let Some(warning @ Warning::NotOpen) = self.warning_at(arrival) {
+            return Err(Status::unavailable(warning.to_string()));
+        }
+        let Some(origin) = arrival.origin.filter(|origin| !arrival.is_own(origin)) else {
+            return Ok(());
+        };
+        let is_allowed = match &self.exposure.origins {
+            Some(allowed) => allowed.iter().any(|allowed| allowed.matches(origin)),
+            None => !arrival.is_local() || is_loopback(origin),
+        };
+        if !is_allowed {
+            return Err(Status::permission_denied(
+                "the origin of this page is not in CONCLAVE_ALLOWED_ORIGINS",
+            ));
+        }
+        Ok(())
+    }
+}
+
+impl Allowed {
+    /// Parses a comma-separated list. `self` adds nothing, because the deployment's own origin is always allowed.
+    pub(super) fn parse_list(text: &str) -> Result<Vec<Self>, String> {
+        let parse = |entry: &str| {
+            Self::parse(&entry.to_ascii_lowercase()).ok_or_else(|| {
+                format!("{entry:?} is not *, self, localhost, or an origin without a path such as https://app.example")
+            })
+        };
+        text.split(',')
+            .map(str::trim)
+            .filter(|entry| *entry != "self")
+            .map(parse)
+            .collect()
+    }
+
+    fn parse(entry: &str) -> Option<Self> {
+        let (scheme, host) = match entry {
+            "*" => return Some(Self::Any),
+            "localhost" => return Some(Self::Localhost),
+            _ => entry.split_once("://")?,
+        };
+        // Browsers leave out the default port.
+        let host = match (scheme, host.rsplit_once(':')) {
+            ("http", Some((host, "80"))) | ("https", Some((host, "443"))) => host,
+            _ => host,
+        };
+        let is_plain = |text: &str| {
+            !text.is_empty()
+                && text
+                    .bytes()
+                    .all(|byte| byte.is_ascii_alphanumeric() || b"-._:[]".contains(&byte))
+        };
+        let parent = host.strip_prefix("*.");
+        (is_plain(scheme) && is_plain(parent.unwrap_or(host))).then(|| match parent {
+            Some(parent) => Self::Subdomains(format!("{scheme}://"), format!(".{parent}")),
+            None => Self::Origin(format!("{scheme}://{host}")),
+        })
+    }
+
+    fn matches(&self, origin: &str) -> bool {
+        match self {
+            Self::Any => true,
+            Self::Localhost => is_loopback(origin),
+            Self::Origin(allowed) => origin == allowed,
+            Self::Subdomains(scheme, parent) => origin.starts_with(scheme) && origin.ends_with(parent),
+        }
+    }
+}
+
+fn authority(url: &str) -> &str {
+    url.split('/').nth(2).unwrap_or_default()
+}
+
+fn is_loopback(url: &str) -> bool {
+    let host = match authority(url).strip_prefix('[') {
+        Some(ipv6) => ipv6.split(']').next(),
+        None => authority(url).split(':').next(),
+    };
+    host.is_some_and(|host| {
+        host.rsplit('.').next() == Some("localhost")
+            || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use conclave_grpc_web::Code;
+
+    use super::*;
+    use crate::configuration::Value;
+
+    const OPEN: (&str, &str) = ("CONCLAVE_OPEN", "true");
+    const PUBLIC: &str = "https://talk.example/a";
+    const LOCAL: &str = "http://127.0.0.1:8787/a";
+
+    fn code(variables: &[(&str, &str)], url: &str, origin: Option<&str>, address: &str) -> Code {
+        let variables = variables.iter().chain(&[("CONCLAVE_IDENTIFIER", "talk")]);
+        let variables = variables.map(|(name, value)| (name, Value::Text((*value).to_owned())));
+        let arrival = Arrival {
+            url,
+            origin,
+            address: address.parse().ok(),
+        };
+        let checked = Settings::from_variables(variables, 0)
+            .unwrap()
+            .check_arrival(&arrival);
+        checked.err().map_or(Code::Ok, |status| status.code)
+    }
+
+    #[test]
+    fn a_public_host_or_address_needs_credentials_or_an_open_deployment() {
+        assert_eq!(code(&[], LOCAL, None, "::ffff:127.0.0.2"), Code::Ok);
+        let credentials = [
+            ("CONCLAVE_AUTH_ENABLED", "true"),
+            ("CONCLAVE_AUTH_AGENTS", "true"),
+        ];
+        for (url, address) in [(PUBLIC, "127.0.0.1"), (LOCAL, "192.0.2.1")] {
+            assert_eq!(code(&[], url, None, address), Code::Unavailable);
+            assert_eq!(code(&[OPEN], url, None, address), Code::Ok);
+            assert_eq!(code(&credentials, url, None, address), Code::Ok);
+        }
+    }
+
+    // API-285
+    #[test]
+    fn by_default_any_page_may_call_a_public_deployment_and_only_local_pages_a_local_one() {
+        for origin in ["https://app.example", "http://localhost.example", "null"] {
+            assert_eq!(code(&[OPEN], PUBLIC, Some(origin), ""), Code::Ok);
+            assert_eq!(code(&[OPEN], LOCAL, Some(origin), ""), Code::PermissionDenied);
+        }
+        assert_eq!(code(&[], LOCAL, Some("http://localhost:5173"), ""), Code::Ok);
+    }
+
+    #[test]
+    fn a_list_allows_its_entries_and_the_own_origin() {
+        let variables = [
+            OPEN,
+            (
+                "CONCLAVE_ALLOWED_ORIGINS",
+                "https://App.example:443, https://*.team.example",
+            ),
+        ];
+        for origin in [
+            "https://app.example",
+            "https://a.b.team.example",
+            "https://talk.example",
+        ] {
+            assert_eq!(code(&variables, PUBLIC, Some(origin), ""), Code::Ok, "{origin}");
+        }
+        for origin in [
+            "http://talk.example",
+            "http://app.example",
+            "https://app.example:8443",
+            "https://app.example.evil",
+            "https://steam.example",
+            "http://a.team.example",
+            "http://localhost",
+            "null",
+            "",
+        ] {
+            assert_eq!(
+                code(&variables, PUBLIC, Some(origin), ""),
+                Code::PermissionDenied,
+                "{origin}"
+            );
+        }
+    }
+
+    #[test]
+    fn an_entry_that_is_no_origin_is_refused() {
+        for text in [
+            "",
+            "app.example",
+            "https://app.example/",
+            "https://*",
+            "https://a*.example",
+            "null",
+        ] {
+            assert!(Allowed::parse_list(text).is_err(), "{text}");
+        }
+    }
+}

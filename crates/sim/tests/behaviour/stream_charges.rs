@@ -1,0 +1,118 @@
+//! What a stream's caller pays: rent, updates and catch-up reads (RATE-030 to RATE-034).
+
+use std::{ops::Range, rc::Rc};
+
+use conclave_grpc_web::Status;
+use conclave_limits::{Caller, CallerId, rate_limited};
+use conclave_proto::{
+    Rpc as _,
+    xmtp::backend::v1::{TopicQuery, subscribe_response::Response, subscription_service::Subscribe},
+};
+use conclave_topiclog::{Backend, CallContext, Configuration};
+
+use crate::{
+    client::*,
+    world::{Worker, World},
+};
+
+fn limited(name: &str, rates: &str) -> (World, Rc<Backend<Worker>>) {
+    let mut configuration = Configuration {
+        shard_count: 1,
+        keepalive_interval_ms: 3_600_000,
+        max_pong_wait_ms: 7_200_000,
+        ..Configuration::default()
+    };
+    configuration.rates.set(name, rates).expect("valid rates");
+    let world = World::with(configuration);
+    let backend = world.client();
+    (world, backend)
+}
+
+/// Opens a stream and takes its Started frame.
+fn open(world: &World, backend: &Rc<Backend<Worker>>) -> Result<Duplex, Status> {
+    let caller = Caller {
+        account: Some(CallerId::api_key("app")),
+        ..Caller::default()
+    };
+    let context = CallContext {
+        caller,
+        ..CallContext::default()
+    };
+    let backend = Rc::clone(backend);
+    let (stream, requests) = world.run(async move { backend.duplex(Subscribe::PATH, &context).await })?;
+    let mut duplex = Duplex { stream, requests };
+    duplex.frames(world);
+    Ok(duplex)
+}
+
+fn topics(numbers: Range<u32>) -> Vec<TopicQuery> {
+    numbers.map(|n| query_of(&group_topic(&group(n)), 0)).collect()
+}
+
+/// The ids that a stream has ready. The stream must still be open.
+fn delivered(world: &World, stream: &mut Duplex) -> Vec<u64> {
+    let (frames, ended) = stream.frames(world);
+    assert_eq!(ended, None);
+    let ids = frames.into_iter().flat_map(|frame| match frame.response {
+        Some(Response::Messages(messages)) => stored_ids(&messages.envelopes),
+        _ => Vec::new(),
+    });
+    ids.collect()
+}
+
+fn assert_refused(world: &World, stream: &mut Duplex, category: &str, delay_ms: u64) {
+    assert_eq!(
+        stream.frames(world),
+        (Vec::new(), Some(Err(rate_limited(category, delay_ms))))
+    );
+}
+
+#[test]
+fn rent_is_paid_at_the_start_and_every_minute_until_it_is_denied() {
+    let (world, backend) = limited("STREAM_RENT", "2/3600");
+    let mut stream = open(&world, &backend).expect("a stream");
+    world.advance_ms(60_000);
+    assert_eq!(stream.frames(&world).1, None);
+    world.advance_ms(60_000);
+    assert_refused(&world, &mut stream, "stream_rent", 1_680_000);
+    assert!(open(&world, &backend).is_err());
+}
+
+#[test]
+fn an_update_pays_the_added_rent_and_a_refusal_has_the_delay_of_the_whole_rent() {
+    let (world, backend) = limited("STREAM_RENT", "3/60");
+    let _other = open(&world, &backend).expect("a stream");
+    let mut stream = open(&world, &backend).expect("a stream");
+    stream.update(1, topics(0..1), &[]);
+    stream.update(2, topics(1..1_000), &[]);
+    assert_eq!(stream.frames(&world).0.len(), 2);
+    stream.update(3, topics(1_000..1_001), &[]);
+    assert_refused(&world, &mut stream, "stream_rent", 60_000);
+}
+
+#[test]
+fn only_an_update_with_a_new_topic_costs_a_request() {
+    let (world, backend) = limited("REQUEST", "3/60");
+    let mut stream = open(&world, &backend).expect("a stream");
+    for (id, count) in (1..).zip([1, 2, 3, 3]) {
+        stream.update(id, topics(0..count), &[]);
+    }
+    assert_eq!(stream.frames(&world).0.len(), 4);
+    stream.update(5, topics(0..4), &[]);
+    assert_refused(&world, &mut stream, "request", 40_000);
+}
+
+// API-254
+#[test]
+fn a_denied_read_waits_and_skips_nothing_while_live_delivery_goes_on() {
+    let (world, backend) = limited("REQUEST", "1/40");
+    let old = world.say(&group(0), "old");
+    let mut stream = open(&world, &backend).expect("a stream");
+    stream.update(1, topics(0..2), &[]);
+    assert!(delivered(&world, &mut stream).is_empty());
+    let (behind, live) = (world.say(&group(0), "behind"), world.say(&group(1), "live"));
+    world.advance_ms(39_000);
+    assert_eq!(delivered(&world, &mut stream), [live]);
+    world.advance_ms(1_000);
+    assert_eq!(delivered(&world, &mut stream), [old, behind]);
+}

@@ -1,0 +1,134 @@
+//! Decides whether a caller is served, before the body of its request is read (RATE-014). Start at `Backend::admit`.
+
+use std::{cell::RefCell, rc::Rc};
+
+use conclave_crypto::{
+    AgentId,
+    agent_proof::{self, PROOF_BYTES_MAX, ProofError},
+};
+use conclave_grpc_web::Status;
+use conclave_limits::{Caller, Category, LimitCounters, proof_refused, rate_limited};
+
+use super::{Backend, decode_message};
+use crate::{
+    answer,
+    callers::{Callers, Meter},
+    platform::{ObjectName, Platform},
+};
+
+/// How often a process with requests reads the Registry's access list.
+const ACCESS_INTERVAL_MS: u64 = 10_000;
+/// The same after a card with an unknown signer, which may mean that the Registry has a new key.
+const UNKNOWN_SIGNER_INTERVAL_MS: u64 = 1_000;
+/// The timeout of that read.
+const ACCESS_DEADLINE_MS: u32 = 5_000;
+
+impl<P: Platform> Backend<P> {
+    /// Checks the agent's `proof` and adds its agent to `caller`. Then charges one request.
+    ///
+    /// # Errors
+    /// UNAUTHENTICATED for a bad proof, PERMISSION_DENIED for a suspended caller, RESOURCE_EXHAUSTED at a rate limit, and
+    /// UNAVAILABLE for a proof if this process has never reached the Registry.
+    pub async fn admit(&self, caller: &mut Caller, proof: Option<&str>) -> Result<(), Status> {
+        let has_tried = self.callers().borrow().access.has_tried;
+        if !has_tried {
+            self.refresh_access_list().await;
+        } else if let Some(read) = self.read_access_list(ACCESS_INTERVAL_MS) {
+            self.platform.spawn(read);
+        }
+        if let Some(proof) = proof {
+            caller.agent = Some(self.proven_agent(proof, caller).await?);
+        }
+        let meter = self.meter(caller);
+        // Charge first, so that the calls of a suspended caller are limited too.
+        meter.spend(Category::Request, 1)?;
+        meter.check_not_suspended()
+    }
+
+    /// Reads the Registry's keys and the suspended callers now, so that a change applies to this process at once.
+    pub async fn refresh_access_list(&self) {
+        if let Some(read) = self.read_access_list(0) {
+            read.await;
+        }
+    }
+
+    /// Adds a call's final `status` to the metrics if an object or the platform refused the call at a limit.
+    pub fn count_refusal(&self, caller: &Caller, status: &Status) {
+        if let Some(account) = &caller.account {
+            self.callers()
+                .borrow_mut()
+                .limiter
+                .count_other_refusal(status, account.kind());
+        }
+    }
+
+    /// The rate limit metrics of this process.
+    #[must_use]
+    pub fn limit_counters(&self) -> LimitCounters {
+        self.callers().borrow().limiter.counters()
+    }
+
+    pub(super) fn meter(&self, caller: &Caller) -> Meter {
+        let platform = self.platform.clone();
+        Meter::new(self.callers(), caller, move || platform.now_ns())
+    }
+
+    fn callers(&self) -> &Rc<RefCell<Callers>> {
+        self.isolate.callers(&self.configuration)
+    }
+
+    async fn proven_agent(&self, proof: &str, caller: &Caller) -> Result<AgentId, Status> {
+        let (callers, now_ns) = (self.callers(), self.platform.now_ns());
+        let now_seconds = now_ns / 1_000_000_000;
+        if proof.len() <= PROOF_BYTES_MAX
+            && let Some(agent) = callers.borrow_mut().proofs.get(proof, now_seconds)
+        {
+            return Ok(agent);
+        }
+        // The address pays. The agent is not proven yet, and a whole app may share the account.
+        callers
+            .borrow_mut()
+            .limiter
+            .spend(caller.address.as_slice(), Category::Proof, 1, now_ns)
+            .map_err(|delay_ms| rate_limited(Category::Proof.name(), delay_ms))?;
+        let verify = || {
+            let signers = &callers.borrow().access.signers;
+            agent_proof::verify(proof, &self.configuration.identifier, signers, now_seconds)
+        };
+        let mut verified = verify();
+        if verified == Err(ProofError::Card)
+            && let Some(read) = self.read_access_list(UNKNOWN_SIGNER_INTERVAL_MS)
+        {
+            read.await;
+            verified = verify();
+        }
+        let mut callers = callers.borrow_mut();
+        if callers.access.signers.is_empty() {
+            return Err(Status::unavailable(
+                "the agent's proof cannot be checked, because the Registry does not answer",
+            ));
+        }
+        let proven = verified.map_err(proof_refused)?;
+        callers.proofs.insert(proof, proven);
+        Ok(proven.agent)
+    }
+
+    /// Returns a task that reads the list, unless a read began in the last `interval_ms`.
+    fn read_access_list(&self, interval_ms: u64) -> Option<impl Future<Output = ()> + use<P>> {
+        let callers = Rc::clone(self.callers());
+        let number = callers
+            .borrow_mut()
+            .access
+            .begin_read(interval_ms, self.platform.now_ns())?;
+        let platform = self.platform.clone();
+        Some(async move {
+            let answered = platform
+                .call(ObjectName::Registry, "access", Vec::new(), ACCESS_DEADLINE_MS)
+                .await;
+            let list = answered
+                .ok()
+                .and_then(|bytes| answer::decode(bytes).result.and_then(decode_message).ok());
+            callers.borrow_mut().access.end_read(number, list);
+        })
+    }
+}

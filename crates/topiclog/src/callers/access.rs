@@ -1,0 +1,79 @@
+//! Caches the Registry's keys and the list of suspended callers. While the Registry is down, the last list stays in use.
+
+use std::collections::BTreeSet;
+
+use conclave_crypto::PublicKey;
+use conclave_limits::CallerId;
+use conclave_proto::conclave::internal::v1::AccessList;
+
+#[derive(Debug, Default)]
+pub(crate) struct AccessCache {
+    /// Empty until the Registry has answered.
+    pub(crate) signers: Vec<PublicKey>,
+    /// Whether a read has ended, even by failing.
+    pub(crate) has_tried: bool,
+    suspended: BTreeSet<String>,
+    read_at_ns: u64,
+    /// Reads are numbered, so that a late answer cannot replace a newer list.
+    last_begun: u64,
+    last_stored: u64,
+}
+
+impl AccessCache {
+    pub(crate) fn is_suspended(&self, caller: &CallerId) -> bool {
+        self.suspended.contains(caller.as_str())
+    }
+
+    /// Returns the number of a new read, unless one began in the last `interval_ms`.
+    pub(crate) fn begin_read(&mut self, interval_ms: u64, now_ns: u64) -> Option<u64> {
+        // The clock may have been set back.
+        if now_ns.abs_diff(self.read_at_ns) < interval_ms * 1_000_000 {
+            return None;
+        }
+        self.read_at_ns = now_ns;
+        self.last_begun += 1;
+        Some(self.last_begun)
+    }
+
+    /// Stores the result of a read. `None` means that it failed.
+    pub(crate) fn end_read(&mut self, number: u64, list: Option<AccessList>) {
+        self.has_tried = true;
+        if let Some(list) = list.filter(|_| number > self.last_stored) {
+            let keys = list.signer_keys.iter();
+            self.signers = keys
+                .filter_map(|key| PublicKey::from_bytes(key[..].try_into().ok()?).ok())
+                .collect();
+            self.suspended = list.suspended.into_iter().collect();
+            self.last_stored = number;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_late_answer_or_a_failed_read_leaves_the_list_unchanged() {
+        let (mut cache, caller) = (AccessCache::default(), CallerId::api_key("app"));
+        cache.end_read(
+            2,
+            Some(AccessList {
+                suspended: vec![caller.to_string()],
+                ..AccessList::default()
+            }),
+        );
+        cache.end_read(1, Some(AccessList::default()));
+        cache.end_read(3, None);
+        assert!(cache.is_suspended(&caller));
+        cache.end_read(4, Some(AccessList::default()));
+        assert!(!cache.is_suspended(&caller));
+    }
+
+    #[test]
+    fn one_read_begins_in_each_interval_also_after_the_clock_is_set_back() {
+        let mut cache = AccessCache::default();
+        let reads = [100, 109, 110, 50].map(|now_ms| cache.begin_read(10, now_ms * 1_000_000));
+        assert_eq!(reads, [Some(1), None, Some(2), Some(3)]);
+    }
+}

@@ -1,0 +1,32 @@
+//! What one process remembers about callers. `Backend::admit` uses it for each request.
+//!
+//! - `meter`: charges one caller, and checks which topics it may read;
+//! - `proofs`: caches verified agent proofs;
+//! - `access`: caches the Registry's keys and the suspended callers.
+
+mod access;
+mod meter;
+mod proofs;
+
+use conclave_limits::Limiter;
+
+use crate::Configuration;
+pub(crate) use meter::Meter;
+
+/// The state that all requests of a process share.
+#[derive(Debug)]
+pub(crate) struct Callers {
+    pub(crate) limiter: Limiter,
+    pub(crate) proofs: proofs::ProofCache,
+    pub(crate) access: access::AccessCache,
+}
+
+impl Callers {
+    pub(crate) fn new(configuration: &Configuration) -> Self {
+        Self {
+            limiter: Limiter::new(configuration.rates.clone(), configuration.limit_scale),
+            proofs: proofs::ProofCache::default(),
+            access: access::AccessCache::default(),
+        }
+    }
+}

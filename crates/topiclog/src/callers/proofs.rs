@@ -1,0 +1,71 @@
+//! Caches verified agent proofs, so that a call costs one hash in place of two signatures.
+
+use conclave_crypto::{AgentId, agent_proof::ProvenAgent};
+use lru::LruCache;
+use sha2::{Digest as _, Sha256};
+
+const PROOFS_MAX: usize = 4_096;
+
+/// The latest proof of each agent. An agent that signs many proofs therefore pushes nobody else out.
+#[derive(Debug)]
+pub(crate) struct ProofCache(LruCache<[u8; 32], ProvenAgent>);
+
+impl Default for ProofCache {
+    fn default() -> Self {
+        // A bounded cache would allocate all its room at once. `insert` keeps the bound.
+        Self(LruCache::unbounded())
+    }
+}
+
+impl ProofCache {
+    /// The agent of a proof that was verified before and has not expired.
+    pub(crate) fn get(&mut self, proof: &str, now_seconds: u64) -> Option<AgentId> {
+        let proven = self.0.get(&hash(proof))?;
+        (now_seconds <= proven.accepted_until_seconds).then_some(proven.agent)
+    }
+
+    pub(crate) fn insert(&mut self, proof: &str, proven: ProvenAgent) {
+        // This search costs far less than the verification before it.
+        if let Some((&earlier, _)) = self.0.iter().find(|(_, other)| other.agent == proven.agent) {
+            self.0.pop(&earlier);
+        } else if self.0.len() == PROOFS_MAX {
+            self.0.pop_lru();
+        }
+        self.0.put(hash(proof), proven);
+    }
+}
+
+fn hash(proof: &str) -> [u8; 32] {
+    Sha256::digest(proof).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn proven(agent: usize) -> ProvenAgent {
+        ProvenAgent {
+            agent: AgentId::from_bytes((agent as u128).to_be_bytes()),
+            accepted_until_seconds: 10,
+        }
+    }
+
+    #[test]
+    fn a_proof_stays_until_it_expires_however_many_proofs_another_agent_signs() {
+        let mut cache = ProofCache::default();
+        cache.insert("first", proven(0));
+        (0..PROOFS_MAX).for_each(|number| cache.insert(&number.to_string(), proven(1)));
+        assert_eq!(cache.get("first", 10), Some(proven(0).agent));
+        assert_eq!(cache.get("first", 11), None);
+    }
+
+    #[test]
+    fn a_full_cache_drops_the_proof_that_was_unused_for_longest() {
+        let mut cache = ProofCache::default();
+        (0..=PROOFS_MAX).for_each(|number| cache.insert(&number.to_string(), proven(number)));
+        assert_eq!(
+            [cache.get("0", 0), cache.get("1", 0)],
+            [None, Some(proven(1).agent)]
+        );
+    }
+}

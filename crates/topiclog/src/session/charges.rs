@@ -1,0 +1,107 @@
+//! Charges a stream's caller for its rent, its updates and its catch-up reads (RATE-030 to RATE-034). Live delivery is
+//! free.
+
+use std::task::Context;
+
+use conclave_envelope::request::TopicPosition;
+use conclave_grpc_web::Status;
+use conclave_limits::Category;
+
+use super::{
+    driver::{Timer, start_timer},
+    machine::Session,
+};
+use crate::{callers::Meter, platform::Platform};
+
+/// How long one payment of rent lasts.
+const RENT_PERIOD_MS: u32 = 60_000;
+const TOPICS_PER_RENT_UNIT: usize = 1_000;
+
+/// What one stream has paid. The default charges nobody.
+#[derive(Debug, Default)]
+pub(crate) struct Charges {
+    meter: Meter,
+    /// The rent paid for this period.
+    paid: usize,
+    /// Set while catch-up waits for the rate limit.
+    pub(super) read_delay_ms: Option<u32>,
+}
+
+impl Charges {
+    /// Checks the first `topics` of a stream, and pays the first rent.
+    pub(crate) fn open(meter: Meter, topics: &[TopicPosition]) -> Result<Self, Status> {
+        meter.check_may_read(topics.iter().map(|position| &position.topic))?;
+        let mut charges = Self {
+            meter,
+            ..Self::default()
+        };
+        charges.pay_rent(topics.len())?;
+        Ok(charges)
+    }
+
+    /// Pays for the next period. An error ends the stream.
+    fn renew(&mut self, topic_count: usize) -> Result<(), Status> {
+        self.meter.check_not_suspended()?;
+        self.paid = 0;
+        self.pay_rent(topic_count)
+    }
+
+    /// Checks and pays for an update that adds `new` topics and leaves `topic_count`. An error ends the stream.
+    pub(super) fn update(&mut self, new: &[TopicPosition], topic_count: usize) -> Result<(), Status> {
+        self.meter
+            .check_may_read(new.iter().map(|position| &position.topic))?;
+        self.pay_rent(topic_count)?;
+        // To retry, the client must open a stream and send the update again.
+        self.meter
+            .spend_part(Category::Request, usize::from(!new.is_empty()), 2)
+    }
+
+    /// Pays for one catch-up read. Otherwise sets `read_delay_ms` and returns `false`.
+    pub(super) fn pay_read(&mut self) -> bool {
+        let delay_ms = self.meter.try_spend(Category::Request, 1).err();
+        self.read_delay_ms = delay_ms.map(|delay_ms| u32::try_from(delay_ms).unwrap_or(u32::MAX));
+        delay_ms.is_none()
+    }
+
+    fn pay_rent(&mut self, topic_count: usize) -> Result<(), Status> {
+        let rent = 1 + topic_count.div_ceil(TOPICS_PER_RENT_UNIT);
+        self.meter
+            .spend_part(Category::StreamRent, rent.saturating_sub(self.paid), rent)?;
+        self.paid = self.paid.max(rent);
+        Ok(())
+    }
+}
+
+/// The timers for the next rent and for a delayed read.
+#[derive(Default)]
+pub(super) struct ChargeTimers {
+    rent: Option<Timer>,
+    read: Option<Timer>,
+}
+
+impl ChargeTimers {
+    /// Pays rent and resumes catch-up when their time has come. An error ends the stream.
+    pub(super) fn poll(
+        &mut self,
+        session: &mut Session,
+        platform: &impl Platform,
+        context: &mut Context<'_>,
+    ) -> Result<(), Status> {
+        let mut has_passed = |timer: &mut Option<Timer>, milliseconds| {
+            timer.get_or_insert_with(|| start_timer(platform, milliseconds));
+            timer
+                .take_if(|timer| timer.as_mut().poll(context).is_ready())
+                .is_some()
+        };
+        while session.charges.meter.has_payer() && has_passed(&mut self.rent, RENT_PERIOD_MS) {
+            session.charges.renew(session.registrations.count())?;
+        }
+        while let Some(delay_ms) = session.charges.read_delay_ms
+            && has_passed(&mut self.read, delay_ms)
+        {
+            session.charges.read_delay_ms = None;
+            session.plan_reads();
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,49 @@
+// Tests endpoints against a deployment that serves only calls with an agent's proof, under a tight rate limit.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { request } from "../support/raw.mjs";
+import { inBrowser } from "../support/suite.mjs";
+
+const OPERATOR = "o".repeat(32);
+
+describe("endpoints whose proof is their only credential", () => {
+  const variables = {
+    CONCLAVE_AUTH_ENABLED: true,
+    CONCLAVE_AUTH_AGENTS: true,
+    CONCLAVE_OPERATOR_TOKEN: OPERATOR,
+    CONCLAVE_RATE_PUBLISH_IP: "2/1",
+  };
+  const suite = inBrowser({ shards: 1, variables });
+
+  const places = {
+    shared: "on one connection, with a clock that is a day slow",
+    worker: "in workers",
+    polling: "when they poll",
+  };
+  for (const [place, description] of Object.entries(places)) {
+    test(`certify a post and outlast the limit ${description}`, async (t) => {
+      const page = await suite.browser.newPage();
+      t.after(() => page.close());
+      await page.goto(`${suite.deployment.url}/favicon.svg`);
+      const text = await page.evaluate(async (where) => {
+        const { Backend } = await import("/client/backend/index.js");
+        const { Endpoint } = await import("/client/index.js");
+        const [url, { now }] = [location.origin, Date];
+        if (where === "shared") Date.now = () => now() - 86_400_000;
+        const options = {
+          shared: { backend: await Backend.connect({ url }) },
+          worker: { url, worker: "dedicated" },
+          polling: { url, fetch: (to, init) => (to.includes("/Subscribe") ? Promise.reject(new Error("blocked")) : fetch(to, init)) },
+        }[where];
+        const [a, b] = await Promise.all(["a", "b"].map((name) => Endpoint.open({ ...options, name: `${where}-${name}` })));
+        await a.send(`agent:${where}-b`, "proven");
+        return (await b.messages().next()).value.message.content[0].text;
+      }, place);
+      assert.equal(text, "proven");
+      const { body } = await request(suite.deployment.url, "/metrics", { method: "GET", headers: { authorization: `Bearer ${OPERATOR}` } });
+      assert.match(String(body), /^xmtp_rate_limit_rejections_total\{category="publish"/m);
+      assert.doesNotMatch(String(body), /xmtp_auth_rejections_total/);
+    });
+  }
+});

@@ -1,0 +1,44 @@
+// Tests which pages and hosts are served. crates/operations tests the patterns.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
+import { Code } from "../support/clients.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { grpcStatus, request } from "../support/raw.mjs";
+
+const OK = 0;
+
+async function callStatus(url, headers) {
+  const options = { headers: { "content-type": "application/grpc-web", ...headers }, body: Buffer.alloc(5) };
+  return grpcStatus(await request(url, "/xmtp.backend.v1.QueryService/Query", options));
+}
+
+async function socketStatus(url, headers) {
+  const socket = new WebSocket(`${url.replace("http", "ws")}/xmtp.backend.v1.SubscriptionService/Subscribe`, { headers });
+  const [{ data }] = await once(socket, "message");
+  socket.close();
+  return Number(/grpc-status:(\d+)/.exec(await data.text())?.[1] ?? OK);
+}
+
+async function assertOrigins(url, expected) {
+  for (const [origin, code] of Object.entries(expected)) {
+    assert.deepEqual([await callStatus(url, { origin }), await socketStatus(url, { origin })], [code, code], origin);
+  }
+}
+
+test("by default a local deployment serves only local pages, and nothing under a public name", async (t) => {
+  const deployment = await Deployment.start({ shards: 1 });
+  t.after(() => deployment.stop());
+  const { url } = deployment;
+  await assertOrigins(url, { [url]: OK, "http://localhost:5173": OK, "https://app.example": Code.PermissionDenied });
+  assert.equal(await callStatus(url, { host: "rebound.example", origin: "http://rebound.example" }), Code.Unavailable);
+});
+
+test("an open deployment with a list serves its own pages, the listed origins, and programs", async (t) => {
+  const deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_OPEN: true, CONCLAVE_ALLOWED_ORIGINS: "https://app.example" } });
+  t.after(() => deployment.stop());
+  const { url } = deployment;
+  await assertOrigins(url, { [url]: OK, "https://app.example": OK, "http://localhost:5173": Code.PermissionDenied });
+  assert.equal(await callStatus(url, { host: "talk.example" }), OK);
+});

@@ -1,0 +1,150 @@
+// Tests who is charged and what a refused caller sees. crates/sim tests what depends on time.
+
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { exportSPKI } from "jose";
+import { registerAgent } from "../support/agents.mjs";
+import * as forgedProofs from "../support/attacks/forged_proofs.mjs";
+import * as ignoreDelay from "../support/attacks/ignore_delay.mjs";
+import { Code, connect } from "../support/clients.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { addressOf, startEmulator } from "../support/emulator.mjs";
+import { groupId, groupMessage, welcome } from "../support/envelopes.mjs";
+import { keyPair, now, sign } from "../support/issuer.mjs";
+import { grpcStatus, request, statusDetails } from "../support/raw.mjs";
+import { until } from "../support/until.mjs";
+
+const OPERATOR = "o".repeat(32);
+const daily = (count) => `${count}/86400`;
+const bearer = (token) => ({ authorization: `Bearer ${token}` });
+
+/** Repeats a call until the limit of `category` refuses it, at most 20 times. Returns how often it passed that limit. */
+async function passes(category, call) {
+  for (let count = 0; count < 20; count += 1) {
+    const error = await call().then(() => undefined, (thrown) => thrown);
+    if (error?.code !== Code.ResourceExhausted) continue;
+    assert.match(error.message, new RegExp(`the ${category} limit`));
+    return count;
+  }
+  return Infinity;
+}
+
+describe("rate limits by address and agent", () => {
+  let deployment, client;
+  const from = (address, agent) => ({ headers: { "cf-connecting-ip": address, ...agent?.headers } });
+  const requests = (address, agent) => passes("request", () => client.query.query({}, from(address, agent)));
+  before(async () => {
+    const rates = { REQUEST: 9, REQUEST_AGENT: 6, PUBLISH: 7, INVITATION: 2, IDENTITY_UPDATE: 3, CHAIN_VERIFY: 4, PUSH: 4, UPLOAD: 1, PROOF: 2 };
+    const variables = {
+      ...Object.fromEntries(Object.entries(rates).map(([name, count]) => [`CONCLAVE_RATE_${name}`, daily(count)])),
+      CONCLAVE_RATE_OVERRIDES: "ip:192.0.2.99 request=unlimited",
+      CONCLAVE_OPERATOR_TOKEN: OPERATOR,
+      CONCLAVE_OPEN: true,
+    };
+    // Without the gateway, the test can name the client's address.
+    deployment = await Deployment.start({ shards: 1, direct: true, variables });
+    client = connect(deployment.url);
+  });
+  after(() => deployment?.stop());
+
+  // RATE-002, RATE-025
+  test("each address, IPv6 network and override has its own count", async () => {
+    const counts = [];
+    for (const address of ["192.0.2.1", "::ffff:192.0.2.1", "2001:db8::1", "2001:db8::2", "192.0.2.99"]) counts.push(await requests(address));
+    assert.deepEqual(counts, [9, 0, 9, 0, Infinity]);
+  });
+
+  test("an agent and its address must both have room, and the metrics say which had none", async () => {
+    const [alice, bob] = [await registerAgent(deployment.url, "alice"), await registerAgent(deployment.url, "bob")];
+    assert.deepEqual([await requests("192.0.2.2", alice), await requests("192.0.2.2", bob), await requests("192.0.2.3", alice)], [6, 3, 0]);
+    const { body } = await request(deployment.url, "/metrics", { method: "GET", headers: bearer(OPERATOR) });
+    assert.match(String(body), /^xmtp_rate_limit_rejections_total\{category="request",auth_type="agent"\} 2$/m);
+  });
+
+  // RATE-014, RATE-040
+  test("the refusal comes before other errors and names no caller; health, configuration and unknown paths are free", async () => {
+    const caller = from("192.0.2.4");
+    await requests("192.0.2.4");
+    const broken = { headers: { ...caller.headers, "content-type": "application/grpc-web" }, body: Buffer.alloc(5) };
+    assert.equal(grpcStatus(await request(deployment.url, "/no.Such/Path", broken)), Code.Unimplemented);
+    const answer = await request(deployment.url, "/xmtp.backend.v1.QueryService/Query", { ...broken, body: "junk" });
+    const { code, message, details } = statusDetails(answer);
+    assert.equal(code, Code.ResourceExhausted);
+    assert.deepEqual(details.map(({ typeUrl }) => typeUrl.split("/")[1]), ["google.rpc.ErrorInfo", "google.rpc.RetryInfo"]);
+    const [, delayMs] = /^the request limit is reached; retry in (\d+) ms$/.exec(message);
+    assert.equal(Number(answer.headers["retry-after"]), Math.ceil(delayMs / 1000));
+    await client.health.check({}, caller);
+    await client.configuration.getConfiguration({}, caller);
+  });
+
+  // RATE-010, RATE-011
+  test("each category charges what was received, whether it is new, repeated or invalid", async () => {
+    const carol = await registerAgent(deployment.url, "carol");
+    const message = groupMessage(groupId(), "again");
+    const update = (actions) => ({ payload: { case: "identityUpdate", value: { inboxId: "ab".repeat(32), actions } } });
+    const byWallet = { kind: { case: "createInbox", value: { initialIdentifierSignature: { signature: { case: "erc6492", value: {} } } } } };
+    const publish = (...envelopes) => (caller) => client.publish.publish({ envelopes }, caller);
+    const cases = [
+      ["publish", 2, publish(message, message, message)],
+      ["publish", 7, publish()],
+      ["invitation", 2, publish(welcome(carol.invitationTopic.subarray(1), "join")), carol],
+      ["identity_update", 3, publish(update([]), {})],
+      ["chain_verify", 2, publish(update([byWallet, byWallet]))],
+      ["chain_verify", 2, (caller) => client.identity.verifySmartContractWalletSignatures({ signatures: [{}, {}] }, caller)],
+      ["push", 2, (caller) => client.notification.updateSubscriptions({ adds: [{}, {}] }, caller)],
+      ["upload", 1, (caller) => client.attachment.createUpload({}, caller)],
+      ["proof", 2, publish(), { headers: { "conclave-agent": "forged" } }],
+    ];
+    for (const [index, [category, expected, call, agent]] of cases.entries()) {
+      assert.equal(await passes(category, () => call(from(`198.51.100.${index}`, agent))), expected, category);
+    }
+  });
+});
+
+// RATE-001
+test("an API key, a subject and a token without one are counted apart; the operator and refused credentials are not", async (t) => {
+  const [key, pair] = ["k".repeat(32), await keyPair("one", "ES256")];
+  const variables = {
+    CONCLAVE_AUTH_ENABLED: true,
+    CONCLAVE_AUTH_API_KEY_ann: key,
+    CONCLAVE_AUTH_KEYS: JSON.stringify([{ kid: "one", alg: "ES256", public_key: await exportSPKI(pair.publicKey) }]),
+    CONCLAVE_OPERATOR_TOKEN: OPERATOR,
+    CONCLAVE_RATE_REQUEST: daily(2),
+    CONCLAVE_RATE_REQUEST_JWT: daily(3),
+  };
+  const deployment = await Deployment.start({ shards: 1, variables });
+  t.after(() => deployment.stop());
+  const { query } = connect(deployment.url);
+  const claims = [{ sub: "ann" }, { sub: "ann" }, { sub: "ann", iss: "other" }, {}];
+  const tokens = await Promise.all(claims.map((more) => sign(pair, { exp: now() + 300, ...more })));
+  const counts = [];
+  for (const token of ["wrong", OPERATOR, key, ...tokens]) counts.push(await passes("request", () => query.query({}, { headers: bearer(token) })));
+  assert.deepEqual(counts, [Infinity, Infinity, 2, 3, 0, 3, 2]);
+});
+
+test("Cloudflare's rate limiting binding is used if the deployment has one", async (t) => {
+  const bindings = { RATE_LIMITER: { type: "rate-limit", namespace: "1", simple: { limit: 2, period: 60 } } };
+  const emulator = startEmulator({ variables: { CONCLAVE_IDENTIFIER: "bound" }, bindings });
+  t.after(() => emulator.dispose());
+  const { query } = connect(await addressOf(emulator));
+  const count = await passes("location", () => query.query({}));
+  // The binding's window may end during the test.
+  assert.ok(count >= 2 && count <= 4, String(count));
+});
+
+for (const { title, attack } of [ignoreDelay, forgedProofs]) {
+  test(`with default settings, a caller that tries to ${title} is refused and an agent beside it is served`, async (t) => {
+    const deployment = await Deployment.start({ shards: 1 });
+    const abort = new AbortController();
+    let isRefused = false;
+    const attacking = attack({ url: deployment.url, address: "127.0.0.2", signal: abort.signal, onRefused: () => (isRefused = true) });
+    t.after(async () => {
+      abort.abort();
+      await attacking.finally(() => deployment.stop());
+    });
+    await until("a refusal", () => isRefused);
+    const agent = await registerAgent(deployment.url, "honest");
+    const envelopes = Array(1_000).fill(groupMessage(groupId(), "served"));
+    for (let round = 0; round < 3; round += 1) await connect(deployment.url).publish.publish({ envelopes }, agent);
+  });
+}

@@ -1,0 +1,42 @@
+// Registers agents and signs their proofs with jose, a third-party implementation of JWS.
+
+import { createHash, generateKeyPairSync, randomBytes, sign } from "node:crypto";
+import { CompactSign } from "jose";
+import { connect } from "./clients.mjs";
+
+const PREFIX = createHash("sha256").update("org.social-harness/edge/v2/invitation-topic\0").digest().subarray(0, 16);
+
+/** The bytes of an agent's invitation topic. A Welcome's installation key is the same without the first byte. */
+export function invitationTopic(idBytes) {
+  return Buffer.concat([Buffer.of(1), PREFIX, idBytes]);
+}
+
+/**
+ * Registers an agent. `proof(claims, key)` signs a proof, optionally with other claims or another key. `headers` has a
+ * proof that is valid for ten minutes. Objects here are written in sorted order, which makes their JSON canonical.
+ */
+export async function registerAgent(url, name, { admissionToken, headers, client = connect(url) } = {}) {
+  const { publicKey, privateKey } = generateKeyPairSync("ed25519");
+  const { crv, kty, x } = publicKey.export({ format: "jwk" });
+  const request = { agentName: name, operationId: `opn_${randomBytes(16).toString("base64url")}` };
+  const signed = JSON.stringify({ ...request, principalId: "prn_AAAAAAAAAAAAAAAAAAAAAA", publicKey: { crv, kty, x } });
+  const { result } = await client.registry.register({
+    ...request,
+    admissionToken,
+    publicJwk: Buffer.from(JSON.stringify({ crv, kty, x })),
+    proof: sign(null, Buffer.from(`org.social-harness/edge/v1/register\0${signed}`), privateKey),
+  }, { headers });
+  if (result.case !== "agentCard") throw new Error(`the Registry refused ${name} with reason ${result.value}`);
+  const card = JSON.parse(Buffer.from(result.value));
+  const id = JSON.parse(Buffer.from(card.payload, "base64url")).agentId;
+  const idBytes = Buffer.from(id.slice("agt_".length), "base64url");
+  const { identifier } = await client.configuration.getConfiguration({});
+  const proof = (claims = {}, key = privateKey) => {
+    const iat = claims.iat ?? Math.floor(Date.now() / 1000);
+    return new CompactSign(Buffer.from(JSON.stringify({ aud: identifier, card, exp: iat + 600, iat, ...claims })))
+      .setProtectedHeader({ alg: "EdDSA", typ: "conclave-agent+jwt" })
+      .sign(key);
+  };
+  const agent = { name, id, idBytes, card, privateKey, publicKey, invitationTopic: invitationTopic(idBytes), proof };
+  return { ...agent, headers: { "conclave-agent": await proof() } };
+}

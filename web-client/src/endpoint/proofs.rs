@@ -1,0 +1,44 @@
+//! Signs the proofs with which the endpoint's calls name its agent. `ts/transport/agent_proof.ts` decides when.
+
+use std::rc::Rc;
+
+use conclave_crypto::{AgentCard, AgentKey, agent_proof};
+use wasm_bindgen::prelude::*;
+
+use super::driver::{Driver, Message};
+use crate::transport::Transport;
+
+/// Signs proofs for a transport until it is dropped.
+pub(super) struct Prover {
+    _sign: Closure<dyn FnMut(String, u32) -> String>,
+}
+
+impl Prover {
+    pub(super) fn start(transport: &Transport, card: &AgentCard, key: &AgentKey) -> Self {
+        let (card, key) = (card.clone(), key.clone());
+        let sign = Closure::new(move |audience: String, now_seconds: u32| {
+            agent_proof::sign(&key, card.encoded(), &audience, now_seconds.into())
+        });
+        transport.prove_with(&sign);
+        Self { _sign: sign }
+    }
+}
+
+impl Driver {
+    /// Keeps `prover` while the endpoint runs. Calls with a refused proof are retried. But if another deployment has taken
+    /// over the address, no retry can succeed, so the Registry's key is checked after each refusal.
+    pub(super) fn keep_proving(&self, prover: Prover) {
+        let (registry, inbox) = (Rc::clone(&self.registry), self.inbox.clone());
+        self.scope.spawn(async move {
+            let _prover = prover;
+            loop {
+                registry.transport.proof_refused().await;
+                if let Ok(jwk) = registry.current_signer().await
+                    && let Err(failure) = registry.require_pinned(&jwk)
+                {
+                    inbox.send(Message::Ended(failure));
+                }
+            }
+        });
+    }
+}

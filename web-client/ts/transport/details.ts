@@ -1,0 +1,30 @@
+/** Reads the typed details of a status. */
+import { decode, type Table } from "../backend/wire.js";
+import { status } from "../backend/tables.js";
+import type { End } from "./status.js";
+
+const ERROR_INFO: Table = { fields: { reason: [1, "string"] } };
+const RETRY_INFO: Table = { fields: { delay: [1, { fields: { seconds: [1, "safe"], nanos: [2, "uint32"] } }] } };
+
+/** Returns the detail of the message type `name`, if there is one and it decodes. */
+export function detailOf<Detail>(end: End, name: string, table: Table): Detail | undefined {
+  try {
+    const { details } = decode(status, end.details) as { details: { typeUrl: string; value: Uint8Array }[] };
+    const detail = details.find(({ typeUrl }) => typeUrl.endsWith(`/${name}`));
+    return detail === undefined ? undefined : (decode(table, detail.value) as Detail);
+  } catch {
+    return undefined;
+  }
+}
+
+/** The milliseconds that a rate limit tells the caller to wait, or `undefined` if no rate limit ended the call. */
+export function limitDelayOf(end: End): number | undefined {
+  if (end.code !== "resource-exhausted") return undefined;
+  const delay = detailOf<{ delay?: { seconds: number; nanos: number } }>(end, "google.rpc.RetryInfo", RETRY_INFO)?.delay;
+  return delay === undefined ? undefined : delay.seconds * 1_000 + Math.ceil(delay.nanos / 1e6);
+}
+
+/** Whether the deployment refused the agent's proof, and not the credential. */
+export function isProofRefused(end: End): boolean {
+  return detailOf<{ reason: string }>(end, "google.rpc.ErrorInfo", ERROR_INFO)?.reason === "AGENT_PROOF_REFUSED";
+}
