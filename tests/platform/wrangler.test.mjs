@@ -53,6 +53,8 @@ describe("wrangler", () => {
       await client.publish.publish({ envelopes: [envelopes.groupMessage(group, "hello")] });
       const page = await client.query.query({ queries: [{ topic: envelopes.groupTopic(group) }] });
       assert.deepEqual(page.envelopes.map(envelopes.textOf), ["hello"]);
+      const { headers } = await fetch(`http://127.0.0.1:${port}/`, { method: "HEAD" });
+      assert.equal(headers.get("content-security-policy"), "frame-ancestors 'none'");
     } finally {
       const ended = new Promise((resolve) => tool.once("exit", resolve));
       if (tool.exitCode === null) {

@@ -38,16 +38,26 @@ async function find(site, path) {
   return null;
 }
 
+const HEADERS_FILE = "/_headers";
+
+/** Reads the headers for all files: the indented lines below `/*` in the site's `_headers`. */
+async function siteHeaders(site) {
+  const text = await (await site.fetch(`http://site${HEADERS_FILE}`)).text();
+  const rule = /^\/\*((?:\r?\n[ \t].*)+)/m.exec(text)?.[1] ?? "";
+  return Object.fromEntries([...rule.matchAll(/^\s+([\w-]+):(.*)$/gm)].map(([, name, value]) => [name.toLowerCase(), value.trim()]));
+}
+
 export default {
   async fetch(request, env) {
     const path = new URL(request.url).pathname;
     const reads = request.method === "GET" || request.method === "HEAD";
-    const file = reads ? await find(env.SITE, path) : null;
+    const file = reads && path !== HEADERS_FILE ? await find(env.SITE, path) : null;
     if (!file) return env.WORKER ? env.WORKER.fetch(request) : new Response("Not found\n", { status: 404 });
     const headers = {
       "content-type": typeOf(file.candidate),
       "cache-control": "no-cache",
       "x-content-type-options": "nosniff",
+      ...(await siteHeaders(env.SITE)),
     };
     if (request.method === "HEAD") await file.response.body?.cancel();
     return new Response(request.method === "HEAD" ? null : file.response.body, { headers });
