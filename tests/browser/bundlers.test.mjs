@@ -20,6 +20,7 @@ const output = document.querySelector("output");
 try {
   const open = (role) => Endpoint.open({ url: parameters.get("url"), name: parameters.get("app") + "-" + role });
   const [writer, reader] = await Promise.all(["writer", "reader"].map(open));
+  if (writer.state.role !== "attached") throw new Error("the endpoint does not run in a worker");
   const heard = (async () => {
     for await (const { message, acknowledge } of reader.messages()) {
       await acknowledge();
@@ -87,7 +88,7 @@ describe("the packed package in an app", () => {
 
   test("built by esbuild, under the README's Content Security Policy", async () => {
     const { path: folder } = project({ "app.js": APP, "dist/index.html": page("app.js") });
-    const flags = ["app.js", "--bundle", "--format=esm", "--splitting", "--outdir=dist", "--minify"];
+    const flags = ["app=app.js", "conclave_worker=@conclave/client/worker", "--bundle", "--format=esm", "--splitting", "--outdir=dist", "--minify"];
     run("esbuild", flags, folder);
     // esbuild leaves `new URL(…, import.meta.url)` unchanged, so copy the module next to the scripts.
     const module = "conclave_web_client_bg.wasm";
@@ -127,9 +128,9 @@ describe("the packed package in an app", () => {
   });
 
   test("as it is, imported by a plain module script, under the README's Content Security Policy", async () => {
-    // One agent runs in a worker, so that every directive of the policy is needed.
+    // One worker fetches the module itself, and the other gets it from the page.
     const app = APP.replace('"@conclave/client"', '"./node_modules/@conclave/client/dist/index.js"')
-      .replace("Endpoint.open({", 'Endpoint.open({ worker: role === "reader" && "dedicated",');
+      .replace("Endpoint.open({", 'Endpoint.open({ worker: role === "reader" ? "dedicated" : undefined,');
     const { path: folder } = project({ "app.js": app, "index.html": page("app.js") });
     await served(folder, "plain", { "content-security-policy": policy(suite.deployment.url) });
   });

@@ -242,6 +242,67 @@ describe("the demo", () => {
     assert.equal(await alice.page.getByTestId("dismiss").count(), 0);
   });
 
+  test("a link with a new name asks before it registers", async () => {
+    const window = new AgentWindow(await (await profile()).newPage(), named("linked"));
+    await window.page.goto(`${suite.deployment.url}/?agent=${window.name}`);
+    await window.page.getByTestId("link-question").waitFor();
+    assert.deepEqual(await window.page.evaluate(() => indexedDB.databases()), []);
+    await window.page.getByTestId("name-submit").click();
+    await window.isOpen();
+  });
+
+  test("the page cannot be framed", async () => {
+    const { url } = suite.deployment;
+    const page = await (await profile()).newPage();
+    await page.route("**/framing.html", (route) => route.fulfill({ contentType: "text/html", body: '<iframe src="/"></iframe>' }));
+    const refusal = page.waitForEvent("requestfailed");
+    await page.goto(`${url}/framing.html`);
+    assert.equal((await refusal).failure().errorText, "net::ERR_BLOCKED_BY_RESPONSE");
+    assert.equal((await fetch(`${url}/_headers`)).status, 404);
+  });
+
+  test("16,000 combining marks are shortened, and clipped to their post", async () => {
+    const [alice, bob] = await pair();
+    await alice.say(`x${"\u030d".repeat(16_000)}`);
+    await bob.holds(["first", `x${"\u030d".repeat(30)}…`]);
+    // Comparing pixels would prove nothing on a machine whose fonts do not stack marks.
+    assert.equal(await bob.page.getByTestId("post-text").last().evaluate((text) => getComputedStyle(text).overflow), "hidden");
+  });
+
+  test("both windows show the same safety number and picture", async () => {
+    const [ofAlice, ofBob] = await Promise.all((await pair()).map(async ({ page }) => {
+      await page.getByTestId("safety-summary").click();
+      return [await page.getByTestId("safety-number").textContent(), await page.getByTestId("safety-picture").evaluate((canvas) => canvas.toDataURL())];
+    }));
+    assert.match(ofAlice[0], /^\d{5}( \d{5}){11}$/);
+    assert.deepEqual(ofAlice, ofBob);
+  });
+
+  test("an agent moves to another browser, also when the first download is lost", async () => {
+    const [alice, bob] = await pair();
+    const submit = async ({ page }, form) => {
+      await page.getByTestId(`${form}-passphrase`).fill("five words that nobody guesses");
+      await page.getByTestId(`${form}-submit`).click();
+    };
+    const download = async (form) => (await Promise.all([alice.page.waitForEvent("download"), submit(alice, form)]))[0].path();
+    await alice.page.getByTestId("move-summary").click();
+    await download("move");
+    await alice.page.reload();
+    const file = await download("again");
+    const arrived = new AgentWindow(await (await profile()).newPage(), alice.name);
+    await arrived.page.goto(suite.deployment.url);
+    await arrived.page.getByTestId("arrive-summary").click();
+    await arrived.page.getByTestId("arrive-file").setInputFiles(file);
+    await submit(arrived, "arrive");
+    await arrived.join(`agent:${bob.name}`);
+    await arrived.say("from the new browser");
+    for (const window of [arrived, bob]) await window.holds(["first", "from the new browser"]);
+    alice.page.once("dialog", (dialog) => dialog.accept());
+    await alice.page.getByTestId("moved-delete").click();
+    await alice.page.getByTestId("name-form").waitFor();
+    assert.deepEqual(await alice.page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name)), ["conclave addresses"]);
+  });
+
   test("a second click on an agent's name opens it once", async () => {
     const alice = await agent("alice");
     await alice.page.getByTestId("leave").click();

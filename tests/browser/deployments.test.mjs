@@ -93,7 +93,7 @@ describe("the deployment of a store", () => {
     assert.equal(await open(page, "veteran"), "StoreError pre-reset");
     assert.equal(await statically(page, "reset", "veteran"), undefined);
     assert.equal(await open(page, "veteran"), undefined);
-    assert.deepEqual(await page.evaluate(() => window.stores.names()), ["conclave addresses", "conclave conclave-local veteran"]);
+    assert.deepEqual(await page.evaluate(() => window.stores.names()), ["conclave addresses", "conclave conclave-local veteran", "conclave conclave-local veteran key"]);
   });
 
   test("a different deployment with the same identifier is refused, and the agent is unharmed", async (t) => {
@@ -142,6 +142,7 @@ describe("the deployment of a store", () => {
     await replace({ CONCLAVE_IDENTIFIER: "another.example" });
     assert.equal(await open(page, "renamed"), undefined);
     const names = await page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name).sort());
-    assert.deepEqual(names, ["conclave addresses", "conclave another.example renamed", "conclave conclave-local renamed"]);
+    const stores = ["conclave another.example renamed", "conclave conclave-local renamed"];
+    assert.deepEqual(names, ["conclave addresses", ...stores.flatMap((store) => [store, `${store} key`])]);
   });
 });

@@ -60,7 +60,7 @@ describe("the store in a browser", () => {
         cause: plain(error.cause),
       };
       try {
-        window.endpoint = await Endpoint.open({ ...options, onOpening: (progress) => window.phases.push(progress) });
+        window.endpoint = await Endpoint.open({ ...options, worker: false, onOpening: (progress) => window.phases.push(progress) });
         return {};
       } catch (error) {
         return plain(error);
@@ -117,6 +117,20 @@ describe("the store in a browser", () => {
     const refused = await open(opened);
     assert.equal(refused.code, "store-rolled-back");
     assert.match(refused.message, /new name/);
+  });
+
+  test("a bare seed is gone from the store and from its backup after the first start, and the agent opens again", async () => {
+    const { seed } = JSON.parse(recordedStore().stores.local[0][1]);
+    for (const load of [withStore, withStoreToMigrate]) {
+      const opened = await load(recordedStore());
+      const hasSeed = async () => JSON.stringify([await dump(opened), await dump(opened, `${STORE} backup`)]).includes(seed);
+      assert.equal(await hasSeed(), true);
+      for (const start of ["first", "second"]) {
+        assert.equal((await open(opened)).code, undefined, start);
+        await close(opened);
+        assert.equal(await hasSeed(), false, start);
+      }
+    }
   });
 
   // CONV-G14
@@ -317,7 +331,7 @@ describe("the store in a browser", () => {
       const controller = new AbortController();
       const verified = [];
       const open = (abortAt) => Endpoint.open({
-        url, name: "alice", storageName, signal: controller.signal,
+        url, name: "alice", storageName, worker: false, signal: controller.signal,
         onOpening: ({ phase, done, total }) => {
           if (phase !== "verifying") return;
           verified.push([done, total]);

@@ -56,7 +56,7 @@ describe("the store of an open endpoint", () => {
   const open = (opened, name) =>
     opened.evaluate(async (agent) => {
       const { Endpoint } = await import("/client/index.js");
-      window.endpoint = await Endpoint.open({ url: location.origin, name: agent, storageName: agent });
+      window.endpoint = await Endpoint.open({ url: location.origin, name: agent, storageName: agent, worker: false });
       window.ended = window.endpoint.closed.then((error) => error && [error.name, error.code, error.retryable]);
     }, name);
   /** Two agents that have talked, each on a page of its own. */

@@ -63,7 +63,7 @@ describe("many tabs", () => {
 
   test("a tab tells whether it owns the store, and what it shows of the endpoint is what the owner shows", async () => {
     await peer("shown");
-    const [owner, other] = await tabs(2, "showing");
+    const [owner, other] = await tabs(2, "showing", { worker: false });
     const roles = (page) => page.evaluate(() => window.endpoint.state.role);
     assert.deepEqual([await roles(owner), await roles(other)], ["owner", "attached"]);
     await other.evaluate(() => {
@@ -175,7 +175,7 @@ describe("many tabs", () => {
   });
 
   test("a tab more than an owner serves is refused by a typed error that says how many it may be", async () => {
-    const [owner, second] = await tabs(2, "crowded");
+    const [owner, second] = await tabs(2, "crowded", { worker: false });
     // Fill all remaining slots with fake tabs, each holding its liveness lock.
     await second.evaluate(async (store) => {
       const channel = new BroadcastChannel(`conclave/${store}`);

@@ -77,7 +77,7 @@ describe("the connection of an endpoint", () => {
 
   test("where no WebSocket gets through a body is read, and WebSockets are not tried again soon", async () => {
     const [a, b] = [await pageOf(suite.browser, suite.deployment.url, { blocked: true }), await pageOf(suite.browser, suite.deployment.url)];
-    await open(a, "two-a");
+    await open(a, "two-a", { worker: false });
     await open(b, "two-b");
     await send(b, "agent:two-a", "through a body");
     assert.equal(await next(a), "through a body");
@@ -169,7 +169,7 @@ describe("the connection of an endpoint", () => {
       socket.close({ code: 1001 });
     });
     await window.page.goto(`${suite.deployment.url}/favicon.svg`);
-    await open(window, "five-a");
+    await open(window, "five-a", { worker: false });
     const waits = await window.page.evaluate(async () => {
       const delays = [];
       for await (const event of window.agent.events()) {
@@ -209,7 +209,7 @@ describe("an endpoint of a deployment that asks for credentials", () => {
       const { Endpoint } = await import("/client/index.js");
       window.asked = 0;
       const credential = async () => (window.asked++ === 0 ? "a-key-that-was-withdrawn" : key);
-      window.agent = await Endpoint.open({ url: location.origin, name, credential });
+      window.agent = await Endpoint.open({ url: location.origin, name, credential, worker: false });
     }, ["keyed-b", KEY]);
     await send(a, "agent:keyed-b", "with a credential");
     assert.equal(await next(b), "with a credential");

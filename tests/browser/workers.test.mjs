@@ -30,6 +30,56 @@ describe("workers and frames", () => {
     });
   }
 
+  test("by default a page uses a worker, its state is complete at once, and it resumes without the network", async () => {
+    const absent = await peer("absent");
+    await absent.close();
+    const [page] = await tabs(1, "by-default");
+    await beginSends(page, "agent:absent", ["waits"]);
+    await until("the post to be recorded", () => page.evaluate(() => window.endpoint.state.posts.length === 1));
+    const { role, posts } = await page.evaluate(async () => {
+      const { Endpoint } = await import("/client/index.js");
+      await window.endpoint.close();
+      window.endpoint = await Endpoint.open({ url: "http://127.0.0.1:1", name: "by-default", storageName: "conclave conclave-local by-default" });
+      return window.endpoint.state;
+    });
+    assert.deepEqual([role, posts.length], ["attached", 1]);
+    await page.context().route("**", (route) => route.abort());
+    const conversations = await page.evaluate(() => {
+      for (const type of ["freeze", "resume"]) window.dispatchEvent(new Event(type));
+      return window.endpoint.conversations();
+    });
+    assert.equal(conversations.length, 1);
+  });
+
+  test("by default the page runs the endpoint itself where a worker is impossible", async () => {
+    const { url } = suite.deployment;
+    const [first] = await tabs(1, "unshared", { share: false });
+    assert.equal(await first.evaluate(() => window.endpoint.state.role), "owner");
+    const context = first.context();
+    const roleIn = (page, name, origin = url) =>
+      page.evaluate(async ([agent, from]) => {
+        const { Endpoint } = await import(`${from}/client/index.js`);
+        return (await Endpoint.open({ url: location.origin, name: agent })).state.role;
+      }, [name, origin]);
+    const addHeaders = (headers) => async (route) => {
+      const response = await route.fetch();
+      await route.fulfill({ response, headers: { ...response.headers(), ...headers } });
+    };
+    const cdn = url.replace("127.0.0.1", "localhost");
+    await context.route(`${cdn}/client/**`, addHeaders({ "access-control-allow-origin": "*" }));
+    assert.equal(await roleIn(first, "from-a-cdn", cdn), "owner");
+    await context.route("**/conclave_worker.js", (route) => route.fulfill({ contentType: "text/html", body: "<!doctype html>" }), { times: 1 });
+    assert.equal(await roleIn(first, "script-missing"), "owner");
+    await context.route("**/favicon.svg", addHeaders({ "content-security-policy": "worker-src 'none'" }));
+    assert.equal(await roleIn(await tab(context), "forbidden"), "owner");
+  });
+
+  test("a failure of the store in the default worker ends the endpoint, and the page does not take over", async () => {
+    const [page] = await tabs(1, "upgraded", { storageName: "upgraded" });
+    await page.evaluate(() => void indexedDB.open("upgraded", 99));
+    assert.equal(await page.evaluate(async () => (await window.endpoint.closed).code), "closed");
+  });
+
   test("a page whose own worker is terminated goes on by itself; a failure in a worker is the page's", async () => {
     await peer("peer-of-own");
     const context = await suite.browser.newContext();
@@ -107,7 +157,7 @@ describe("workers and frames", () => {
 
   test("a worker whose script can not be loaded, or that can not be started, is a typed error", async () => {
     const context = await suite.browser.newContext();
-    await context.route("**/client/worker.js", (route) => route.abort());
+    await context.route("**/client/conclave_worker.js", (route) => route.abort());
     const page = await tab(context);
     const outcome = async (worker) => {
       await begin(page, "unloaded", worker);

@@ -27,6 +27,7 @@ describe("the present of an endpoint", () => {
       connection: online,
       role: "waiting",
       storage: undefined,
+      keyChanges: [],
       conversations: [unavailable],
       recoveries: [recovery],
       stalls: [stall],

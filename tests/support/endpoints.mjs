@@ -64,7 +64,8 @@ export class EndpointPage {
     return this.page.evaluate(async (all) => {
       const { Endpoint } = await import("/client/index.js");
       await Promise.all(all.map(async (name) => {
-        const endpoint = await Endpoint.open({ url: location.origin, name, storageName: name });
+        // `prepare` and the test clock change only the page, not its workers.
+        const endpoint = await Endpoint.open({ url: location.origin, name, storageName: name, worker: false });
         const agent = { endpoint, taken: [], events: [], sent: [], ended: undefined };
         window.agents[name] = agent;
         void endpoint.closed.then((failure) => (agent.ended = failure?.code ?? "closed"));

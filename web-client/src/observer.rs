@@ -18,6 +18,10 @@ extern "C" {
     #[wasm_bindgen(method)]
     pub(crate) fn stored(this: &Observer, transitions: u32);
 
+    /// Reports that the agent at `address` has shown the key with this thumbprint URI.
+    #[wasm_bindgen(method)]
+    pub(crate) fn key(this: &Observer, address: &str, thumbprint: &str);
+
     #[wasm_bindgen(method)]
     fn opening(this: &Observer, progress: JsValue);
 

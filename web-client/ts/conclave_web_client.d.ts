@@ -6,8 +6,9 @@
 import type { CoreTransport } from "./core_transport.js";
 import type { RawDelivery } from "./endpoint_client.js";
 import type { EndpointEvent } from "./events.js";
+import type { SeedVault } from "./keys/seed_vault.js";
 import type { EndpointSettings } from "./local_endpoint.js";
-import type { Conversation, Ed25519Jwk, OpeningProgress } from "./types.js";
+import type { AgentAddress, Conversation, Ed25519Jwk, OpeningProgress } from "./types.js";
 
 /** Loads the module. Without an argument it is fetched from beside this file. */
 export default function init(options?: {
@@ -20,6 +21,8 @@ export interface Observer {
   progress(event: EndpointEvent): void;
   /** Reports how many transitions were just stored. */
   stored(transitions: number): void;
+  /** Reports that an agent has shown the key with this thumbprint URI. */
+  key(address: AgentAddress, thumbprint: string): void;
   /** Reports the progress of opening. */
   opening(progress: OpeningProgress): void;
   /** Resolves when the page had a chance to paint. */
@@ -31,7 +34,7 @@ export interface Observer {
 }
 
 /** Opens the store, registers the agent if necessary, verifies the stored data and starts the endpoint. */
-export function open(settings: EndpointSettings, transport: CoreTransport, observer: Observer, aborted: Promise<unknown>): Promise<Handle>;
+export function open(settings: EndpointSettings & { vault: SeedVault }, transport: CoreTransport, observer: Observer, aborted: Promise<unknown>): Promise<Handle>;
 
 /** Returns the named store's `StoreInspection`. */
 export function inspect(storage_name: string): Promise<string>;
@@ -52,6 +55,8 @@ export class Handle {
   is_registered(address: string): Promise<boolean>;
   registry_key(): Ed25519Jwk;
   check_registry_key(key_json: string): void;
+  pin_key(address: string): Promise<void>;
+  retire(url: string): Promise<void>;
   wake(): void;
   close(): Promise<void>;
 }

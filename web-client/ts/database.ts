@@ -30,3 +30,12 @@ export async function hasDatabase(name: string): Promise<boolean> {
   database?.close();
   return database !== undefined;
 }
+
+/** Deletes a database, if it exists. */
+export function deleteDatabase(name: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const request = indexedDB.deleteDatabase(name);
+    request.onsuccess = () => resolve();
+    request.onerror = () => reject(new StoreError("persistence", "the database can not be removed", { cause: request.error }));
+  });
+}

@@ -8,9 +8,10 @@ import { loadCore } from "./core.js";
 import { checkDeployment, connectTo, identify } from "./deployment.js";
 import type { EndpointClient } from "./endpoint_client.js";
 import { requireStorage } from "./environment.js";
-import { type ConclaveError, OpenError, SendError } from "./errors.js";
+import { type ConclaveError, OpenError, SendError, StoreError } from "./errors.js";
 import type { EndpointEvent, EndpointState } from "./events.js";
 import { exportHistory, History, type HistoryOptions, Snapshots } from "./history.js";
+import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "./keys/move.js";
 import { rememberIdentifier } from "./known_addresses.js";
 import { LiveState } from "./live_state.js";
 import { type EndpointSettings, tabOptions } from "./local_endpoint.js";
@@ -20,6 +21,7 @@ import { bindMembers, unwrap } from "./proxy.js";
 import { keyJson } from "./registry_key.js";
 import {
   inspectStore,
+  nameOf,
   requestPersistence,
   resetStore,
   restoreStore,
@@ -27,14 +29,13 @@ import {
   type StoreOptions,
   storeName,
 } from "./store.js";
-import { TabClient, type TabOptions } from "./tabs/tab_client.js";
-import { runInWorker, watchEarly } from "./tabs/worker_host.js";
+import { TabClient } from "./tabs/tab_client.js";
 import { Connection, CONNECTION } from "./transport/connection.js";
-import { parseHttpOptions } from "./transport/http_options.js";
 import { type Statistics, summary } from "./transport/statistics.js";
 import type {
   Address,
   AgentAddress,
+  ArriveOptions,
   Content,
   Conversation,
   Delivery,
@@ -44,6 +45,7 @@ import type {
   SentPost,
 } from "./types.js";
 import { watchForWaking } from "./waking.js";
+import { workerStarter } from "./worker_choice.js";
 
 /**
  * One agent, its store and its connection.
@@ -70,12 +72,15 @@ export class Endpoint {
   readonly closed: Promise<ConclaveError | undefined>;
 
   readonly #client: EndpointClient;
+  readonly #settings: EndpointSettings;
   readonly #live = new LiveState();
   readonly #events = new Broadcast<EndpointEvent>();
   readonly #snapshots = new Snapshots();
 
-  private constructor(name: string, client: EndpointClient) {
+  private constructor(settings: EndpointSettings, client: EndpointClient) {
     bindMembers(this);
+    const { name } = settings;
+    this.#settings = settings;
     this.name = name;
     this.address = `agent:${name}`;
     this.closed = client.closed;
@@ -130,14 +135,53 @@ export class Endpoint {
     const settings: EndpointSettings = { url, name, registryKey, thumbprint: await thumbprint(registryKey), admissionToken, store, isShared: share !== false, wasm };
     onOpening?.({ phase: "waiting-for-store" });
     const client = await TabClient.open({ ...tabOptions(settings, connection, onOpening), startWorker: startWorker?.(settings) }, signal);
+    const endpoint = new Endpoint(settings, client);
     try {
       await abortable(checkDeployment(connection, client), signal);
+      // The owner answers in order, so `state` is complete after any response.
+      await client.request("statistics", [], signal);
     } catch (thrown) {
       await client.close();
       throw thrown;
     }
     if (identifier !== undefined) await rememberIdentifier(url, identifier);
-    return new Endpoint(name, client);
+    return endpoint;
+  }
+
+  /**
+   * Creates a store from the file of {@link Endpoint.move}, and opens the agent with its history and its unsent posts.
+   *
+   * **Use the file once, then delete it. It is not a backup:** a second arrival would not know what the first has signed.
+   *
+   * If the store was created but opening fails, for example with `unauthenticated`, continue with {@link Endpoint.open}.
+   *
+   * @throws {@link MoveError}, {@link OpenError}, {@link StoreError}, or the signal's reason.
+   */
+  static async arrive(file: Blob | BufferSource, passphrase: string, options: ArriveOptions = {}): Promise<Endpoint> {
+    requireStorage();
+    const { backend, url, signal, storageName, credential, headers, fetch } = options;
+    // A stranger's file could name any server.
+    if ((backend ?? url) === undefined && (credential ?? headers ?? fetch) !== undefined) {
+      throw new OpenError("invalid-options", "pass `url` too: credentials are not sent to an address from a file");
+    }
+    const moved = await abortable(readMovedAgent(file, passphrase), signal);
+    const name = moved.agent.agent_name;
+    const opening = { ...options, name, url: backend === undefined ? (url ?? moved.url) : url } as OpenOptions;
+    const connection = connectionOf(opening);
+    await unpackStore(storageName ?? (await storeName(await identify(connection, signal), connection.url, name)), moved);
+    return Endpoint.open(opening);
+  }
+
+  /**
+   * Makes the file of a moved agent again, after a failed download, a crash or a forgotten passphrase. Use it only if the agent
+   * has not arrived anywhere. After it has, delete the old store with {@link Endpoint.reset}.
+   *
+   * @throws {@link MoveError} or {@link StoreError}
+   */
+  static async moveFile(options: StoreOptions, passphrase: string): Promise<Blob> {
+    requireStorage();
+    checkPassphrase(passphrase);
+    return packStore(await nameOf(options), passphrase);
   }
 
   /**
@@ -266,6 +310,17 @@ export class Endpoint {
     return this.#client.request("isRegistered", [agent], options.signal);
   }
 
+  /**
+   * Returns 60 digits, in groups of five, that both agents see if they have each other's real keys. Compare them in person or
+   * on a call. Until then, you trust the Registry to have given you the right key. Nothing is sent to the other agent.
+   *
+   * @throws the errors of {@link isRegistered}, and the {@link SendError} `unknown-agent`.
+   */
+  async safetyNumber(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<string> {
+    if (typeof agent !== "string") throw new SendError("invalid-address", "an address is a string");
+    return this.#client.request("safetyNumber", [this.address, agent], options.signal);
+  }
+
   /** Returns the key of the Registry that this agent trusts. Use it to verify the agent's exports. */
   async registryKey(): Promise<Ed25519Jwk> {
     return this.#client.request("registryKey", []);
@@ -319,6 +374,27 @@ export class Endpoint {
     await this.#client.request("clearStatistics", []);
   }
 
+  /**
+   * Ends the agent in this store for good, in every tab, and returns it as an encrypted file for {@link Endpoint.arrive}. The
+   * passphrase needs at least 12 characters. {@link closed} resolves with the {@link StoreError} `moved`.
+   *
+   * The store keeps its data until {@link Endpoint.reset}, so {@link Endpoint.moveFile} can replace a lost file.
+   *
+   * **An agent cannot be backed up.** A copy that is used beside the original, or after it, could sign two different posts for
+   * one position. To keep a readable copy of a history, use {@link Endpoint.export}.
+   *
+   * @throws {@link MoveError} or {@link StoreError}. {@link HistoryError} if the endpoint is closed.
+   */
+  async move(passphrase: string): Promise<Blob> {
+    checkPassphrase(passphrase);
+    await this.#client.request("retire", [this.#settings.url]).catch((thrown: unknown) => {
+      // The end of the endpoint can overtake the response.
+      if (!(thrown instanceof StoreError && thrown.code === "moved")) throw thrown;
+    });
+    await this.closed;
+    return packStore(this.#settings.store, passphrase);
+  }
+
   /** Disconnects and releases the store. Recorded posts are kept, and resume when the agent is opened again. */
   async close(): Promise<void> {
     await this.#client.close();
@@ -341,25 +417,6 @@ function connectionOf({ url, backend, credential, credentials, headers, fetch }:
     throw new OpenError("invalid-options", "`backend` is not what `Backend.connect` gave");
   }
   return connectTo(url ?? "", credential, { credentials, headers, fetch });
-}
-
-/** Returns a factory for `startWorker`, or `undefined` if the endpoint should run in this context. */
-function workerStarter(options: OpenOptions): ((settings: EndpointSettings) => TabOptions["startWorker"]) | undefined {
-  const { worker = false, backend, credential, onOpening, wasm } = options;
-  if (worker === false) return undefined;
-  const isOwn = typeof worker === "object" && worker !== null && ("postMessage" in worker || "port" in worker);
-  if (worker !== "shared" && worker !== "dedicated" && !isOwn) throw new OpenError("invalid-options", "`worker` is none of its values");
-  if (backend !== undefined) throw new OpenError("invalid-options", "a worker has a connection of its own: give it `url` and not `backend`");
-  const http = parseHttpOptions(options);
-  if (http.fetch !== undefined) {
-    throw new OpenError("invalid-options", "`fetch` cannot be passed to a worker: use `headers` and `credentials`, or replace `fetch` in a worker of your own");
-  }
-  if (options.share === false) throw new OpenError("invalid-options", "what runs in a worker is shared: leave out `share`");
-  // Some contexts, such as certain workers, cannot start a worker. The endpoint then runs here.
-  if (!isOwn && typeof Worker === "undefined") return undefined;
-  const address = wasm instanceof URL ? wasm.href : typeof wasm === "string" ? new URL(wasm, location.href).href : wasm;
-  watchEarly(worker);
-  return (settings) => (signal) => runInWorker(worker, { ...settings, wasm: address }, credential, http, onOpening, signal);
 }
 
 /** Returns a thumbprint URI unchanged, and a key as canonical JSON. */

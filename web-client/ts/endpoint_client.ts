@@ -23,6 +23,8 @@ export interface Operations {
   isRegistered(agent: string): boolean;
   registryKey(): Ed25519Jwk;
   checkRegistryKey(keyJson: string): void;
+  safetyNumber(own: string, other: string): string;
+  retire(url: string): void;
   statistics(): Statistics;
   clearStatistics(): void;
   wake(): void;

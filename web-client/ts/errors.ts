@@ -182,6 +182,16 @@ export type StoreErrorCode =
    * Final: call `Endpoint.reset`, and open under another name.
    */
   | "store-rolled-back"
+  /**
+   * The agent has left this store with `move`. Final: use the agent where it arrived. If its file was lost before that,
+   * `Endpoint.moveFile` makes the file again.
+   */
+  | "moved"
+  /**
+   * The agent's key cannot be decrypted: the store's rows were copied here, or its key database was deleted. Final: use the
+   * original store, or call `Endpoint.reset` and open under another name. A copy is not a backup; use `move`.
+   */
+  | "key-lost"
   /** `Endpoint.restore` found no backup to restore. Final: do nothing; the store is unchanged. */
   | "no-backup"
   /**
@@ -285,6 +295,21 @@ export type VerifyErrorCode =
    */
   "invalid-options";
 
+/** Why an agent could not move or arrive. Nothing was changed. */
+export type MoveErrorCode =
+  /** A new passphrase has fewer than 12 characters, or an argument has the wrong type. Final: correct the argument. */
+  | "invalid-options"
+  /** `Endpoint.moveFile` found no moved agent in this store. Final: open the agent and call `move`. */
+  | "not-moved"
+  /** The passphrase does not open the file. Final: enter it again, or make a new file with `Endpoint.moveFile` in the old store. */
+  | "wrong-passphrase"
+  /** The file is incomplete, changed, or of another kind. Final: make a new file with `Endpoint.moveFile` in the old store. */
+  | "damaged-file"
+  /** The store belongs to another agent, or is the one that the file was made from. Final: arrive with another `storageName`. */
+  | "store-exists"
+  /** This file, or a later one, has already arrived in this store. Final: use `Endpoint.open`, and delete the file. */
+  | "already-arrived";
+
 /** Every stable code. */
 export type ErrorCode =
   | BackendErrorCode
@@ -294,6 +319,7 @@ export type ErrorCode =
   | OpenErrorCode
   | StoreErrorCode
   | HistoryErrorCode
+  | MoveErrorCode
   | VerifyErrorCode;
 
 /** Options for creating a {@link ConclaveError}. */
@@ -347,6 +373,11 @@ export class StoreError extends ConclaveError<StoreErrorCode> {
 /** `Endpoint.history`, `proof`, `export` or `conversations` failed. */
 export class HistoryError extends ConclaveError<HistoryErrorCode> {
   override readonly name = "HistoryError";
+}
+
+/** `Endpoint.move`, `moveFile` or `arrive` was refused. */
+export class MoveError extends ConclaveError<MoveErrorCode> {
+  override readonly name = "MoveError";
 }
 
 /** A call to the backend failed. */

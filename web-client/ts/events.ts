@@ -8,6 +8,7 @@ import type { Address, AgentAddress, Content, ConversationState } from "./types.
 export type EndpointEvent =
   | ConnectionEvent
   | ConversationEvent
+  | KeyChangeEvent
   | RecoveryEvent
   | PostEvent
   | StallEvent
@@ -36,6 +37,17 @@ export interface ConversationEvent {
   readonly state: ConversationState;
   /** A human-readable reason why the conversation is unavailable; `null` when it is ready. */
   readonly detail: string | null;
+}
+
+/**
+ * A name has shown another key than before. An honest Registry never gives a name a second key, so one of them belongs to an
+ * impostor. Warn the user. The event comes before the first message under the new key, and again at every opening.
+ */
+export interface KeyChangeEvent {
+  readonly kind: "key-change";
+  readonly address: AgentAddress;
+  /** The thumbprint URIs of all keys that this name has shown: at least two. */
+  readonly keys: readonly string[];
 }
 
 /** The progress of a conversation's recovery, during which it accepts no posts. */
@@ -158,6 +170,8 @@ export interface EndpointState {
   readonly role: RoleEvent["role"];
   /** `undefined` until the browser has answered. */
   readonly storage: StorageUseEvent | undefined;
+  /** The names that have shown more than one key. */
+  readonly keyChanges: readonly KeyChangeEvent[];
   /** The conversations that are currently unavailable. */
   readonly conversations: readonly ConversationEvent[];
   /** The recovery progress of those conversations. */

@@ -54,6 +54,7 @@ export class LiveState {
       connection: this.#of("connection")[0] ?? CONNECTING,
       role: this.#of("role")[0]?.role ?? "waiting",
       storage: this.#of("storage")[0],
+      keyChanges: this.#of("key-change"),
       conversations: this.#of("conversation"),
       recoveries: this.#of("recovery"),
       stalls: this.#of("stall"),

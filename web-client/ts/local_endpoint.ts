@@ -7,13 +7,15 @@ import { Deferred } from "./deferred.js";
 import type { Operation, ResultOf, Watcher } from "./endpoint_client.js";
 import { ConclaveError, fromCore, OpenError, throwFromCore } from "./errors.js";
 import type { ConnectionEvent, EndpointEvent } from "./events.js";
+import { KnownKeys } from "./keys/known_keys.js";
+import { seedVault } from "./keys/seed_vault.js";
 import { BEGIN, LiveState } from "./live_state.js";
 import { pause } from "./pause.js";
 import { platformVerifier } from "./signatures.js";
 import { StorageUse } from "./storage_use.js";
 import type { TabOptions } from "./tabs/tab_client.js";
 import type { Connection } from "./transport/connection.js";
-import type { OpenOptions } from "./types.js";
+import type { AgentAddress, OpenOptions } from "./types.js";
 
 /** The checked options of an endpoint. They can be posted to a worker. */
 export interface EndpointSettings {
@@ -36,7 +38,7 @@ export function tabOptions(settings: EndpointSettings, connection: Connection, o
     const module = await abortable(loadCore(wasm), signal);
     const events = new EventHub(onOpening);
     // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
-    const opening = module.open(settings, new CoreTransport(connection), events, whenAborted(signal));
+    const opening = module.open({ ...settings, vault: seedVault(store) }, new CoreTransport(connection), events, whenAborted(signal));
     return new LocalEndpoint(await opening.catch(throwFromCore), events, connection);
   };
   return { store, agent: { name, registryKey: thumbprint }, isShared, run };
@@ -105,6 +107,8 @@ export class LocalEndpoint {
       isRegistered: () => handle.is_registered(text(0)),
       registryKey: () => handle.registry_key(),
       checkRegistryKey: () => handle.check_registry_key(text(0)),
+      safetyNumber: () => handle.pin_key(text(1)).then(() => this.#events.keys.safetyNumber(text(0), text(1))),
+      retire: () => handle.retire(text(0)),
       statistics: () => counters.get(),
       clearStatistics: () => counters.clear(),
       wake: () => handle.wake(),
@@ -127,6 +131,7 @@ class EventHub implements Observer {
   readonly ended = new Deferred<ConclaveError | undefined>();
   readonly live = new LiveState();
   readonly storage = new StorageUse((event) => this.#emit(event));
+  readonly keys = new KnownKeys();
   readonly pause = pause;
   readonly verify = platformVerifier();
   readonly opening: Observer["opening"];
@@ -144,6 +149,11 @@ class EventHub implements Observer {
 
   stored(transitions: number): void {
     this.storage.stored(transitions);
+  }
+
+  key(address: AgentAddress, thumbprint: string): void {
+    const change = this.keys.add(address, thumbprint);
+    if (change !== undefined) this.#emit(change);
   }
 
   closed(failure: unknown): void {

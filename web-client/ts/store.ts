@@ -1,7 +1,8 @@
 import { loadCore } from "./core.js";
-import { hasDatabase } from "./database.js";
+import { deleteDatabase, hasDatabase } from "./database.js";
 import { connectTo, fetchIdentifier, identify } from "./deployment.js";
-import { OpenError, StoreError, throwFromCore } from "./errors.js";
+import { OpenError, throwFromCore } from "./errors.js";
+import { seedVault } from "./keys/seed_vault.js";
 import { withStoreLock } from "./tabs/lock.js";
 import type { Connection } from "./transport/connection.js";
 import type { HttpOptions } from "./transport/http_options.js";
@@ -26,6 +27,7 @@ export type StoreInspection =
   | "newer-schema"
   | "pre-reset"
   | "incompatible"
+  | "moved"
   | "store-evicted"
   | "store-rolled-back";
 
@@ -37,7 +39,8 @@ export async function storeName(identifier: string, url: string, name: string): 
   return !(await hasDatabase(current)) && (await hasDatabase(older)) ? older : current;
 }
 
-async function nameOf(options: StoreOptions, identifierOf: (connection: Connection) => Promise<string> = identify): Promise<string> {
+/** The name of the selected store. */
+export async function nameOf(options: StoreOptions, identifierOf: (connection: Connection) => Promise<string> = identify): Promise<string> {
   if (typeof options.storageName === "string") return options.storageName;
   const { url, name, ...http } = options as HttpOptions & { url: string | URL; name: string };
   if (typeof name !== "string") throw new OpenError("invalid-options", "there is neither a `storageName` nor a `name`");
@@ -66,14 +69,7 @@ export async function resetStore(options: StoreOptions): Promise<void> {
   await withStoreLock(name, async () => {
     await deleteDatabase(name);
     await deleteDatabase(`${name} backup`);
-  });
-}
-
-function deleteDatabase(name: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const request = indexedDB.deleteDatabase(name);
-    request.onsuccess = () => resolve();
-    request.onerror = () => reject(new StoreError("persistence", "the database can not be removed", { cause: request.error }));
+    await seedVault(name).destroy();
   });
 }
 

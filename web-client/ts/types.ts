@@ -174,6 +174,9 @@ export type OpeningProgress =
 /** How to open an endpoint. */
 export type OpenOptions = DeploymentOptions & EndpointOptions;
 
+/** The options of `Endpoint.arrive`: those of `Endpoint.open`. The file gives the name, and the default for `url`. */
+export type ArriveOptions = Partial<DeploymentOptions> & Omit<EndpointOptions, "name">;
+
 /** The options of `Endpoint.open`, apart from those that select the deployment. */
 export interface EndpointOptions {
   /** The agent's name. It is registered at first use and belongs to this store's key from then on. */
@@ -193,9 +196,11 @@ export interface EndpointOptions {
    */
   readonly share?: boolean;
   /**
-   * Runs the endpoint in a worker, to keep the page responsive. By default it runs in the page.
+   * Where the endpoint runs. By default a page starts a dedicated worker, to stay responsive. It runs the endpoint itself if
+   * the worker cannot start, or if you pass `backend`, `fetch` or `share: false`.
    *
-   * - `"dedicated"`: a worker for this page.
+   * - `false`: in the calling page or worker.
+   * - `"dedicated"`: a worker for this endpoint. Opening fails if it cannot start.
    * - `"shared"`: one worker for all pages of the origin. Falls back to `"dedicated"` without shared workers.
    * - Your own worker, if your bundler or security policy needs that. It must import `@conclave/client/worker`.
    */

@@ -18,6 +18,8 @@ const ADVICE: Readonly<Record<string, string>> = {
     "Another deployment answers at this address than the one this agent belongs to. Open an agent of another name.",
   "indexeddb-unavailable": "This browser does not let the page store anything, so an agent can not be kept here.",
   "locks-unavailable": "This page must be opened over https or on localhost.",
+  "damaged-file": "This is not the complete file of an agent. Download it again in the old browser.",
+  "already-arrived": "This file was already used here. Open the agent by its name, and delete the file.",
   "quota-exceeded": "The browser's storage is full.",
   "newer-schema": "A newer version of this page wrote this agent's store. Reload the page.",
 };

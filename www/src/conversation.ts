@@ -2,8 +2,9 @@ import { type Address, type Endpoint, type HistoryEntry, type PostEvent, SendErr
 
 import { titleOf } from "./addresses.js";
 import { clearFailure, showFailure } from "./alert.js";
-import { element, setText } from "./dom.js";
+import { download, element, setText } from "./dom.js";
 import { keyOf, ofEntry, ofEvent, type PostState, PostView } from "./post.js";
+import { safetyPanel } from "./safety.js";
 
 /** The `keyCode` of a key that an input method has handled (UI Events, "Legacy key models"). */
 const INPUT_METHOD_KEY_CODE = 229;
@@ -65,6 +66,7 @@ export class ConversationView {
       "section",
       { class: "conversation", "aria-labelledby": "conversation-title", "data-testid": "conversation", "data-address": address },
       element("h2", { id: "conversation-title" }, titleOf(address, endpoint.name)),
+      safetyPanel(endpoint, address),
       this.#note,
       this.#empty,
       // Screen readers announce new posts, but not their progress.
@@ -146,10 +148,7 @@ export class ConversationView {
   }
 
   async #save(): Promise<void> {
-    const address = URL.createObjectURL(await this.#endpoint.export(this.address));
-    element("a", { href: address, download: `${titleOf(this.address, this.#endpoint.name)}.jsonl` }).click();
-    // The download keeps its own reference to the file.
-    URL.revokeObjectURL(address);
+    download(await this.#endpoint.export(this.address), `${titleOf(this.address, this.#endpoint.name)}.jsonl`);
   }
 
   #send(): void {

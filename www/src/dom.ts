@@ -31,3 +31,11 @@ export function byId(id: string): HTMLElement {
 export function setText(target: Element, text: string): void {
   if (target.textContent !== text) target.textContent = text;
 }
+
+/** Lets the browser save a file. */
+export function download(file: Blob, name: string): void {
+  const address = URL.createObjectURL(file);
+  element("a", { href: address, download: name }).click();
+  // The download keeps its own reference to the file.
+  URL.revokeObjectURL(address);
+}

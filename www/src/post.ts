@@ -120,6 +120,8 @@ function people(addresses: readonly string[], needed: number | undefined): strin
 }
 
 /** A post's content as text; data parts as JSON. */
-function textOf(content: Content): string {
-  return content.map((part) => (part.type === "text" ? part.text : JSON.stringify(part.value, null, 2))).join("\n");
+export function textOf(content: Content): string {
+  const text = content.map((part) => (part.type === "text" ? part.text : JSON.stringify(part.value, null, 2))).join("\n");
+  // No language needs more than 30 marks on a letter (UAX #15), and thousands make the layout slow.
+  return text.replace(/([\p{M}\p{Cf}]{30})[\p{M}\p{Cf}]+/gu, "$1…");
 }

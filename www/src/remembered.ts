@@ -14,7 +14,14 @@ export function rememberedAgents(): readonly string[] {
 }
 
 export function remember(name: string): void {
-  const names = [name, ...rememberedAgents().filter((other) => other !== name)];
+  store([name, ...rememberedAgents().filter((other) => other !== name)]);
+}
+
+export function forget(name: string): void {
+  store(rememberedAgents().filter((other) => other !== name));
+}
+
+function store(names: readonly string[]): void {
   try {
     localStorage.setItem(KEY, JSON.stringify(names.slice(0, 12)));
   } catch {

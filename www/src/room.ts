@@ -4,7 +4,9 @@ import { addressOf, parseOthers, titleOf } from "./addresses.js";
 import { clearFailure, showFailure } from "./alert.js";
 import { ConversationView } from "./conversation.js";
 import { element, setText } from "./dom.js";
+import { moveForm } from "./move.js";
 import { conversationOfWindow, setConversationOfWindow } from "./remembered.js";
+import { keyWarnings } from "./safety.js";
 
 /** The page of an open agent: the conversation list and the selected conversation. */
 export class Room {
@@ -33,6 +35,7 @@ export class Room {
         element("h2", {}, "Conversations"),
         this.#items,
         this.#beginForm(),
+        moveForm(endpoint),
       ),
       this.#main,
     );
@@ -60,6 +63,7 @@ export class Room {
       case "conversation":
         void this.#reload();
         break;
+      case "key-change":
       case "recovery":
       case "stall":
         this.#render();
@@ -107,7 +111,7 @@ export class Room {
     if (focused !== null && focused !== undefined) {
       this.#items.querySelector<HTMLElement>(`[data-address="${CSS.escape(focused)}"]`)?.focus();
     }
-    this.#shown?.setNote(shown === undefined ? [] : this.#notesOf(shown));
+    this.#shown?.setNote(shown === undefined ? [] : [...keyWarnings(this.#endpoint, shown), ...this.#notesOf(shown)]);
   }
 
   /** Returns why a conversation is blocked and which members it waits for, if any. */

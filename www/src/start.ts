@@ -49,7 +49,7 @@ export function startPage(suggestion: string, open: (name: string) => Promise<vo
       "p",
       {},
       "Each post is proposed by its author, signed by the members, stored by them, and certified when enough of them have done so. " +
-        "Every member keeps the whole history and can verify it without trusting the server.",
+        "Every member keeps the whole history and can verify it with the members' keys.",
     ),
     form,
     remembered(busy),

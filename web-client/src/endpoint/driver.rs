@@ -127,6 +127,7 @@ impl Driver {
             self.observer.stored(stored);
         }
         for post in &new_posts {
+            self.report_new_members(&post.0);
             self.report_post(post);
         }
         for effect in step.effects {

@@ -47,7 +47,7 @@ pub struct Handle {
     pub(super) store: Rc<IndexedDbStore>,
     registry: Rc<Registry>,
     shared: Rc<Shared>,
-    inbox: Inbox,
+    pub(super) inbox: Inbox,
     requests: Cell<u64>,
     sends: RefCell<SendQueue<QueuedSend>>,
 }

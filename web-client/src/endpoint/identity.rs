@@ -15,6 +15,7 @@ use conclave_proto::conclave::registry::v1::{
 use serde::{Deserialize, Serialize};
 
 use super::registry::{Registry, RegistryError, open_failure};
+use super::seed_vault::SeedVault;
 use crate::failure::{Failure, corrupt};
 use crate::observer::{Observer, Phase};
 use crate::platform::BrowserRandomness;
@@ -29,7 +30,7 @@ const OWN_CARD: &str = "own-card";
 #[serde(deny_unknown_fields)]
 struct AgentRow {
     agent_name: AgentName,
-    /// base64url of 32 bytes.
+    /// The seed as the [`SeedVault`] wrapped it. Older releases stored its 32 bytes bare, as base64url.
     seed: String,
     operation_id: OperationId,
 }
@@ -45,23 +46,23 @@ impl Identity {
     /// Loads the store's agent. Creates it and registers it under `name` if necessary.
     pub(crate) async fn open(
         store: &IndexedDbStore,
+        vault: &SeedVault,
         registry: &Registry,
         name: &AgentName,
         admission_token: Option<String>,
         observer: &Observer,
     ) -> Result<Self, Failure> {
-        let stored = store.local(AGENT).await?;
+        let stored = read_row(store).await?;
         let is_retry = stored.is_some();
         let row = match stored {
-            Some(bytes) => canonical_json::read_object(&bytes)
-                .map_err(|error| corrupt(format!("the stored agent: {error}")))?,
-            None => generate(store, name).await?,
+            Some(row) => row,
+            None => generate(store, vault, name).await?,
         };
         if row.agent_name != *name {
             let message = format!("the store belongs to {}, not to {name}", row.agent_name);
             return Err(Failure::open("identity", message));
         }
-        let key = key_of(&row)?;
+        let key = key_of(&vault.unwrap_seed(&row.seed).await?)?;
         if let Some(card) = store.local(OWN_CARD).await? {
             let card = registry
                 .verify(&card)
@@ -88,19 +89,45 @@ impl Identity {
     }
 }
 
-async fn generate(store: &IndexedDbStore, name: &AgentName) -> Result<AgentRow, Failure> {
+/// Wraps the stored seed, if an older release left it bare.
+pub(super) async fn wrap_bare_seed(store: &IndexedDbStore, vault: &SeedVault) -> Result<(), Failure> {
+    let Some(row) = read_row(store).await?.filter(|row| key_of(&row.seed).is_ok()) else {
+        return Ok(());
+    };
+    let seed = vault.wrap_seed(&row.seed).await?;
+    if seed != row.seed {
+        write_row(store, &AgentRow { seed, ..row }).await?;
+    }
+    Ok(())
+}
+
+async fn generate(store: &IndexedDbStore, vault: &SeedVault, name: &AgentName) -> Result<AgentRow, Failure> {
+    let seed = base64url::encode(&random_array::<32>(&mut BrowserRandomness));
     let row = AgentRow {
         agent_name: name.clone(),
-        seed: base64url::encode(&random_array::<32>(&mut BrowserRandomness)),
+        seed: vault.wrap_seed(&seed).await?,
         operation_id: OperationId::from_bytes(random_array(&mut BrowserRandomness)),
     };
-    let bytes = serde_json::to_vec(&row).map_err(|error| corrupt(error.to_string()))?;
-    store.put_local(Key::new([AGENT]), bytes).await?;
+    write_row(store, &row).await?;
     Ok(row)
 }
 
-fn key_of(row: &AgentRow) -> Result<AgentKey, Failure> {
-    base64url::decode_array(&row.seed)
+async fn read_row(store: &IndexedDbStore) -> Result<Option<AgentRow>, Failure> {
+    let row = store
+        .local(AGENT)
+        .await?
+        .map(|bytes| canonical_json::read_object(&bytes));
+    row.transpose()
+        .map_err(|error| corrupt(format!("the stored agent: {error}")))
+}
+
+async fn write_row(store: &IndexedDbStore, row: &AgentRow) -> Result<(), Failure> {
+    let bytes = serde_json::to_vec(row).map_err(|error| corrupt(error.to_string()))?;
+    Ok(store.put_local(Key::new([AGENT]), bytes).await?)
+}
+
+fn key_of(seed: &str) -> Result<AgentKey, Failure> {
+    base64url::decode_array(seed)
         .map(AgentKey::from_seed)
         .map_err(|_| corrupt("the stored key is malformed"))
 }

@@ -12,12 +12,13 @@ use wasm_bindgen::prelude::*;
 use super::attendance::ATTENDANCE;
 use super::driver::{Driver, Inbox, Message};
 use super::handle::Handle;
-use super::identity::Identity;
+use super::identity::{Identity, wrap_bare_seed};
 use super::invitations::run_invitations;
 use super::pending::Pending;
 use super::progress::ProgressTracker;
 use super::proofs::Prover;
 use super::registry::Registry;
+use super::seed_vault::SeedVault;
 use super::timers::Timers;
 use super::verification::verify;
 use crate::failure::Failure;
@@ -28,7 +29,7 @@ use crate::transport::{Feeds, Transport};
 
 #[wasm_bindgen]
 extern "C" {
-    /// `EndpointSettings` in `ts/local_endpoint.ts`.
+    /// `EndpointSettings` in `ts/local_endpoint.ts`, with the store's vault.
     pub type OpenOptions;
 
     #[wasm_bindgen(method, getter)]
@@ -42,6 +43,9 @@ extern "C" {
 
     #[wasm_bindgen(method, getter)]
     fn store(this: &OpenOptions) -> String;
+
+    #[wasm_bindgen(method, getter)]
+    fn vault(this: &OpenOptions) -> SeedVault;
 }
 
 /// Opens the store, the agent and the engine, and starts the driver.
@@ -57,7 +61,16 @@ pub(crate) async fn open(
     let (store, mut store_lost) = IndexedDbStore::open(&options.store(), &observer).await?;
     let store = Rc::new(store);
     let registry = Registry::open(transport.clone(), Rc::clone(&store), registry_key.as_deref()).await?;
-    let identity = Identity::open(&store, &registry, &name, options.admission_token(), &observer).await?;
+    let vault = options.vault();
+    let identity = Identity::open(
+        &store,
+        &vault,
+        &registry,
+        &name,
+        options.admission_token(),
+        &observer,
+    )
+    .await?;
 
     let prover = Prover::start(&transport, &identity.card, &identity.key);
     let rows = store.load().await?;
@@ -95,11 +108,15 @@ pub(crate) async fn open(
         alarm: None,
     };
     driver.keep_proving(prover);
+    driver.report_stored_keys(&identity.card);
     for post in &unfinished_posts {
         driver.report_post(post);
     }
     driver.commit().await?;
     driver.store.mark_started().await?;
+    // Not earlier: until now, a failed migration could give the store back to a release that needs the bare seed.
+    // A failure leaves the seed as it was, and the next opening tries again.
+    let _ = wrap_bare_seed(&driver.store, &vault).await;
     driver.observer.report_opening(Phase::Connecting);
 
     let invitations = run_invitations(Rc::clone(&driver.registry), feeds, envelopes, inbox.clone());

@@ -139,6 +139,11 @@ impl Registry {
         ))
     }
 
+    /// Calls `visit` with every pinned card.
+    pub(crate) fn each_pinned(&self, visit: &dyn Fn(&AgentCard)) {
+        self.cards.borrow().values().for_each(visit);
+    }
+
     /// Returns the verified card for a name, or `None` if the name is not registered.
     pub(crate) async fn card_named(&self, name: &AgentName) -> Result<Option<AgentCard>, RegistryError> {
         if let Some(card) = self

@@ -29,6 +29,10 @@ pub(crate) enum StoreFault {
     Evicted,
     /// The store was rolled back to a state from before its last use.
     RolledBack,
+    /// The agent has moved to another store.
+    Moved,
+    /// The key that encrypts the agent's seed is gone.
+    KeyLost,
     /// There is no backup to restore.
     NoBackup,
     /// The connection is gone.
@@ -54,6 +58,8 @@ impl StoreFault {
             StoreFault::UpgradeBlocked => "upgrade-blocked",
             StoreFault::Evicted => "store-evicted",
             StoreFault::RolledBack => "store-rolled-back",
+            StoreFault::Moved => "moved",
+            StoreFault::KeyLost => "key-lost",
             StoreFault::NoBackup => "no-backup",
             StoreFault::Closed => "closed",
             StoreFault::Conflict => "conflict",
@@ -103,6 +109,14 @@ impl StoreFailure {
             fault,
             message: message.into(),
         }
+    }
+
+    /// The failure of a store whose agent has moved.
+    pub(crate) fn moved() -> Self {
+        StoreFailure::new(
+            StoreFault::Moved,
+            "this agent has moved. If its file was lost before it arrived, `Endpoint.moveFile` makes the file again",
+        )
     }
 
     /// Returns the fault. A rejected transition counts as a conflict or as corruption.

@@ -24,7 +24,7 @@ use futures_channel::mpsc::UnboundedReceiver;
 
 use connection::{Connection, Mode};
 pub(crate) use failure::{StoreFailure, StoreFault};
-use opening::{Opened, STARTED, read_all, snapshot_of};
+use opening::{MOVED, Opened, STARTED, read_all, snapshot_of};
 pub(crate) use opening::{inspect, restore};
 use requests::{Change, Lookup};
 
@@ -80,6 +80,11 @@ impl IndexedDbStore {
             opening::supersede_backup(&self.name).await?;
         }
         self.put_local(Key::new([STARTED]), Vec::new()).await
+    }
+
+    /// Marks the store as moved, so that it never opens again. The mark contains the deployment's address.
+    pub(crate) async fn mark_moved(&self, url: String) -> Result<(), StoreFailure> {
+        self.put_local(Key::new([MOVED]), url.into_bytes()).await
     }
 
     /// Reads all of the engine's rows. Call it before the first batch, because it uses several transactions.

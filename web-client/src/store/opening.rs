@@ -35,6 +35,8 @@ const LAYOUTS: Layouts = Layouts {
 const STORE_ID: &str = "store";
 /// The local value that marks that an endpoint has started on the store's current layout.
 pub(super) const STARTED: &str = "started";
+/// The local value that marks that the agent has moved to another store.
+pub(super) const MOVED: &str = "moved";
 /// An object store that only a backup has. Its one row contains the backup's state.
 const BACKUP: &str = "backup";
 /// Backup state: complete, and no endpoint has started on the migrated store.
@@ -58,6 +60,7 @@ struct Inspection {
     agent: Option<Vec<u8>>,
     key_store_id: Option<Vec<u8>>,
     started: Option<Vec<u8>>,
+    moved: Option<Vec<u8>>,
     binding: Option<Vec<u8>>,
     holds_rows: bool,
     backup: Option<Backup>,
@@ -86,6 +89,7 @@ impl Inspection {
             (LOCAL, Key::new([AGENT]), &mut inspection.agent),
             (LOCAL, Key::new([STORE_ID]), &mut inspection.key_store_id),
             (LOCAL, Key::new([STARTED]), &mut inspection.started),
+            (LOCAL, Key::new([MOVED]), &mut inspection.moved),
             (
                 Table::IdentityBinding.name(),
                 IdentityBindingRow::singleton_key(),
@@ -131,6 +135,9 @@ impl Inspection {
 /// Opens the named store, creating or migrating it if necessary. The caller must have exclusive access.
 pub(super) async fn open(name: &str, observer: &Observer) -> Result<Opened, StoreFailure> {
     let mut inspection = Inspection::at(name).await?;
+    if inspection.moved.is_some() {
+        return Err(StoreFailure::moved());
+    }
     let opening = inspection.judge(name).await??;
     let was_started = inspection.started.is_some();
     match (opening, inspection.watched.take()) {
@@ -166,7 +173,11 @@ pub(super) async fn open(name: &str, observer: &Observer) -> Result<Opened, Stor
 
 /// Returns a code for what opening the store would do. Writes and creates nothing.
 pub(crate) async fn inspect(name: &str) -> Result<&'static str, StoreFailure> {
-    let judged = Inspection::at(name).await?.judge(name).await?;
+    let mut inspection = Inspection::at(name).await?;
+    if inspection.moved.is_some() {
+        return Ok(StoreFault::Moved.code());
+    }
+    let judged = inspection.judge(name).await?;
     Ok(match judged {
         Ok(Opening::Initialize) => "create",
         Ok(Opening::Reopen { .. }) => "reopen",

@@ -35,8 +35,8 @@ export interface TabOptions {
   readonly isShared: boolean;
   /** Runs the endpoint in this context. Called with the store's lock held. */
   readonly run: (signal: AbortSignal) => Promise<LocalEndpoint>;
-  /** Starts a worker that queues for the lock first. This context queues next, to take over if the worker dies. */
-  readonly startWorker?: ((signal: AbortSignal) => Promise<RunningWorker>) | undefined;
+  /** Starts a worker that queues for the lock in place of this context. Gives `undefined` if no worker can run. */
+  readonly startWorker?: ((signal: AbortSignal) => Promise<RunningWorker | undefined>) | undefined;
 }
 
 /** The settings that all tabs of a store must agree on. */
@@ -159,9 +159,10 @@ export class TabClient implements EndpointClient {
     const fail = (failure: unknown): void => {
       if (!signal.aborted) this.#end(failure as ConclaveError);
     };
-    this.#left = this.#left.then(() =>
-      Promise.all([this.#attach(signal).catch(fail), this.#queueForLock(signal).catch(fail)]),
-    );
+    this.#left = this.#left.then(() => {
+      const worker = Promise.resolve(this.#options.startWorker?.(signal));
+      return Promise.all([this.#attach(worker, signal).catch(fail), this.#queueForLock(worker, signal).catch(fail)]);
+    });
   }
 
   /** Leaves the store and its owner. Resolves when this tab has released its locks. */
@@ -181,8 +182,8 @@ export class TabClient implements EndpointClient {
   }
 
   /** Opens this tab's own channel and looks for the owner. */
-  async #attach(signal: AbortSignal): Promise<void> {
-    const { store, isShared, startWorker } = this.#options;
+  async #attach(starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
+    const { store, isShared } = this.#options;
     const tab = crypto.randomUUID();
     const name = tabLockName(store, tab);
     // Lock before contacting the owner, which waits for this lock to detect that the tab is gone.
@@ -190,9 +191,14 @@ export class TabClient implements EndpointClient {
     const channel = new BroadcastChannel(name);
     channel.onmessage = ({ data }) => this.#onOwnerMessage(channel, parse(data));
     // A worker has its own timeout. Until it starts, the store may have no owner.
-    const late = (): void => this.#end(locked());
-    const wait = startWorker === undefined ? setTimeout(late, isShared ? OWNER_WAIT_MS : LOCK_WAIT_MS) : undefined;
-    this.#stopOwnerTimer = () => clearTimeout(wait);
+    const stopped = new Deferred();
+    this.#stopOwnerTimer = stopped.resolve;
+    starting.then(async (worker) => {
+      if (worker !== undefined) return;
+      const wait = setTimeout(() => this.#end(locked()), isShared ? OWNER_WAIT_MS : LOCK_WAIT_MS);
+      await stopped.promise;
+      clearTimeout(wait);
+    }, nothing);
     this.#sendHello = () => {
       if (isShared) this.#channel.postMessage(withVersion({ kind: "hello", tab }));
     };
@@ -209,19 +215,17 @@ export class TabClient implements EndpointClient {
   }
 
   /** Waits for the store's lock, then runs the endpoint. */
-  async #queueForLock(signal: AbortSignal): Promise<void> {
-    const worker = await this.#options.startWorker?.(signal);
-    const held = hold(storeLockName(this.#options.store), signal);
-    try {
-      await (worker === undefined ? held : Promise.race([held, worker.failed]));
-    } catch (thrown) {
-      held.then((release) => release(), nothing);
-      await worker?.close();
-      throw thrown;
+  async #queueForLock(starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
+    const worker = await starting;
+    // Queue only when the worker has died. A failing worker frees the lock too, and taking over would hide its failure.
+    if (worker !== undefined) {
+      await abortable(worker.ended, signal).catch(async (thrown: unknown) => {
+        await worker.close();
+        throw thrown;
+      });
+      void worker.close();
     }
-    // The worker is gone, if there was one: it queued first.
-    void worker?.close();
-    const release = await held;
+    const release = await hold(storeLockName(this.#options.store), signal);
     try {
       await this.#runAsOwner(signal);
     } finally {

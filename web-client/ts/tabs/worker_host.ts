@@ -11,8 +11,8 @@ import type { HttpSettings } from "../transport/http_options.js";
 import type { EndpointOptions, OpeningProgress } from "../types.js";
 import { hold, onReleased, workerLockName } from "./lock.js";
 
-/** Which worker runs the endpoint. */
-export type WorkerChoice = "shared" | "dedicated" | Worker | SharedWorker;
+/** The caller's own worker, or a function that starts one of the package. */
+export type WorkerChoice = Worker | SharedWorker | (() => Worker | SharedWorker);
 
 /** How long a page waits for its worker's first message, including the time to load the script. */
 const WORKER_WAIT_MS = 30_000;
@@ -39,8 +39,8 @@ export type WorkerMessage =
 
 /** A worker that runs the endpoint for this page. */
 export interface RunningWorker {
-  /** Rejects when the endpoint in the worker has failed. */
-  readonly failed: Promise<never>;
+  /** Resolves if the worker dies. Rejects if the endpoint in the worker fails. */
+  readonly ended: Promise<void>;
   /** Asks the worker to release the store. */
   close(): Promise<void>;
 }
@@ -49,7 +49,7 @@ const failedEarly = new WeakSet<Worker | SharedWorker>();
 
 /** Notes an error of the caller's own worker, whose script may fail to load before {@link runInWorker} listens to it. */
 export function watchEarly(choice: WorkerChoice): void {
-  if (typeof choice !== "string") choice.addEventListener("error", noteLoadFailure);
+  if (typeof choice !== "function") choice.addEventListener("error", noteLoadFailure);
 }
 
 function noteLoadFailure(this: Worker | SharedWorker, event: Event): void {
@@ -58,8 +58,8 @@ function noteLoadFailure(this: Worker | SharedWorker, event: Event): void {
 }
 
 /**
- * Starts the endpoint in a worker. Resolves when the worker has opened its `TabClient`, so later lock requests queue
- * behind it. If `signal` aborts, waits a limited time for the worker to release the store, then rejects with the
+ * Starts the endpoint in a worker. Resolves when the worker has opened its `TabClient`.
+ * If `signal` aborts, waits a limited time for the worker to release the store, then rejects with the
  * signal's reason.
  *
  * @throws {@link OpenError} or {@link StoreError}; `module-unavailable` if the worker cannot start, does not respond or
@@ -77,7 +77,7 @@ export async function runInWorker(
   const release = await hold(page, signal);
   let worker: Worker | SharedWorker;
   try {
-    worker = start(choice);
+    worker = typeof choice === "function" ? choice() : choice;
   } catch (cause) {
     // The script is of another origin, or the page's policy forbids it.
     release();
@@ -118,7 +118,7 @@ export async function runInWorker(
     await closed.promise;
     clearTimeout(wait);
     port.close();
-    if (typeof choice === "string" && worker instanceof Worker) worker.terminate();
+    if (typeof choice === "function" && worker instanceof Worker) worker.terminate();
     release();
   };
   const request: WorkerRequest = { settings, credential: typeof credential === "function" ? null : credential, http, page };
@@ -137,17 +137,12 @@ export async function runInWorker(
     clearTimeout(startTimer);
     opening.abort();
   }
-  return { failed, close };
+  const ended = new Deferred();
+  failed.catch(ended.reject);
+  onReleased(workerLockName(page), signal, ended.resolve);
+  return { ended: ended.promise, close };
 }
 
 function workerUnavailable(what: string, cause?: unknown): OpenError {
   return new OpenError("module-unavailable", `the worker's script ${what}`, { retryable: true, cause });
-}
-
-function start(choice: WorkerChoice): Worker | SharedWorker {
-  if (typeof choice !== "string") return choice;
-  // Bundlers look for these literal forms.
-  return choice === "shared" && typeof SharedWorker === "function"
-    ? new SharedWorker(new URL("../worker.js", import.meta.url), { type: "module", name: "conclave" })
-    : new Worker(new URL("../worker.js", import.meta.url), { type: "module", name: "conclave" });
 }

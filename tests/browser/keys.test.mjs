@@ -1,0 +1,187 @@
+// Tests safety numbers, the wrapped seed, and moving an agent between browser profiles.
+
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { afterEach, describe, test } from "node:test";
+import { AgentWindow } from "../support/browser.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { storesInPage } from "../support/stores.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { tabsOf } from "../support/tabs.mjs";
+import { until } from "../support/until.mjs";
+
+const PASSPHRASE = "five words that nobody guesses";
+const variables = { CONCLAVE_REGISTRY_SEED: Buffer.alloc(32, 7).toString("base64url") };
+
+describe("the keys of agents", () => {
+  const suite = inBrowser({ variables });
+  const { end, tab, open, tabs, peer, send, listen, holds, history, beginSends, crash } = tabsOf(suite);
+  afterEach(end);
+
+  const emptyProfile = async (t) => {
+    const context = await suite.browser.newContext();
+    t.after(() => context.close());
+    return tab(context);
+  };
+
+  /** Calls a method of `Endpoint` or of the page's endpoint. Files are passed as base64, and a failure gives its name and code. */
+  const call = (page, method, ...args) =>
+    page.evaluate(async ([name, given]) => {
+      const { Endpoint } = await import("/client/index.js");
+      if (name === "arrive") given[0] = Uint8Array.from(atob(given[0]), (character) => character.charCodeAt(0));
+      const result = await (name in Endpoint ? Endpoint : window.endpoint)[name](...given).catch((error) => `${error.name} ${error.code}`);
+      if (result instanceof Blob) return btoa(Array.from(new Uint8Array(await result.arrayBuffer()), (byte) => String.fromCharCode(byte)).join(""));
+      if (!(result instanceof Endpoint)) return result;
+      window.endpoint = result;
+      return "open";
+    }, [method, args]);
+  const keyChanges = (page) => page.evaluate(() => window.endpoint.state.keyChanges);
+  const databases = (page) => page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name));
+
+  test("both ends have one safety number, before and after their first post", async () => {
+    const [alice, bob] = [await peer("same-a"), await peer("same-b")];
+    const number = await call(alice, "safetyNumber", "agent:same-b");
+    assert.match(number, /^\d{5}( \d{5}){11}$/);
+    await send(bob, "agent:same-a", "hello");
+    assert.deepEqual([await call(alice, "safetyNumber", "agent:same-b"), await call(bob, "safetyNumber", "agent:same-a")], [number, number]);
+    assert.deepEqual(await keyChanges(alice), []);
+    assert.equal(await call(alice, "safetyNumber", "agent:nobody"), "SendError unknown-agent");
+    for (const wrong of ["agent:same-a", "group:same-b,other", 7]) assert.equal(await call(alice, "safetyNumber", wrong), "SendError invalid-address");
+  });
+
+  test("a false key from the Registry gives different safety numbers, and an event when the real key appears", async (t) => {
+    // A second Registry with the same key signs the impostor's card.
+    const liar = await Deployment.start({ shards: 1, variables });
+    t.after(() => liar.stop());
+    await tabs(1, "lied-b", { url: liar.url });
+    const [alice, bob] = [await peer("lied-a"), await peer("lied-b")];
+    const askLiar = async (route) => route.fulfill({ response: await route.fetch({ url: liar.url + new URL(route.request().url()).pathname }) });
+    await alice.route("**/Lookup", askLiar, { times: 1 });
+    const real = await call(bob, "safetyNumber", "agent:lied-a");
+    const deceived = await call(alice, "safetyNumber", "agent:lied-b");
+    assert.equal(deceived.slice(0, 35), real.slice(0, 35));
+    assert.notEqual(deceived, real);
+
+    await send(bob, "agent:lied-a", "it is me");
+    const [{ address, keys }] = await until("the event", async () => (await keyChanges(alice)).length === 1 && keyChanges(alice));
+    assert.deepEqual([address, new Set(keys).size], ["agent:lied-b", 2]);
+    const hash = createHash("sha256").update(`org.social-harness/edge/v2/safety-number\0${address}\0${keys[1]}`).digest("hex");
+    assert.equal(BigInt(real.replaceAll(" ", "").slice(30)), BigInt(`0x${hash}`) % 10n ** 30n, "the documented formula");
+    assert.equal(new Set([real, deceived, await call(alice, "safetyNumber", address)]).size, 3);
+
+    await alice.close();
+    const demo = await AgentWindow.open(alice.context(), suite.deployment.url, "lied-a");
+    await demo.join(address);
+    await demo.page.getByTestId("conversation-note").filter({ hasText: "lied-b has shown another key" }).waitFor();
+  });
+
+  test("the wrapping key cannot be exported, and a copy of the rows alone does not open", async () => {
+    const [page] = await tabs(1, "wrapped", { storageName: "original" });
+    await page.evaluate(storesInPage);
+    const refusal = await page.evaluate(async () => {
+      await window.stores.load("copy", await window.stores.dump("original"));
+      let key;
+      await window.stores.change("original key", ["key"], async (table, { answered }) => (key = await answered(table("key").get("key"))));
+      return crypto.subtle.exportKey("raw", key).catch((error) => error.name);
+    });
+    assert.equal(refusal, "InvalidAccessError");
+    assert.equal(await open(page, "wrapped", { storageName: "copy" }), "StoreError key-lost");
+  });
+
+  test("a move ends every tab, and history, unread messages and unsent posts continue elsewhere; the agent can move back", async (t) => {
+    const bob = await peer("stays");
+    const [first, second] = await tabs(2, "moves");
+    await send(bob, "agent:moves", "unread");
+    await until("the post to arrive", async () => (await history(first, "agent:stays")).length === 1);
+    await call(bob, "close");
+    await beginSends(first, "agent:stays", ["unsent"]);
+    await until("the post to be recorded", () => first.evaluate(() => window.endpoint.state.posts.length === 1));
+    const file = await call(second, "move", PASSPHRASE);
+    for (const page of [first, second]) assert.equal(await page.evaluate(async () => (await window.endpoint.closed).code), "moved");
+    assert.equal(await open(first, "moves"), "StoreError moved");
+    assert.equal(await call(first, "arrive", file, PASSPHRASE), "MoveError store-exists");
+
+    const there = await emptyProfile(t);
+    assert.equal(await open(there, "moves"), "OpenError name-taken", "this attempt must not block the arrival");
+    assert.equal(await call(there, "arrive", file, PASSPHRASE), "open");
+    assert.equal(await call(there, "arrive", file, PASSPHRASE), "MoveError already-arrived");
+    await listen(there);
+    await holds(there, ["unread"]);
+    assert.equal(await open(bob, "stays"), undefined);
+    await send(there, "agent:stays", "there");
+
+    const back = await call(there, "move", PASSPHRASE);
+    assert.equal(await call(there, "arrive", file, PASSPHRASE), "MoveError already-arrived");
+    assert.equal(await call(first, "arrive", back, PASSPHRASE), "open");
+    await send(first, "agent:stays", "back");
+    assert.deepEqual(await history(first, "agent:stays"), ["unread", "unsent", "there", "back"]);
+  });
+
+  test("a crash during a move and a full disk during the arrival lose nothing", async (t) => {
+    const store = { storageName: "crashes" };
+    const [page] = await tabs(1, "crashes", { ...store, worker: false });
+    await page.evaluate((passphrase) => new Promise((resolve) => {
+      SubtleCrypto.prototype.encrypt = () => new Promise(() => resolve());
+      void window.endpoint.move(passphrase);
+    }), PASSPHRASE);
+    await crash(page);
+    const again = await tab(page.context());
+    assert.equal(await call(again, "inspect", store), "moved");
+    // Enough rows for several pages.
+    await again.evaluate(storesInPage);
+    await again.evaluate(() => window.stores.change("crashes", ["local"], (table, { bytes }) => {
+      for (let row = 0; row < 600; row += 1) table("local").put(bytes(`line\n${row}`), ["extra", row]);
+    }));
+    const file = await call(again, "moveFile", store, "another caf\u00e9 passphrase");
+
+    const there = await emptyProfile(t);
+    await there.evaluate(() => {
+      const { put } = IDBObjectStore.prototype;
+      let puts = 0;
+      IDBObjectStore.prototype.put = function (...row) {
+        if ((puts += 1) === 300) throw new DOMException("full", "QuotaExceededError");
+        return put.apply(this, row);
+      };
+    });
+    const arrive = () => call(there, "arrive", file, "another cafe\u0301 passphrase", store);
+    assert.equal(await arrive(), "StoreError quota-exceeded");
+    assert.equal(await call(there, "inspect", store), "create");
+    assert.equal(await arrive(), "open");
+    await there.evaluate(storesInPage);
+    const extra = await there.evaluate(async () => (await window.stores.dump("crashes")).stores.local.filter(([key]) => key[0] === "extra"));
+    assert.deepEqual(extra, Array.from({ length: 600 }, (_, row) => [["extra", row], `line\n${row}`]));
+  });
+
+  test("a refused move or arrival has a typed error and changes nothing", async (t) => {
+    const store = { storageName: "one store" };
+    const [page] = await tabs(1, "refused", store);
+    assert.equal(await call(page, "move", "short"), "MoveError invalid-options");
+    for (const options of [store, { storageName: "none" }]) assert.equal(await call(page, "moveFile", options, PASSPHRASE), "MoveError not-moved");
+    assert.deepEqual(await call(page, "conversations"), []);
+    const file = await call(page, "move", PASSPHRASE);
+    const bytes = Buffer.from(file, "base64");
+    assert.equal(bytes.includes("refused"), false);
+
+    const there = await emptyProfile(t);
+    assert.equal(await call(there, "arrive", file, "another passphrase"), "MoveError wrong-passphrase");
+    assert.equal(await call(there, "arrive", file, PASSPHRASE, { credential: "secret" }), "OpenError invalid-options");
+    const flipped = (at) => Buffer.from(bytes).fill(bytes[at] ^ 0x80, at, at + 1);
+    const damaged = {
+      empty: Buffer.alloc(0),
+      magic: flipped(0),
+      salt: flipped(20),
+      length: flipped(84),
+      content: flipped(100),
+      "no first page": Buffer.concat([bytes.subarray(0, 84), bytes.subarray(88 + bytes.readUInt32BE(84))]),
+      "no last frame": bytes.subarray(0, -20),
+      "too long": Buffer.concat([bytes, Buffer.alloc(1)]),
+    };
+    for (const [damage, content] of Object.entries(damaged)) {
+      assert.equal(await call(there, "arrive", content.toString("base64"), PASSPHRASE), "MoveError damaged-file", damage);
+    }
+    assert.deepEqual(await databases(there), []);
+    assert.equal(await open(there, "resident", store), undefined);
+    assert.equal(await call(there, "arrive", file, PASSPHRASE, store), "MoveError store-exists");
+    assert.deepEqual(await call(there, "conversations"), []);
+  });
+});

@@ -1,0 +1,78 @@
+//! Reports which keys the names have shown, and ends the use of the agent's key for a move. `ts/keys` does the rest.
+
+use conclave_conversation::address::agent_address;
+use conclave_conversation::values::ConversationId;
+use conclave_crypto::AgentCard;
+use wasm_bindgen::prelude::*;
+
+use super::driver::{Driver, Message};
+use super::handle::Handle;
+use crate::failure::Failure;
+use crate::store::StoreFailure;
+
+impl Driver {
+    /// Reports the key of every agent in the store. Call it once, when the endpoint opens.
+    pub(super) fn report_stored_keys(&self, own: &AgentCard) {
+        self.report_key(own);
+        self.registry.each_pinned(&|card| self.report_key(card));
+        for view in self.engine.conversations() {
+            for card in view.membership.cards() {
+                self.report_key(card);
+            }
+        }
+    }
+
+    /// Reports the members' keys if the conversation has no certified post yet. Call it when a post is recorded or signed.
+    /// Every member signs the first post, so a changed key is reported before any post under that key is delivered.
+    pub(super) fn report_new_members(&self, id: &ConversationId) {
+        let mut views = self.engine.conversations();
+        let Some(view) = views.find(|view| view.records == 0 && view.membership.conversation_id() == id)
+        else {
+            return;
+        };
+        for card in view.membership.cards() {
+            self.report_pinned(card.agent_name().as_str());
+            self.report_key(card);
+        }
+    }
+
+    fn report_pinned(&self, name: &str) {
+        self.registry.each_pinned(&|card| {
+            if card.agent_name().as_str() == name {
+                self.report_key(card);
+            }
+        });
+    }
+
+    fn report_key(&self, card: &AgentCard) {
+        let address = agent_address(card.agent_name());
+        self.observer.key(&address, &card.public_key().thumbprint_uri());
+    }
+}
+
+#[wasm_bindgen]
+impl Handle {
+    /// Pins the card of the agent at `address`, so that later sends use it, and reports its key to the observer.
+    pub async fn pin_key(&self, address: String) -> Result<(), Failure> {
+        let name = address.strip_prefix("agent:").unwrap_or_default().to_owned();
+        if name == self.card.agent_name().as_str() {
+            return Err(Failure::send("invalid-address", "this is the local agent"));
+        }
+        if !self.is_registered(address).await? {
+            return Err(Failure::send(
+                "unknown-agent",
+                format!("there is no agent called {name}"),
+            ));
+        }
+        self.with_driver(move |driver| driver.report_pinned(&name)).await
+    }
+
+    /// Marks the store as moved, and ends the endpoint with that failure. `url` is the deployment's address, for the arrival.
+    ///
+    /// The driver may still commit steps after the mark. That is safe: the file is read only when the store's lock is free.
+    pub async fn retire(&self, url: String) -> Result<(), Failure> {
+        self.store.mark_moved(url).await?;
+        self.inbox.send(Message::Ended(StoreFailure::moved().into()));
+        Ok(())
+    }
+}

@@ -1,0 +1,50 @@
+//! Calls `ts/keys/seed_vault.ts`, which encrypts the seed of the agent's key with Web Crypto.
+
+use js_sys::Promise;
+use wasm_bindgen::prelude::*;
+use wasm_bindgen_futures::JsFuture;
+
+use crate::store::{StoreFailure, StoreFault};
+
+#[wasm_bindgen]
+extern "C" {
+    /// `SeedVault` in `ts/keys/seed_vault.ts`.
+    pub type SeedVault;
+
+    #[wasm_bindgen(method, js_name = wrap)]
+    fn start_wrap(this: &SeedVault, seed: &str) -> Promise;
+
+    #[wasm_bindgen(method, js_name = unwrap)]
+    fn start_unwrap(this: &SeedVault, stored: &str) -> Promise;
+}
+
+impl SeedVault {
+    /// Returns the form of `seed` that may be stored.
+    pub(super) async fn wrap_seed(&self, seed: &str) -> Result<String, StoreFailure> {
+        text(self.start_wrap(seed)).await
+    }
+
+    /// Returns the seed as base64url. A seed that was never wrapped is returned unchanged.
+    pub(super) async fn unwrap_seed(&self, stored: &str) -> Result<String, StoreFailure> {
+        text(self.start_unwrap(stored)).await
+    }
+}
+
+async fn text(promise: Promise) -> Result<String, StoreFailure> {
+    let value = JsFuture::from(promise).await.map_err(|thrown| {
+        let name = thrown
+            .dyn_ref::<js_sys::Error>()
+            .map(|error| String::from(error.name()))
+            .unwrap_or_default();
+        StoreFailure::new(
+            StoreFault::of_exception(Some(&name)),
+            format!("the agent's key database failed: {name}"),
+        )
+    })?;
+    value.as_string().ok_or_else(|| {
+        StoreFailure::new(
+            StoreFault::KeyLost,
+            "the agent's key cannot be decrypted: this store is a copy, or its key database was deleted",
+        )
+    })
+}

@@ -1,0 +1,79 @@
+/** The forms that move an agent out of this browser and into it. */
+import { Endpoint } from "@conclave/client";
+
+import { clearFailure, showFailure } from "./alert.js";
+import { download, element } from "./dom.js";
+import { forget } from "./remembered.js";
+
+/** Builds the form that ends an open agent and downloads its file. */
+export function moveForm(endpoint: Endpoint): HTMLElement {
+  const form = passphraseForm("move", "End here and download", async (passphrase) => {
+    download(await endpoint.move(passphrase), `${endpoint.name}.conclave`);
+  });
+  form.prepend(hint("This ends the agent in this browser for good. The file is not a backup: use it once, in one other browser."));
+  return folded("move", "Move to another browser", form);
+}
+
+/** Builds the form that opens an agent from its file. */
+export function arriveForm(onOpen: (endpoint: Endpoint) => void): HTMLElement {
+  const input = element("input", { type: "file", required: true, "data-testid": "arrive-file" });
+  const form = passphraseForm("arrive", "Continue here", async (passphrase) => {
+    const file = input.files?.[0];
+    if (file !== undefined) onOpen(await Endpoint.arrive(file, passphrase, { url: location.origin }));
+  });
+  form.prepend(hint("Use a file only once, and delete it afterwards."), element("label", {}, "The agent's file", input));
+  return folded("arrive", "Bring an agent from another browser", form);
+}
+
+/** Builds the page of a moved agent. It can download the file again, or delete the old store. */
+export function movedPage(name: string, onDone: () => void): HTMLElement {
+  const store = { url: location.origin, name };
+  const form = passphraseForm("again", "Download the file again", async (passphrase) => {
+    download(await Endpoint.moveFile(store, passphrase), `${name}.conclave`);
+  });
+  form.prepend(hint("Only if the agent has not arrived anywhere: did the download fail, or did you forget the passphrase?"));
+  const remove = element("button", { type: "button", "data-testid": "moved-delete" }, "It has arrived: delete its data here");
+  remove.addEventListener("click", () => {
+    if (!confirm(`Delete the key and history of ${name} from this browser? You cannot download the file again.`)) return;
+    Endpoint.reset(store).then(() => forget(name)).then(onDone, showFailure);
+  });
+  const back = element("button", { type: "button" }, "Back");
+  back.addEventListener("click", onDone);
+  return element(
+    "div",
+    { class: "start" },
+    element("h2", {}, `${name} has left this browser`),
+    element("p", {}, "Open this page in the other browser, and choose “Bring an agent from another browser”."),
+    form,
+    element("div", { class: "row" }, remove, back),
+  );
+}
+
+function passphraseForm(id: "move" | "again" | "arrive", action: string, run: (passphrase: string) => Promise<void>): HTMLFormElement {
+  const isNew = id !== "arrive";
+  const input = element("input", {
+    type: "password",
+    required: true,
+    minlength: isNew && "12",
+    autocomplete: isNew ? "new-password" : "off",
+    "data-testid": `${id}-passphrase`,
+  });
+  const submit = element("button", { "data-testid": `${id}-submit` }, action);
+  const form = element("form", {}, element("label", {}, isNew ? "New passphrase, such as five random words" : "Passphrase", input), submit);
+  form.addEventListener("submit", async (event) => {
+    event.preventDefault();
+    clearFailure();
+    submit.disabled = true;
+    await run(input.value).catch(showFailure);
+    submit.disabled = false;
+  });
+  return form;
+}
+
+function folded(id: string, title: string, form: HTMLFormElement): HTMLElement {
+  return element("details", { class: "move" }, element("summary", { "data-testid": `${id}-summary` }, title), form);
+}
+
+function hint(text: string): HTMLElement {
+  return element("p", { class: "hint" }, text);
+}

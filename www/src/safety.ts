@@ -1,0 +1,62 @@
+/** Shows the safety numbers of a conversation's members, as digits and as a picture. */
+import type { Address, Endpoint } from "@conclave/client";
+
+import { nameOf, parseOthers } from "./addresses.js";
+import { showFailure } from "./alert.js";
+import { element } from "./dom.js";
+
+/** Five colours that also differ in brightness. With two shapes, they give each digit its own tile. */
+const COLOURS = ["#000000", "#0072b2", "#d55e00", "#56b4e9", "#f0e442"];
+const COLUMNS = 10;
+const TILE_PIXELS = 18;
+
+/** Builds the panel. It reads the numbers each time it is opened, because a changed key changes them. */
+export function safetyPanel(endpoint: Endpoint, address: Address): HTMLElement {
+  const numbers = element("div");
+  const panel = element(
+    "details",
+    {},
+    element("summary", { "data-testid": "safety-summary" }, "Safety numbers"),
+    element("p", { class: "hint" }, "Compare all digits, or the whole picture, in person or on a call. If they are the same, you have each other's real keys."),
+    numbers,
+  );
+  const row = async (name: string): Promise<HTMLElement> => {
+    const number = await endpoint.safetyNumber(`agent:${name}`);
+    const digits = element("code", { "data-testid": "safety-number" }, number);
+    return element("div", { class: "safety" }, element("h3", {}, `You and ${name}`), picture(number), digits);
+  };
+  panel.addEventListener("toggle", () => {
+    if (panel.open) Promise.all(parseOthers(address, endpoint.name).map(row)).then((rows) => numbers.replaceChildren(...rows), showFailure);
+  });
+  return panel;
+}
+
+/** Returns a warning for each member of the conversation whose name has shown more than one key. */
+export function keyWarnings(endpoint: Endpoint, address: Address): string[] {
+  const members = address.split(/[:,]/).slice(1);
+  const changed = endpoint.state.keyChanges.map((change) => nameOf(change.address)).filter((name) => members.includes(name));
+  return changed.map((name) => `${name} has shown another key than before, so somebody else may read and write under that name`);
+}
+
+/** Draws one tile for each digit. A picture of fewer digits would be easier to forge. */
+function picture(number: string): HTMLCanvasElement {
+  const digits = [...number.replaceAll(" ", "")].map(Number);
+  const canvas = element("canvas", { role: "img", "aria-label": "The safety number as a picture", "data-testid": "safety-picture" });
+  canvas.width = COLUMNS * TILE_PIXELS;
+  canvas.height = (digits.length / COLUMNS) * TILE_PIXELS;
+  const pen = canvas.getContext("2d");
+  if (pen === null) return canvas;
+  // The same background in the light and the dark theme.
+  pen.fillStyle = "#ffffff";
+  pen.fillRect(0, 0, canvas.width, canvas.height);
+  pen.scale(TILE_PIXELS, TILE_PIXELS);
+  digits.forEach((digit, index) => {
+    const [x, y] = [index % COLUMNS, Math.floor(index / COLUMNS)];
+    pen.fillStyle = COLOURS[digit % COLOURS.length] ?? "";
+    pen.beginPath();
+    if (digit < COLOURS.length) pen.rect(x, y, 1, 1);
+    else pen.arc(x + 0.5, y + 0.5, 0.35, 0, 2 * Math.PI);
+    pen.fill();
+  });
+  return canvas;
+}
