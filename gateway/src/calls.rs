@@ -1,42 +1,70 @@
 //! Forwards a request to the backend and returns the response in the client's protocol. Start at `Calls::answer`.
 
-use std::{convert::Infallible, sync::Arc};
+use std::{convert::Infallible, net::IpAddr, sync::Arc};
 
 use conclave_grpc_web::{Encoding, FrameRelay, Status, cors::REQUEST_ID_HEADER, deadline};
+use http_body::Body as _;
 use http_body_util::BodyExt as _;
-use hyper::{HeaderMap, Request, Response, StatusCode, body::Incoming, header::CONTENT_TYPE};
-use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore},
-    time::{Instant, sleep_until},
+use hyper::{
+    HeaderMap, Request, Response, StatusCode,
+    body::Incoming,
+    header::{CONTENT_TYPE, RETRY_AFTER},
 };
+use hyper_util::client::legacy;
+use tokio::time::{Instant, sleep_until};
 
 use crate::{
     Body,
+    address::set_client_header,
     drain::{DrainWatch, Phase},
     heads::{remove_fields_of_one_connection, to_native, to_upstream},
     kind::{Kind, text},
     log::CallLog,
+    pace::Lanes,
     reply,
     request_body::{Refusal, RequestBody},
     response_body::{Ending, Form, ResponseBody, deadline_exceeded, shutting_down},
-    settings::{ANSWER_WITHIN, DEADLINE_GRACE, Settings},
-    tunnel,
+    settings::{ANSWER_WITHIN, BIDIRECTIONAL_PATH, CALLS_PER_TURN, DEADLINE_GRACE, Settings},
+    share::{Permit, Pool},
+    tunnel, upload,
     upstream::Backend,
 };
+
+/// The other end of a connection.
+#[derive(Debug)]
+pub(crate) struct Peer {
+    pub(crate) address: IpAddr,
+    /// Counts the connection.
+    pub(crate) _place: Permit,
+}
+
+/// An admitted call. It counts towards the limits until this is dropped.
+#[derive(Debug)]
+pub(crate) struct Place {
+    /// The client's address.
+    address: IpAddr,
+    _call: Permit,
+    /// A WebSocket outlives the task that served its connection.
+    _connection: Arc<Peer>,
+}
 
 /// State shared by all calls of a gateway.
 #[derive(Debug)]
 pub(crate) struct Calls {
     pub(crate) settings: Settings,
-    pub(crate) backend: Backend,
+    backend: Backend,
     pub(crate) drain: DrainWatch,
-    places: Arc<Semaphore>,
+    places: Pool,
+    upload_bytes: Pool,
+    lanes: Lanes,
 }
 
 impl Calls {
     pub(crate) fn new(settings: Settings, drain: DrainWatch) -> Calls {
         Calls {
-            places: Arc::new(Semaphore::new(settings.max_calls)),
+            places: Pool::new(settings.max_calls, settings.max_calls_per_address),
+            upload_bytes: Pool::new(settings.max_upload_bytes, settings.max_upload_bytes / 2),
+            lanes: Lanes::new(settings.max_calls_per_address.div_ceil(CALLS_PER_TURN)),
             backend: Backend::new(),
             settings,
             drain,
@@ -47,10 +75,11 @@ impl Calls {
     pub(crate) async fn answer(
         self: Arc<Self>,
         request: Request<Incoming>,
+        peer: Arc<Peer>,
     ) -> Result<Response<Body>, Infallible> {
         let kind = Kind::of(&request);
         let log = CallLog::new(request.uri().path());
-        Ok(match (kind, self.admit()) {
+        Ok(match (kind, self.admit(peer, request.headers())) {
             (Kind::Refused(status), _) => reply::plain(status, "not carried here"),
             (Kind::Preflight, Err(_)) => reply::preflight(request.headers()),
             (_, Err(status)) => reply::failure(kind, &status, StatusCode::SERVICE_UNAVAILABLE, log, None),
@@ -59,20 +88,50 @@ impl Calls {
         })
     }
 
-    /// Acquires a call permit. Fails during shutdown or at the call limit.
-    fn admit(&self) -> Result<OwnedSemaphorePermit, Status> {
+    /// Acquires a call permit. Fails during shutdown or beyond the client's share.
+    fn admit(&self, peer: Arc<Peer>, headers: &HeaderMap) -> Result<Place, Status> {
         if self.drain.has_begun() {
             return Err(shutting_down());
         }
-        let place = self.places.clone().try_acquire_owned();
-        place.map_err(|_| Status::unavailable("too many calls at once"))
+        let address = self.settings.trusted_proxies.client(peer.address, headers);
+        let call = self
+            .places
+            .take(Some(address.into()))
+            .ok_or_else(|| Status::unavailable("too many calls at once"))?;
+        Ok(Place {
+            address,
+            _call: call,
+            _connection: peer,
+        })
+    }
+
+    /// Sends a request to the backend when it is the client's turn.
+    pub(crate) async fn send(
+        &self,
+        mut request: Request<Body>,
+        place: &Place,
+    ) -> Result<Response<Incoming>, legacy::Error> {
+        set_client_header(request.headers_mut(), place.address);
+        // A stream's announced length is not checked, so it must not decide how long others at its address wait.
+        let bytes = if request.uri().path() == BIDIRECTIONAL_PATH {
+            0
+        } else {
+            request.body().size_hint().lower()
+        };
+        let turn = self.lanes.turn(place.address.into(), bytes).await;
+        let answer = self.backend.send(request).await;
+        let is_rate_limited = answer
+            .as_ref()
+            .is_ok_and(|answer| answer.headers().contains_key(RETRY_AFTER));
+        turn.finish(is_rate_limited).await;
+        answer
     }
 
     async fn forward(
         &self,
         kind: Kind,
         request: Request<Incoming>,
-        place: OwnedSemaphorePermit,
+        place: Place,
         mut log: CallLog,
     ) -> Response<Body> {
         let (mut parts, body) = request.into_parts();
@@ -82,17 +141,27 @@ impl Calls {
         let relay = (kind == Kind::Native).then(|| FrameRelay::new(self.settings.max_message_bytes));
         let (body, call) = RequestBody::new(body, parts.version, relay, refusal.clone());
         to_upstream(&mut parts, kind, self.settings.upstream.authority());
-        let request = Request::from_parts(parts, body.boxed_unsync());
+        let exchange = async {
+            let body =
+                if matches!(kind, Kind::Native | Kind::Web(_)) && parts.uri.path() == BIDIRECTIONAL_PATH {
+                    body.boxed_unsync()
+                } else {
+                    let memory = self.upload_bytes.permit(Some(place.address.into()));
+                    reply::full(upload::read(body, &refusal, memory, self.settings.max_message_bytes).await?)
+                };
+            Ok(self.send(Request::from_parts(parts, body), &place).await)
+        };
 
         let begin_by = begin_by(Instant::now(), deadline);
         let failed = tokio::select! {
-            answer = self.backend.send(request) => match answer {
-                Ok(answer) => {
+            answer = exchange => match answer {
+                Err(upload_failed) => upload_failed,
+                Ok(Ok(answer)) => {
                     log.request_id = text(answer.headers(), REQUEST_ID_HEADER).map(str::to_owned);
                     let ending = Ending { deadline, drain: self.drain.clone(), refusal, call, place, log };
                     return self.carry_back(kind, answer, ending);
                 }
-                Err(error) => match (refusal.get(), asked) {
+                Ok(Err(error)) => match (refusal.get(), asked) {
                     (Some(refusal), _) => (refusal.clone(), StatusCode::BAD_REQUEST),
                     (None, Some(headers)) => return reply::preflight(&headers),
                     (None, None) => return no_answer(kind, &error, log),
@@ -152,11 +221,7 @@ fn deadline_of(kind: Kind, headers: &HeaderMap) -> Option<Instant> {
 }
 
 /// The response to a request that the backend did not answer.
-pub(crate) fn no_answer(
-    kind: Kind,
-    error: &hyper_util::client::legacy::Error,
-    log: CallLog,
-) -> Response<Body> {
+pub(crate) fn no_answer(kind: Kind, error: &legacy::Error, log: CallLog) -> Response<Body> {
     let status = Status::unavailable(if error.is_connect() {
         "the backend cannot be reached"
     } else {

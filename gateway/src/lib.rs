@@ -3,12 +3,14 @@
 //! HTTP/1.1 and gRPC-Web.
 //!
 //! Native gRPC is translated; all other traffic passes through. Both protocols frame messages the same way, so only the
-//! status and trailers are converted. Messages are streamed with backpressure and never buffered whole.
+//! status and trailers are converted. Responses and bidirectional calls are streamed with backpressure.
 //!
 //! - [`settings`]: options and fixed limits;
 //! - [`server`]: accepts HTTP/1.1 and HTTP/2 connections, using [`tls`] and [`protocol`] detection;
 //! - [`calls`]: handles a request (start here); [`kind`] classifies it and [`heads`] rewrites its headers;
 //! - [`request_body`], [`response_body`]: the two directions of a call; [`tunnel`]: WebSockets;
+//! - [`upload`]: reads a request completely before it is forwarded;
+//! - [`address`]: identifies a client; [`share`] and [`pace`] limit it; [`descriptors`] sets the totals;
 //! - [`upstream`]: the connection pool to the backend;
 //! - [`reply`]: responses that the gateway generates itself;
 //! - [`log`]: logging to standard error;
@@ -16,20 +18,25 @@
 //!
 //! The gateway knows nothing about topics, envelopes or conversations.
 
+mod address;
 mod calls;
+mod descriptors;
 mod drain;
 mod heads;
 mod kind;
 pub mod log;
+mod pace;
 mod protocol;
 mod reply;
 mod request_body;
 mod response_body;
 mod server;
 pub mod settings;
+mod share;
 #[cfg(feature = "tls")]
 mod tls;
 mod tunnel;
+mod upload;
 mod upstream;
 
 use std::{error::Error, io, net::TcpListener};

@@ -4,7 +4,8 @@ use std::{
     error::Error,
     fmt::{Display, Write as _},
     iter,
-    time::SystemTime,
+    sync::{Mutex, PoisonError},
+    time::{Duration, Instant, SystemTime},
 };
 
 use chrono::{DateTime, SecondsFormat, Utc};
@@ -12,6 +13,36 @@ use conclave_grpc_web::{Code, Status};
 
 /// The most characters of a path that are logged. The caller chooses the path.
 const PATH_CHARACTERS_MAX: usize = 128;
+
+/// The most calls logged in a second. Any client can make calls fail, and must not fill the disk that way.
+const CALLS_PER_SECOND_MAX: u32 = 100;
+
+static CALL_LINES: Mutex<Throttle> = Mutex::new(Throttle {
+    since: None,
+    lines: 0,
+});
+
+/// Counts the lines of the current second.
+struct Throttle {
+    since: Option<Instant>,
+    lines: u32,
+}
+
+impl Throttle {
+    fn admits(&mut self, now: Instant) -> bool {
+        if self
+            .since
+            .is_none_or(|since| now - since >= Duration::from_secs(1))
+        {
+            (self.since, self.lines) = (Some(now), 0);
+        }
+        self.lines += 1;
+        if self.lines == CALLS_PER_SECOND_MAX + 1 {
+            error("too many calls fail; the others in this second are not logged");
+        }
+        self.lines <= CALLS_PER_SECOND_MAX
+    }
+}
 
 /// Logs an event of normal operation.
 pub fn info(message: impl Display) {
@@ -49,6 +80,13 @@ impl CallLog {
 
     /// Logs the status and the errors behind it. A client that left is not a fault.
     pub(crate) fn ended(&self, status: &Status, cause: Option<&dyn Error>) {
+        if !CALL_LINES
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .admits(Instant::now())
+        {
+            return;
+        }
         let id = self.request_id.as_deref().unwrap_or("-");
         let mut line = format!(
             "{} request {id}: {}: {}",
@@ -64,5 +102,23 @@ impl CallLog {
         } else {
             error(line);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flood_of_failures_is_logged_in_part() {
+        let (mut throttle, now) = (
+            Throttle {
+                since: None,
+                lines: 0,
+            },
+            Instant::now(),
+        );
+        assert_eq!((0..1_000).filter(|_| throttle.admits(now)).count(), 100);
+        assert!(throttle.admits(now + Duration::from_secs(1)));
     }
 }

@@ -5,7 +5,10 @@ use std::{net::SocketAddr, path::PathBuf, process::ExitCode, time::Duration};
 use clap::Parser;
 use conclave_gateway::{
     Drain, Settings,
-    settings::{DRAIN_WITHIN, MAX_CALLS, MAX_CONNECTIONS, MAX_MESSAGE_BYTES, Upstream},
+    settings::{
+        DRAIN_WITHIN, MAX_CALLS, MAX_CONNECTIONS, MAX_MESSAGE_BYTES, MAX_PER_ADDRESS, MAX_UPLOAD_BYTES,
+        TrustedProxies, Upstream,
+    },
 };
 use tokio::{
     net::TcpListener,
@@ -60,7 +63,7 @@ struct Arguments {
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_MESSAGE_BYTES", default_value_t = MAX_MESSAGE_BYTES, value_name = "N",
           value_parser = bounded::<MAX_MESSAGE_BYTES>)]
     max_message_bytes: usize,
-    /// Maximum open connections. Further connections wait.
+    /// Maximum open connections. Further connections are closed.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CONNECTIONS", default_value_t = MAX_CONNECTIONS, value_name = "N",
           value_parser = bounded::<MOST_AT_ONCE>)]
     max_connections: usize,
@@ -68,6 +71,21 @@ struct Arguments {
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CALLS", default_value_t = MAX_CALLS, value_name = "N",
           value_parser = bounded::<MOST_AT_ONCE>)]
     max_calls: usize,
+    /// Maximum open connections of one IPv4 address or IPv6 /64 network.
+    #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CONNECTIONS_PER_ADDRESS", default_value_t = MAX_PER_ADDRESS, value_name = "N",
+          value_parser = bounded::<MOST_AT_ONCE>)]
+    max_connections_per_address: usize,
+    /// Maximum concurrent calls of one IPv4 address or IPv6 /64 network.
+    #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CALLS_PER_ADDRESS", default_value_t = MAX_PER_ADDRESS, value_name = "N",
+          value_parser = bounded::<MOST_AT_ONCE>)]
+    max_calls_per_address: usize,
+    /// Maximum memory for request bodies, in bytes. One address may use half.
+    #[arg(long, env = "CONCLAVE_GATEWAY_MAX_UPLOAD_BYTES", default_value_t = MAX_UPLOAD_BYTES, value_name = "N",
+          value_parser = bounded::<{ usize::MAX / 2 }>)]
+    max_upload_bytes: usize,
+    /// Proxies whose X-Forwarded-For header names the client, such as 10.0.0.0/8,::1.
+    #[arg(long, env = "CONCLAVE_GATEWAY_TRUSTED_PROXIES", value_name = "NETWORKS")]
+    trusted_proxies: Option<TrustedProxies>,
 }
 
 /// The highest allowed connection or call limit. No process has file descriptors for more.
@@ -99,13 +117,22 @@ fn failed(reason: &str) -> ExitCode {
 }
 
 async fn run(arguments: Arguments) -> Result<(), String> {
-    let settings = Settings {
+    let mut settings = Settings {
         upstream: arguments.upstream,
         max_message_bytes: arguments.max_message_bytes,
         max_connections: arguments.max_connections,
         max_calls: arguments.max_calls,
+        max_connections_per_address: arguments.max_connections_per_address,
+        max_calls_per_address: arguments.max_calls_per_address,
+        max_upload_bytes: arguments.max_upload_bytes,
+        trusted_proxies: arguments.trusted_proxies.unwrap_or_default(),
         drain_within: Duration::from_secs(arguments.drain_seconds),
     };
+    settings.fit_to_descriptors();
+    conclave_gateway::log::info(format_args!(
+        "at most {} connections and {} calls",
+        settings.max_connections, settings.max_calls
+    ));
     let listener = TcpListener::bind(arguments.listen)
         .await
         .map_err(|error| format!("cannot listen on {}: {error}", arguments.listen))?;

@@ -1,10 +1,13 @@
-//! Detects whether a connection uses HTTP/1.1 or HTTP/2, without consuming any bytes.
+//! Detects whether a connection uses HTTP/1.1 or HTTP/2.
 //!
 //! With TLS, the handshake decides. Without TLS, HTTP/2 is recognised by its connection preface.
 
-use std::{io, time::Duration};
+use std::io::{self, Cursor};
 
-use tokio::{net::TcpStream, time};
+use tokio::{
+    io::{AsyncRead, AsyncReadExt as _, AsyncWrite, join},
+    net::TcpStream,
+};
 
 /// The HTTP version of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,26 +21,21 @@ pub(crate) enum Protocol {
 /// Enough of the HTTP/2 preface to distinguish it from every HTTP/1.1 method.
 const PREFACE_START: &[u8] = b"PRI ";
 
-/// The polling interval while a connection has sent too few bytes to decide.
-const LOOK_EVERY: Duration = Duration::from_millis(2);
-
-/// Detects the protocol from the first bytes of a connection without TLS.
+/// Detects the protocol of a connection without TLS. The returned stream starts again at the first byte.
 ///
 /// # Errors
 /// The connection failed or ended.
-pub(crate) async fn peek(stream: &TcpStream) -> io::Result<Protocol> {
+pub(crate) async fn detect(
+    stream: TcpStream,
+) -> io::Result<(impl AsyncRead + AsyncWrite + Unpin + Send, Protocol)> {
+    let (mut reader, writer) = stream.into_split();
+    // Reading waits for more bytes. Peeking would return the same bytes again at once.
     let mut start = [0; PREFACE_START.len()];
-    loop {
-        let length = stream.peek(&mut start).await?;
-        if length == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-        if start[..length] != PREFACE_START[..length] {
-            return Ok(Protocol::Http1);
-        }
-        if length == PREFACE_START.len() {
-            return Ok(Protocol::Http2);
-        }
-        time::sleep(LOOK_EVERY).await;
-    }
+    reader.read_exact(&mut start).await?;
+    let protocol = if start == PREFACE_START {
+        Protocol::Http2
+    } else {
+        Protocol::Http1
+    };
+    Ok((join(Cursor::new(start).chain(reader), writer), protocol))
 }

@@ -15,13 +15,11 @@ use conclave_grpc_web::{
 };
 use http_body::{Frame, SizeHint};
 use hyper::body::Incoming;
-use tokio::{
-    sync::OwnedSemaphorePermit,
-    time::{Instant, Sleep, sleep_until},
-};
+use tokio::time::{Instant, Sleep, sleep_until};
 
 use crate::{
     BoxError,
+    calls::Place,
     drain::{DrainWatch, Phase},
     heads::trailer_map,
     log::CallLog,
@@ -50,7 +48,7 @@ pub(crate) struct Ending {
     /// Stops the request body when dropped.
     pub(crate) call: CallHandle,
     /// The permit that counts this call towards `max_calls`.
-    pub(crate) place: OwnedSemaphorePermit,
+    pub(crate) place: Place,
     /// Logs an early end.
     pub(crate) log: CallLog,
 }
@@ -70,7 +68,7 @@ pub(crate) struct ResponseBody {
     has_begun: bool,
     log: CallLog,
     _call: CallHandle,
-    _place: OwnedSemaphorePermit,
+    _place: Place,
 }
 
 /// The framing state for the client's protocol.

@@ -20,15 +20,14 @@ use hyper::{
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use tokio::{
     net::{TcpListener, TcpStream},
-    sync::Semaphore,
     task::JoinSet,
-    time::{sleep, timeout},
+    time::{Instant, sleep, sleep_until, timeout, timeout_at},
 };
 
 #[cfg(feature = "tls")]
 use crate::tls::Certificate;
 use crate::{
-    calls::Calls,
+    calls::{Calls, Peer},
     drain::{Drain, DrainWatch, Phase},
     log,
     protocol::{self, Protocol},
@@ -37,6 +36,7 @@ use crate::{
         MAX_STREAMS_PER_CONNECTION, PING_EVERY, PING_WITHIN, SEND_BUFFER_BYTES, STREAM_WINDOW_BYTES,
         Settings,
     },
+    share::Pool,
 };
 
 /// The pause after a failed `accept`, for example when file descriptors run out.
@@ -64,30 +64,35 @@ pub async fn serve_tls(listener: TcpListener, certificate: Certificate, settings
 }
 
 async fn serve_with(listener: TcpListener, opening: Opening, settings: Settings, drain: Drain) {
-    let places = Arc::new(Semaphore::new(settings.max_connections));
+    let places = Pool::new(settings.max_connections, settings.max_connections_per_address);
     let drain_within = settings.drain_within;
     let calls = Arc::new(Calls::new(settings, drain.watch()));
     let mut connections = JoinSet::new();
     let begun = drain.watch().wait_for(Phase::Draining);
     tokio::pin!(begun);
     loop {
-        // Acquire the permit first, so that excess connections wait in the operating system's queue.
-        let accepted = async {
-            let place = places.clone().acquire_owned().await;
-            (listener.accept().await, place)
-        };
-        let (accepted, place) = tokio::select! {
-            accepted = accepted => accepted,
+        let accepted = tokio::select! {
+            accepted = listener.accept() => accepted,
             Some(_) = connections.join_next() => continue,
             () = &mut begun => break,
         };
         match accepted {
-            Ok((stream, _)) => {
+            Ok((stream, from)) => {
+                let address = from.ip();
+                let client = (!calls.settings.trusted_proxies.contains(address)).then(|| address.into());
+                // Close an excess connection. In the system's queue it would block the clients behind it.
+                let Some(place) = places.take(client) else {
+                    let _ = stream.set_zero_linger();
+                    continue;
+                };
+                let peer = Arc::new(Peer {
+                    address,
+                    _place: place,
+                });
                 let (opening, calls, watch) = (opening.clone(), calls.clone(), drain.watch());
                 connections.spawn(async move {
-                    let _place = place;
                     // A connection error affects only its client, which sees the failure itself.
-                    let _ = connection(stream, opening, calls, watch).await;
+                    let _ = connection(stream, peer, opening, calls, watch).await;
                 });
             }
             Err(error) => {
@@ -116,25 +121,34 @@ async fn wait_for_all(connections: &mut JoinSet<()>) {
 /// Serves one connection until it closes.
 async fn connection(
     stream: TcpStream,
+    peer: Arc<Peer>,
     opening: Opening,
     calls: Arc<Calls>,
     drain: DrainWatch,
 ) -> io::Result<()> {
     stream.set_nodelay(true)?;
+    let head_by = Instant::now() + BEGIN_WITHIN;
     match opening {
         Opening::Plain => {
-            let protocol = timeout(BEGIN_WITHIN, protocol::peek(&stream)).await??;
-            serve_http(TokioIo::new(stream), protocol, calls, drain).await
+            let (stream, protocol) = timeout_at(head_by, protocol::detect(stream)).await??;
+            serve_http(TokioIo::new(stream), protocol, peer, head_by, calls, drain).await
         }
         #[cfg(feature = "tls")]
         Opening::Tls(certificate) => {
-            let (stream, protocol) = timeout(BEGIN_WITHIN, certificate.accept(stream)).await??;
-            serve_http(TokioIo::new(stream), protocol, calls, drain).await
+            let (stream, protocol) = timeout_at(head_by, certificate.accept(stream)).await??;
+            serve_http(TokioIo::new(stream), protocol, peer, head_by, calls, drain).await
         }
     }
 }
 
-async fn serve_http<I>(io: I, protocol: Protocol, calls: Arc<Calls>, drain: DrainWatch) -> io::Result<()>
+async fn serve_http<I>(
+    io: I,
+    protocol: Protocol,
+    peer: Arc<Peer>,
+    head_by: Instant,
+    calls: Arc<Calls>,
+    drain: DrainWatch,
+) -> io::Result<()>
 where
     I: Read + Write + Unpin + Send + 'static,
 {
@@ -142,7 +156,7 @@ where
     let asks = has_asked.clone();
     let service = service_fn(move |request: Request<Incoming>| {
         asks.store(true, Ordering::Relaxed);
-        calls.clone().answer(request)
+        calls.clone().answer(request, peer.clone())
     });
     let begun = drain.wait_for(Phase::Draining);
     // On shutdown, a connection stops taking requests and closes after answering the current ones. One that never sent
@@ -151,14 +165,15 @@ where
         ($connection:expr) => {{
             let mut connection = std::pin::pin!($connection);
             tokio::select! {
+                biased;
                 result = connection.as_mut() => return result.map_err(io::Error::other),
                 () = begun => {}
-                () = silence(&has_asked, HEAD_WITHIN) => {}
+                () = silence(&has_asked, head_by) => {}
             }
             connection.as_mut().graceful_shutdown();
             tokio::select! {
                 result = connection => result.map_err(io::Error::other),
-                () = silence(&has_asked, FLUSH_WITHIN) => Err(io::ErrorKind::TimedOut.into()),
+                () = silence(&has_asked, Instant::now() + FLUSH_WITHIN) => Err(io::ErrorKind::TimedOut.into()),
             }
         }};
     }
@@ -186,9 +201,9 @@ where
     }
 }
 
-/// Resolves after `limit` if the connection has sent no request. Otherwise never resolves.
-async fn silence(has_asked: &AtomicBool, limit: Duration) {
-    sleep(limit).await;
+/// Resolves at `deadline` if the connection has sent no request. Otherwise never resolves.
+async fn silence(has_asked: &AtomicBool, deadline: Instant) {
+    sleep_until(deadline).await;
     if has_asked.load(Ordering::Relaxed) {
         pending::<()>().await;
     }

@@ -4,26 +4,43 @@ use std::time::Duration;
 
 use hyper::http::uri::{Authority, Scheme, Uri};
 
+pub use crate::address::{InvalidNetwork, TrustedProxies};
+
 /// The default and highest limit on message size in either direction, in bytes (API-282).
 pub const MAX_MESSAGE_BYTES: usize = 26_214_400;
 /// Default time that running calls get to finish during shutdown.
 pub const DRAIN_WITHIN: Duration = Duration::from_secs(10);
-/// Default limit on open connections. Further ones wait in the operating system's queue.
+/// Default limit on open connections. Further ones are closed.
 pub const MAX_CONNECTIONS: usize = 10_000;
 /// Default limit on concurrent calls across all connections. Each call uses one backend connection.
 pub const MAX_CALLS: usize = 10_000;
+/// Default limit on the connections of one address, and on its calls.
+pub const MAX_PER_ADDRESS: usize = 1_024;
+/// Default limit on the memory for request bodies, in bytes. One address may use half of it.
+pub const MAX_UPLOAD_BYTES: usize = 256 * 1024 * 1024;
+
+/// The only RPC whose request is forwarded before it is complete.
+pub const BIDIRECTIONAL_PATH: &str = "/xmtp.backend.v1.SubscriptionService/Subscribe";
+/// One in this many of an address's allowed calls may wait for the backend's response at once.
+pub(crate) const CALLS_PER_TURN: usize = 8;
+/// The time for a request body, in addition to the time that its bytes earn.
+pub(crate) const UPLOAD_WITHIN: Duration = Duration::from_secs(10);
+/// The bytes of a request body that earn it another second.
+pub(crate) const UPLOAD_BYTES_PER_SECOND_MIN: u64 = 4 * 1024;
+/// The longest pause in a request body.
+pub(crate) const UPLOAD_PAUSE_MAX: Duration = Duration::from_secs(30);
 
 /// Maximum concurrent calls on one HTTP/2 connection.
 pub(crate) const MAX_STREAMS_PER_CONNECTION: u32 = 256;
 /// The HTTP/2 flow-control window per stream: bytes a client may send before the backend reads them.
-pub(crate) const STREAM_WINDOW_BYTES: u32 = 512 * 1024;
-/// The window per connection. It fits eight full streams, so that a few stalled uploads do not block the rest.
-pub(crate) const CONNECTION_WINDOW_BYTES: u32 = 8 * STREAM_WINDOW_BYTES;
+pub(crate) const STREAM_WINDOW_BYTES: u32 = 128 * 1024;
+/// The window per connection. It fits every stream's window, so stalled uploads never block another call.
+pub(crate) const CONNECTION_WINDOW_BYTES: u32 = MAX_STREAMS_PER_CONNECTION * STREAM_WINDOW_BYTES;
 /// Bytes buffered per stream for a slow client. When the buffer is full, the backend has to wait.
 pub(crate) const SEND_BUFFER_BYTES: usize = 64 * 1024;
 /// Maximum size of a request or response head in HTTP/1.1 and HTTP/2, in bytes.
 pub(crate) const MAX_HEAD_BYTES: u32 = 64 * 1024;
-/// Timeout for a new connection's protocol detection or TLS handshake.
+/// Timeout for a new connection's first request head, including the TLS handshake.
 pub(crate) const BEGIN_WITHIN: Duration = Duration::from_secs(10);
 /// How long an HTTP/1.1 connection may take to send the headers of its next request.
 pub(crate) const HEAD_WITHIN: Duration = Duration::from_secs(75);
@@ -58,6 +75,14 @@ pub struct Settings {
     pub max_connections: usize,
     /// Maximum concurrent calls across all connections.
     pub max_calls: usize,
+    /// Maximum open connections of one address. It does not apply to trusted proxies.
+    pub max_connections_per_address: usize,
+    /// Maximum concurrent calls of one address.
+    pub max_calls_per_address: usize,
+    /// Maximum memory for request bodies, in bytes.
+    pub max_upload_bytes: usize,
+    /// The proxies that may name a client's address.
+    pub trusted_proxies: TrustedProxies,
     /// Time that running calls get to finish during shutdown.
     pub drain_within: Duration,
 }
@@ -71,6 +96,10 @@ impl Settings {
             max_message_bytes: MAX_MESSAGE_BYTES,
             max_connections: MAX_CONNECTIONS,
             max_calls: MAX_CALLS,
+            max_connections_per_address: MAX_PER_ADDRESS,
+            max_calls_per_address: MAX_PER_ADDRESS,
+            max_upload_bytes: MAX_UPLOAD_BYTES,
+            trusted_proxies: TrustedProxies::default(),
             drain_within: DRAIN_WITHIN,
         }
     }

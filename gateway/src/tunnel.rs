@@ -12,13 +12,12 @@ use hyper::{
 use hyper_util::rt::TokioIo;
 use tokio::{
     io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, copy, split},
-    sync::OwnedSemaphorePermit,
     time::timeout,
 };
 
 use crate::{
     Body,
-    calls::{Calls, no_answer},
+    calls::{Calls, Place, no_answer},
     drain::{DrainWatch, Phase},
     heads::{remove_fields_of_one_connection, to_upstream},
     kind::Kind,
@@ -32,14 +31,14 @@ use crate::{
 pub(crate) async fn open(
     calls: &Calls,
     mut request: Request<Incoming>,
-    place: OwnedSemaphorePermit,
+    place: Place,
     log: CallLog,
 ) -> Response<Body> {
     let caller = upgrade::on(&mut request);
     let (mut parts, _) = request.into_parts();
     to_upstream(&mut parts, Kind::Upgrade, calls.settings.upstream.authority());
     let request = Request::from_parts(parts, reply::empty());
-    let mut answer = match timeout(ANSWER_WITHIN, calls.backend.send(request)).await {
+    let mut answer = match timeout(ANSWER_WITHIN, calls.send(request, &place)).await {
         Ok(Ok(answer)) => answer,
         Ok(Err(error)) => return no_answer(Kind::Upgrade, &error, log),
         Err(_) => {
@@ -72,7 +71,7 @@ pub(crate) async fn open(
 
 /// Copies both ways until a connection fails, shutdown begins, or one direction has ended and the other has had time to
 /// finish.
-async fn join(caller: OnUpgrade, backend: OnUpgrade, drain: DrainWatch, _place: OwnedSemaphorePermit) {
+async fn join(caller: OnUpgrade, backend: OnUpgrade, drain: DrainWatch, _place: Place) {
     let (Ok(caller), Ok(backend)) = tokio::join!(caller, backend) else {
         return;
     };

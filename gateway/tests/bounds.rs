@@ -4,6 +4,7 @@ mod support;
 
 use std::time::Duration;
 
+use conclave_gateway::settings::BIDIRECTIONAL_PATH;
 use support::{
     Gateway,
     backend::GRPC_WEB,
@@ -79,7 +80,7 @@ async fn a_caller_that_does_not_read_stops_the_backend_and_no_other_caller() {
 async fn a_backend_that_does_not_read_stops_the_caller() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
-    let mut call = caller.call("/a.B/C", &[]).await;
+    let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
     let mut backend = gateway.backend().await;
     backend.head().await;
     let sent = message(&vec![1; 24 * MIB]);
@@ -123,7 +124,7 @@ async fn shutdown_finishes_unary_calls_and_ends_streams() {
     let mut answering = gateway.backend().await;
     answering.head().await;
     answering.body().await;
-    let mut stream = caller.call("/a.B/Stream", &[]).await;
+    let mut stream = caller.call(BIDIRECTIONAL_PATH, &[]).await;
     stream.send(&message(b"x"), false);
     let mut streaming = gateway.backend().await;
     streaming.head().await;

@@ -3,6 +3,7 @@
 mod support;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use conclave_gateway::settings::BIDIRECTIONAL_PATH;
 use support::{
     Gateway,
     backend::GRPC_WEB,
@@ -16,7 +17,7 @@ async fn a_caller_that_cancels_closes_its_connection_to_the_backend_at_once() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     // Cancel before the response starts.
-    let mut call = caller.call("/a.B/C", &[]).await;
+    let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
     call.send(&message(b"x"), false);
     let mut backend = gateway.backend().await;
     backend.head().await;
@@ -205,7 +206,7 @@ async fn a_deadline_ends_a_call_that_the_backend_does_not_end() {
 async fn a_call_that_ended_takes_the_rest_of_its_request_with_it() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
-    let mut call = caller.call("/a.B/C", &[]).await;
+    let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
     call.send(&message(b"x"), false);
     let mut backend = gateway.backend().await;
     backend.head().await;
@@ -220,7 +221,7 @@ async fn a_call_that_ended_takes_the_rest_of_its_request_with_it() {
 async fn an_answer_that_comes_before_the_request_has_ended_arrives_though_its_backend_has_closed() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
-    let mut call = caller.call("/a.B/C", &[]).await;
+    let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
     let mut backend = gateway.backend().await;
     backend.head().await;
     // Send more than the backend reads, so that its close resets the connection.
@@ -240,7 +241,7 @@ async fn a_caller_in_http_1_that_is_still_sending_is_read_to_its_end_and_gets_it
     const LENGTH: usize = 8 * 1024 * 1024;
     let gateway = Gateway::start().await;
     let head = format!(
-        "POST /a.B/C HTTP/1.1\r\nhost: a\r\ncontent-type: application/grpc-web\r\nconnection: close\r\n\
+        "POST {BIDIRECTIONAL_PATH} HTTP/1.1\r\nhost: a\r\ncontent-type: application/grpc-web\r\nconnection: close\r\n\
          content-length: {LENGTH}\r\n\r\n"
     );
     let play = async {

@@ -2,6 +2,7 @@
 
 mod support;
 
+use conclave_gateway::settings::BIDIRECTIONAL_PATH;
 use conclave_grpc_web::{Status, Trailers};
 use hyper::Version;
 use support::{
@@ -151,7 +152,7 @@ async fn frames_pass_unchanged_wherever_they_are_cut() {
 async fn both_directions_of_a_call_stay_open_and_the_caller_ends_its_own_first() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
-    let mut call = caller.call("/a.B/C", &[]).await;
+    let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
     let mut backend = gateway.backend().await;
     backend.head().await;
     backend.send(GRPC_WEB).await;
@@ -195,7 +196,7 @@ async fn a_message_at_the_ceiling_is_carried_both_ways() {
 async fn a_message_beyond_the_ceiling_is_out_of_range_either_way() {
     let gateway = Gateway::start_with(|settings| settings.max_message_bytes = MIB).await;
     let mut caller = Caller::connect(gateway.address).await;
-    let mut call = caller.call("/a.B/C", &[]).await;
+    let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
     call.send(&message(&vec![5; MIB + 1]), true);
     let mut backend = gateway.backend().await;
     let ended = call.end().await;

@@ -36,6 +36,8 @@ pub(crate) const GRPC_WEB: &str = "HTTP/1.1 200 OK\r\ncontent-type: application/
 pub(crate) struct Connection {
     pub(crate) stream: TcpStream,
     read: Vec<u8>,
+    /// The `content-length` of the last request.
+    length: Option<usize>,
 }
 
 impl Connection {
@@ -43,6 +45,7 @@ impl Connection {
         Connection {
             stream,
             read: Vec::new(),
+            length: None,
         }
     }
 
@@ -76,7 +79,11 @@ impl Connection {
             };
             fields.push((name.to_ascii_lowercase(), value.trim().to_owned()));
         }
-        Head { line, fields }
+        let head = Head { line, fields };
+        self.length = head
+            .get("content-length")
+            .map(|length| length.parse().expect("a number"));
+        head
     }
 
     /// The next chunk of a request's body; empty at its end.
@@ -88,8 +95,11 @@ impl Connection {
         chunk
     }
 
-    /// The whole body of a request, sent in chunks.
+    /// The whole body of a request.
     pub(crate) async fn body(&mut self) -> Vec<u8> {
+        if let Some(length) = self.length {
+            return self.take(length).await;
+        }
         let mut body = Vec::new();
         loop {
             let chunk = self.chunk().await;

@@ -31,7 +31,8 @@ pub(super) fn origin_of(listener: &TcpListener) -> anyhow::Result<Origin> {
 
 /// Runs a gateway to `upstream` on a new thread until the process exits. Fails if the thread cannot start.
 pub(super) fn serve(listener: TcpListener, upstream: &Origin) -> anyhow::Result<()> {
-    let settings = Settings::new(upstream.to_string().parse().context("the runtime's address")?);
+    let mut settings = Settings::new(upstream.to_string().parse().context("the runtime's address")?);
+    settings.fit_to_descriptors();
     thread::Builder::new()
         .name("gateway".to_owned())
         .spawn(move || {

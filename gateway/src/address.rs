@@ -1,0 +1,130 @@
+//! Finds the client's address, also behind trusted proxies (RATE-002, RATE-003).
+
+use std::{
+    net::{IpAddr, Ipv6Addr},
+    str::FromStr,
+};
+
+use hyper::{HeaderMap, header::HeaderValue};
+use ipnet::IpNet;
+
+/// The networks whose `X-Forwarded-For` header is believed. The text is a list such as `10.0.0.0/8,::1`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TrustedProxies(Vec<IpNet>);
+
+/// An invalid entry in a list of trusted proxies.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0:?} is neither an address nor a network without host bits, such as 10.0.0.0/8")]
+pub struct InvalidNetwork(String);
+
+impl FromStr for TrustedProxies {
+    type Err = InvalidNetwork;
+
+    fn from_str(text: &str) -> Result<Self, InvalidNetwork> {
+        let parse = |entry: &str| {
+            let single = entry
+                .parse()
+                .map(|address: IpAddr| IpNet::from(address.to_canonical()));
+            let network = single.or_else(|_| entry.parse()).ok();
+            network
+                .filter(|network| network.trunc() == *network)
+                .ok_or_else(|| InvalidNetwork(entry.to_owned()))
+        };
+        let entries = text.split(',').map(str::trim).filter(|_| !text.is_empty());
+        entries.map(parse).collect::<Result<_, _>>().map(Self)
+    }
+}
+
+impl TrustedProxies {
+    pub(crate) fn contains(&self, address: IpAddr) -> bool {
+        self.0
+            .iter()
+            .any(|network| network.contains(&address.to_canonical()))
+    }
+
+    /// Returns the address of the client that sent a request through `peer`.
+    pub(crate) fn client(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
+        // Split bytes, not text: a client could make the whole header unreadable with one byte on the left.
+        let values = headers.get_all("x-forwarded-for").iter();
+        let mut entries = values.flat_map(|value| value.as_bytes().split(|byte| *byte == b','));
+        let mut client = peer;
+        while self.contains(client)
+            && let Some(entry) = entries.next_back()
+        {
+            match str::from_utf8(entry.trim_ascii()).map(str::parse) {
+                Ok(Ok(address)) => client = address,
+                _ => return peer.to_canonical(),
+            }
+        }
+        client.to_canonical()
+    }
+}
+
+/// The unit that limits count: an IPv4 address, or the first 64 bits of an IPv6 address.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Client(IpAddr);
+
+impl From<IpAddr> for Client {
+    fn from(address: IpAddr) -> Client {
+        Client(match address.to_canonical() {
+            IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64)).into(),
+            address @ IpAddr::V4(_) => address,
+        })
+    }
+}
+
+/// Tells the backend the client's address in Cloudflare's header, replacing any value from the client.
+pub(crate) fn set_client_header(headers: &mut HeaderMap, address: IpAddr) {
+    let value = HeaderValue::try_from(address.to_string()).expect("an address is visible ASCII");
+    headers.insert("cf-connecting-ip", value);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ip(text: &str) -> IpAddr {
+        text.parse().expect("an address")
+    }
+
+    #[test]
+    fn the_client_is_the_rightmost_address_that_is_no_trusted_proxy() {
+        let proxies: TrustedProxies = "10.0.0.0/8, ::1".parse().expect("networks");
+        for (peer, values, client) in [
+            ("1.1.1.1", &["2.2.2.2"][..], "1.1.1.1"),
+            ("10.0.0.1", &[], "10.0.0.1"),
+            ("::ffff:10.0.0.1", &["::ffff:2.2.2.2"], "2.2.2.2"),
+            ("::1", &["3.3.3.3, 2.2.2.2", "10.0.0.2"], "2.2.2.2"),
+            ("10.0.0.1", &["10.0.0.3,10.0.0.2"], "10.0.0.3"),
+            ("10.0.0.1", &["2.2.2.2, unknown, 10.0.0.2"], "10.0.0.1"),
+            ("10.0.0.1", &["2.2.2.2:80"], "10.0.0.1"),
+            ("10.0.0.1", &["ü, 2.2.2.2"], "2.2.2.2"),
+        ] {
+            let mut headers = HeaderMap::new();
+            for value in values {
+                headers.append(
+                    "x-forwarded-for",
+                    HeaderValue::from_bytes(value.as_bytes()).expect("a value"),
+                );
+            }
+            assert_eq!(proxies.client(ip(peer), &headers), ip(client), "{values:?}");
+        }
+    }
+
+    #[test]
+    fn a_network_with_host_bits_is_refused() {
+        for text in ["10.0.0.1/8", "10.0.0.0/33", "proxy", "10.0.0.0/8,"] {
+            assert!(text.parse::<TrustedProxies>().is_err(), "{text}");
+        }
+        assert_eq!("".parse(), Ok(TrustedProxies::default()));
+    }
+
+    #[test]
+    fn ipv6_counts_by_its_first_64_bits_and_mapped_ipv4_as_ipv4() {
+        let client = |text| Client::from(ip(text));
+        assert_eq!(client("2001:db8::1"), client("2001:db8::ffff:0:0:2"));
+        assert_ne!(client("2001:db8::1"), client("2001:db8:0:1::1"));
+        assert_eq!(client("::ffff:1.1.1.1"), client("1.1.1.1"));
+        assert_ne!(client("::ffff:1.1.1.1"), client("::ffff:1.1.1.2"));
+    }
+}

@@ -1,0 +1,47 @@
+//! Fits the gateway's limits to the number of files that the process may open.
+
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+use crate::settings::{MAX_IDLE, Settings};
+
+/// Descriptors for the listener, the log, certificates and tokio, and for idle backend connections.
+const RESERVED: usize = 64 + MAX_IDLE;
+
+impl Settings {
+    /// Raises the process's limit on open files as far as it may, and lowers the connection and call limits to fit it.
+    pub fn fit_to_descriptors(&mut self) {
+        let maximum = getrlimit(Resource::Nofile).maximum;
+        // macOS refuses an unlimited number. The limit then stays as it is.
+        let _ = setrlimit(
+            Resource::Nofile,
+            Rlimit {
+                current: maximum,
+                maximum,
+            },
+        );
+        if let Some(Ok(descriptors)) = getrlimit(Resource::Nofile).current.map(usize::try_from) {
+            self.fit_to(descriptors);
+        }
+    }
+
+    fn fit_to(&mut self, descriptors: usize) {
+        let usable = descriptors - RESERVED.min(descriptors / 2);
+        // A call also uses a descriptor in workerd. With the same limit, workerd keeps two thirds for itself.
+        self.max_calls = self.max_calls.min(usable / 3);
+        self.max_connections = self.max_connections.min(usable - self.max_calls);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn limits_are_lowered_only_if_descriptors_are_short() {
+        for (descriptors, limits) in [(256, (86, 42)), (1024, (470, 234)), (65_536, (10_000, 10_000))] {
+            let mut settings = Settings::new("http://a:1".parse().expect("an address"));
+            settings.fit_to(descriptors);
+            assert_eq!((settings.max_connections, settings.max_calls), limits);
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Shares a limited resource among clients: connections, calls, or bytes of uploads.
+//!
+//! A client gets more only while it has less than is still free. So each greedy client leaves at least half of the
+//! rest to others, however small the resource is.
+
+use std::{
+    collections::HashMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+
+use crate::address::Client;
+
+/// One resource.
+#[derive(Clone, Debug)]
+pub(crate) struct Pool(Arc<Mutex<Counts>>);
+
+#[derive(Debug)]
+struct Counts {
+    free: usize,
+    client_max: usize,
+    /// Only clients that use something have an entry.
+    used: HashMap<Client, usize>,
+}
+
+impl Pool {
+    pub(crate) fn new(total: usize, client_max: usize) -> Pool {
+        Pool(Arc::new(Mutex::new(Counts {
+            free: total,
+            client_max,
+            used: HashMap::new(),
+        })))
+    }
+
+    /// Returns an empty permit. `None` stands for a trusted proxy, which only the total limits.
+    pub(crate) fn permit(&self, client: Option<Client>) -> Permit {
+        Permit {
+            pool: self.clone(),
+            client,
+            units: 0,
+        }
+    }
+
+    /// Takes one unit, if the client's share allows it.
+    pub(crate) fn take(&self, client: Option<Client>) -> Option<Permit> {
+        let mut permit = self.permit(client);
+        permit.grow(1).then_some(permit)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Counts> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Units of a resource. Dropping the permit returns them.
+#[derive(Debug)]
+pub(crate) struct Permit {
+    pool: Pool,
+    client: Option<Client>,
+    units: usize,
+}
+
+impl Permit {
+    /// Takes more units. Returns `false` and takes none if the client's share does not allow it.
+    pub(crate) fn grow(&mut self, units: usize) -> bool {
+        let mut counts = self.pool.lock();
+        if units > counts.free {
+            return false;
+        }
+        if let Some(client) = self.client.filter(|_| units > 0) {
+            let used = counts.used.get(&client).copied().unwrap_or(0);
+            if used >= counts.free || used + units > counts.client_max {
+                return false;
+            }
+            counts.used.insert(client, used + units);
+        }
+        counts.free -= units;
+        self.units += units;
+        true
+    }
+}
+
+impl Drop for Permit {
+    fn drop(&mut self) {
+        let mut counts = self.pool.lock();
+        counts.free += self.units;
+        if let Some(client) = self.client
+            && let Some(used) = counts.used.get_mut(&client)
+        {
+            *used -= self.units;
+            if *used == 0 {
+                counts.used.remove(&client);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{iter, net::IpAddr};
+
+    use super::*;
+
+    fn client(number: u8) -> Client {
+        IpAddr::from([10, 0, 0, number]).into()
+    }
+
+    #[test]
+    fn each_greedy_client_leaves_room_and_everything_is_returned() {
+        let pool = Pool::new(100, 30);
+        let take_all = |client| iter::from_fn(|| pool.take(client)).collect::<Vec<_>>();
+        let taken = [1, 2, 3, 4].map(|number| take_all(Some(client(number))));
+        assert_eq!(taken.each_ref().map(Vec::len), [30, 30, 20, 10]);
+        drop(taken);
+        assert!(pool.lock().used.is_empty());
+        assert_eq!(take_all(None).len(), 100);
+    }
+}

@@ -1,0 +1,201 @@
+//! Tests that one client gets only its share, and that incomplete calls stay in the gateway.
+
+mod support;
+
+use std::time::Duration;
+
+use conclave_gateway::settings::BIDIRECTIONAL_PATH;
+use support::{
+    Gateway,
+    caller::{Call, Caller, raw},
+    message, soon,
+};
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpStream,
+    time::{Instant, pause},
+};
+
+async fn call_from(caller: &mut Caller, address: &str, body: &[u8], is_complete: bool) -> Call {
+    let mut call = caller.call("/a.B/C", &[("x-forwarded-for", address)]).await;
+    call.send(body, is_complete);
+    call
+}
+
+async fn connect_and_send(gateway: &Gateway, text: &str) -> TcpStream {
+    let mut stream = TcpStream::connect(gateway.address).await.expect("connected");
+    stream.write_all(text.as_bytes()).await.expect("sent");
+    stream
+}
+
+#[tokio::test]
+async fn a_client_cannot_forge_or_remove_its_address() {
+    let gateway = Gateway::start().await;
+    for extra in [
+        "connection: cf-connecting-ip",
+        "upgrade: websocket",
+        "x-forwarded-for: 1.1.1.1",
+    ] {
+        let head = format!("GET / HTTP/1.1\r\nhost: a\r\ncf-connecting-ip: 1.1.1.1\r\n{extra}\r\n\r\n");
+        let _open = connect_and_send(&gateway, &head).await;
+        assert_eq!(
+            gateway.backend().await.head().await.get("cf-connecting-ip"),
+            Some("127.0.0.1")
+        );
+    }
+}
+
+#[tokio::test]
+async fn behind_a_trusted_proxy_calls_count_by_client_and_connections_do_not() {
+    let gateway = Gateway::start_with(|settings| {
+        settings.trusted_proxies = "127.0.0.0/8".parse().expect("a network");
+        (
+            settings.max_calls_per_address,
+            settings.max_connections_per_address,
+        ) = (1, 1);
+    })
+    .await;
+    let _first_connection = Caller::connect(gateway.address).await;
+    let mut proxy = Caller::connect(gateway.address).await;
+    let _running = call_from(&mut proxy, "2001:db8::1", b"", true).await;
+    let mut backend = gateway.backend().await;
+    assert_eq!(backend.head().await.get("cf-connecting-ip"), Some("2001:db8::1"));
+    assert_eq!(
+        call_from(&mut proxy, "2001:db8::2", b"", true)
+            .await
+            .end()
+            .await
+            .status(),
+        "14"
+    );
+    let _other = call_from(&mut proxy, "192.0.2.1", b"", true).await;
+    assert_eq!(
+        gateway.backend().await.head().await.get("cf-connecting-ip"),
+        Some("192.0.2.1")
+    );
+}
+
+#[tokio::test]
+async fn a_websocket_counts_as_a_connection_of_its_address() {
+    let gateway = Gateway::start_with(|settings| settings.max_connections_per_address = 1).await;
+    let mut socket = connect_and_send(
+        &gateway,
+        "GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n",
+    )
+    .await;
+    let mut backend = gateway.backend().await;
+    backend.head().await;
+    backend
+        .send("HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n!")
+        .await;
+    while soon("the tunnel", socket.read_u8()).await.expect("open") != b'!' {}
+    let second = async { TcpStream::connect(gateway.address).await?.read(&mut [0]).await };
+    soon("a reset", second)
+        .await
+        .expect_err("the address has its one connection");
+}
+
+#[tokio::test]
+async fn a_call_reaches_the_backend_only_when_it_is_complete() {
+    let gateway = Gateway::start().await;
+    let mut caller = Caller::connect(gateway.address).await;
+    let slow = message(b"slow");
+    let mut half = call_from(&mut caller, "", &slow[..6], false).await;
+    let _whole = call_from(&mut caller, "", &message(b"fast"), true).await;
+    let mut first = gateway.backend().await;
+    first.head().await;
+    assert_eq!(first.body().await, message(b"fast"));
+    half.send(&slow[6..], true);
+    let mut second = gateway.backend().await;
+    second.head().await;
+    assert_eq!(second.body().await, slow);
+}
+
+#[tokio::test]
+async fn an_unfinished_head_or_body_is_closed_long_before_an_idle_connection() {
+    let gateway = Gateway::start().await;
+    let mut streams = Vec::new();
+    for (begun, answer) in [
+        ("P", ""),
+        ("GET / HTTP/1.1\r\nho", ""),
+        (
+            "POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\nx",
+            "HTTP/1.1 408",
+        ),
+    ] {
+        streams.push((connect_and_send(&gateway, begun).await, answer));
+    }
+    // The answer to a later connection shows that the gateway has read the others.
+    raw(
+        gateway.address,
+        "CONNECT a:1 HTTP/1.1\r\nconnection: close\r\n\r\n",
+    )
+    .await;
+    pause();
+    let start = Instant::now();
+    for (mut stream, expected) in streams {
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).await.expect("closed");
+        assert!(answer.starts_with(expected), "{answer}");
+    }
+    // On the paused clock.
+    assert!(start.elapsed() < Duration::from_secs(20));
+}
+
+#[tokio::test]
+async fn a_body_beyond_the_memory_share_is_refused_and_frees_its_memory() {
+    let gateway = Gateway::start_with(|settings| settings.max_upload_bytes = 100_000).await;
+    let mut caller = Caller::connect(gateway.address).await;
+    assert_eq!(
+        caller.unary("/a.B/C", &message(&vec![0; 50_000])).await.status(),
+        "14"
+    );
+    let _fits = call_from(&mut caller, "", &message(&vec![0; 49_995]), true).await;
+    assert_eq!(
+        gateway.backend().await.head().await.get("content-length"),
+        Some("50000")
+    );
+}
+
+// API-282
+#[tokio::test]
+async fn an_oversized_body_is_refused_without_the_backend() {
+    let (address, _drain) = Gateway::start_with(|settings| settings.max_message_bytes = 100)
+        .await
+        .without_backend();
+    let mut caller = Caller::connect(address).await;
+    for content_type in ["application/grpc", "application/grpc-web"] {
+        let mut call = caller.call("/a.B/C", &[("content-type", content_type)]).await;
+        call.send(&message(&[0; 300]), true);
+        assert_eq!(call.end().await.status(), "11");
+    }
+}
+
+#[tokio::test]
+async fn stalled_streams_leave_the_connection_window_to_other_calls() {
+    // Each address has one turn. Its first stream keeps it, so nobody reads the others.
+    let gateway = Gateway::start_with(|settings| {
+        settings.trusted_proxies = "127.0.0.1".parse().expect("an address");
+        settings.max_calls_per_address = 8;
+    })
+    .await;
+    let mut caller = Caller::connect(gateway.address).await;
+    let (mut calls, mut backends) = (Vec::new(), Vec::new());
+    for number in 0..64 {
+        let address = format!("192.0.2.{}", number / 8);
+        let mut call = caller
+            .call(BIDIRECTIONAL_PATH, &[("x-forwarded-for", &address)])
+            .await;
+        if number % 8 == 0 {
+            backends.push(gateway.backend().await);
+        } else {
+            call.send(&message(&vec![0; 600_000]), false);
+        }
+        calls.push(call);
+    }
+    let body = message(&vec![1; 1_000_000]);
+    let _other = call_from(&mut caller, "192.0.2.99", &body, true).await;
+    let mut backend = gateway.backend().await;
+    backend.head().await;
+    assert!(backend.body().await == body);
+}
