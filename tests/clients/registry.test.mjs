@@ -1,39 +1,16 @@
 // Tests the Registry with connect-es, using keys and proofs from Node's crypto module.
 
 import assert from "node:assert/strict";
-import { createHash, createPublicKey, generateKeyPairSync, randomBytes, sign, verify } from "node:crypto";
+import { createHash, createPublicKey, verify } from "node:crypto";
 import { after, before, describe, test } from "node:test";
 import { Code, connect, failure } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { agent, canonical, registration } from "../support/registration.mjs";
 import { until } from "../support/until.mjs";
 
-const DOMAIN = "org.social-harness/edge/v1/register\0";
-const DEFAULT_PRINCIPAL = "prn_AAAAAAAAAAAAAAAAAAAAAA";
 const NAME_TAKEN = 1;
 const KEY_ALREADY_REGISTERED = 2;
 const IDEMPOTENCY_CONFLICT = 3;
-
-/** RFC 8785 for values whose member names are ASCII and whose values are strings or such objects. */
-function canonical(value) {
-  if (typeof value !== "object") return JSON.stringify(value);
-  return `{${Object.keys(value).sort().map((key) => `${JSON.stringify(key)}:${canonical(value[key])}`).join(",")}}`;
-}
-
-function agent() {
-  const { publicKey, privateKey } = generateKeyPairSync("ed25519");
-  const { crv, kty, x } = publicKey.export({ format: "jwk" });
-  return { jwk: { crv, kty, x }, privateKey };
-}
-
-function operation() {
-  return `opn_${randomBytes(16).toString("base64url")}`;
-}
-
-function registration({ jwk, privateKey }, agentName, operationId = operation()) {
-  const value = { agentName, operationId, principalId: DEFAULT_PRINCIPAL, publicKey: jwk };
-  const proof = sign(null, Buffer.from(DOMAIN + canonical(value)), privateKey);
-  return { operationId, agentName, publicJwk: Buffer.from(canonical(jwk)), proof };
-}
 
 function payloadOf(card) {
   return JSON.parse(Buffer.from(JSON.parse(Buffer.from(card).toString()).payload, "base64url").toString());
@@ -86,7 +63,7 @@ describe("the Registry", () => {
     assert.deepEqual(changed.result, { case: "refusal", value: IDEMPOTENCY_CONFLICT });
   });
 
-  test("a taken name and a registered key are refused, and the refusal is replayed", async () => {
+  test("a taken name and a registered key are refused, also when asked again", async () => {
     const carol = agent();
     await client.register(registration(carol, "carol-first"));
     const thief = registration(agent(), "carol-first");

@@ -1,8 +1,9 @@
 // Registers agents and signs their proofs with jose, a third-party implementation of JWS.
 
-import { createHash, generateKeyPairSync, randomBytes, sign } from "node:crypto";
+import { createHash, generateKeyPairSync } from "node:crypto";
 import { CompactSign } from "jose";
 import { connect } from "./clients.mjs";
+import { registration } from "./registration.mjs";
 
 const PREFIX = createHash("sha256").update("org.social-harness/edge/v2/invitation-topic\0").digest().subarray(0, 16);
 
@@ -18,14 +19,8 @@ export function invitationTopic(idBytes) {
 export async function registerAgent(url, name, { admissionToken, headers, client = connect(url) } = {}) {
   const { publicKey, privateKey } = generateKeyPairSync("ed25519");
   const { crv, kty, x } = publicKey.export({ format: "jwk" });
-  const request = { agentName: name, operationId: `opn_${randomBytes(16).toString("base64url")}` };
-  const signed = JSON.stringify({ ...request, principalId: "prn_AAAAAAAAAAAAAAAAAAAAAA", publicKey: { crv, kty, x } });
-  const { result } = await client.registry.register({
-    ...request,
-    admissionToken,
-    publicJwk: Buffer.from(JSON.stringify({ crv, kty, x })),
-    proof: sign(null, Buffer.from(`org.social-harness/edge/v1/register\0${signed}`), privateKey),
-  }, { headers });
+  const request = registration({ jwk: { crv, kty, x }, privateKey }, name);
+  const { result } = await client.registry.register({ ...request, admissionToken }, { headers });
   if (result.case !== "agentCard") throw new Error(`the Registry refused ${name} with reason ${result.value}`);
   const card = JSON.parse(Buffer.from(result.value));
   const id = JSON.parse(Buffer.from(card.payload, "base64url")).agentId;

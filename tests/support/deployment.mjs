@@ -75,6 +75,11 @@ export class Deployment {
     return Buffer.concat(this.#log).toString();
   }
 
+  /** The id of the process that runs the gateway. */
+  get pid() {
+    return this.#process.pid;
+  }
+
   /** The process ids of the runtime behind the port. */
   runtimes() {
     return childrenOf(this.#process.pid).filter(({ command }) => command.startsWith("workerd"));

@@ -254,6 +254,8 @@ pub(crate) enum Family {
     Growth,
     /// Delivering envelopes to streams.
     Streams,
+    /// A well-behaved client's latency during each attack on a deployment. Linux only.
+    Attacks,
     /// Certified posts, recovery and opening, all in one native process.
     Conversation,
     /// Validating messages, key packages and identity updates, in WebAssembly.

@@ -54,6 +54,7 @@ impl Family {
             Self::Limits => "limits",
             Self::Growth => "growth",
             Self::Streams => "streams",
+            Self::Attacks => "attacks",
             Self::Verification => "verification",
             Self::Conversation => "conversation",
             Self::Browser => "browser",
@@ -69,7 +70,9 @@ impl Family {
     fn parts(self) -> &'static [Part] {
         match self {
             Self::Conversation | Self::Verification => &[],
-            Self::Publish | Self::Query | Self::Limits | Self::Growth | Self::Streams => &[Part::Worker],
+            Self::Publish | Self::Query | Self::Limits | Self::Growth | Self::Streams | Self::Attacks => {
+                &[Part::Worker]
+            }
             Self::Browser => &[Part::Worker, Part::Client, Part::Site],
         }
     }

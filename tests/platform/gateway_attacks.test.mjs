@@ -1,0 +1,64 @@
+// Attacks the gateway and the Registry from one address, with default settings, while a client at another is served.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { after, before, describe, test } from "node:test";
+import * as halfSentCalls from "../support/attacks/half_sent_calls.mjs";
+import * as oneByte from "../support/attacks/one_byte.mjs";
+import * as registerNames from "../support/attacks/register_names.mjs";
+import * as undecidedProtocol from "../support/attacks/undecided_protocol.mjs";
+import { connect } from "../support/clients.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { groupId, groupMessage } from "../support/envelopes.mjs";
+import { agent, registration } from "../support/registration.mjs";
+import { until } from "../support/until.mjs";
+
+/** The connections, and the calls, that the gateway allows one address. */
+const SHARE = 1_024;
+const skip = process.platform !== "linux" && "needs /proc and several loopback addresses";
+
+describe("an attacker at one address", { skip }, () => {
+  let deployment;
+  let client;
+  let attackers = 0;
+
+  before(async () => {
+    deployment = await Deployment.start({ shards: 1 });
+    // A new connection for each call, as for a client that arrives during the attack.
+    client = connect(deployment.url, { nodeOptions: { agent: false } });
+  });
+  after(() => deployment?.stop());
+
+  /** Runs `check` with the attack's live counts while the attack goes on. */
+  async function during({ attack }, check) {
+    const [stop, counts] = [new AbortController(), {}];
+    const attacking = attack({ url: deployment.url, address: `127.0.1.${++attackers}`, signal: stop.signal, counts });
+    await Promise.all([attacking, check(counts).finally(() => stop.abort())]);
+  }
+
+  const openFiles = () => fs.readdirSync(`/proc/${deployment.runtimes()[0].pid}/fd`).length;
+
+  for (const [module, total] of [[oneByte, 10_000], [undecidedProtocol, 2_000], [halfSentCalls, 10_240]]) {
+    test(`${module.title} get one share and never reach the runtime`, async () => {
+      const filesBefore = openFiles();
+      await during(module, async (counts) => {
+        await until("the first refusal", () => counts.refused > 0);
+        assert.ok(openFiles() < filesBefore + 50);
+        await until("all but one share to be refused", () => counts.refused + counts.expired >= total - SHARE);
+        await client.publish.publish({ envelopes: [groupMessage(groupId(), "served")] });
+      });
+    });
+  }
+
+  test("registers no reserved name and only its allowance of others", async () => {
+    await during(registerNames, async (counts) => {
+      await until("refusals", () => counts.refused > 20);
+      // One more name is earned every 36 seconds.
+      assert.ok(counts.admitted > 90 && counts.admitted <= 101, JSON.stringify(counts));
+      for (const value of ["admin", "support"]) {
+        assert.equal((await client.registry.lookup({ by: { case: "agentName", value } })).agentCard, undefined);
+      }
+      assert.equal((await client.registry.register(registration(agent(), "neighbour"))).result.case, "agentCard");
+    });
+  });
+});

@@ -1,0 +1,7 @@
+// Tries to use every connection that the gateway allows.
+
+import { holdConnections } from "../idle_connections.mjs";
+
+export const title = "10,000 connections that send one byte";
+
+export const attack = (target) => holdConnections(target, 10_000, "G");

@@ -1,0 +1,7 @@
+// Keeps the gateway guessing: `P` may begin HTTP/2 (`PRI`) or HTTP/1.1 (`POST`).
+
+import { holdConnections } from "../idle_connections.mjs";
+
+export const title = "2,000 connections that send `P`";
+
+export const attack = (target) => holdConnections(target, 2_000, "P");

@@ -1,0 +1,34 @@
+// Opens many connections that send a few bytes and then stay silent.
+
+import { once } from "node:events";
+import net from "node:net";
+
+const CONNECTING_MAX = 32;
+
+/**
+ * Opens `count` connections from `address`, sends `bytes` on each, and keeps them until `signal` aborts. Resolves with
+ * the counts, which a test can watch as `counts`: `admitted` connections are open, `refused` ones were reset,
+ * and `expired` ones were closed after a timeout.
+ */
+export async function holdConnections({ url, address, signal, counts = {} }, count, bytes) {
+  const { hostname: host, port } = new URL(url);
+  const open = new Set();
+  Object.assign(counts, { admitted: 0, refused: 0, expired: 0 });
+  const connect = () => new Promise((resolve) => {
+    const socket = net.connect({ host, port, localAddress: address }, () => socket.write(bytes, resolve));
+    counts.admitted = open.add(socket).size;
+    socket.resume().on("error", () => {}).on("close", (wasReset) => {
+      open.delete(socket);
+      resolve();
+      if (signal.aborted) return;
+      counts.admitted = open.size;
+      counts[wasReset ? "refused" : "expired"] += 1;
+    });
+  });
+  await Promise.all(Array.from({ length: CONNECTING_MAX }, async () => {
+    while (counts.admitted + counts.refused + counts.expired < count && !signal.aborted) await connect();
+  }));
+  if (!signal.aborted) await once(signal, "abort");
+  for (const socket of open) socket.resetAndDestroy();
+  return counts;
+}

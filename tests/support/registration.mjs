@@ -1,0 +1,30 @@
+// Builds registrations with Node's crypto module.
+
+import { generateKeyPairSync, randomBytes, sign } from "node:crypto";
+
+const DOMAIN = "org.social-harness/edge/v1/register\0";
+const DEFAULT_PRINCIPAL = "prn_AAAAAAAAAAAAAAAAAAAAAA";
+
+/** RFC 8785 for values whose member names are ASCII and whose values are strings or such objects. */
+export function canonical(value) {
+  if (typeof value !== "object") return JSON.stringify(value);
+  return `{${Object.keys(value).sort().map((key) => `${JSON.stringify(key)}:${canonical(value[key])}`).join(",")}}`;
+}
+
+/** A new key pair. */
+export function agent() {
+  const { publicKey, privateKey } = generateKeyPairSync("ed25519");
+  const { crv, kty, x } = publicKey.export({ format: "jwk" });
+  return { jwk: { crv, kty, x }, privateKey };
+}
+
+function operation() {
+  return `opn_${randomBytes(16).toString("base64url")}`;
+}
+
+/** The fields of a RegisterRequest, with its proof. */
+export function registration({ jwk, privateKey }, agentName, operationId = operation()) {
+  const value = { agentName, operationId, principalId: DEFAULT_PRINCIPAL, publicKey: jwk };
+  const proof = sign(null, Buffer.from(DOMAIN + canonical(value)), privateKey);
+  return { operationId, agentName, publicJwk: Buffer.from(canonical(jwk)), proof };
+}
