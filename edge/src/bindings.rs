@@ -22,6 +22,15 @@ extern "C" {
         body: &mut dyn FnMut() -> Result<(), JsValue>,
     ) -> Result<(), JsValue>;
 
+    /// The database in a [`Storage`].
+    pub(crate) type SqlStorage;
+
+    #[wasm_bindgen(method, getter)]
+    pub(crate) fn sql(this: &Storage) -> SqlStorage;
+
+    #[wasm_bindgen(method, getter, catch, js_name = databaseSize)]
+    pub(crate) fn database_size(this: &SqlStorage) -> Result<f64, JsValue>;
+
     /// A stub of the class in `edge/js/object.js`.
     pub(crate) type ObjectStub;
 

@@ -97,11 +97,7 @@ pub(crate) fn namespace(env: &Env, object: ObjectName) -> Result<ObjectNamespace
 
 /// The name of an object within its namespace.
 pub(crate) fn to_name(object: ObjectName) -> String {
-    match object {
-        ObjectName::Sequencer => "sequencer".to_owned(),
-        ObjectName::Shard(index) => format!("{SHARD_PREFIX}{index}"),
-        ObjectName::Registry => "registry".to_owned(),
-    }
+    object.to_string()
 }
 
 /// Parses an object's name. Returns `None` for an unknown name.

@@ -7,6 +7,7 @@
 //! - [`caller`] decides whether a caller is served. [`authentication`] checks its credential.
 //! - [`recording`] logs and counts requests. [`metrics`] serves the counts.
 //! - [`platform`] and [`object_platform`] implement `topiclog`'s traits with [`sql`], [`time`] and [`upstream`].
+//! - [`operator`] serves the operator's commands.
 //! - [`outbound`] sends HTTP requests to token issuers and chain nodes.
 //! - [`environment`] reads the Worker's variables and bindings.
 //! - [`bindings`] imports the JavaScript functions that `worker` lacks.
@@ -26,6 +27,7 @@ mod failure;
 mod metrics;
 mod object;
 mod object_platform;
+mod operator;
 mod outbound;
 mod platform;
 mod recording;

@@ -2,8 +2,9 @@
 //!
 //! The path exists only if the operator's token is set, and requires that token. Other credentials are not accepted.
 
+use std::cell::RefCell;
+
 use bytes::Bytes;
-use conclave_credentials::bearer;
 use conclave_operations::configuration::Settings;
 use conclave_operations::telemetry::{Gauges, exposition};
 use conclave_proto::{
@@ -15,31 +16,27 @@ use conclave_topiclog::{Backend, CallContext, SERVER_VERSION};
 use prost::Message as _;
 use worker::{Request, web_sys::Response};
 
-use crate::{
-    authentication, bindings::header, environment, platform::WorkerPlatform, recording, response::plain,
-};
+use crate::{authentication, operator, platform::WorkerPlatform, recording, response::plain, time};
 
 pub(crate) const PATH: &str = "/metrics";
 
 /// The deadline of each call that reads the deployment's state.
 const STATE_DEADLINE_MS: u32 = 5_000;
 
+/// How long the sizes of the shards are cached, in milliseconds. Reading them wakes every shard, which costs money.
+const SIZES_LIFETIME_MS: u64 = 5 * 60 * 1_000;
+
+thread_local! {
+    /// When the sizes of the shards were read, and the sizes.
+    static SIZES: RefCell<(u64, Vec<Option<u64>>)> = RefCell::default();
+}
+
 /// Answers a request for the metrics.
 pub(crate) async fn answer(request: &Request, platform: &WorkerPlatform) -> Response {
-    let Ok(settings) = environment::settings(&platform.env) else {
-        return plain(503, &[], &[]);
+    let settings = match operator::admit(request, "GET", platform) {
+        Ok(settings) => settings,
+        Err(refusal) => return refusal,
     };
-    let Some(operator) = &settings.operations.token else {
-        return plain(404, &[], &[]);
-    };
-    let credential = header(request, "authorization");
-    let token = bearer::from_header(credential.as_deref());
-    if token.ok().and_then(|token| operator.name_of(token)).is_none() {
-        return plain(401, &[("www-authenticate", "Bearer")], &[]);
-    }
-    if request.inner().method() != "GET" {
-        return plain(405, &[("allow", "GET")], &[]);
-    }
     let gauges = gauges(platform, &settings).await;
     let limits = platform.backend(&settings.backend).limit_counters();
     let text = exposition::exposition(&recording::counters(), &gauges) + &exposition::rate_limits(&limits);
@@ -56,12 +53,23 @@ async fn gauges(platform: &WorkerPlatform, settings: &Settings) -> Gauges {
     let status = ask::<GetStatus>(&backend).await;
     Gauges {
         version: SERVER_VERSION,
+        shard_bytes: shard_sizes(&backend).await,
+        shard_capacity_bytes: backend.shard_capacity_bytes(),
+        activity: backend.activity(),
         is_ready: health.is_some_and(|health| health.status() == ServingStatus::Serving),
         key_count: settings.credentials.as_ref().map_or(0, authentication::key_count),
         counting_since_seconds: recording::counting_since_seconds(),
         last_sequence_id: status.as_ref().map(|status| status.last_allocated_sequence_id),
         closed_boundary: status.and_then(|status| status.closed_allocation_boundary),
     }
+}
+
+async fn shard_sizes(backend: &Backend<WorkerPlatform>) -> Vec<Option<u64>> {
+    let now_ms = time::now_ms();
+    if SIZES.with_borrow(|(read_ms, _)| now_ms.abs_diff(*read_ms) >= SIZES_LIFETIME_MS) {
+        SIZES.set((now_ms, backend.shard_sizes().await));
+    }
+    SIZES.with_borrow(|(_, sizes)| sizes.clone())
 }
 
 /// Calls an RPC with an empty request. Returns `None` if it fails.

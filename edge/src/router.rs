@@ -1,4 +1,5 @@
-//! The entry point of the Worker. Sorts each HTTP request into a CORS preflight, the metrics, a static file or an RPC.
+//! The entry point of the Worker. Sorts each HTTP request into a CORS preflight, the metrics, an operator's command, a
+//! static file or an RPC.
 
 use std::rc::Rc;
 
@@ -13,7 +14,7 @@ use worker::{
 use crate::{
     bindings::header,
     call::{Call, is_rpc_path},
-    metrics,
+    metrics, operator,
     platform::WorkerPlatform,
     response::plain,
 };
@@ -35,6 +36,9 @@ pub async fn handle_fetch(request: web_sys::Request, env: Env, context: worker_s
     match method.as_str() {
         "OPTIONS" => preflight(&request),
         _ if path == metrics::PATH => metrics::answer(&request, &platform).await,
+        _ if let Some(command) = path.strip_prefix(operator::PATH_PREFIX) => {
+            operator::answer(command, &request, &platform).await
+        }
         "GET" | "HEAD" if !is_rpc_path(&path) => serve_file(request, &platform.env).await,
         _ => Call::new(request, path, platform).answer(&method).await,
     }

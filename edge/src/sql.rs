@@ -86,6 +86,12 @@ impl Sql for Database {
         }
     }
 
+    fn size_bytes(&self) -> Result<u64, SqlError> {
+        // `SqlStorage::database_size` returns a `usize`, which ends at 4 GiB in WebAssembly.
+        let storage: &bindings::Storage = self.storage.as_raw().unchecked_ref();
+        Ok(storage.sql().database_size().map_err(refused)? as u64)
+    }
+
     fn rows_written(&self) -> u64 {
         self.rows_written.get()
     }

@@ -3,4 +3,5 @@
 //! metrics.
 
 pub mod configuration;
+pub mod registry_commands;
 pub mod telemetry;

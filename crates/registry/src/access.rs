@@ -19,7 +19,7 @@ impl<S: Sql> Registry<S> {
                 .iter()
                 .map(|key| key.as_bytes().to_vec().into())
                 .collect(),
-            suspended: self.suspended_agents()?,
+            suspended: [self.suspended_agents()?, self.suspended_callers()?].concat(),
         })
     }
 }

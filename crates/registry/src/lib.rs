@@ -11,7 +11,7 @@
 //! | `request` | parses and validates requests |
 //! | `registration` | assigns names and keys, and issues cards |
 //! | `name_token`, `rate` | one-time tokens, and the registration rate of each caller |
-//! | `suspension` | suspends names |
+//! | `suspension`, `callers` | suspend names and callers |
 //! | `rotation` | rotates the key that signs cards |
 //! | `directory` | looks up and lists cards |
 //! | `access` | tells the Worker which keys and callers to accept |
@@ -19,6 +19,7 @@
 //! A name or key is assigned permanently: a card never expires and never changes.
 
 mod access;
+mod callers;
 pub mod configuration;
 mod directory;
 mod failure;
@@ -46,6 +47,7 @@ use rotation::Signers;
 use std::cell::RefCell;
 
 pub use access::ACCESS_METHOD;
+pub use callers::SUSPENDED_CALLERS_MAX;
 pub use configuration::{AdmissionToken, AdmissionTokenError, NamePolicy, RegistryConfiguration};
 pub use directory::LIST_PAGE_LENGTH;
 pub use name_token::TOKEN_LIFETIME_SECONDS_DEFAULT;

@@ -52,6 +52,7 @@ const TABLES: &[&str] = &[
     ) WITHOUT ROWID",
     "CREATE INDEX IF NOT EXISTS name_token_by_expiry ON name_token (expires_seconds)",
     "CREATE TABLE IF NOT EXISTS suspension (agent_name TEXT NOT NULL PRIMARY KEY) WITHOUT ROWID",
+    crate::callers::TABLE,
     "CREATE TABLE IF NOT EXISTS registration_rate (
         caller TEXT NOT NULL PRIMARY KEY,
         earned BLOB NOT NULL

@@ -89,6 +89,18 @@ pub trait Sql {
         }
     }
 
+    /// The size of the database's pages that are in use, in bytes.
+    ///
+    /// # Errors
+    /// As [`Sql::query`].
+    fn size_bytes(&self) -> Result<u64, SqlError> {
+        let statement = "SELECT (page_count - freelist_count) * page_size \
+             FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
+        self.query(statement, &[])?
+            .first()
+            .map_or(Ok(0), |row| row.unsigned(0))
+    }
+
     /// Counts the rows written since the database was opened, including index rows, as a Durable Object is billed.
     fn rows_written(&self) -> u64;
 }

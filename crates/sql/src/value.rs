@@ -112,6 +112,12 @@ impl Row {
         Self(columns)
     }
 
+    /// The values of all columns, in order.
+    #[must_use]
+    pub fn into_values(self) -> Vec<Value> {
+        self.0
+    }
+
     fn column(&self, column: usize, expected: &'static str) -> Result<&Value, SqlError> {
         self.0.get(column).ok_or(SqlError::Shape {
             column,

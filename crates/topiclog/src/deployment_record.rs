@@ -158,7 +158,7 @@ fn propose(platform: &impl Platform, configuration: &Configuration) -> Deploymen
     }
 }
 
-fn mint_router_instance(platform: &impl Platform) -> String {
+pub(crate) fn mint_router_instance(platform: &impl Platform) -> String {
     let mut bytes = [0; ROUTER_INSTANCE_BYTES];
     platform.random(&mut bytes);
     to_router_instance(&bytes)
@@ -208,6 +208,18 @@ fn check(record: &DeploymentRecord, configuration: &Configuration) -> Result<(),
         ));
     }
     Ok(())
+}
+
+/// Changes the Router instance in a restored database. An object without a record fetches it later, as usual.
+pub(crate) fn replace_router_instance(sql: &impl Sql, router_instance: &str) -> Result<(), SqlError> {
+    let Some(mut record) = load(sql)? else {
+        return Ok(());
+    };
+    router_instance.clone_into(&mut record.router_instance);
+    sql.execute(
+        "UPDATE deployment_record SET record = ?",
+        &[record.encode_to_vec().into()],
+    )
 }
 
 fn load(sql: &impl Sql) -> Result<Option<DeploymentRecord>, SqlError> {

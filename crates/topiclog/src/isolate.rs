@@ -9,6 +9,7 @@ use conclave_identity::StateCache;
 
 use crate::{
     Configuration,
+    activity::Activity,
     callers::Callers,
     chains::{Chains, NoChains},
 };
@@ -20,6 +21,7 @@ const STATE_CACHE_BYTES: usize = 8 << 20;
 #[derive(Debug)]
 pub struct Isolate {
     callers: OnceCell<Rc<RefCell<Callers>>>,
+    activity: Activity,
     states: RefCell<StateCache>,
     chains: Rc<dyn Chains>,
 }
@@ -30,6 +32,7 @@ impl Isolate {
     pub fn new(chains: Rc<dyn Chains>) -> Self {
         Self {
             callers: OnceCell::new(),
+            activity: Activity::default(),
             states: RefCell::new(StateCache::new(STATE_CACHE_BYTES)),
             chains,
         }
@@ -44,6 +47,12 @@ impl Isolate {
     #[must_use]
     pub const fn states(&self) -> &RefCell<StateCache> {
         &self.states
+    }
+
+    /// Returns the counts for the metrics.
+    #[must_use]
+    pub const fn activity(&self) -> &Activity {
+        &self.activity
     }
 
     /// Returns the deployment's chains.

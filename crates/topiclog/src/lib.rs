@@ -14,20 +14,25 @@
 //! - [`session`]: a client's stream, run by the Worker over message streams to the shards;
 //! - [`shard`]: the object that stores and orders topics;
 //! - [`sequencer`]: the object that allocates sequence ids;
+//! - [`host`]: runs an object, and backs up and restores its database; [`command`]: the operator's requests;
+//! - [`activity`]: counts events for the metrics;
 //! - [`routing`]: maps topics to shards;
 //! - [`deployment_record`]: the settings that are fixed when a deployment is created;
 //! - [`placement`]: selects the shards for a publish;
 //! - `keys`: the keys for handles and identifiers;
 //! - [`answer`]: how objects answer calls.
 
+pub mod activity;
 pub mod answer;
 pub mod backend;
 mod callers;
 pub mod chain_routes;
 pub mod chains;
+pub mod command;
 pub mod configuration;
 pub mod deployment_record;
 pub mod evm;
+pub mod host;
 pub mod isolate;
 mod keys;
 mod meta;

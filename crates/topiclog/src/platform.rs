@@ -5,6 +5,7 @@
 //! single-threaded: futures are not `Send`, and state lives in cells.
 
 use std::{
+    fmt,
     future::Future,
     task::{Context, Poll},
 };
@@ -23,6 +24,27 @@ pub enum ObjectName {
     Shard(u32),
     /// Registers agents.
     Registry,
+}
+
+impl ObjectName {
+    /// The object that acts as the Sequencer of `shard_count` shards.
+    pub(crate) const fn sequencer(shard_count: u32) -> Self {
+        match shard_count {
+            1 => Self::Shard(0),
+            _ => Self::Sequencer,
+        }
+    }
+}
+
+/// The name under which the object is stored and backed up. It must never change.
+impl fmt::Display for ObjectName {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Sequencer => out.write_str("sequencer"),
+            Self::Shard(index) => write!(out, "shard-{index}"),
+            Self::Registry => out.write_str("registry"),
+        }
+    }
 }
 
 /// A transport failure in a call to an object. Application errors are encoded in the answer instead.
@@ -157,7 +179,7 @@ pub trait ObjectPlatform: Platform {
     /// When the writes were lost; the object is about to be restarted.
     async fn sync(&self) -> Result<(), CallError>;
 
-    /// Schedules [`crate::Shard::alarm`] (or the Sequencer's) for `at_ms` since the Unix epoch, unless an earlier alarm
+    /// Schedules [`crate::host::Host::alarm`] for `at_ms` since the Unix epoch, unless an earlier alarm
     /// is set. The alarm may run late or more than once, but runs at least once.
     fn set_alarm(&self, at_ms: u64);
 

@@ -2,6 +2,7 @@
 //!
 //! Applied versions are recorded in a table, because a Durable Object does not support `user_version`.
 
+use conclave_grpc_web::Status;
 use conclave_sql::{Sql, SqlError};
 
 /// Why an object cannot be opened.
@@ -28,14 +29,10 @@ pub enum OpenError {
     },
 }
 
-impl OpenError {
-    /// Encodes the answer for calls to an object that failed to open: UNAVAILABLE, with the reason.
-    #[must_use]
-    pub fn answer(&self) -> Vec<u8> {
-        crate::answer::encode(
-            Err(conclave_grpc_web::Status::unavailable(self.to_string())),
-            None,
-        )
+/// Calls to an object that failed to open get UNAVAILABLE, with the reason.
+impl From<OpenError> for Status {
+    fn from(error: OpenError) -> Self {
+        Self::unavailable(error.to_string())
     }
 }
 

@@ -7,6 +7,7 @@
 use std::fmt::{self, Display, Write as _};
 
 use conclave_limits::LimitCounters;
+use conclave_topiclog::activity::{Count, Family};
 
 use crate::telemetry::{
     Counters,
@@ -32,6 +33,12 @@ pub struct Gauges {
     pub last_sequence_id: Option<u64>,
     /// The closed allocation boundary of the deployment (API-203), when it is known.
     pub closed_boundary: Option<u64>,
+    /// The bytes that each shard stores, by shard number. `None` if the shard did not answer.
+    pub shard_bytes: Vec<Option<u64>>,
+    /// The most bytes that one shard can store.
+    pub shard_capacity_bytes: u64,
+    /// The publishes, streams and wallet verifications of this process.
+    pub activity: Vec<Count>,
 }
 
 /// Formats all metrics as Prometheus text.
@@ -40,6 +47,8 @@ pub fn exposition(counters: &Counters, gauges: &Gauges) -> String {
     let mut text = Text(String::new());
     gauges_of_process(&mut text, gauges);
     gauges_of_deployment(&mut text, gauges);
+    shards(&mut text, gauges);
+    activity(&mut text, &gauges.activity);
     routes(&mut text, &counters.routes);
     if !counters.rejections.is_empty() {
         text.family(
@@ -126,6 +135,74 @@ fn gauges_of_deployment(text: &mut Text, gauges: &Gauges) {
         if let Some(value) = value {
             text.family(name, "gauge", help);
             text.sample(name, &[], value);
+        }
+    }
+}
+
+fn shards(text: &mut Text, gauges: &Gauges) {
+    let name = "conclave_shard_capacity_bytes";
+    text.family(name, "gauge", "The most bytes that one shard can store.");
+    text.sample(name, &[], gauges.shard_capacity_bytes);
+    let name = "conclave_shard_up";
+    text.family(name, "gauge", "1 if the shard reported its size.");
+    for (shard, bytes) in gauges.shard_bytes.iter().enumerate() {
+        text.sample(name, &[("shard", &shard.to_string())], u8::from(bytes.is_some()));
+    }
+    let name = "conclave_shard_storage_bytes";
+    text.family(name, "gauge", "The size of the shard's database.");
+    for (shard, bytes) in gauges.shard_bytes.iter().enumerate() {
+        if let Some(bytes) = bytes {
+            text.sample(name, &[("shard", &shard.to_string())], bytes);
+        }
+    }
+}
+
+/// Each family with its name, type, label and help text.
+const ACTIVITY_FAMILIES: [(Family, &str, &str, &str, &str); 5] = [
+    (
+        Family::PublishEnvelopes,
+        "xmtp_publish_envelopes_total",
+        "counter",
+        "outcome",
+        "Envelopes in publishes, by outcome.",
+    ),
+    (
+        Family::PublishRejections,
+        "xmtp_publish_rejections_total",
+        "counter",
+        "reason",
+        "Invalid publishes, by reason.",
+    ),
+    (
+        Family::StreamSessions,
+        "xmtp_stream_sessions",
+        "gauge",
+        "kind",
+        "Open streams, by kind.",
+    ),
+    (
+        Family::StreamsEnded,
+        "xmtp_stream_ended_total",
+        "counter",
+        "reason",
+        "Ended streams, by reason.",
+    ),
+    (
+        Family::WalletVerifications,
+        "xmtp_scw_verifications_total",
+        "counter",
+        "result",
+        "Checked signatures of smart contract wallets, by result.",
+    ),
+];
+
+fn activity(text: &mut Text, counts: &[Count]) {
+    for (family, name, kind, label, help) in ACTIVITY_FAMILIES {
+        for (place, count) in counts.iter().filter(|count| count.family == family).enumerate() {
+            if place == 0 {
+                text.family(name, kind, help);
+            }
+            text.sample(name, &[(label, count.label)], count.value);
         }
     }
 }
@@ -296,6 +373,7 @@ mod tests {
             counting_since_seconds: 1_800_000_000,
             last_sequence_id: Some(9),
             closed_boundary: None,
+            ..Gauges::default()
         };
         let text = exposition(&busy(), &gauges);
         let route = r#"grpc_service="xmtp.backend.v1.QueryService",grpc_method="Query",grpc_type="unary""#;

@@ -6,7 +6,7 @@ use super::{
     bugs::Bug,
     faults::Fault,
     object::Object,
-    run::{Program, Work},
+    run::Work,
     world::{MILLI_NS, World},
 };
 
@@ -62,17 +62,13 @@ impl Object {
             if attempt > 0 {
                 world.sleep_ms(2_000 << attempt).await;
             }
-            let Ok(run) = self.open(world) else { continue };
+            let run = self.open(world);
             run.view.alarm_fires();
             let program = run.program();
             let gate = Rc::clone(&run);
             let work = async move {
-                match program {
-                    Some(Program::Shard(shard)) => shard.alarm().await,
-                    Some(Program::Sequencer(sequencer)) => sequencer.alarm().await,
-                    _ => {}
-                }
-                gate.wait_until_durable().await.is_ok()
+                let Some(host) = program else { return false };
+                host.alarm().await.is_ok() && gate.wait_until_durable().await.is_ok()
             };
             if self.guard(world, &run, Work::Request, work).await == Some(true) {
                 return;

@@ -108,11 +108,7 @@ impl Platform for Worker {
     async fn connect(&self, shard: u32) -> Result<Connection, CallError> {
         self.world.travel().await;
         let object = self.world.object(ObjectName::Shard(shard));
-        let (socket, pipe) = object
-            .connect(&self.world)
-            .map_err(|error| CallError::OutcomeUnknown {
-                reason: error.to_string(),
-            })?;
+        let (socket, pipe) = object.connect(&self.world);
         Ok(Connection {
             world: Rc::clone(&self.world),
             object,

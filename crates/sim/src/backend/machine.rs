@@ -65,8 +65,13 @@ impl Platform for Machine {
         panic!("objects open no streams")
     }
 
-    async fn delay(&self, _milliseconds: u32) {
-        panic!("objects wait for no timer")
+    async fn delay(&self, milliseconds: u32) {
+        let pause_ms = conclave_topiclog::host::pause_ms_max(self.world.configuration().shard_count);
+        assert_eq!(
+            milliseconds, pause_ms,
+            "an object's only timer ends the pause of a backup"
+        );
+        self.world.sleep_ms(milliseconds.into()).await;
     }
 
     fn spawn(&self, task: impl Future<Output = ()> + 'static) {

@@ -11,9 +11,8 @@ use std::{
 };
 
 use conclave_topiclog::{
-    Sequencer, Shard, answer,
+    host::Host,
     platform::{ObjectName, SocketId},
-    storage::OpenError,
 };
 use futures_channel::oneshot;
 
@@ -23,7 +22,7 @@ use super::{
     life::Life,
     machine::Machine,
     pipe::Pipe,
-    run::{Program, Run, Work},
+    run::{Run, Work},
     storage::Disk,
     world::{MILLI_NS, World},
 };
@@ -65,23 +64,15 @@ impl Object {
     ) -> oneshot::Receiver<Vec<u8>> {
         let (sender, receiver) = oneshot::channel();
         let method = method.to_owned();
-        match self.open(world) {
-            Err(error) => drop(sender.send(error.answer())),
-            Ok(run) => {
-                let (gate, gate_world) = (Rc::clone(&run), Rc::clone(world));
-                self.start(world, &run, Work::Request, async move {
-                    let answer = match gate.program() {
-                        Some(Program::Shard(shard)) => shard.handle(&method, request.into()).await,
-                        Some(Program::Sequencer(sequencer)) => sequencer.handle(&method, &request).await,
-                        Some(Program::Registry) => answer::encode(Ok(request), None),
-                        None => return,
-                    };
-                    if gate.pass_gate(&gate_world).await.is_ok() {
-                        let _ = sender.send(answer);
-                    }
-                });
+        let run = self.open(world);
+        let (gate, gate_world) = (Rc::clone(&run), Rc::clone(world));
+        self.start(world, &run, Work::Request, async move {
+            let Some(host) = gate.program() else { return };
+            let answer = host.call(&method, request.into()).await;
+            if gate.pass_gate(&gate_world).await.is_ok() {
+                let _ = sender.send(answer);
             }
-        }
+        });
         receiver
     }
 
@@ -180,9 +171,9 @@ impl Object {
     }
 
     /// Returns the current run, starting one if necessary.
-    pub(super) fn open(self: &Rc<Self>, world: &Rc<World>) -> Result<Rc<Run>, OpenError> {
+    pub(super) fn open(self: &Rc<Self>, world: &Rc<World>) -> Rc<Run> {
         if let Some(run) = self.run.borrow().clone() {
-            return Ok(run);
+            return run;
         }
         let steps = Rc::downgrade(world);
         let view = self.disk.begin_run(Rc::new(move || {
@@ -199,16 +190,16 @@ impl Object {
             gated: RefCell::default(),
         });
         let machine = Machine::new(Rc::clone(world), Rc::clone(self), Rc::clone(&run));
-        let configuration = world.configuration();
-        let program = match self.name {
-            ObjectName::Shard(index) => Program::Shard(Shard::open(machine, index, configuration)?),
-            ObjectName::Sequencer => Program::Sequencer(Sequencer::open(machine, configuration)?),
-            ObjectName::Registry => Program::Registry,
-        };
-        *run.program.borrow_mut() = Some(program);
+        // The simulated Registry answers every call with its request.
+        let host = Host::new(machine, self.name, world.configuration(), |_| {
+            Ok(Rc::new(|_, request| Ok(request.into())))
+        });
+        // After a failure, each call tries again and gets the error.
+        let _ = host.open();
+        *run.program.borrow_mut() = Some(Rc::new(host));
         *self.run.borrow_mut() = Some(Rc::clone(&run));
         self.flush_soon(world, &run);
-        Ok(run)
+        run
     }
 
     /// Crashes the object, which loses its memory and its non-durable writes. Its streams close, but may survive if no
@@ -252,11 +243,8 @@ impl Object {
         self.close_sockets();
         run.view.detach();
         let lasts_ms = world.random.between(0, 5_000);
-        let (object, ending) = (Rc::clone(self), Rc::clone(world));
-        if object.open(world).is_err() {
-            run.end();
-            return;
-        }
+        let ending = Rc::clone(world);
+        self.open(world);
         world.executor.spawn(async move {
             ending.sleep_ms(lasts_ms).await;
             run.end();

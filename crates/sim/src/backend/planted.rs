@@ -129,7 +129,11 @@ async fn split(world: &Rc<World>, to: ObjectName, request: &[u8]) -> Option<Vec<
         }
     }
     Some(answer::encode(
-        Ok(StoreResponse { receipts }.encode_to_vec()),
+        Ok(StoreResponse {
+            receipts,
+            new_envelopes: 0,
+        }
+        .encode_to_vec()),
         None,
     ))
 }

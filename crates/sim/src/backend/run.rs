@@ -8,7 +8,7 @@ use std::{
     task::{Poll, Waker},
 };
 
-use conclave_topiclog::{Sequencer, Shard, platform::SocketId};
+use conclave_topiclog::{host::Host, platform::SocketId};
 
 use super::{bugs::Bug, life::Life, machine::Machine, storage::View, world::World};
 
@@ -28,13 +28,7 @@ pub(super) struct Run {
 }
 
 /// The code that an object runs.
-#[derive(Clone)]
-pub(super) enum Program {
-    Shard(Rc<Shard<Machine>>),
-    Sequencer(Rc<Sequencer<Machine>>),
-    /// Answers every call with its request.
-    Registry,
-}
+pub(super) type Program = Rc<Host<Machine>>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Work {

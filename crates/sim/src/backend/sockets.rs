@@ -2,13 +2,13 @@
 
 use std::rc::Rc;
 
-use conclave_topiclog::{platform::SocketId, storage::OpenError};
+use conclave_topiclog::platform::SocketId;
 
 use super::{
     bugs::Bug,
     object::Object,
     pipe::Pipe,
-    run::{Program, Run, Work},
+    run::{Run, Work},
     world::World,
 };
 
@@ -67,31 +67,31 @@ impl Object {
     }
 
     /// Accepts a stream.
-    pub(super) fn connect(self: &Rc<Self>, world: &Rc<World>) -> Result<(SocketId, Rc<Pipe>), OpenError> {
-        let run = self.open(world)?;
+    pub(super) fn connect(self: &Rc<Self>, world: &Rc<World>) -> (SocketId, Rc<Pipe>) {
+        let run = self.open(world);
         let socket = SocketId(world.next_socket());
         let pipe = Rc::new(Pipe::default());
         self.sockets.borrow_mut().insert(socket, Rc::clone(&pipe));
-        if let Some(Program::Shard(shard)) = run.program() {
-            shard.opened(socket);
+        if let Some(host) = run.program() {
+            host.opened(socket);
         }
-        Ok((socket, pipe))
+        (socket, pipe)
     }
 
     /// The other end closed a stream.
     pub(super) fn disconnect(&self, socket: SocketId) {
         self.sockets.borrow_mut().remove(&socket);
         let run = self.run.borrow().clone();
-        if let Some(Program::Shard(shard)) = run.and_then(|run| run.program()) {
-            shard.closed(socket);
+        if let Some(host) = run.and_then(|run| run.program()) {
+            host.closed(socket);
         }
     }
 
     /// Handles one message of a stream to completion.
     pub(super) async fn receive(self: &Rc<Self>, world: &Rc<World>, socket: SocketId, message: Vec<u8>) {
-        let Ok(run) = self.open(world) else { return };
-        if let Some(Program::Shard(shard)) = run.program() {
-            let work = async move { shard.message(socket, message.into()).await };
+        let run = self.open(world);
+        if let Some(host) = run.program() {
+            let work = async move { host.message(socket, message.into()).await };
             self.guard(world, &run, Work::Request, work).await;
         }
     }

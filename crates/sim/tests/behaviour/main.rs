@@ -1,6 +1,7 @@
 //! Tests the backend through its RPCs on a deterministic platform, with one shard and with four.
 
 mod associations;
+mod backup;
 mod boundary;
 mod catch_up;
 mod client;
@@ -10,9 +11,12 @@ mod handles;
 mod identities;
 mod inboxes;
 mod key_packages;
+mod metrics;
+mod operator;
 mod publish;
 mod publish_faults;
 mod query;
+mod restore;
 mod retention;
 mod services;
 mod spanning;

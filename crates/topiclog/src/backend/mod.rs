@@ -7,6 +7,7 @@
 //! - `wallets`: VerifySmartContractWalletSignatures;
 //! - [`notification`]: push and attachments, which are not supported;
 //! - [`registry`]: adds the caller to requests for the Registry;
+//! - `operator`: the operator's commands;
 //! - [`health`]: the health protocol;
 //! - [`streams`]: opens streams;
 //! - [`routes`]: maps paths to RPCs.
@@ -17,6 +18,7 @@ mod health;
 mod histories;
 mod inboxes;
 mod notification;
+mod operator;
 mod publish;
 mod publish_cost;
 mod query;
@@ -143,7 +145,10 @@ impl<P: Platform> Backend<P> {
     ) -> Result<StreamSession<P>, Status> {
         self.check_wire_length(wire_length.max(message.len()))?;
         match routes::find(path) {
-            Some(Route::SubscribeStatic) => self.subscribe_static(message, context).await,
+            Some(Route::SubscribeStatic) => {
+                let session = self.subscribe_static(message, context).await?;
+                Ok(session.counted(self.isolate.activity().stream_opened("static")))
+            }
             Some(Route::HealthWatch) => self.watch_health(message, context),
             _ => Err(routes::not_served(path)),
         }
@@ -160,7 +165,13 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<(StreamSession<P>, Requests<P>), Status> {
         match routes::find(path) {
-            Some(Route::Subscribe) => self.subscribe(context).await,
+            Some(Route::Subscribe) => {
+                let (session, requests) = self.subscribe(context).await?;
+                Ok((
+                    session.counted(self.isolate.activity().stream_opened("bidi")),
+                    requests,
+                ))
+            }
             _ => Err(routes::not_served(path)),
         }
     }
@@ -229,10 +240,7 @@ impl<P: Platform> Backend<P> {
 
     /// Returns the object that acts as the Sequencer.
     fn sequencer(&self) -> ObjectName {
-        match self.configuration.shard_count {
-            1 => ObjectName::Shard(0),
-            _ => ObjectName::Sequencer,
-        }
+        ObjectName::sequencer(self.configuration.shard_count)
     }
 
     /// Calls an object and caches the Router instance from its answer.

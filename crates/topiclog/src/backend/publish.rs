@@ -21,6 +21,20 @@ use crate::{
 
 impl<P: Platform> Backend<P> {
     pub(super) async fn publish(&self, message: Bytes, context: &CallContext) -> Result<Vec<u8>, Status> {
+        let envelopes = publish_cost::count_envelopes(&message).unwrap_or(0);
+        let result = self.admit_and_store(message, context).await;
+        self.isolate
+            .activity()
+            .published(envelopes, result.as_ref().map(|(_, stored)| *stored));
+        result.map(|(response, _)| response.encode_to_vec())
+    }
+
+    /// Returns the response and the number of new envelopes.
+    async fn admit_and_store(
+        &self,
+        message: Bytes,
+        context: &CallContext,
+    ) -> Result<(wire::PublishResponse, u32), Status> {
         let meter = self.meter(&context.caller);
         publish_cost::refuse_early(&meter, &message)?;
         let (publish, failure) = AdmittedPublish::decode_prefix(message, &self.configuration.limits);
@@ -44,7 +58,7 @@ impl<P: Platform> Backend<P> {
             callers: context.caller.charged().map(|id| id.to_string()).collect(),
         };
         if request.envelopes.is_empty() && request.expected_router_instance.is_none() {
-            return Ok(wire::PublishResponse::default().encode_to_vec());
+            return Ok((wire::PublishResponse::default(), 0));
         }
         let answer = self
             .call(
@@ -54,9 +68,12 @@ impl<P: Platform> Backend<P> {
                 context,
             )
             .await?;
-        let StoreResponse { receipts } = decode_message(answer)?;
+        let StoreResponse {
+            receipts,
+            new_envelopes,
+        } = decode_message(answer)?;
         metas(&publish, &receipts)
-            .map(|envelope_metas| wire::PublishResponse { envelope_metas }.encode_to_vec())
+            .map(|envelope_metas| (wire::PublishResponse { envelope_metas }, new_envelopes))
     }
 
     /// Returns the error with the lowest index: `failure`, unless an earlier envelope fails validation (API-223). An

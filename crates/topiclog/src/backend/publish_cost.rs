@@ -23,7 +23,8 @@ pub(super) fn refuse_early(meter: &Meter, request: &[u8]) -> Result<(), Status> 
     }
 }
 
-fn count_envelopes(mut request: &[u8]) -> Option<usize> {
+/// Counts the envelopes without parsing them. `None` if the request is malformed or has too many fields.
+pub(super) fn count_envelopes(mut request: &[u8]) -> Option<usize> {
     let mut count = 0;
     for _ in 0..=FIELDS_MAX {
         if request.is_empty() {

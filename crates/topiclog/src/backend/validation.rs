@@ -252,6 +252,11 @@ impl<P: Platform> Backend<P> {
             .chains()
             .admit(&questions, self.call_deadline_ms(context));
         let verdicts = verdicts.await;
+        for verdict in &verdicts {
+            let is_valid =
+                (*verdict != WalletVerdict::Unavailable).then_some(*verdict == WalletVerdict::Valid);
+            self.isolate.activity().wallet_checked(is_valid);
+        }
         questions.into_iter().cloned().zip(verdicts).collect()
     }
 

@@ -40,8 +40,14 @@ impl<P: Platform> Backend<P> {
             .isolate
             .chains()
             .verify(&questions, self.call_deadline_ms(context))
-            .await
-            .map_err(|outage| Status::unavailable(outage.to_string()))?;
+            .await;
+        for place in 0..questions.len() {
+            let verdict = verdicts.as_ref().ok().and_then(|verdicts| verdicts.get(place));
+            self.isolate
+                .activity()
+                .wallet_checked(verdict.map(|verdict| verdict.is_valid));
+        }
+        let verdicts = verdicts.map_err(|outage| Status::unavailable(outage.to_string()))?;
         let responses = verdicts.into_iter().map(|verdict| Response {
             is_valid: verdict.is_valid,
             block_number: Some(verdict.block_number),

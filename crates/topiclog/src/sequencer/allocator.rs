@@ -253,6 +253,22 @@ impl Allocator {
     }
 }
 
+/// How many ids a restore skips, in case the lost deployment used them after the backup. That covers a million restarts of
+/// its Sequencer, and leaves room for 8,000 restores.
+const RESTORE_GAP: u64 = 1 << 40;
+
+/// Returns the stored high-water mark, or 0 if no id was allocated.
+pub(crate) fn stored_mark(sql: &impl Sql) -> Result<u64, SqlError> {
+    let rows = sql.query("SELECT mark FROM sequencer", &[])?;
+    rows.first().map_or(Ok(0), |row| row.unsigned(0))
+}
+
+/// Raises the mark of a restored database, so that a cursor from before the restore skips no new envelope.
+pub(crate) fn skip_lost_ids(sql: &impl Sql, mark_before_restore: u64) -> Result<(), SqlError> {
+    let mark = mark_before_restore.max(stored_mark(sql)? + RESTORE_GAP);
+    Allocator::open(sql, 0)?.persist(sql, mark)
+}
+
 #[cfg(test)]
 #[path = "allocator_tests.rs"]
 mod tests;

@@ -68,9 +68,6 @@ impl<P: ObjectPlatform> Sequencer<P> {
         answer::finish(result, self.deployment_record.router_instance().as_deref())
     }
 
-    /// Does nothing, because the Sequencer sets no alarms.
-    pub async fn alarm(self: Rc<Self>) {}
-
     async fn dispatch(&self, method: &str, request: &[u8]) -> Result<Encoded, Status> {
         Ok(match method {
             "allocate" => Encoded::of(&self.allocate(decode_message(request)?).await?),

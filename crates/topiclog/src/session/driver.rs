@@ -106,7 +106,8 @@ pub(crate) fn open_bidirectional<P: Platform>(
     charges: Charges,
     deadline_ms: Option<u32>,
 ) -> Result<(StreamSession<P>, Requests<P>), Status> {
-    let session = Session::new_bidirectional(configuration, routing, platform.now_ns())?;
+    let mut session = Session::new_bidirectional(configuration, routing, platform.now_ns())?;
+    session.router_instance.clone_from(&router_instance);
     let driver = start(platform, session, charges, configuration, deadline_ms);
     let requests = Requests {
         shared: Rc::downgrade(&driver.shared),

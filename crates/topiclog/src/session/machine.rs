@@ -247,7 +247,7 @@ impl Session {
         if !self.has_room_for_requests() || self.updates.is_ending {
             return Ok(true);
         }
-        Err(Status::deadline_exceeded("the client does not answer a Ping"))
+        Err(Status::deadline_exceeded(super::NO_PONG))
     }
 
     /// Checks for stalled shards and a stalled client. Called every [`PATIENCE_MS`].
@@ -354,6 +354,7 @@ fn take_token(bucket: &mut Bucket, kind: &str, now_ns: u64) -> Result<(), Status
         return Ok(());
     }
     Err(Status::resource_exhausted(format!(
-        "more {kind} frames came than the stream may get"
+        "more {kind} {}",
+        super::TOO_MANY_FRAMES
     )))
 }

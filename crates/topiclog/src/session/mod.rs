@@ -29,10 +29,15 @@ use std::{fmt, future::poll_fn, pin::Pin};
 use conclave_grpc_web::Status;
 use futures_util::stream::{Stream, StreamExt as _};
 
-use crate::platform::Platform;
+use crate::{activity::OpenStream, platform::Platform};
 pub(crate) use charges::Charges;
 pub use driver::Requests;
 pub(crate) use driver::{open_bidirectional, open_static};
+
+// The ends of error messages by which the metrics tell why a stream ended.
+pub(crate) const NOT_READING: &str = "the client does not read what is delivered";
+pub(crate) const NO_PONG: &str = "the client does not answer a Ping";
+pub(crate) const TOO_MANY_FRAMES: &str = "frames came than the stream may get";
 
 /// A source of frames other than shards, such as the health Watch.
 pub(crate) type Frames = Pin<Box<dyn Stream<Item = Result<Vec<u8>, Status>>>>;
@@ -40,6 +45,7 @@ pub(crate) type Frames = Pin<Box<dyn Stream<Item = Result<Vec<u8>, Status>>>>;
 /// A running stream. Dropping it closes all its shard connections immediately.
 pub struct StreamSession<P: Platform> {
     source: Source<P>,
+    count: Option<OpenStream>,
     router_instance: Option<String>,
 }
 
@@ -52,6 +58,7 @@ impl<P: Platform> StreamSession<P> {
     fn over_shards(driver: driver::Driver<P>, router_instance: Option<String>) -> Self {
         Self {
             source: Source::Shards(driver),
+            count: None,
             router_instance,
         }
     }
@@ -59,8 +66,15 @@ impl<P: Platform> StreamSession<P> {
     pub(crate) fn over_frames(frames: Frames, router_instance: Option<String>) -> Self {
         Self {
             source: Source::Frames(frames),
+            count: None,
             router_instance,
         }
+    }
+
+    /// Includes this stream in the metrics.
+    pub(crate) fn counted(mut self, count: OpenStream) -> Self {
+        self.count = Some(count);
+        self
     }
 
     /// The value of the response header `conclave-router-instance`, where one is known.
@@ -81,10 +95,14 @@ impl<P: Platform> StreamSession<P> {
     /// Yields the encoded response messages, then the error if there is one, then `None`. Cancelling the future loses
     /// no frame.
     pub async fn next(&mut self) -> Option<Result<Vec<u8>, Status>> {
-        match &mut self.source {
+        let next = match &mut self.source {
             Source::Shards(driver) => poll_fn(|context| driver.poll_next(context)).await,
             Source::Frames(frames) => frames.next().await,
+        };
+        if let (Some(Err(failure)), Some(count)) = (&next, &mut self.count) {
+            count.failed(failure);
         }
+        next
     }
 }
 

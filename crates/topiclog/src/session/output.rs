@@ -128,7 +128,7 @@ impl Output {
     /// Clears the queue and returns the error for a client that does not read.
     pub(super) fn give_up(&mut self) -> Status {
         self.clear();
-        Status::resource_exhausted("the client does not read what is delivered")
+        Status::resource_exhausted(super::NOT_READING)
     }
 
     /// Queues as many of a topic's envelopes as fit one frame, and returns their number.

@@ -62,7 +62,16 @@ impl Session {
     }
 
     pub(super) fn take_registered(&mut self, place: usize, registered: Registered) -> Result<(), Status> {
-        self.router_instance = Some(registered.router_instance);
+        // A stream without topics has no shard connection for a restore to close.
+        if *self
+            .router_instance
+            .get_or_insert_with(|| registered.router_instance.clone())
+            != registered.router_instance
+        {
+            return Err(Status::unavailable(
+                "the Router instance has changed since this stream opened",
+            ));
+        }
         let register = self
             .registrations
             .place_mut(place)

@@ -142,7 +142,10 @@ impl<P: ObjectPlatform> Shard<P> {
             let sequence_id = new_ids.get(&association.envelope).copied().unwrap_or(0);
             associations::write(self.platform.sql(), association, sequence_id)?;
         }
-        Ok(Ok(StoreResponse { receipts }))
+        Ok(Ok(StoreResponse {
+            receipts,
+            new_envelopes: new_ids.len() as u32,
+        }))
     }
 
     /// Writes the decision and local rows of a cross-shard publish. This is its commit point.

@@ -4,6 +4,7 @@
 //! - [`coordinate`], [`participate`]: the two sides of a cross-shard publish, using `decide`, `finish` and `prepared`;
 //! - `holds`, `conditions`: locks and precondition checks;
 //! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes;
+//! - `operator`: measures and deletes topics for the operator;
 //! - `ids`: requests sequence ids;
 //! - `read`, `joined`: read pages, newest envelopes and heads;
 //! - `lookup`, `associations`: find duplicates, and inboxes by identifier or handle;
@@ -24,6 +25,7 @@ mod holds;
 mod ids;
 mod joined;
 mod lookup;
+pub(crate) mod operator;
 pub mod participate;
 mod parts;
 mod prepared;
@@ -54,10 +56,13 @@ use crate::{
     deployment_record::{DeploymentRecordStore, Role},
     platform::{ObjectPlatform, SocketId},
     routing::Routing,
-    sequencer::operator,
+    sequencer::operator::status_of,
     status,
     storage::{self, OpenError},
 };
+
+/// The latest version of a shard's tables.
+pub(crate) const SCHEMA_VERSION: usize = schema::MIGRATIONS.len();
 
 /// One shard.
 #[derive(Debug)]
@@ -211,8 +216,7 @@ impl<P: ObjectPlatform> Shard<P> {
                 "the Sequencer answers for the status of several shards",
             ));
         }
-        self.ids
-            .with_local(|allocator| operator::status_of(&record, allocator))
+        self.ids.with_local(|allocator| status_of(&record, allocator))
     }
 }
 

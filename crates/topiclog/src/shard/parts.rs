@@ -95,10 +95,14 @@ pub(super) fn receipts(
             }
         }
     }
+    let new_envelopes = decided.map_or(0, |decided| (next - decided.first) as u32);
     receipts
         .into_iter()
         .collect::<Option<Vec<_>>>()
-        .map(|receipts| StoreResponse { receipts })
+        .map(|receipts| StoreResponse {
+            receipts,
+            new_envelopes,
+        })
         .ok_or_else(|| Status::internal("an envelope of a publish has no receipt"))
 }
 

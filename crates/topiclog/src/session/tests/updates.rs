@@ -82,7 +82,7 @@ fn an_update_over_several_shards_waits_for_every_one_of_them() {
         let registered = Registered {
             id: 1,
             heads,
-            router_instance: String::new(),
+            router_instance: "rti_x".to_owned(),
         };
         let message = FromShard {
             message: Some(Incoming::Registered(registered)),
@@ -288,7 +288,7 @@ fn topics_of_several_shards_take_turns_in_one_order() {
             Incoming::Registered(Registered {
                 id: 1,
                 heads,
-                router_instance: String::new(),
+                router_instance: "rti_x".to_owned(),
             }),
         );
     }

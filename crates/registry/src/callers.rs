@@ -1,0 +1,58 @@
+//! Suspends callers. The Worker learns of them from the access list, and refuses their calls.
+
+use conclave_grpc_web::Status;
+use conclave_limits::CallerId;
+use conclave_sql::Sql;
+
+use crate::{Registry, failure::Failure};
+
+pub(crate) const TABLE: &str =
+    "CREATE TABLE IF NOT EXISTS suspended_caller (caller TEXT NOT NULL PRIMARY KEY) WITHOUT ROWID";
+
+/// The most suspended callers. Every isolate keeps the list in memory.
+pub const SUSPENDED_CALLERS_MAX: u64 = 1_000;
+
+impl<S: Sql> Registry<S> {
+    /// Suspends `caller`. Returns `false` if it was suspended already.
+    ///
+    /// # Errors
+    /// `FAILED_PRECONDITION` if [`SUSPENDED_CALLERS_MAX`] callers are suspended, and `INTERNAL` if storage fails.
+    pub fn suspend_caller(&self, caller: &CallerId) -> Result<bool, Status> {
+        self.write(|| {
+            let is_new = self.exists(
+                "INSERT OR IGNORE INTO suspended_caller VALUES (?) RETURNING 1",
+                &[caller.as_str().into()],
+            )?;
+            if self.count("SELECT count(*) FROM suspended_caller")? > SUSPENDED_CALLERS_MAX {
+                let message = format!("at most {SUSPENDED_CALLERS_MAX} callers can be suspended");
+                return Err(Failure(Status::failed_precondition(message)));
+            }
+            Ok(is_new)
+        })
+    }
+
+    /// Ends the suspension of `caller`. Returns `false` if it was not suspended.
+    ///
+    /// # Errors
+    /// `INTERNAL` if storage fails.
+    pub fn resume_caller(&self, caller: &CallerId) -> Result<bool, Status> {
+        self.write(|| {
+            self.exists(
+                "DELETE FROM suspended_caller WHERE caller = ? RETURNING 1",
+                &[caller.as_str().into()],
+            )
+        })
+    }
+
+    /// The suspended callers as text, in alphabetical order.
+    ///
+    /// # Errors
+    /// `INTERNAL` if storage fails.
+    pub fn suspended_callers(&self) -> Result<Vec<String>, Status> {
+        let rows = self
+            .sql
+            .query("SELECT caller FROM suspended_caller ORDER BY 1", &[]);
+        rows.and_then(|rows| rows.iter().map(|row| row.text(0).map(str::to_owned)).collect())
+            .map_err(|error| Failure::from(error).into())
+    }
+}

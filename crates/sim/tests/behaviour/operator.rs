@@ -1,0 +1,198 @@
+//! Sends the operator's commands as the command line does, and tests those that measure and delete topics.
+
+use conclave_grpc_web::{Code, Status};
+use conclave_topiclog::{command::Body, platform::ObjectName};
+use serde_json::{Value, json};
+
+use crate::{
+    client::*,
+    world::{CallFate, World},
+};
+
+/// A backup in memory.
+pub(crate) struct Backup {
+    pub(crate) manifest: Value,
+    /// Each page names its object and its checksum.
+    pub(crate) pages: Vec<Body>,
+}
+
+impl World {
+    pub(crate) fn command(
+        &self,
+        command: &'static str,
+        request: Body,
+    ) -> impl Future<Output = Result<Body, Status>> + use<> {
+        let backend = self.client();
+        async move { backend.operate(command, &request).await }
+    }
+
+    pub(crate) fn operate(&self, command: &'static str, fields: &Value) -> Result<Value, Status> {
+        self.run(self.command(command, fields.clone().into()))
+            .map(|body| body.fields)
+    }
+
+    pub(crate) fn begin_backup(&self) -> Value {
+        self.operate("backup-begin", &Value::Null).expect("a snapshot")
+    }
+
+    /// Reads all pages and ends the backup. Runs `meanwhile` before each page.
+    pub(crate) fn copy(&self, manifest: Value, mut meanwhile: impl FnMut()) -> Result<Backup, Status> {
+        let mut pages = Vec::new();
+        for object in manifest["objects"].as_array().expect("objects") {
+            let mut request = json!({ "backup": manifest["backup"], "object": object, "cursor": "" });
+            while !request["cursor"].is_null() {
+                meanwhile();
+                let mut page = self.run(self.command("backup-page", request.clone().into()))?;
+                request["cursor"] = page.fields["cursor"].take();
+                page.fields["object"] = object.clone();
+                pages.push(page);
+            }
+        }
+        self.operate("backup-end", &manifest)?;
+        Ok(Backup { manifest, pages })
+    }
+
+    pub(crate) fn back_up(&self) -> Backup {
+        self.copy(self.begin_backup(), || {}).expect("a backup")
+    }
+
+    pub(crate) fn send_page(&self, restore: &Value, page: &Body) -> Result<(), Status> {
+        let mut page = page.clone();
+        page.fields["restore"] = restore["restore"].clone();
+        self.run(self.command("restore-page", page)).map(drop)
+    }
+
+    pub(crate) fn restore(&self, backup: &Backup) -> Result<(), Status> {
+        let restore = self.operate("restore-begin", &backup.manifest)?;
+        backup
+            .pages
+            .iter()
+            .try_for_each(|page| self.send_page(&restore, page))?;
+        self.operate("restore-finish", &restore).map(drop)
+    }
+}
+
+fn fill(world: &World, group: &GroupId, hundreds: u32) {
+    for hundred in 0..hundreds {
+        let envelopes = (0..100).map(|n| message(group, &format!("{hundred} {n}")));
+        world.publish(envelopes.collect()).expect("published");
+    }
+}
+
+fn named(group: &GroupId) -> Value {
+    json!({ "topic": hex::encode(group_topic(group)) })
+}
+
+#[test]
+fn a_topic_that_takes_several_calls_to_measure_is_reported_whole() {
+    let world = World::new(1);
+    for (n, hundreds) in [(1, 1), (2, 21), (3, 2)] {
+        fill(&world, &group(n), hundreds);
+    }
+    let mut request = json!({ "object": "shard-0", "limit": 1 });
+    request["cursor"] = world.operate("largest-topics", &request).expect("a step")["cursor"].take();
+    assert!(!request["cursor"].is_null());
+    let last = world.operate("largest-topics", &request).expect("a step");
+    let sum = world.run_sql(
+        ObjectName::Shard(0),
+        "SELECT sum(length(body)) FROM envelope WHERE topic_id = 2",
+    );
+    let expected =
+        json!([{ "topic": named(&group(2))["topic"], "envelopes": 2_100, "bytes": sum[0].integer(0).ok() }]);
+    assert_eq!((&last["topics"], &last["cursor"]), (&expected, &Value::Null));
+}
+
+#[test]
+fn deleting_a_topic_keeps_other_topics_and_later_envelopes() {
+    let world = World::new(1);
+    let other = world.say(&group(2), "other");
+    fill(&world, &group(1), 2);
+    let (mut request, mut later) = (named(&group(1)), Vec::new());
+    while later.is_empty() || !request["cursor"].is_null() {
+        request["cursor"] = world.operate("delete-topic", &request).expect("a step")["cursor"].take();
+        later.push(world.say(&group(1), &format!("later {}", later.len())));
+    }
+    assert_eq!(stored_ids(&world.read_all(&group_topic(&group(1)))), later);
+    assert_eq!(stored_ids(&world.read_all(&group_topic(&group(2)))), [other]);
+}
+
+#[test]
+fn a_deleted_topic_reads_as_empty_and_takes_the_publish_that_was_under_way() {
+    let world = World::new(4);
+    let topic = group_topic(&group(1));
+    world.say(&group(1), "old");
+    world.on_call(|_, method| {
+        if method == "allocate" {
+            CallFate::HoldAnswer
+        } else {
+            CallFate::Answer
+        }
+    });
+    let running = world.start(publish(&world.client(), vec![message(&group(1), "new")]));
+    world.settle();
+    world.operate("delete-topic", &named(&group(1))).expect("deleted");
+    assert_eq!(
+        world
+            .newest(std::slice::from_ref(&topic), true)
+            .expect("an answer")
+            .results,
+        []
+    );
+    let mut stream = world.subscribe(vec![query_of(&topic, 0)]).expect("a stream");
+    assert_eq!(world.frames(&mut stream).1, None);
+    world.let_answers_go();
+    let (frames, failure) = world.frames(&mut stream);
+    assert_eq!((frames.len(), failure), (1, None));
+    assert_eq!(
+        stored_ids(&world.read_all(&topic)),
+        ids(&running.take().expect("an answer").expect("published"))
+    );
+}
+
+#[test]
+fn a_bad_command_reaches_no_object() {
+    let world = World::new(4);
+    for (command, fields, code) in [
+        (
+            "delete-topic",
+            json!({ "topic": hex::encode([2; 33]) }),
+            Code::FailedPrecondition,
+        ),
+        ("delete-topic", json!({ "topic": "00" }), Code::InvalidArgument),
+        ("delete-topic", json!([7]), Code::InvalidArgument),
+        (
+            "backup-page",
+            json!({ "object": "shard-4" }),
+            Code::InvalidArgument,
+        ),
+        (
+            "restore-start",
+            json!({ "object": "shard-0" }),
+            Code::Unimplemented,
+        ),
+    ] {
+        assert_eq!(
+            world.operate(command, &fields).map_err(|status| status.code),
+            Err(code),
+            "{command} {fields}"
+        );
+    }
+    assert_eq!(world.all_calls(), 0);
+}
+
+#[test]
+fn the_status_reports_the_other_shards_while_one_is_unreachable() {
+    let world = World::new(4);
+    world.say(&group_on(&world, 1, 0), &"x".repeat(100_000));
+    world.on_call(|to, _| {
+        if to == ObjectName::Shard(2) {
+            CallFate::LoseRequest
+        } else {
+            CallFate::Answer
+        }
+    });
+    let status = world.operate("status", &Value::Null).expect("a status");
+    let shard = |number: usize| &status["objects"][1 + number];
+    assert!(shard(1)["bytes"].as_u64() > shard(0)["bytes"].as_u64().map(|empty| empty + 90_000));
+    assert_eq!([&shard(2)["state"], &shard(3)["state"]], ["failing", "serving"]);
+}

@@ -1,0 +1,201 @@
+//! Tests that a restore is all or nothing for callers, and that they can tell it has happened.
+
+use std::collections::BTreeSet;
+
+use conclave_grpc_web::{Code, Status};
+use conclave_topiclog::platform::ObjectName;
+use serde_json::json;
+
+use crate::{
+    client::*,
+    world::{CallFate, World},
+};
+
+fn say_everywhere(world: &World, text: &str) -> Vec<u64> {
+    let shards = 0..world.configuration().shard_count;
+    let envelopes = shards.map(|shard| message(&group_on(world, shard, 0), text));
+    ids(&world.publish(envelopes.collect()).expect("published"))
+}
+
+/// The number of envelopes on each shard that answers.
+fn counts(world: &World) -> Vec<usize> {
+    let read = |shard| world.query(vec![query_of(&group_topic(&group_on(world, shard, 0)), 0)], 10);
+    (0..world.configuration().shard_count)
+        .flat_map(read)
+        .map(|page| page.envelopes.len())
+        .collect()
+}
+
+fn code<T>(result: Result<T, Status>) -> Code {
+    result.map_or_else(|status| status.code, |_| Code::Ok)
+}
+
+#[test]
+fn a_restore_brings_back_the_envelopes_under_a_new_router_instance_and_reuses_no_id() {
+    for shards in [1, 4] {
+        let world = World::new(shards);
+        say_everywhere(&world, "kept");
+        let topic = group_topic(&group_on(&world, 0, 0));
+        let (kept, backup) = (world.read_all(&topic), world.back_up());
+        world.redeploy((*world.configuration()).clone());
+        let mut last = say_everywhere(&world, "lost");
+        let (lost, mut instances) = (last.clone(), vec![world.status().router_instance_id]);
+        let empty = World::new(shards);
+        for (target, is_same) in [(&world, true), (&world, true), (&empty, false)] {
+            target.restore(&backup).expect("restored");
+            assert_eq!(target.read_all(&topic), kept);
+            assert!(
+                target.alarm_in_ms(ObjectName::Shard(0)).is_some(),
+                "retention continues"
+            );
+            for old in &instances {
+                assert_eq!(
+                    code(target.publish_expecting(vec![message(&group(1), "x")], old)),
+                    Code::FailedPrecondition
+                );
+            }
+            instances.push(target.status().router_instance_id);
+            let stream = target.subscribe(vec![query_of(&topic, 0)]).expect("a stream");
+            assert_eq!(stream.router_instance(), instances.last().map(String::as_str));
+            let new = say_everywhere(target, "new");
+            assert!(new.first() > if is_same { last.last() } else { lost.last() });
+            last = new;
+        }
+    }
+}
+
+#[test]
+fn a_restore_that_breaks_off_at_any_call_mixes_no_states_and_can_run_again() {
+    let world = World::new(2);
+    say_everywhere(&world, "kept");
+    let backup = world.back_up();
+    for delivered in 0.. {
+        say_everywhere(&world, "lost");
+        let mut calls = 0;
+        world.on_call(move |_, method| {
+            calls += usize::from(method.starts_with("operator/"));
+            if calls > delivered {
+                CallFate::LoseRequest
+            } else {
+                CallFate::Answer
+            }
+        });
+        if world.restore(&backup).is_ok() {
+            assert!(delivered >= 16);
+            break;
+        }
+        world.without_faults();
+        world.redeploy((*world.configuration()).clone());
+        let seen = BTreeSet::from_iter(counts(&world));
+        assert!(
+            seen.len() <= 1 && !seen.contains(&0),
+            "after {delivered} calls: {seen:?}"
+        );
+        assert_eq!(
+            world.publish(vec![message(&group(1), "x")]).is_ok(),
+            delivered == 0
+        );
+        world.restore(&backup).expect("restored");
+        assert_eq!(counts(&world), [1, 1]);
+    }
+}
+
+#[test]
+fn every_step_of_a_backup_and_a_restore_may_arrive_twice() {
+    let world = World::new(2);
+    say_everywhere(&world, "kept");
+    world.on_call(|_, _| CallFate::Repeat);
+    let backup = world.back_up();
+    say_everywhere(&world, "lost");
+    world.restore(&backup).expect("restored");
+    assert_eq!(counts(&world), [1, 1]);
+}
+
+#[test]
+fn a_restore_ends_the_publishes_and_streams_that_began_before_it() {
+    let world = World::new(2);
+    say_everywhere(&world, "kept");
+    let (backup, group) = (world.back_up(), group_on(&world, 0, 0));
+    let topics = vec![query_of(&group_topic(&group), 0)];
+    let (mut stream, mut idle) = (world.subscribe(topics.clone()).expect("a stream"), world.duplex());
+    world.on_call(|_, method| {
+        if method == "allocate" {
+            CallFate::HoldAnswer
+        } else {
+            CallFate::Answer
+        }
+    });
+    let running = world.start(publish(&world.client(), vec![message(&group, "late")]));
+    world.settle();
+    world.restore(&backup).expect("restored");
+    world.let_answers_go();
+    world.settle();
+    assert_eq!(counts(&world), [1, 1]);
+    assert_eq!(running.take().map(code), Some(Code::Unavailable));
+    assert_eq!(
+        world.frames(&mut stream).1.map(|status| status.code),
+        Some(Code::Unavailable)
+    );
+    idle.update(1, topics, &[]);
+    assert_eq!(idle.frames(&world).1.map(code), Some(Code::Unavailable));
+}
+
+#[test]
+fn a_backup_that_does_not_fit_is_refused_before_anything_stops() {
+    let world = World::new(1);
+    let manifest = world.back_up().manifest;
+    for (field, value) in [
+        ("identifier", json!("other")),
+        ("shards", json!(2)),
+        ("schemaVersion", json!(1_000)),
+    ] {
+        let mut changed = manifest.clone();
+        changed[field] = value;
+        assert_eq!(
+            code(world.operate("restore-begin", &changed)),
+            Code::FailedPrecondition
+        );
+        say_everywhere(&world, field);
+    }
+}
+
+#[test]
+fn a_damaged_foreign_or_missing_page_is_refused() {
+    let world = World::new(1);
+    for letter in ["a", "b", "c"] {
+        say_everywhere(&world, &letter.repeat(600_000));
+    }
+    let (backup, other) = (world.back_up(), world.back_up());
+    let replaced = world.operate("restore-begin", &backup.manifest).expect("stopped");
+    let restore = world.operate("restore-begin", &backup.manifest).expect("stopped");
+    let (mut damaged, mut misplaced) = (backup.pages[0].clone(), backup.pages[0].clone());
+    damaged.data.truncate(100);
+    misplaced.fields["object"] = "registry".into();
+    assert_eq!(code(world.send_page(&restore, &damaged)), Code::DataLoss);
+    for page in [&misplaced, &other.pages[0], &backup.pages[1]] {
+        assert_eq!(code(world.send_page(&restore, page)), Code::InvalidArgument);
+    }
+    assert_eq!(code(world.send_page(&replaced, &backup.pages[0])), Code::Aborted);
+    for page in &backup.pages {
+        assert_eq!(
+            code(world.operate("restore-finish", &restore)),
+            Code::FailedPrecondition
+        );
+        assert!(counts(&world).is_empty());
+        world.send_page(&restore, page).expect("written");
+        world.crash(ObjectName::Shard(0));
+    }
+    world.operate("restore-finish", &restore).expect("finished");
+    assert_eq!(counts(&world), [3]);
+}
+
+#[test]
+fn a_shard_that_cannot_open_can_be_restored() {
+    let world = World::new(1);
+    say_everywhere(&world, "kept");
+    let backup = world.back_up();
+    world.run_sql(ObjectName::Shard(0), "DROP TABLE decision");
+    assert!(counts(&world).is_empty());
+    world.restore(&backup).expect("restored");
+    assert_eq!(counts(&world), [1]);
+}

@@ -1,0 +1,149 @@
+//! An object's part in a backup: pause and take a snapshot, resume, serve the pages, and discard the snapshot.
+//!
+//! The Worker resumes the objects only after all of them have paused. So no snapshot contains an effect of a write that
+//! another snapshot lacks. Together they are a state that a crash of all objects at one moment could leave, and the usual
+//! recovery finishes the publishes that were under way.
+
+use conclave_grpc_web::Status;
+use conclave_proto::conclave::internal::v1::{BackupCursor, BackupPage};
+use prost::Message as _;
+use serde_json::json;
+use sha2::{Digest as _, Sha256};
+
+use super::{
+    Host,
+    job::{Job, Phase},
+    pages, snapshot, tables,
+};
+use crate::{
+    command::{Body, invalid},
+    platform::ObjectPlatform,
+    status::from_sql_error,
+};
+
+/// How long a snapshot is kept if nobody ends the backup, in milliseconds.
+pub const SNAPSHOT_LIFETIME_MS: u64 = 24 * 60 * 60 * 1_000;
+
+/// How long an object stays paused if nobody resumes it, in milliseconds. More shards take longer to reach.
+#[must_use]
+pub const fn pause_ms_max(shard_count: u32) -> u32 {
+    3_000 + 10 * shard_count
+}
+
+impl<P: ObjectPlatform> Host<P> {
+    /// Takes a snapshot and pauses the program. Replaces an earlier backup, which may have been abandoned.
+    pub(super) fn pause(&self, request: &Body) -> Result<Body, Status> {
+        let (id, running, sql) = (request.text("backup")?, self.running()?, self.platform.sql());
+        if self.job()?.id != id {
+            let job = Job {
+                id: id.to_owned(),
+                phase: Phase::Paused,
+                source: tables::schema_hash(sql).map_err(from_sql_error)?,
+                expires_ms: self.now_ms() + SNAPSHOT_LIFETIME_MS,
+                ..Job::default()
+            };
+            self.platform.set_alarm(job.expires_ms);
+            self.advance(job, &|| snapshot::discard(sql).and_then(|()| snapshot::take(sql)))?;
+            running.gate.pause(pause_ms_max(self.configuration.shard_count));
+        }
+        Ok(Body::default())
+    }
+
+    /// Resumes the program. Fails if a restart or the time limit ended the pause early, which spoils the snapshot.
+    pub(super) fn resume(&self, request: &Body) -> Result<Body, Status> {
+        let job = self.backup_of(request)?;
+        if job.phase == Phase::Paused {
+            if !self.running()?.gate.resume() {
+                return Err(Status::unavailable(
+                    "the pause ended before all objects had taken their snapshots",
+                ));
+            }
+            self.advance(
+                Job {
+                    phase: Phase::Readable,
+                    ..job
+                },
+                &|| Ok(()),
+            )?;
+        }
+        Ok(Body::default())
+    }
+
+    /// Reads one page of the snapshot, with its checksum and the cursor of the next page.
+    pub(super) fn read_page(&self, request: &Body) -> Result<Body, Status> {
+        let (job, sql) = (self.backup_of(request)?, self.platform.sql());
+        if job.phase != Phase::Readable {
+            return Err(no_backup());
+        }
+        if tables::schema_hash(sql).map_err(from_sql_error)? != job.source {
+            return Err(Status::aborted(
+                "an upgrade changed the tables during the backup; start it again",
+            ));
+        }
+        let mut cursor =
+            BackupCursor::decode(&request.hex("cursor")?[..]).map_err(|error| invalid("cursor", &error))?;
+        let page = BackupPage {
+            backup: job.id,
+            object: self.name.to_string(),
+            ..pages::read(sql, &mut cursor).map_err(from_sql_error)?
+        };
+        let data = page.encode_to_vec();
+        let next = (!page.is_last).then(|| hex::encode(cursor.encode_to_vec()));
+        Ok(Body {
+            fields: json!({ "sha256": checksum(&data), "cursor": next }),
+            data: data.into(),
+        })
+    }
+
+    /// Ends the backup that the request names, if it is still the current one.
+    pub(super) fn end_backup(&self, request: &Body) -> Result<Body, Status> {
+        if self.job()?.id == request.text("backup")? {
+            self.discard_snapshot()?;
+        }
+        Ok(Body::default())
+    }
+
+    /// Discards an expired snapshot, or sets the alarm for its expiry.
+    pub(super) fn expire_snapshot(&self) -> Result<(), Status> {
+        let job = self.job()?;
+        if job.is_backup() && self.now_ms() < job.expires_ms {
+            self.platform.set_alarm(job.expires_ms);
+            return Ok(());
+        }
+        self.discard_snapshot()
+    }
+
+    pub(super) fn discard_snapshot(&self) -> Result<(), Status> {
+        let job = self.job()?;
+        if !job.is_backup() {
+            return Ok(());
+        }
+        if let Some(running) = &*self.running.borrow() {
+            running.gate.resume();
+        }
+        self.advance(
+            Job {
+                phase: Phase::Over,
+                ..job
+            },
+            &|| snapshot::discard(self.platform.sql()),
+        )
+    }
+
+    fn backup_of(&self, request: &Body) -> Result<Job, Status> {
+        let job = self.job()?;
+        match job.is_backup() && job.id == request.text("backup")? {
+            true => Ok(job),
+            false => Err(no_backup()),
+        }
+    }
+}
+
+fn no_backup() -> Status {
+    Status::aborted("the backup has expired, or another backup or a restore has replaced it")
+}
+
+/// The SHA-256 of a page, in hexadecimal.
+pub(super) fn checksum(page: &[u8]) -> String {
+    hex::encode(Sha256::digest(page))
+}

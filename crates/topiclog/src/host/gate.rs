@@ -1,0 +1,220 @@
+//! Stands between an object's program and its platform, so that the host can pause or stop the program.
+//!
+//! A paused program may still write, but nothing leaves it: no answer, call or stream message. To everybody else it looks
+//! like an object with a slow disk. A stopped program is never polled again, as after a crash.
+
+use std::{
+    cell::{Cell, RefCell},
+    pin::pin,
+    rc::Rc,
+};
+
+use conclave_grpc_web::Status;
+use futures_channel::oneshot;
+use futures_util::future::{Either, FutureExt as _, Shared, select};
+
+use crate::platform::{CallError, ObjectName, ObjectPlatform, Platform, SocketId};
+
+/// The most bytes of requests that wait during one pause.
+const WAITING_BYTES_MAX: usize = 16 << 20;
+/// The memory of a waiting call, apart from its request, in bytes.
+const CALL_BYTES: usize = 4 << 10;
+
+/// Wakes all its listeners when it is dropped.
+struct Signal {
+    _sender: oneshot::Sender<()>,
+    dropped: Shared<oneshot::Receiver<()>>,
+}
+
+impl Signal {
+    fn new() -> Self {
+        let (sender, receiver) = oneshot::channel();
+        Self {
+            _sender: sender,
+            dropped: receiver.shared(),
+        }
+    }
+
+    fn listen(signal: &RefCell<Option<Self>>) -> Option<Shared<oneshot::Receiver<()>>> {
+        signal.borrow().as_ref().map(|signal| signal.dropped.clone())
+    }
+}
+
+#[derive(Default)]
+struct State {
+    running: RefCell<Option<Signal>>,
+    pause: RefCell<Option<Signal>>,
+    waiting_bytes: Cell<usize>,
+    /// Messages sent during a pause. Only work that began before the pause can add to them.
+    unsent: RefCell<Vec<(Vec<SocketId>, Vec<u8>)>>,
+}
+
+/// The platform of one run of a program.
+#[derive(Clone)]
+pub(super) struct Gate<P> {
+    platform: P,
+    state: Rc<State>,
+}
+
+impl<P: ObjectPlatform> Gate<P> {
+    pub(super) fn new(platform: P) -> Self {
+        let state = Rc::new(State::default());
+        state.running.replace(Some(Signal::new()));
+        Self { platform, state }
+    }
+
+    /// Holds back all output until [`Gate::resume`], or for `limit_ms` at most.
+    pub(super) fn pause(&self, limit_ms: u32) {
+        let signal = Signal::new();
+        let (gate, resumed) = (self.clone(), signal.dropped.clone());
+        self.state.pause.replace(Some(signal));
+        self.spawn(async move {
+            if let Either::Right(_) = select(resumed, pin!(gate.platform.delay(limit_ms))).await {
+                gate.resume();
+            }
+        });
+    }
+
+    /// Ends the pause. Returns whether there was one.
+    pub(super) fn resume(&self) -> bool {
+        for (sockets, message) in self.state.unsent.take() {
+            self.platform.send_to_all(&sockets, &message);
+        }
+        self.state.waiting_bytes.set(0);
+        self.state.pause.take().is_some()
+    }
+
+    /// Drops all work of the program.
+    pub(super) fn stop(&self) {
+        self.state.running.take();
+    }
+
+    /// Runs the work for a request of `bytes`. It neither starts nor returns during a pause.
+    pub(super) async fn serve<T>(
+        &self,
+        bytes: usize,
+        work: impl Future<Output = T> + Unpin,
+    ) -> Result<T, Status> {
+        if self.is_paused() {
+            let waiting_bytes = self.state.waiting_bytes.get() + CALL_BYTES + bytes;
+            if waiting_bytes > WAITING_BYTES_MAX {
+                return Err(Status::unavailable(
+                    "too many calls wait for a backup to start; nothing was stored",
+                ));
+            }
+            self.state.waiting_bytes.set(waiting_bytes);
+        }
+        let gated = pin!(async {
+            self.wait_while_paused().await;
+            let output = work.await;
+            self.wait_while_paused().await;
+            output
+        });
+        self.unless_stopped(gated).await.ok_or_else(super::restoring)
+    }
+
+    /// Runs `work`, but drops it as soon as the program is stopped.
+    pub(super) async fn unless_stopped<T>(&self, work: impl Future<Output = T> + Unpin) -> Option<T> {
+        match select(Signal::listen(&self.state.running)?, work).await {
+            Either::Left(_) => None,
+            Either::Right((output, _)) => Some(output),
+        }
+    }
+
+    fn is_paused(&self) -> bool {
+        self.state.pause.borrow().is_some()
+    }
+
+    async fn wait_while_paused(&self) {
+        while let Some(resumed) = Signal::listen(&self.state.pause) {
+            let _ = resumed.await;
+        }
+    }
+}
+
+impl<P: ObjectPlatform> Platform for Gate<P> {
+    type Passed = P::Passed;
+    type Upstream = P::Upstream;
+
+    fn now_ns(&self) -> u64 {
+        self.platform.now_ns()
+    }
+
+    fn random(&self, bytes: &mut [u8]) {
+        self.platform.random(bytes);
+    }
+
+    async fn call(
+        &self,
+        to: ObjectName,
+        method: &str,
+        request: Vec<u8>,
+        deadline_ms: u32,
+    ) -> Result<Vec<u8>, CallError> {
+        self.wait_while_paused().await;
+        self.platform.call(to, method, request, deadline_ms).await
+    }
+
+    async fn connect(&self, shard: u32) -> Result<P::Upstream, CallError> {
+        self.platform.connect(shard).await
+    }
+
+    async fn delay(&self, milliseconds: u32) {
+        self.platform.delay(milliseconds).await;
+    }
+
+    fn spawn(&self, task: impl Future<Output = ()> + 'static) {
+        let (gate, task) = (self.clone(), task.boxed_local());
+        self.platform.spawn(async move {
+            gate.unless_stopped(task).await;
+        });
+    }
+}
+
+#[deny(
+    clippy::missing_trait_methods,
+    reason = "a default would hide the platform's own method"
+)]
+impl<P: ObjectPlatform> ObjectPlatform for Gate<P> {
+    type Sql = P::Sql;
+
+    fn sql(&self) -> &P::Sql {
+        self.platform.sql()
+    }
+
+    async fn sync(&self) -> Result<(), CallError> {
+        // Stops the commit loop, so that its pushes do not pile up.
+        self.wait_while_paused().await;
+        self.platform.sync().await
+    }
+
+    fn set_alarm(&self, at_ms: u64) {
+        self.platform.set_alarm(at_ms);
+    }
+
+    fn send(&self, socket: SocketId, message: Vec<u8>) {
+        match self.is_paused() {
+            true => self.send_to_all(&[socket], &message),
+            false => self.platform.send(socket, message),
+        }
+    }
+
+    fn send_to_all(&self, sockets: &[SocketId], message: &[u8]) {
+        match self.is_paused() {
+            true => self
+                .state
+                .unsent
+                .borrow_mut()
+                .push((sockets.to_vec(), message.to_vec())),
+            false => self.platform.send_to_all(sockets, message),
+        }
+    }
+
+    fn sockets(&self) -> Vec<SocketId> {
+        self.platform.sockets()
+    }
+
+    fn close(&self, socket: SocketId, reason: &str) {
+        self.platform.close(socket, reason);
+    }
+}

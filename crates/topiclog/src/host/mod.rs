@@ -1,0 +1,243 @@
+//! Runs one object's *program*: a shard, the Sequencer or the Registry. The host backs up and restores the object's
+//! database, so that the programs need no code for that (docs/decisions/0030-backup-and-operator-commands.md).
+//!
+//! - `backup`, `restore`: the steps that the Worker asks for. Start here;
+//! - `job`: their stored progress;
+//! - `gate`: pauses and stops the program;
+//! - `snapshot`, `pages`, `tables`: copy any database in pieces while it is in use.
+
+mod backup;
+mod gate;
+mod job;
+mod pages;
+mod restore;
+mod snapshot;
+mod tables;
+
+use std::{cell::RefCell, pin::pin, rc::Rc};
+
+use bytes::Bytes;
+use conclave_grpc_web::Status;
+use conclave_sql::{Sql as _, SqlError};
+use serde_json::json;
+
+use crate::{
+    Configuration, Sequencer, Shard, answer,
+    command::{Body, METHOD_PREFIX},
+    platform::{ObjectName, ObjectPlatform, SocketId},
+    shard,
+    status::from_sql_error,
+};
+pub use backup::{SNAPSHOT_LIFETIME_MS, pause_ms_max};
+use gate::Gate;
+use job::Job;
+
+/// An open Registry: takes a method and its request, and returns the response.
+pub type RegistryProgram = Rc<dyn Fn(&str, Bytes) -> Result<Vec<u8>, Status>>;
+
+/// Opens the Registry on an object's database. The Registry's rules are in another crate.
+pub type OpenRegistry<P> = fn(&P) -> Result<RegistryProgram, Status>;
+
+enum Program<P: ObjectPlatform> {
+    Shard(Rc<Shard<P>>),
+    Sequencer(Rc<Sequencer<P>>),
+    Registry(RegistryProgram),
+}
+
+struct Running<P: ObjectPlatform> {
+    program: Program<Gate<P>>,
+    gate: Gate<P>,
+}
+
+/// Receives all events of one object.
+pub struct Host<P: ObjectPlatform> {
+    platform: P,
+    name: ObjectName,
+    configuration: Rc<Configuration>,
+    open_registry: OpenRegistry<P>,
+    /// A cache of the stored job.
+    job: RefCell<Option<Job>>,
+    running: RefCell<Option<Rc<Running<P>>>>,
+}
+
+impl<P: ObjectPlatform> Host<P> {
+    /// Creates the host of the object `name`. The first event opens the program; after a failure, the next tries again.
+    pub fn new(
+        platform: P,
+        name: ObjectName,
+        configuration: Rc<Configuration>,
+        open_registry: OpenRegistry<P>,
+    ) -> Self {
+        Self {
+            platform,
+            name,
+            configuration,
+            open_registry,
+            job: RefCell::default(),
+            running: RefCell::default(),
+        }
+    }
+
+    /// Opens the program now, unless it is open.
+    ///
+    /// # Errors
+    /// The storage cannot be opened, or a restore has not finished.
+    pub fn open(&self) -> Result<(), Status> {
+        self.running().map(drop)
+    }
+
+    /// Runs a method called by [`crate::platform::Platform::call`] and returns its encoded answer.
+    pub async fn call(&self, method: &str, request: Bytes) -> Vec<u8> {
+        let own = match method.strip_prefix(METHOD_PREFIX) {
+            Some("inspect") => Self::inspect,
+            Some("backup-pause") => Self::pause,
+            Some("backup-resume") => Self::resume,
+            Some("backup-page") => Self::read_page,
+            Some("backup-end") => Self::end_backup,
+            Some("restore-stop") => Self::stop,
+            Some("restore-page") => Self::write_page,
+            Some("restore-check") => Self::check_restored,
+            Some("restore-start") => Self::start,
+            _ => {
+                let answered = self.call_program(method, request).await;
+                return answered.unwrap_or_else(|status| answer::encode(Err(status), None));
+            }
+        };
+        answer_command(request, &|request| own(self, request))
+    }
+
+    /// Registers a newly accepted message stream.
+    pub fn opened(&self, socket: SocketId) {
+        if let Ok(running) = self.running()
+            && let Program::Shard(shard) = &running.program
+        {
+            shard.opened(socket);
+        }
+    }
+
+    /// Handles a message from a stream. Closes the stream if the shard cannot serve it.
+    pub async fn message(&self, socket: SocketId, message: Bytes) {
+        if let Ok(running) = self.running()
+            && let Program::Shard(shard) = &running.program
+        {
+            let bytes = message.len();
+            let work = pin!(Rc::clone(shard).message(socket, message));
+            if running.gate.serve(bytes, work).await.is_ok() {
+                return;
+            }
+        }
+        self.closed(socket);
+        self.platform.close(socket, "the shard is not available");
+    }
+
+    /// Removes a stream that has ended.
+    pub fn closed(&self, socket: SocketId) {
+        if let Some(running) = &*self.running.borrow()
+            && let Program::Shard(shard) = &running.program
+        {
+            shard.closed(socket);
+        }
+    }
+
+    /// Handles the alarm.
+    ///
+    /// # Errors
+    /// The storage cannot be opened. The platform should retry the alarm.
+    pub async fn alarm(&self) -> Result<(), Status> {
+        if self.job()?.is_restore() {
+            return Ok(());
+        }
+        self.expire_snapshot()?;
+        let running = self.running()?;
+        if let Program::Shard(shard) = &running.program {
+            running.gate.unless_stopped(pin!(Rc::clone(shard).alarm())).await;
+        }
+        Ok(())
+    }
+
+    async fn call_program(&self, method: &str, request: Bytes) -> Result<Vec<u8>, Status> {
+        let (running, bytes) = (self.running()?, request.len());
+        let work = pin!(async {
+            match (&running.program, method.strip_prefix(METHOD_PREFIX)) {
+                (Program::Registry(registry), _) => answer::encode(registry(method, request), None),
+                (Program::Shard(shard), None) => Rc::clone(shard).handle(method, request).await,
+                (Program::Sequencer(sequencer), _) => Rc::clone(sequencer).handle(method, &request).await,
+                (Program::Shard(_), Some(command)) => answer_command(request, &|request| {
+                    shard::operator::run(self.platform.sql(), command, request)
+                }),
+            }
+        });
+        running.gate.serve(bytes, work).await
+    }
+
+    /// Reports the object's size and state, even if its program cannot run.
+    fn inspect(&self, _request: &Body) -> Result<Body, Status> {
+        let (error, job) = (self.open().err().map(|status| status.message), self.job()?);
+        let state = match error {
+            _ if job.is_restore() => "restoring",
+            Some(_) => "failing",
+            None if job.is_backup() => "backing-up",
+            None => "serving",
+        };
+        let bytes = self.platform.sql().size_bytes().map_err(from_sql_error)?;
+        Ok(json!({ "name": self.name.to_string(), "state": state, "bytes": bytes, "error": error }).into())
+    }
+
+    fn running(&self) -> Result<Rc<Running<P>>, Status> {
+        if let Some(running) = &*self.running.borrow() {
+            return Ok(Rc::clone(running));
+        }
+        let job = self.job()?;
+        if job.is_restore() {
+            return Err(restoring());
+        }
+        let running = Rc::new(match self.open_program() {
+            // The triggers of a snapshot can block a migration. Serving matters more than the backup.
+            Err(_) if job.is_backup() => self.discard_snapshot().and_then(|()| self.open_program())?,
+            opened => opened?,
+        });
+        self.running.replace(Some(Rc::clone(&running)));
+        Ok(running)
+    }
+
+    fn open_program(&self) -> Result<Running<P>, Status> {
+        let (gate, configuration) = (Gate::new(self.platform.clone()), Rc::clone(&self.configuration));
+        let program = match self.name {
+            ObjectName::Shard(index) => Program::Shard(Shard::open(gate.clone(), index, configuration)?),
+            ObjectName::Sequencer => Program::Sequencer(Sequencer::open(gate.clone(), configuration)?),
+            ObjectName::Registry => Program::Registry((self.open_registry)(&self.platform)?),
+        };
+        Ok(Running { program, gate })
+    }
+
+    fn job(&self) -> Result<Job, Status> {
+        let job = match self.job.take() {
+            Some(job) => job,
+            None => Job::load(self.platform.sql()).map_err(from_sql_error)?,
+        };
+        self.job.replace(Some(job.clone()));
+        Ok(job)
+    }
+
+    /// Runs `change` and stores `job`, in one transaction.
+    fn advance(&self, job: Job, change: &dyn Fn() -> Result<(), SqlError>) -> Result<(), Status> {
+        let sql = self.platform.sql();
+        sql.transaction(|| change().and_then(|()| job.store(sql)))
+            .map_err(from_sql_error)?;
+        self.job.replace(Some(job));
+        Ok(())
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.platform.now_ns() / 1_000_000
+    }
+}
+
+fn answer_command(request: Bytes, run: &dyn Fn(&Body) -> Result<Body, Status>) -> Vec<u8> {
+    let response = Body::decode(request).and_then(|request| run(&request));
+    answer::encode(response.map(|response| response.encode()), None)
+}
+
+fn restoring() -> Status {
+    Status::unavailable("the deployment is being restored from a backup")
+}

@@ -1,0 +1,129 @@
+//! An object's part in a restore: stop, take the pages, check the result, and start.
+//!
+//! The object stays stopped across restarts. The Worker sends no page before all objects have stopped, and starts no
+//! object before all have passed the check. So callers never see old and restored data together.
+
+use conclave_grpc_web::Status;
+use conclave_proto::conclave::internal::v1::BackupPage;
+use prost::Message as _;
+
+use super::{
+    Host,
+    backup::checksum,
+    job::{Job, Phase},
+    pages, snapshot,
+};
+use crate::{
+    command::{Body, invalid},
+    deployment_record,
+    platform::{ObjectName, ObjectPlatform},
+    sequencer::allocator,
+};
+
+impl<P: ObjectPlatform> Host<P> {
+    /// Stops the program and closes its streams. Replaces an unfinished restore. Deletes no data yet.
+    pub(super) fn stop(&self, request: &Body) -> Result<Body, Status> {
+        let (id, previous, sql) = (request.text("restore")?, self.job()?, self.platform.sql());
+        if previous.id == id {
+            return Ok(Body::default());
+        }
+        let job = Job {
+            id: id.to_owned(),
+            phase: Phase::Restoring,
+            source: request.text("backup")?.to_owned(),
+            // An empty or damaged object has no mark, and must still be restored.
+            mark: allocator::stored_mark(sql).unwrap_or(0).max(previous.mark),
+            ..Job::default()
+        };
+        self.advance(job, &|| snapshot::discard(sql))?;
+        if let Some(running) = self.running.take() {
+            running.gate.stop();
+        }
+        for socket in self.platform.sockets() {
+            self.platform.close(socket, "the deployment is being restored");
+        }
+        Ok(Body::default())
+    }
+
+    /// Writes the next page. A repeated page changes nothing.
+    pub(super) fn write_page(&self, request: &Body) -> Result<Body, Status> {
+        let (job, sql) = (self.restore_of(request)?, self.platform.sql());
+        if checksum(&request.data) != request.text("sha256")? {
+            return Err(Status::data_loss("the page does not match its checksum"));
+        }
+        let page = BackupPage::decode(request.data.clone()).map_err(|error| invalid("page", &error))?;
+        if page.backup != job.source || page.object != self.name.to_string() {
+            return Err(invalid(
+                "page",
+                &format!("it belongs to {} of the backup {}", page.object, page.backup),
+            ));
+        }
+        if page.number < job.pages {
+            return Ok(Body::default());
+        }
+        if page.number > job.pages || job.phase != Phase::Restoring {
+            return Err(invalid(
+                "page",
+                &format!("number {} arrived after {} pages", page.number, job.pages),
+            ));
+        }
+        let phase = if page.is_last {
+            Phase::Restored
+        } else {
+            Phase::Restoring
+        };
+        self.advance(
+            Job {
+                phase,
+                pages: job.pages + 1,
+                ..job.clone()
+            },
+            &|| {
+                pages::write(sql, &page)?;
+                if page.is_last && self.name != ObjectName::Registry {
+                    deployment_record::replace_router_instance(sql, &job.id)?;
+                }
+                if page.is_last && self.name == ObjectName::sequencer(self.configuration.shard_count) {
+                    allocator::skip_lost_ids(sql, job.mark)?;
+                }
+                Ok(())
+            },
+        )?;
+        Ok(Body::default())
+    }
+
+    /// Checks that all pages have arrived and that the program opens. Opening also migrates the tables of an older backup.
+    pub(super) fn check_restored(&self, request: &Body) -> Result<Body, Status> {
+        match self.restore_of(request)?.phase {
+            Phase::Restoring => return Err(Status::failed_precondition("pages of the backup are missing")),
+            Phase::Restored => self.open_program()?.gate.stop(),
+            _ => {}
+        }
+        Ok(Body::default())
+    }
+
+    /// Lets the program serve again.
+    pub(super) fn start(&self, request: &Body) -> Result<Body, Status> {
+        let job = self.restore_of(request)?;
+        if job.phase == Phase::Restored {
+            self.advance(
+                Job {
+                    phase: Phase::Over,
+                    ..job
+                },
+                &|| Ok(()),
+            )?;
+            // A backup has no alarms. This one finishes the publishes that were under way, and schedules retention.
+            self.platform.set_alarm(self.now_ms());
+        }
+        Ok(Body::default())
+    }
+
+    fn restore_of(&self, request: &Body) -> Result<Job, Status> {
+        let job = self.job()?;
+        match job.id == request.text("restore")? {
+            true => Ok(job),
+            false => Err(Status::aborted("another restore has replaced this one")),
+        }
+    }
+}

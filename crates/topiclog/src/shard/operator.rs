@@ -1,0 +1,112 @@
+//! The operator's commands on a shard's tables. Each call does a limited amount of work, and the command line repeats it.
+
+use std::cmp::Reverse;
+
+use conclave_grpc_web::Status;
+use conclave_sql::{Row, Sql, SqlError, Value};
+use serde_json::json;
+
+use crate::{
+    command::{self, Body},
+    status::from_sql_error,
+};
+
+/// The most entries in a list of the largest topics or callers.
+const LIST_LENGTH_MAX: u32 = 1_000;
+/// Envelopes that one call measures.
+const SCAN_ROWS: u32 = 2_000;
+/// Envelopes that one call deletes.
+const DELETE_ROWS: u32 = 100;
+
+/// Sums the envelopes after a position, by topic. `length` does not load a body.
+const SCAN: &str = "SELECT topic_id, max(seq), count(*), sum(size), (SELECT topic FROM topic WHERE id = topic_id) FROM (\
+     SELECT topic_id, seq, length(body) AS size FROM envelope WHERE topic_id = ?1 AND seq > ?2 UNION ALL \
+     SELECT topic_id, seq, length(body) FROM envelope WHERE topic_id > ?1 ORDER BY topic_id, seq LIMIT ?3) \
+     GROUP BY topic_id ORDER BY topic_id";
+
+/// The topic's own row stays, because a batch that waits for its ids may refer to it.
+const DELETE: &str = "DELETE FROM envelope WHERE seq IN (SELECT seq FROM envelope \
+     WHERE topic_id = (SELECT id FROM topic WHERE topic = ?1) AND seq <= ?2 ORDER BY seq LIMIT ?3) RETURNING seq";
+
+/// Runs a command.
+pub(crate) fn run(sql: &impl Sql, command: &str, request: &Body) -> Result<Body, Status> {
+    match command {
+        "largest-topics" => largest_topics(sql, request),
+        "largest-callers" => largest_callers(sql),
+        "delete-topic" => delete_topic(sql, request),
+        _ => Err(command::unknown(command)),
+    }
+}
+
+/// Measures the next envelopes, and lists the `limit` largest topics among them. A topic that spans several calls is
+/// reported with its running total, which the cursor carries.
+fn largest_topics(sql: &impl Sql, request: &Body) -> Result<Body, Status> {
+    let limit = request.number("limit", 1..=LIST_LENGTH_MAX)?;
+    let cursor = [0, 1, 2, 3].map(|at| request.fields["cursor"][at].as_u64().unwrap_or(0));
+    scan(sql, cursor, limit as usize).map_err(from_sql_error)
+}
+
+fn scan(sql: &impl Sql, mut cursor: [u64; 4], limit: usize) -> Result<Body, SqlError> {
+    let [after_topic, after_id, envelopes_before, bytes_before] = cursor;
+    let (mut topics, mut scanned) = (Vec::new(), 0);
+    for row in sql.query(
+        SCAN,
+        &[
+            Value::integer(after_topic)?,
+            Value::integer(after_id)?,
+            SCAN_ROWS.into(),
+        ],
+    )? {
+        let (topic_id, mut envelopes, mut bytes) = (row.unsigned(0)?, row.unsigned(2)?, row.unsigned(3)?);
+        scanned += envelopes;
+        if topic_id == after_topic {
+            envelopes = envelopes.saturating_add(envelopes_before);
+            bytes = bytes.saturating_add(bytes_before);
+        }
+        cursor = [topic_id, row.unsigned(1)?, envelopes, bytes];
+        topics.push((Reverse(bytes), envelopes, row.blob(4)?));
+    }
+    topics.sort_unstable();
+    let topics = topics.iter().take(limit).map(|(Reverse(bytes), envelopes, topic)| {
+        json!({ "topic": hex::encode(topic), "envelopes": envelopes, "bytes": bytes })
+    });
+    let cursor = (scanned == u64::from(SCAN_ROWS)).then_some(cursor);
+    Ok(json!({ "topics": Vec::from_iter(topics), "scanned": scanned, "cursor": cursor }).into())
+}
+
+/// Lists the callers that have published the most bytes to this shard.
+fn largest_callers(sql: &impl Sql) -> Result<Body, Status> {
+    let statement = "SELECT caller, envelopes, bytes FROM usage \
+         WHERE topic = x'' AND is_permanent = 0 ORDER BY bytes DESC LIMIT ?";
+    let entry = |row: &Row| {
+        let (caller, envelopes, bytes) = (row.text(0)?, row.unsigned(1)?, row.unsigned(2)?);
+        Ok(json!({ "caller": caller, "envelopes": envelopes, "bytes": bytes }))
+    };
+    let rows = sql.query(statement, &[LIST_LENGTH_MAX.into()]);
+    let callers: Vec<_> = rows
+        .and_then(|rows| rows.iter().map(entry).collect())
+        .map_err(from_sql_error)?;
+    Ok(json!({ "callers": callers }).into())
+}
+
+/// Deletes the oldest envelopes of a topic. The cursor is the topic's head at the first call, so that a caller who keeps
+/// publishing cannot keep the command running.
+fn delete_topic(sql: &impl Sql, request: &Body) -> Result<Body, Status> {
+    let topic = bytes::Bytes::from(request.hex("topic")?);
+    let delete = || {
+        let head = match request.fields["cursor"].as_u64() {
+            Some(head) => head,
+            None => super::read::heads(sql, std::slice::from_ref(&topic))?
+                .pop()
+                .unwrap_or(0),
+        };
+        let deleted = sql
+            .query(
+                DELETE,
+                &[Value::Blob(topic), Value::integer(head)?, DELETE_ROWS.into()],
+            )?
+            .len();
+        Ok(json!({ "deleted": deleted, "cursor": (deleted == DELETE_ROWS as usize).then_some(head) }).into())
+    };
+    delete().map_err(from_sql_error)
+}

@@ -1,0 +1,89 @@
+//! Serves the operator's commands at `POST /operator/<command>`, for the command line in `cli/`.
+//!
+//! A request without the operator's token is refused before its body is read or any object is called.
+
+use std::rc::Rc;
+
+use conclave_credentials::bearer;
+use conclave_grpc_web::{Code, Status};
+use conclave_operations::configuration::Settings;
+use conclave_topiclog::command::{Body, REQUEST_BYTES_MAX};
+use worker::{Request, console_log, web_sys::Response};
+
+use crate::{
+    bindings::{self, describe, header},
+    environment,
+    platform::WorkerPlatform,
+    response::plain,
+};
+
+pub(crate) const PATH_PREFIX: &str = "/operator/";
+
+/// Checks that a request has the operator's token and the HTTP `method`. Without a configured token, nothing is found.
+pub(crate) fn admit(
+    request: &Request,
+    method: &str,
+    platform: &WorkerPlatform,
+) -> Result<Rc<Settings>, Response> {
+    let settings = environment::settings(&platform.env).map_err(|_| plain(503, &[], &[]))?;
+    let Some(operator) = &settings.operations.token else {
+        return Err(plain(404, &[], &[]));
+    };
+    let credential = header(request, "authorization");
+    let token = bearer::from_header(credential.as_deref());
+    if token.ok().and_then(|token| operator.name_of(token)).is_none() {
+        return Err(plain(401, &[("www-authenticate", "Bearer")], &[]));
+    }
+    if request.inner().method() != method {
+        return Err(plain(405, &[("allow", method)], &[]));
+    }
+    Ok(settings)
+}
+
+/// Answers a command. HTTP status 503 means that a retry may succeed, and 400 that it cannot.
+pub(crate) async fn answer(command: &str, request: &Request, platform: &WorkerPlatform) -> Response {
+    let settings = match admit(request, "POST", platform) {
+        Ok(settings) => settings,
+        Err(refusal) => return refusal,
+    };
+    let (status, body) = match run(command, request, platform, &settings).await {
+        Ok(body) => (200, body),
+        Err(failure) if matches!(failure.code, Code::Unavailable | Code::DeadlineExceeded) => {
+            (503, failure.into())
+        }
+        Err(failure) => (400, failure.into()),
+    };
+    let headers = [
+        ("content-type", "application/octet-stream"),
+        ("cache-control", "no-store"),
+    ];
+    plain(status, &headers, &body.encode())
+}
+
+async fn run(
+    command: &str,
+    request: &Request,
+    platform: &WorkerPlatform,
+    settings: &Settings,
+) -> Result<Body, Status> {
+    let bytes = bindings::read_body(request.inner(), REQUEST_BYTES_MAX + 1)
+        .await
+        .map_err(|error| Status::unavailable(format!("the request did not arrive: {}", describe(error))))?
+        .to_vec();
+    if bytes.len() > REQUEST_BYTES_MAX {
+        return Err(Status::out_of_range(format!(
+            "the request is longer than {REQUEST_BYTES_MAX} bytes"
+        )));
+    }
+    let request = Body::decode(bytes.into())?;
+    let response = platform
+        .backend(&settings.backend)
+        .operate(command, &request)
+        .await?;
+    // Only known commands succeed, so the name is safe to log. Their arguments are not (OPS-014).
+    let is_one_of_many = request.fields["object"].is_string() || !request.fields["cursor"].is_null();
+    if !is_one_of_many {
+        console_log!(r#"{{"message":"operator command completed","command":"{command}"}}"#);
+    }
+    Ok(response)
+}
