@@ -1,6 +1,6 @@
 //! Defines the command line and its help text. `run` dispatches each command to its module.
 
-use std::{ffi::OsString, path::PathBuf, process::ExitCode};
+use std::{ffi::OsString, os::unix::process::CommandExt as _, path::PathBuf, process::ExitCode};
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
@@ -57,9 +57,20 @@ pub(crate) enum Command {
     Fuzz(FuzzArguments),
     /// Check the installed tools, the configuration and a running deployment.
     Doctor(DoctorArguments),
+    /// Inspect, repair, back up and restore a running deployment. `--help` lists its commands.
+    Operate(OperateArguments),
     /// Execute a program that dies with its parent.
     #[command(name = children::EXEC_COMMAND, hide = true)]
     Exec(ExecArguments),
+}
+
+/// `cargo xtask operate`
+#[derive(Args, Debug)]
+#[command(disable_help_flag = true)]
+pub(crate) struct OperateArguments {
+    /// Passed on to cli/operate.mjs.
+    #[arg(allow_hyphen_values = true)]
+    words: Vec<OsString>,
 }
 
 /// `cargo xtask dev`
@@ -364,6 +375,13 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
             }
         }
         Command::Doctor(arguments) => doctor::run(&workspace, &arguments)?,
+        Command::Operate(arguments) => {
+            // Node replaces this process, so that it owns the terminal for its questions and for Ctrl-C.
+            let mut node = Tools::ready(&workspace)?.node();
+            node.current_dir(std::env::current_dir()?)
+                .arg(workspace.path("cli/operate.mjs"));
+            return Err(node.args(arguments.words).exec().into());
+        }
         // Handled above.
         Command::Exec(_) => {}
     }
@@ -375,7 +393,12 @@ mod tests {
     use super::*;
 
     /// The pages that operators copy commands from.
-    const PAGES: [&str; 3] = ["docs/operations.md", "docs/configuration.md", "README.md"];
+    const PAGES: [&str; 4] = [
+        "docs/operations.md",
+        "docs/backup.md",
+        "docs/configuration.md",
+        "README.md",
+    ];
 
     #[test]
     fn the_commands_that_an_operator_reads_are_understood() -> anyhow::Result<()> {

@@ -178,7 +178,7 @@ fn described(status: &GetStatusResponse) -> String {
     format!(
         "  identifier        {}\n  router instance   {}\n  shards            {}\n  closed boundary   {boundary}\n  \
          last id           {}\n  sequencer epoch   {}\n\n\
-         A deployment's router instance changes when CONCLAVE_RESTORED does, which a restore needs (docs/operations.md), \
+         A deployment's router instance changes with a restore or a new CONCLAVE_RESTORED (docs/backup.md), \
          and when\nits storage is replaced: locally, end `cargo xtask dev` and remove its state folder; on Cloudflare, \
          deploy under a new\nname. Both begin empty.\n",
         status.identifier,

@@ -123,7 +123,18 @@ pub(crate) fn run(workspace: &Workspace, arguments: &DevArguments) -> anyhow::Re
     }
     progress::step("starting the runtime");
     runtime.start()?;
-    runtime.wait_until_ready()?;
+    let has_operator = setting
+        .variables
+        .iter()
+        .any(|(name, _)| name == "CONCLAVE_OPERATOR_TOKEN");
+    match runtime.wait_until_ready() {
+        // Damaged storage and an interrupted restore can only be repaired while the worker runs.
+        Err(error) if has_operator && error.is::<crate::call::Refused>() => {
+            progress::failure(&error);
+            progress::step("it keeps running, so that `cargo xtask operate` can inspect and restore it");
+        }
+        result => result?,
+    }
     progress::step(format_args!(
         "objects keep their storage in {}",
         setting.state.folder().display()

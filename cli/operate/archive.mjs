@@ -1,0 +1,73 @@
+// The files of a backup: one for each page of each object, and a manifest with their checksums.
+//
+// The manifest is written last, so a backup without one is known to be unfinished.
+
+/** @import { Snapshot } from "./deployment.mjs" */
+import { createHash } from "node:crypto";
+import { Failure } from "./failure.mjs";
+import { openStore } from "./stores.mjs";
+
+const MANIFEST = "manifest.json";
+const FORMAT = "conclave-backup-1";
+
+/** @typedef {Snapshot & { bytes: number, pages: Record<string, string[]> }} Manifest `pages` has the checksums by object. */
+
+const sha256 = (/** @type {Buffer | string} */ content) => createHash("sha256").update(content).digest("hex");
+const pageName = (/** @type {string} */ object, /** @type {number} */ number) => {
+  if (!/^[a-z0-9-]+$/.test(object)) throw new Failure(`"${object}" is not the name of an object`);
+  return `${object}/${String(number).padStart(6, "0")}.page`;
+};
+
+/** One backup, in a folder or a bucket. */
+export class Archive {
+  #store;
+
+  constructor(/** @type {string} */ place) {
+    this.place = place;
+    this.#store = openStore(place);
+  }
+
+  /** Whether a finished backup is here. */
+  async exists() {
+    return (await this.#store.read(MANIFEST)) !== undefined;
+  }
+
+  writeManifest(/** @type {Manifest} */ manifest) {
+    const file = { format: FORMAT, sha256: sha256(JSON.stringify(manifest)), manifest };
+    return this.#store.write(MANIFEST, Buffer.from(`${JSON.stringify(file, null, 2)}\n`));
+  }
+
+  /** @returns {Promise<Manifest>} */
+  async readManifest() {
+    const bytes = await this.#store.read(MANIFEST);
+    if (!bytes) throw new Failure(`${this.place} has no ${MANIFEST}: it is not a backup, or the backup did not finish`);
+    let file;
+    try {
+      file = JSON.parse(bytes.toString());
+    } catch {
+      throw this.#damaged(MANIFEST, "is not JSON");
+    }
+    if (file?.format !== FORMAT) throw new Failure(`${this.place} is not in the format ${FORMAT}; it may need a later release`);
+    if (file.sha256 !== sha256(JSON.stringify(file.manifest ?? null))) throw this.#damaged(MANIFEST, "does not match its checksum");
+    return file.manifest;
+  }
+
+  /** @param {string} object @param {number} number @param {string} checksum @param {Buffer} page */
+  writePage(object, number, checksum, page) {
+    if (sha256(page) !== checksum) throw new Failure(`${pageName(object, number)} was damaged on its way from the deployment`);
+    return this.#store.write(pageName(object, number), page);
+  }
+
+  /** @param {string} object @param {number} number @param {string} checksum */
+  async readPage(object, number, checksum) {
+    const name = pageName(object, number);
+    const page = await this.#store.read(name);
+    if (!page) throw this.#damaged(name, "is missing");
+    if (sha256(page) !== checksum) throw this.#damaged(name, "does not match its checksum");
+    return page;
+  }
+
+  #damaged(/** @type {string} */ name, /** @type {string} */ how) {
+    return new Failure(`the backup in ${this.place} is damaged: ${name} ${how}`);
+  }
+}

@@ -1,0 +1,98 @@
+// The operator's commands and options, with their help texts.
+
+/** @import { Deployment } from "./deployment.mjs" */
+import { backUp, restore, verify } from "./backup.mjs";
+import { rotateKey, suspended, suspension, token } from "./registry.mjs";
+import { callers, deleteTopic, status, topics } from "./storage.mjs";
+
+/**
+ * @typedef {object} Context The parsed command line.
+ * @property {Deployment} deployment
+ * @property {string} argument
+ * @property {number} limit
+ * @property {number} days
+ * @property {boolean} now
+ * @property {(consequence: string, word: string) => Promise<void>} confirm
+ *
+ * @typedef {object} Command
+ * @property {string} [argument] The name of its argument, if it takes one.
+ * @property {(keyof typeof OPTIONS)[]} [options] Its options besides the common ones.
+ * @property {string} summary
+ * @property {string} [details]
+ * @property {(context: Context) => Promise<{ json: object, text: string, hasWarnings?: boolean }>} run
+ */
+
+export const OPTIONS = /** @type {const} */ ({
+  url: { type: "string", usage: "--url URL", help: "The deployment [default: $CONCLAVE_URL, or http://127.0.0.1:8787]" },
+  json: { type: "boolean", usage: "--json", help: "Print the result or the error as JSON" },
+  yes: { type: "boolean", short: "y", usage: "-y, --yes", help: "Do not ask for confirmation" },
+  help: { type: "boolean", short: "h", usage: "-h, --help", help: "Print help, also for one command" },
+  limit: { type: "string", usage: "--limit N", help: "How many to list, up to 1000 [default: 20]" },
+  days: { type: "string", usage: "--days N", help: "How long the token is valid, up to 365 [default: 7]" },
+  now: { type: "boolean", usage: "--now", help: "Use the new key at once, without giving clients ten minutes to learn it" },
+});
+
+export const COMMON_OPTIONS = /** @type {const} */ (["url", "json", "yes", "help"]);
+
+const CALLER = "CALLER is api_key:NAME, jwt:ISSUER#SUBJECT, agent:AGENT_ID or ip:ADDRESS, as `callers` prints it.";
+const PLACE = `PLACE is a folder, or r2://BUCKET/PREFIX. A bucket needs the environment variables R2_ACCESS_KEY_ID,
+R2_SECRET_ACCESS_KEY and R2_ENDPOINT (https://ACCOUNT_ID.r2.cloudflarestorage.com).`;
+
+/** @type {Record<string, Command>} */
+export const COMMANDS = {
+  status: {
+    summary: "Show the state and size of every object",
+    details: "Exits with 3 if an object is not serving or a shard is half full.",
+    run: status,
+  },
+  topics: {
+    options: ["limit"],
+    summary: "List the largest topics",
+    details: "Measures every envelope in small steps, so it takes a while on a large deployment.",
+    run: topics,
+  },
+  callers: {
+    options: ["limit"],
+    summary: "List the callers that have published the most",
+    details: "The figures are estimates, and include envelopes that were deleted since. Small and idle callers are left out.",
+    run: callers,
+  },
+  "delete-topic": {
+    argument: "TOPIC",
+    summary: "Delete every envelope of a topic",
+    details: "TOPIC is hexadecimal, as `topics` prints it. Callers can still publish to the topic, so suspend an abuser first.",
+    run: deleteTopic,
+  },
+  "suspend-caller": { argument: "CALLER", summary: "Reject the calls of a caller", details: CALLER, run: suspension("suspend", "caller") },
+  "resume-caller": { argument: "CALLER", summary: "End the suspension of a caller", details: CALLER, run: suspension("resume", "caller") },
+  "suspend-name": { argument: "NAME", summary: "Suspend an agent's name", run: suspension("suspend", "name") },
+  "resume-name": { argument: "NAME", summary: "End the suspension of a name", run: suspension("resume", "name") },
+  suspended: { summary: "List the suspended names and callers", run: suspended },
+  token: {
+    argument: "NAME",
+    options: ["days"],
+    summary: "Print a token that registers a name once",
+    details: "The client passes it as `admissionToken`. It also works for a reserved name, and replaces the name's earlier token.",
+    run: token,
+  },
+  "rotate-key": {
+    options: ["now"],
+    summary: "Give the Registry a new key, signed by the old one",
+    details: "If CONCLAVE_REGISTRY_SEED is set, first put the new seed in the secret CONCLAVE_REGISTRY_NEXT_SEED.",
+    run: rotateKey,
+  },
+  backup: {
+    argument: "PLACE",
+    summary: "Copy all data as of one moment, while the deployment serves",
+    details: `${PLACE}\n\nKeep the backup secret: it can contain the Registry's private key.`,
+    run: backUp,
+  },
+  verify: { argument: "PLACE", summary: "Check a backup's checksums, without a deployment", details: PLACE, run: verify },
+  restore: {
+    argument: "PLACE",
+    summary: "Replace all data with a backup",
+    details: `${PLACE}\n\nThe deployment needs the backup's identifier, shard count and Registry seed. It serves no data until the
+restore finishes. If the restore is interrupted, run it again.`,
+    run: restore,
+  },
+};

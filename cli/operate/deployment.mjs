@@ -1,0 +1,95 @@
+// Sends commands to a running deployment. A request or response is one line of JSON, followed by raw bytes.
+
+import { Failure, exchange, httpFailure, secureUrl, withRetries } from "./failure.mjs";
+
+/** How many objects are worked on at once. */
+const PARALLEL_OBJECTS = 4;
+
+/**
+ * @typedef {{ name: string, state: string, bytes: number | null, error: string | null }} ObjectStatus
+ * @typedef {{ identifier: string, version: string, shards: number, shardCapacityBytes: number, routerInstance: string | null,
+ *   lastSequenceId: number | null, closedBoundary: number | null, error: string | null, objects: ObjectStatus[] }} Status
+ * @typedef {{ backup: string, identifier: string, shards: number, version: string, schemaVersion: number, takenMs: number,
+ *   objects: string[] }} Snapshot
+ * @typedef {{ envelopes: number, bytes: number }} Usage
+ * @typedef {{
+ *   "status": Status,
+ *   "largest-topics": { topics: (Usage & { topic: string })[], scanned: number, cursor: unknown },
+ *   "largest-callers": { callers: (Usage & { caller: string })[] },
+ *   "delete-topic": { deleted: number, cursor: unknown },
+ *   "suspend-name": { changed: boolean }, "resume-name": { changed: boolean },
+ *   "suspend-caller": { changed: boolean }, "resume-caller": { changed: boolean },
+ *   "suspended": { names: string[], callers: string[] },
+ *   "name-token": { token: string },
+ *   "rotate-key": { key: string, signsFromMs: number },
+ *   "backup-begin": Snapshot, "backup-page": { sha256: string, cursor: string | null }, "backup-end": unknown,
+ *   "restore-begin": { restore: string }, "restore-page": unknown, "restore-finish": { routerInstance: string },
+ * }} Responses
+ */
+
+/** The operator's connection to a deployment. */
+export class Deployment {
+  #token;
+  #hasAnswered = false;
+
+  /** @param {string} url @param {string | undefined} token */
+  constructor(url, token) {
+    this.origin = secureUrl(url, "the deployment's address").origin;
+    this.#token = token?.trim();
+  }
+
+  /**
+   * Runs a command and returns its fields.
+   * @template {keyof Responses} C @param {C} command @param {object} fields
+   */
+  async call(command, fields = {}) {
+    return (await this.transfer(command, fields)).fields;
+  }
+
+  /**
+   * Runs a command with raw bytes in either direction.
+   * @template {keyof Responses} C @param {C} command @param {object} fields @param {Uint8Array} data
+   * @returns {Promise<{ fields: Responses[C], data: Buffer }>}
+   */
+  transfer(command, fields, data = new Uint8Array()) {
+    const attempt = () => this.#send(command, Buffer.concat([Buffer.from(`${JSON.stringify(fields)}\n`), data]));
+    // A wrong address should fail at once, and a repeated rotation would make a second key.
+    return this.#hasAnswered && command !== "rotate-key" ? withRetries(attempt) : attempt();
+  }
+
+  async #send(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ request) {
+    if (!this.#token || !/^[!-~]+$/.test(this.#token)) {
+      throw new Failure("set the environment variable CONCLAVE_OPERATOR_TOKEN to the deployment's secret of that name");
+    }
+    const headers = { authorization: `Bearer ${this.#token}`, "content-type": "application/octet-stream" };
+    const { status, body } = await exchange(new Request(`${this.origin}/operator/${command}`, { method: "POST", headers, body: request }));
+    if (status === 401) throw new Failure(`${this.origin} rejects the token in CONCLAVE_OPERATOR_TOKEN`);
+    if (status === 404) throw new Failure(`${this.origin} has no operator commands; set its secret CONCLAVE_OPERATOR_TOKEN to enable them`);
+    const lineEnd = body.indexOf("\n") + 1;
+    let fields;
+    try {
+      fields = JSON.parse(body.toString("utf8", 0, lineEnd));
+    } catch {
+      throw httpFailure(status, `${this.origin} gave an unexpected answer (HTTP ${status}); check the address and the deployment's log`);
+    }
+    if (status !== 200) throw httpFailure(status, fields?.error ?? `HTTP ${status}`);
+    this.#hasAnswered = true;
+    return { fields, data: body.subarray(lineEnd) };
+  }
+}
+
+/**
+ * Runs `work` for each object, a few at a time. After the first failure, `signal` tells the others to stop.
+ * @param {string[]} objects @param {(object: string, signal: AbortSignal) => Promise<void>} work
+ */
+export async function forEachObject(objects, work) {
+  const failed = new AbortController();
+  const waiting = objects.values();
+  await Promise.all(Array.from({ length: PARALLEL_OBJECTS }, async () => {
+    for (const object of waiting) {
+      if (failed.signal.aborted) return;
+      await work(object, failed.signal).catch((error) => failed.abort(error));
+    }
+  }));
+  failed.signal.throwIfAborted();
+}

@@ -1,0 +1,63 @@
+// Errors that are shown without a stack trace, and the retries of those that may pass.
+
+import { setTimeout } from "node:timers/promises";
+
+/** The pauses between the attempts of one request, in milliseconds. Together they outlast a restart of the deployment. */
+const RETRY_DELAYS_MS = [250, 1_000, 2_000, 4_000, 8_000];
+
+/** How long one request may take, in milliseconds. */
+const REQUEST_DEADLINE_MS = 200_000;
+
+/** A failure whose message tells the operator what is wrong. */
+export class Failure extends Error {}
+
+/** A failure that may not happen again. */
+export class TemporaryFailure extends Failure {}
+
+/** The command line itself is wrong. */
+export class UsageFailure extends Failure {}
+
+/** The message of anything that was thrown. */
+export function messageOf(/** @type {unknown} */ error) {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/**
+ * Runs `attempt`, and again after each temporary failure, a limited number of times.
+ * @type {<T>(attempt: () => Promise<T>) => Promise<T>}
+ */
+export async function withRetries(attempt) {
+  for (const delay of RETRY_DELAYS_MS) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!(error instanceof TemporaryFailure)) throw error;
+      await setTimeout(delay);
+    }
+  }
+  return attempt();
+}
+
+/** Sends a request and reads the whole response. Follows no redirect, which could send a backup to another server. */
+export async function exchange(/** @type {Request} */ request) {
+  try {
+    const response = await fetch(request, { redirect: "manual", signal: AbortSignal.timeout(REQUEST_DEADLINE_MS) });
+    return { status: response.status, body: Buffer.from(await response.arrayBuffer()) };
+  } catch (error) {
+    const reason = (error instanceof Error && error.cause && messageOf(error.cause)) || messageOf(error);
+    throw new TemporaryFailure(`cannot reach ${new URL(request.url).origin}: ${reason}`);
+  }
+}
+
+/** The failure for an HTTP status. */
+export function httpFailure(/** @type {number} */ status, /** @type {string} */ message) {
+  return status === 429 || status >= 500 ? new TemporaryFailure(message) : new Failure(message);
+}
+
+/** Parses the address of a server that will receive secrets. `source` names where the address came from. */
+export function secureUrl(/** @type {string} */ text, /** @type {string} */ source) {
+  const url = URL.parse(text);
+  const isLocal = url?.protocol === "http:" && /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);
+  if (url && (url.protocol === "https:" || isLocal)) return url;
+  throw new UsageFailure(`${source} must start with https://, or with http:// for this machine; it is "${text}"`);
+}

@@ -1,0 +1,36 @@
+// The commands that the Registry runs: suspensions, registration tokens and key rotation.
+
+/** @import { Context } from "./commands.mjs" */
+import { table } from "./terminal.mjs";
+
+const DAY_SECONDS = 24 * 60 * 60;
+
+/** Makes one of the four commands that suspend or resume a name or a caller. */
+export function suspension(/** @type {"suspend" | "resume"} */ action, /** @type {"name" | "caller"} */ subject) {
+  return async (/** @type {Context} */ { deployment, argument }) => {
+    const json = await deployment.call(`${action}-${subject}`, { [subject]: argument });
+    const [changed, unchanged] = action === "suspend" ? ["is now", "was already"] : ["is no longer", "was not"];
+    return { json, text: `The ${subject} ${argument} ${json.changed ? changed : unchanged} suspended.` };
+  };
+}
+
+/** The command `suspended`. */
+export async function suspended(/** @type {Context} */ { deployment }) {
+  const json = await deployment.call("suspended");
+  const rows = [...json.names.map((name) => ["name", name]), ...json.callers.map((caller) => ["caller", caller])];
+  return { json, text: rows.length > 0 ? table(rows, 2) : "No name or caller is suspended." };
+}
+
+/** The command `token`. */
+export async function token(/** @type {Context} */ { deployment, argument: name, days }) {
+  const json = await deployment.call("name-token", { name, seconds: days * DAY_SECONDS });
+  return { json, text: json.token };
+}
+
+/** The command `rotate-key`. */
+export async function rotateKey(/** @type {Context} */ { deployment, now, confirm }) {
+  await confirm(`This gives the Registry at ${deployment.origin} a new signing key.`, "rotate");
+  const json = await deployment.call("rotate-key", { now });
+  const from = new Date(json.signsFromMs).toISOString();
+  return { json, text: `The key ${json.key} signs new cards from ${from}.\nTake a new backup: older backups do not have this key.` };
+}

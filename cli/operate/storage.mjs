@@ -1,0 +1,92 @@
+// The commands that show where the storage goes, and free it.
+
+/** @import { Context } from "./commands.mjs" */
+/** @import { Deployment, Usage } from "./deployment.mjs" */
+import { forEachObject } from "./deployment.mjs";
+import { progress, size, table } from "./terminal.mjs";
+
+/** The kinds of topic, by their first byte. */
+const TOPIC_KINDS = ["group messages", "welcomes", "identity updates", "key packages", "commit log"];
+
+/** The command `status`. */
+export async function status(/** @type {Context} */ { deployment }) {
+  const found = await deployment.call("status");
+  const warnings = new Set(found.error === null ? [] : [found.error]);
+  const rows = found.objects.map(({ name, state, bytes, error }) => {
+    if (state === "restoring") warnings.add("a restore has not finished; if it was interrupted, run it again");
+    else if (error !== null) warnings.add(error.startsWith(name) ? error : `${name}: ${error}`);
+    const used = bytes !== null && name.startsWith("shard-") ? bytes / found.shardCapacityBytes : undefined;
+    if (used !== undefined && used >= 0.5) warnings.add(`${name} has used half or more of its ${size(found.shardCapacityBytes)}`);
+    return [name, state, bytes === null ? "unknown" : size(bytes), used === undefined ? "" : `${Math.floor(100 * used)} %`];
+  });
+  const facts = [
+    ["Deployment", `${found.identifier} at ${deployment.origin}, version ${found.version}`],
+    ["Router instance", found.routerInstance ?? "unknown"],
+    ["Last sequence id", found.lastSequenceId ?? "unknown"],
+    ["Closed boundary", found.closedBoundary ?? "unknown"],
+  ];
+  const parts = [table(facts, 2), table([["OBJECT", "STATE", "SIZE", "USED"], ...rows], 2), [...warnings].map((text) => `warning: ${text}`).join("\n")];
+  return { json: { ...found, warnings: [...warnings] }, text: parts.join("\n\n").trimEnd(), hasWarnings: warnings.size > 0 };
+}
+
+/** The command `topics`. */
+export async function topics(/** @type {Context} */ { deployment, limit }) {
+  /** @type {(Usage & { topic: string, kind: string, shard: string })[]} */
+  let found = [];
+  let scanned = 0;
+  await forEachObject(await shardsOf(deployment), async (shard, signal) => {
+    const request = { object: shard, limit, cursor: /** @type {unknown} */ (null) };
+    do {
+      const step = await deployment.call("largest-topics", request);
+      const added = step.topics.map((entry) => ({ ...entry, kind: TOPIC_KINDS[Number.parseInt(entry.topic.slice(0, 2), 16)], shard }));
+      // A later entry of the same topic includes the earlier one.
+      found = largest(new Map([...found, ...added].map((entry) => [entry.topic, entry])), limit);
+      request.cursor = step.cursor;
+      scanned += step.scanned;
+      progress(`Measured ${scanned.toLocaleString("en")} envelopes`);
+    } while (request.cursor !== null && !signal.aborted);
+  });
+  const rows = found.map(({ topic, kind, shard, envelopes, bytes }) => [topic, kind, shard, envelopes, size(bytes)]);
+  const text = rows.length > 0 ? table([["TOPIC", "KIND", "SHARD", "ENVELOPES", "SIZE"], ...rows], 3) : "No envelopes are stored.";
+  return { json: { topics: found }, text };
+}
+
+/** The command `callers`. */
+export async function callers(/** @type {Context} */ { deployment, limit }) {
+  /** @type {Map<string, Usage & { caller: string }>} */
+  const totals = new Map();
+  await forEachObject(await shardsOf(deployment), async (object) => {
+    for (const { caller, envelopes, bytes } of (await deployment.call("largest-callers", { object })).callers) {
+      const before = totals.get(caller) ?? { envelopes: 0, bytes: 0 };
+      totals.set(caller, { caller, envelopes: before.envelopes + envelopes, bytes: before.bytes + bytes });
+    }
+  });
+  const found = largest(totals, limit);
+  const rows = found.map(({ caller, envelopes, bytes }) => [caller, envelopes, size(bytes)]);
+  const text = rows.length > 0 ? table([["CALLER", "ENVELOPES", "PUBLISHED"], ...rows], 1) : "No caller has published enough to be listed.";
+  return { json: { callers: found }, text };
+}
+
+/** The command `delete-topic`. */
+export async function deleteTopic(/** @type {Context} */ { deployment, argument: topic, confirm }) {
+  await confirm(`This deletes every envelope of the topic ${topic} at ${deployment.origin}.`, "delete");
+  const request = { topic, cursor: /** @type {unknown} */ (null) };
+  let deleted = 0;
+  do {
+    const step = await deployment.call("delete-topic", request);
+    request.cursor = step.cursor;
+    deleted += step.deleted;
+    progress(`Envelopes deleted: ${deleted.toLocaleString("en")}`);
+  } while (request.cursor !== null);
+  return { json: { deleted }, text: `Envelopes deleted: ${deleted.toLocaleString("en")}` };
+}
+
+async function shardsOf(/** @type {Deployment} */ deployment) {
+  const { objects } = await deployment.call("status");
+  return objects.map(({ name }) => name).filter((name) => name.startsWith("shard-"));
+}
+
+/** @type {<T extends Usage>(entries: Map<string, T>, limit: number) => T[]} */
+function largest(entries, limit) {
+  return [...entries.values()].sort((one, other) => other.bytes - one.bytes).slice(0, limit);
+}

@@ -1,0 +1,52 @@
+// The places where a backup can be kept: a folder, or a bucket of R2 or another service with the S3 API.
+
+import fs from "node:fs/promises";
+import path from "node:path";
+import { AwsClient } from "aws4fetch";
+import { Failure, exchange, httpFailure, secureUrl, withRetries } from "./failure.mjs";
+
+/**
+ * @typedef {object} Store
+ * @property {(name: string) => Promise<Buffer | undefined>} read Returns `undefined` if the file does not exist.
+ * @property {(name: string, bytes: Buffer) => Promise<void>} write Resolves when the file is durable.
+ */
+
+/** Opens a folder, or `r2://BUCKET/PREFIX`. */
+export function openStore(/** @type {string} */ place) {
+  if (place.startsWith("r2://")) return bucket(place.slice("r2://".length));
+  if (place.includes("://")) throw new Failure(`"${place}" is neither a folder nor r2://BUCKET/PREFIX`);
+  return folder(place);
+}
+
+/** @returns {Store} */
+function folder(/** @type {string} */ root) {
+  return {
+    read: (name) => fs.readFile(path.join(root, name)).catch((error) => (error.code === "ENOENT" ? undefined : Promise.reject(error))),
+    async write(name, bytes) {
+      const file = path.join(root, name);
+      // Only the owner may read a backup, because it can contain the Registry's private key.
+      await fs.mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
+      await fs.writeFile(file, bytes, { mode: 0o600, flush: true });
+    },
+  };
+}
+
+/** @returns {Store} */
+function bucket(/** @type {string} */ prefix) {
+  const { R2_ENDPOINT: address, R2_ACCESS_KEY_ID: accessKeyId, R2_SECRET_ACCESS_KEY: secretAccessKey } = process.env;
+  if (!address || !accessKeyId || !secretAccessKey) {
+    throw new Failure("a bucket needs the environment variables R2_ENDPOINT, R2_ACCESS_KEY_ID and R2_SECRET_ACCESS_KEY");
+  }
+  const { origin } = secureUrl(address, "R2_ENDPOINT");
+  const client = new AwsClient({ accessKeyId, secretAccessKey, service: "s3" });
+  /** @type {(method: string, name: string, bytes?: Buffer) => Promise<Buffer | undefined>} */
+  const send = (method, name, bytes) => withRetries(async () => {
+    const key = `${prefix}/${name}`.split("/").filter(Boolean).map(encodeURIComponent).join("/");
+    const { status, body } = await exchange(await client.sign(`${origin}/${key}`, { method, body: bytes }));
+    if (status === 200) return body;
+    if (status === 404 && method === "GET") return undefined;
+    const reason = /<Message>(.*?)<\/Message>/.exec(body.toString())?.[1] ?? `HTTP ${status}`;
+    throw httpFailure(status, `cannot ${bytes ? "write" : "read"} r2://${key}: ${reason}`);
+  });
+  return { read: (name) => send("GET", name), write: async (name, bytes) => void (await send("PUT", name, bytes)) };
+}

@@ -1,0 +1,50 @@
+// Tables, progress and questions. Only results go to standard output, so that a script can read them.
+
+import { createInterface } from "node:readline/promises";
+import { Failure } from "./failure.mjs";
+
+/** The time between progress lines in a log, in milliseconds. A terminal shows one line that changes. */
+const LOG_INTERVAL_MS = 5_000;
+const CLEAR_LINE = "\r\x1b[K";
+
+let loggedAt = Date.now();
+
+/** Shows how far a long command has come. */
+export function progress(/** @type {string} */ text) {
+  if (process.stderr.isTTY) {
+    process.stderr.write(CLEAR_LINE + text);
+  } else if (Date.now() - loggedAt >= LOG_INTERVAL_MS) {
+    loggedAt = Date.now();
+    console.error(text);
+  }
+}
+
+/** Removes the progress line from a terminal. */
+export function endProgress() {
+  if (process.stderr.isTTY) process.stderr.write(CLEAR_LINE);
+}
+
+/** Explains a step that cannot be undone, and fails unless the operator types `word`. */
+export async function confirm(/** @type {string} */ consequence, /** @type {string} */ word) {
+  endProgress();
+  if (!process.stdin.isTTY) throw new Failure(`this command needs confirmation; add --yes.\n${consequence}`);
+  const lines = createInterface({ input: process.stdin, output: process.stderr });
+  const answer = await lines.question(`${consequence}\nType "${word}" to continue: `).catch(() => "");
+  lines.close();
+  if (answer.trim() !== word) throw new Failure("not confirmed; nothing was changed");
+}
+
+/** A number of bytes with a unit, such as `1.5 MiB`. */
+export function size(/** @type {number} */ bytes) {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), units.length - 1);
+  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
+}
+
+/** Aligns rows in columns. The first `textColumns` are aligned left, and the others right. */
+export function table(/** @type {(string | number)[][]} */ rows, /** @type {number} */ textColumns) {
+  const cells = rows.map((row) => row.map((cell) => cell.toLocaleString("en")));
+  const widths = cells[0].map((_, column) => Math.max(...cells.map((row) => row[column].length)));
+  const padded = cells.map((row) => row.map((cell, at) => (at < textColumns ? cell.padEnd(widths[at]) : cell.padStart(widths[at]))));
+  return padded.map((row) => row.join("  ").trimEnd()).join("\n");
+}

@@ -1,0 +1,124 @@
+// Tests backup and restore through the command line, on the runtime's own SQLite.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import fs from "node:fs";
+import http from "node:http";
+import path from "node:path";
+import { buffer } from "node:stream/consumers";
+import { after, before, describe, test } from "node:test";
+import { Code, connect, failure } from "../support/clients.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
+import { OPERATOR, operate, runOperator } from "../support/operator.mjs";
+
+/** Serves GET and PUT of the S3 API from memory. `fault` may return an HTTP status to answer with. */
+async function startBucket(context, fault) {
+  const files = new Map();
+  const server = http.createServer(async (request, response) => {
+    const body = await buffer(request);
+    const isSigned = request.headers.authorization?.startsWith("AWS4-HMAC-SHA256 Credential=key-id/");
+    const status = isSigned ? await fault(request) : 403;
+    if (status) return response.writeHead(status).end("<Error><Message>Not now</Message></Error>");
+    if (request.method === "GET") return response.writeHead(files.has(request.url) ? 200 : 404).end(files.get(request.url));
+    files.set(request.url, body);
+    response.end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  context.after(() => server.close());
+  return { R2_ENDPOINT: `http://127.0.0.1:${server.address().port}`, R2_ACCESS_KEY_ID: "key-id", R2_SECRET_ACCESS_KEY: "secret" };
+}
+
+describe("backup and restore", () => {
+  const folder = temporaryFolder();
+  const groups = Array.from({ length: 12 }, groupId);
+  const state = path.join(folder.path, "state");
+  const start = (state) => Deployment.start({ shards: 2, state, variables: OPERATOR });
+  let deployment;
+
+  const sayToAll = (text) => connect(deployment.url).publish.publish({ envelopes: groups.map((group) => groupMessage(group, text)) });
+  const readAll = (url = deployment.url) => Promise.all(groups.map(async (group) =>
+    (await connect(url).query.query({ queries: [{ topic: groupTopic(group) }], limit: 100 })).envelopes));
+
+  before(async () => {
+    deployment = await start(state);
+    // Enough for several pages.
+    await sayToAll("x".repeat(250_000));
+  });
+  after(async () => {
+    await deployment?.stop();
+    folder.remove();
+  });
+
+  test("an empty deployment gets the envelopes and the Registry's key, under a new Router instance", async (context) => {
+    const place = path.join(folder.path, "whole");
+    await operate(deployment.url, "backup", place);
+    assert.equal(fs.statSync(path.join(place, "registry/000000.page")).mode & 0o077, 0);
+    const empty = await start();
+    context.after(() => empty.stop());
+    const { routerInstance } = await operate(empty.url, "restore", place);
+    const [old, restored] = [connect(deployment.url), connect(empty.url)];
+    assert.deepEqual(await readAll(empty.url), await readAll());
+    assert.deepEqual(await restored.registry.getSigner({}), await old.registry.getSigner({}));
+    assert.equal((await restored.router.getInstance({})).routerInstanceId, routerInstance);
+    assert.notEqual((await old.router.getInstance({})).routerInstanceId, routerInstance);
+  });
+
+  test("a backup is never overwritten, and a damaged or unconfirmed one is never restored", async () => {
+    const place = path.join(folder.path, "damaged");
+    const errorOf = async (...words) => (await runOperator(deployment.url, [...words, place])).stderr;
+    await operate(deployment.url, "backup", place);
+    const { routerInstance } = await operate(deployment.url, "status");
+    assert.match(await errorOf("backup"), /already contains a backup/);
+    assert.match(await errorOf("restore"), /needs confirmation/);
+    fs.appendFileSync(path.join(place, "shard-1/000000.page"), "x");
+    assert.match(await errorOf("restore", "--yes"), /shard-1\/000000.page does not match its checksum/);
+    const manifest = path.join(place, "manifest.json");
+    fs.writeFileSync(manifest, fs.readFileSync(manifest, "utf8").replace('"shard-1",', ""));
+    assert.match(await errorOf("verify"), /manifest.json does not match its checksum/);
+    assert.equal((await operate(deployment.url, "status")).routerInstance, routerInstance);
+  });
+
+  test("a backup to a bucket shows its first moment, despite a publish, a deletion and a crash while it is copied", async (context) => {
+    const expected = await readAll();
+    const disturb = async () => {
+      await sayToAll("after the snapshot");
+      for (const group of groups.slice(-3)) await operate(deployment.url, "delete-topic", Buffer.from(groupTopic(group).topic).toString("hex"));
+      await deployment.killRuntime();
+    };
+    let disturbed;
+    const bucket = await startBucket(context, ({ method }) => method === "PUT" && (disturbed ?? (disturbed = disturb()).then(() => 503)));
+    for (const command of ["backup", "restore"]) {
+      const { code, stderr } = await runOperator(deployment.url, [command, "r2://bucket/a day", "--yes"], bucket);
+      assert.equal(code, 0, stderr);
+    }
+    assert.deepEqual(await readAll(), expected);
+  });
+
+  test("a failed backup leaves the deployment serving", async (context) => {
+    const bucket = await startBucket(context, ({ method }) => method === "PUT" && 403);
+    assert.match((await runOperator(deployment.url, ["backup", "r2://bucket"], bucket)).stderr, /cannot write r2:\/\/bucket\/.*: Not now/);
+    const { objects } = await operate(deployment.url, "status");
+    assert.deepEqual(new Set(objects.map(({ state }) => state)), new Set(["serving"]));
+  });
+
+  test("an interrupted restore serves nothing, even after a restart, until it is run again", async (context) => {
+    const expected = await readAll();
+    let reads = 0;
+    // The first read checks the page, and the second would restore it.
+    const bucket = await startBucket(context, ({ method, url }) => method === "GET" && url.endsWith("shard-1/000000.page") && ++reads === 2 && 403);
+    const run = (command) => runOperator(deployment.url, [command, "r2://bucket", "--yes"], bucket);
+    await run("backup");
+    assert.match((await run("restore")).stderr, /run this command again/);
+    await deployment.stop();
+    deployment = await start(state);
+    const status = await runOperator(deployment.url, ["status"]);
+    assert.equal(status.code, 3, status.stderr);
+    assert.match(status.stdout, /a restore has not finished/);
+    for (const call of [readAll, () => sayToAll("too early"), () => connect(deployment.url).registry.getSigner({})]) {
+      assert.equal((await failure(call)).code, Code.Unavailable);
+    }
+    assert.equal((await run("restore")).code, 0);
+    assert.deepEqual(await readAll(), expected);
+  });
+});

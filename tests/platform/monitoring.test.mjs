@@ -1,0 +1,99 @@
+// Tests that the alert rules and the dashboard in monitoring/ use only metrics and labels that a deployment exposes.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { after, before, describe, test } from "node:test";
+import { Code, connect, failure } from "../support/clients.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
+import { KeySetServer, keyPair } from "../support/issuer.mjs";
+import { OPERATOR } from "../support/operator.mjs";
+import { until } from "../support/until.mjs";
+
+const API_KEY = "an-api-key-of-32-bytes-and-more-than-that";
+/** The words of PromQL that the files use, and the metric and label that Prometheus itself adds. */
+const OF_PROMETHEUS = ["and", "by", "changes", "group_left", "histogram_quantile", "increase", "on", "predict_linear", "rate", "sum", "up", "job", "instance"];
+
+const read = (name) => fs.readFileSync(new URL(`../../monitoring/${name}`, import.meta.url), "utf8");
+
+describe("the monitoring files", () => {
+  let deployment;
+  let exposed;
+  let issuer;
+
+  // A family appears after its first event, so cause one of each.
+  before(async () => {
+    issuer = await KeySetServer.start([await keyPair("a-kid", "ES256")]);
+    deployment = await Deployment.start({
+      shards: 2,
+      variables: {
+        ...OPERATOR,
+        CONCLAVE_AUTH_ENABLED: "true",
+        CONCLAVE_AUTH_API_KEY_app: API_KEY,
+        CONCLAVE_AUTH_JWKS_URL: issuer.url,
+        CONCLAVE_KEEPALIVE_INTERVAL_MS: "500",
+        CONCLAVE_RATE_PUBLISH_API_KEY: "3/3600",
+      },
+    });
+    const client = connect(deployment.url);
+    const options = { headers: { authorization: `Bearer ${API_KEY}` } };
+    await failure(() => client.query.query({}));
+    await failure(() => client.publish.publish({ envelopes: [{}] }, options));
+    const limited = await failure(async () => {
+      for (let count = 0; count < 10; count += 1) await client.publish.publish({ envelopes: [groupMessage(groupId(), "x")] }, options);
+    });
+    assert.equal(limited.code, Code.ResourceExhausted);
+    const signatures = [{ accountId: `eip155:1:0x${"11".repeat(20)}`, hash: new Uint8Array(32) }];
+    await failure(() => client.identity.verifySmartContractWalletSignatures({ signatures }, options));
+    const leave = new AbortController();
+    await failure(async () => {
+      for await (const _ of client.subscription.subscribeStatic({ topics: [{ topic: groupTopic(groupId()) }] }, { ...options, signal: leave.signal })) leave.abort();
+    });
+    exposed = await until("the stream's end to be counted", async () => {
+      const response = await fetch(`${deployment.url}/metrics`, { headers: { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` } });
+      const text = await response.text();
+      return text.includes("xmtp_stream_ended_total") && text;
+    });
+  });
+  after(async () => {
+    await deployment?.stop();
+    issuer?.stop();
+  });
+
+  /** Asserts that every word of an expression is PromQL, an exposed metric, or a label of one of its metrics. */
+  function assertExposed(expression) {
+    const words = expression.replaceAll(/"[^"]*"|\[[^\]]*\]/g, "").match(/[a-z_]\w*/gi);
+    const samples = exposed.split("\n").filter((line) => words.includes(/^\w+/.exec(line)?.[0]));
+    const known = [...OF_PROMETHEUS, ...samples.flatMap((line) => line.match(/^\w+|\w+(?==")/g))];
+    assert.deepEqual(words.filter((word) => !known.includes(word)), [], expression);
+  }
+
+  // OPS-016, OPS-017
+  test("every alert uses exposed metrics and labels, and the docs explain it", () => {
+    const rules = read("alerts.yml").split("- alert: ").slice(1);
+    assert.ok(rules.length > 0);
+    for (const rule of rules) {
+      const [, name, expression] = /^(\w+)\n +expr: (.+)\n +for:/.exec(rule);
+      assertExposed(expression);
+      assert.ok(read("../docs/monitoring.md").includes(`\`${name}\``), name);
+    }
+  });
+
+  // OPS-016, OPS-017
+  test("every panel of the dashboard uses exposed metrics and labels", () => {
+    const targets = JSON.parse(read("dashboard.json")).panels.flatMap((panel) => panel.targets);
+    assert.ok(targets.length > 0);
+    for (const { expr, legendFormat } of targets) assertExposed(`${expr} ${legendFormat.match(/{{.*?}}/g) ?? ""}`);
+  });
+
+  // OPS-016
+  test("the events are counted under their published labels, and each shard has a size", () => {
+    for (const line of [
+      'xmtp_publish_rejections_total{reason="REASON_MALFORMED_PAYLOAD"} 1',
+      'xmtp_scw_verifications_total{result="error"} 1',
+      'xmtp_stream_sessions{kind="static"} 0',
+      'xmtp_stream_ended_total{reason="client"} 1',
+    ]) assert.ok(exposed.includes(`${line}\n`), `${line} is missing from\n${exposed}`);
+    assert.equal(exposed.match(/^conclave_shard_storage_bytes{shard="[01]"} [1-9]\d+$/gm).length, 2);
+  });
+});

@@ -1,0 +1,118 @@
+// Tests the operator's command line against a deployment. `backup.test.mjs` tests backup and restore.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, describe, test } from "node:test";
+import { COMMANDS } from "../../cli/operate/commands.mjs";
+import { registerAgent } from "../support/agents.mjs";
+import { Code, connect, failure } from "../support/clients.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
+import { OPERATOR, operate, runOperator } from "../support/operator.mjs";
+import { root } from "../support/project.mjs";
+import { until } from "../support/until.mjs";
+
+const KEYS = { app: "an-api-key-of-32-bytes-and-more-than-that", other: "another-api-key-of-32-bytes-and-more" };
+
+describe("the operator's commands", () => {
+  let deployment;
+  let url;
+
+  const as = (name, more) => ({ headers: { authorization: `Bearer ${KEYS[name]}`, ...more } });
+  const query = (options, group = groupId()) => connect(url).query.query({ queries: [{ topic: groupTopic(group) }] }, options);
+  const publish = (name, group, count, bytes) =>
+    connect(url).publish.publish({ envelopes: Array.from({ length: count }, (_, n) => groupMessage(group, String(n).padEnd(bytes))) }, as(name));
+  const hexOf = (group) => Buffer.from(groupTopic(group).topic).toString("hex");
+
+  before(async () => {
+    const credentials = { CONCLAVE_AUTH_ENABLED: "true", CONCLAVE_AUTH_API_KEY_app: KEYS.app, CONCLAVE_AUTH_API_KEY_other: KEYS.other };
+    deployment = await Deployment.start({ shards: 2, variables: { ...OPERATOR, ...credentials, CONCLAVE_SHARD_CAPACITY_MIB: "4" } });
+    ({ url } = deployment);
+  });
+  after(() => deployment?.stop());
+
+  test("no other credential is accepted, and without the secret they do not exist", async (context) => {
+    assert.equal((await fetch(`${url}/operator/status`, { method: "POST" })).status, 401);
+    assert.match((await runOperator(url, ["status"], { CONCLAVE_OPERATOR_TOKEN: KEYS.app })).stderr, /rejects the token/);
+    const plain = await Deployment.start({ shards: 1 });
+    context.after(() => plain.stop());
+    assert.match((await runOperator(plain.url, ["status"])).stderr, /has no operator commands/);
+  });
+
+  test("they warn of a half full shard, find the caller and the topic, and free the space", async () => {
+    const [large, small] = [groupId(), groupId()];
+    await publish("other", small, 3, 10);
+    await publish("app", large, 150, 16_000);
+    const { topics } = await operate(url, "topics");
+    assert.deepEqual(topics.map(({ topic, envelopes }) => [topic, envelopes]), [[hexOf(large), 150], [hexOf(small), 3]]);
+    const status = await runOperator(url, ["status"]);
+    assert.equal(status.code, 3);
+    assert.deepEqual(status.stdout.match(/^warning.*/gm), [`warning: ${topics[0].shard} has used half or more of its 4.0 MiB`]);
+    assert.match((await runOperator(url, ["callers", "--limit", "1"])).stdout, /^CALLER.*\napi_key:app .* MiB\n$/);
+
+    assert.match((await runOperator(url, ["delete-topic", hexOf(large)])).stderr, /needs confirmation/);
+    assert.deepEqual(await operate(url, "delete-topic", hexOf(large)), { deleted: 150 });
+    assert.equal((await query(as("app"), large)).envelopes.length, 0);
+    assert.equal((await query(as("app"), small)).envelopes.length, 3);
+    assert.deepEqual((await operate(url, "status")).warnings, []);
+    await until("the command to be logged", () => deployment.log.includes('"command":"delete-topic"'));
+    assert.ok(!deployment.log.includes(hexOf(large)));
+  });
+
+  test("a suspended caller is refused, also after a restart, until it is resumed", async () => {
+    assert.deepEqual(await operate(url, "suspend-caller", "api_key:other"), { changed: true });
+    assert.deepEqual(await operate(url, "suspend-caller", "api_key:other"), { changed: false });
+    assert.equal((await failure(() => query(as("other")))).code, Code.PermissionDenied);
+    await deployment.killRuntime();
+    await until("other callers to be served", () => query(as("app")));
+    assert.equal((await failure(() => query(as("other")))).code, Code.PermissionDenied);
+    assert.deepEqual(await operate(url, "suspended"), { names: [], callers: ["api_key:other"] });
+    await operate(url, "resume-caller", "api_key:other");
+    await query(as("other"));
+  });
+
+  test("a token registers a reserved name, whose agent is refused while the name is suspended", async () => {
+    await assert.rejects(registerAgent(url, "admin", as("app")));
+    const admissionToken = (await runOperator(url, ["token", "admin"])).stdout.trim();
+    const { headers } = await registerAgent(url, "admin", { ...as("app"), admissionToken });
+    await operate(url, "suspend-name", "admin");
+    assert.equal((await failure(() => query(as("app", headers)))).code, Code.PermissionDenied);
+    await operate(url, "resume-name", "admin");
+    await query(as("app", headers));
+  });
+
+  test("after a rotation, new cards have the new key and old cards still work", async () => {
+    const earlier = await registerAgent(url, "earlier", as("app"));
+    const { key } = await operate(url, "rotate-key", "--now");
+    const later = await registerAgent(url, "later", as("app"));
+    const signerOf = ({ card }) => JSON.parse(Buffer.from(card.signatures[0].protected, "base64url")).kid;
+    assert.deepEqual([earlier, later].map((agent) => signerOf(agent) === key), [false, true]);
+    for (const { headers } of [earlier, later]) await query(as("app", headers));
+  });
+
+  test("a mistake gets a readable error and an exit code", async () => {
+    for (const [words, code, error] of [
+      [["stats"], 2, /no command "stats"/],
+      [["backup"], 2, /takes one PLACE/],
+      [["status", "--now"], 2, /no option --now/],
+      [["topics", "--limit", "0"], 2, /from 1 to 1000/],
+      [["status", "--url", "http://example.org"], 2, /must start with https/],
+      [["status", "--url", "http://127.0.0.1:2"], 1, /cannot reach/],
+      [["suspend-caller", "alice"], 1, /a caller is api_key:/],
+      [["verify", root], 1, /has no manifest.json/],
+    ]) {
+      const result = await runOperator(url, [...words, "--json"]);
+      assert.equal(result.code, code, result.stderr);
+      assert.match(JSON.parse(result.stdout).error, error);
+    }
+  });
+});
+
+test("xtask starts the command line, whose help and docs list every command", () => {
+  const xtask = process.env.CONCLAVE_XTASK ?? path.join(root, "target/debug/xtask");
+  const help = execFileSync(xtask, ["operate", "--help"], { encoding: "utf8" });
+  const docs = fs.readFileSync(path.join(root, "docs/operator-commands.md"), "utf8");
+  for (const name of Object.keys(COMMANDS)) assert.ok(help.includes(`\n  ${name} `) && docs.includes(`\`${name}`), name);
+});

@@ -1,0 +1,25 @@
+// Runs the operator's command line against a test deployment.
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
+
+const script = fileURLToPath(new URL("../../cli/operate.mjs", import.meta.url));
+
+/** The variable that enables the operator's commands. */
+export const OPERATOR = { CONCLAVE_OPERATOR_TOKEN: "an-operators-token-of-32-bytes-and-more" };
+
+/** Runs the command line, and resolves to its exit code and output. */
+export function runOperator(url, words, variables = {}) {
+  const env = { ...process.env, ...OPERATOR, CONCLAVE_URL: url, ...variables };
+  return new Promise((resolve) => {
+    execFile(process.execPath, [script, ...words], { env }, (error, stdout, stderr) => resolve({ code: error ? error.code : 0, stdout, stderr }));
+  });
+}
+
+/** Runs a command that must succeed, and returns its result. */
+export async function operate(url, ...words) {
+  const { code, stdout, stderr } = await runOperator(url, [...words, "--json", "--yes"]);
+  assert.equal(code, 0, stdout + stderr);
+  return JSON.parse(stdout);
+}
