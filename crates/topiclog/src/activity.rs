@@ -6,7 +6,7 @@ use std::{cell::RefCell, rc::Rc};
 
 use conclave_envelope::request::publish::PUBLISH_ERROR_TYPE_URL;
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::retry_delay_ms;
+use conclave_limits::limited_category;
 use conclave_proto::xmtp::backend::v1::PublishError;
 use prost::Message as _;
 
@@ -114,13 +114,10 @@ impl OpenStream {
     /// Records why the stream ends. Several reasons share a status code, so the message tells them apart.
     pub(crate) fn failed(&mut self, failure: &Status) {
         let says = |text| failure.message.ends_with(text);
+        let is_over_rate = limited_category(failure).is_some_and(|category| category != "memory");
         self.reason = match failure.code {
             Code::ResourceExhausted if says(session::NOT_READING) => "backpressure",
-            Code::ResourceExhausted
-                if says(session::TOO_MANY_FRAMES) || retry_delay_ms(failure).is_some() =>
-            {
-                "rate_limited"
-            }
+            Code::ResourceExhausted if says(session::TOO_MANY_FRAMES) || is_over_rate => "rate_limited",
             Code::ResourceExhausted => "capacity",
             Code::DeadlineExceeded if says(session::NO_PONG) => "keepalive",
             Code::DeadlineExceeded | Code::Cancelled => "client",
