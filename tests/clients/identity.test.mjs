@@ -41,7 +41,7 @@ for (const shards of [1, 16]) {
     before(async () => {
       deployment = await Deployment.start({
         shards,
-        variables: { CONCLAVE_HANDLES_MIN_NAME_LENGTH: "4", CONCLAVE_HANDLES_RESERVED_NAMES: "operator" },
+        variables: { CONCLAVE_HANDLES_MIN_NAME_LENGTH: "4", CONCLAVE_HANDLES_RESERVED_NAMES: "operator", CONCLAVE_RATE_IDENTITY_UPDATE: "600/60" },
       });
       client = connect(deployment.url);
     });

@@ -40,6 +40,7 @@ describe("signatures of smart contract wallets", () => {
       variables: {
         [`CONCLAVE_CHAIN_${CHAIN_ID}_RPC_URL`]: proxy.url,
         [`CONCLAVE_CHAIN_${DEAD_CHAIN_ID}_RPC_URL`]: DEAD_URL,
+        CONCLAVE_RATE_CHAIN_VERIFY: "2000/60",
       },
     });
     client = connect(deployment.url);

@@ -105,3 +105,40 @@ impl ChargeTimers {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::{cell::RefCell, rc::Rc};
+
+    use conclave_crypto::AgentId;
+    use conclave_grpc_web::Code;
+    use conclave_limits::{Caller, CallerId};
+    use conclave_proto::conclave::internal::v1::AccessList;
+
+    use super::*;
+    use crate::{Configuration, callers::Callers};
+
+    #[test]
+    fn a_stream_ends_at_its_next_rent_once_its_account_agent_or_address_is_suspended() {
+        let caller = Caller {
+            account: Some(CallerId::api_key("app")),
+            agent: Some(AgentId::from_bytes([1; 16])),
+            address: Some(CallerId::address([192, 0, 2, 1].into())),
+            claims: Vec::new(),
+        };
+        for suspended in caller.charged().chain(caller.address.clone()) {
+            let callers = Rc::new(RefCell::new(Callers::new(&Configuration::default())));
+            let mut charges = Charges::open(Meter::new(&callers, &caller, || 0), &[]).expect("opens");
+            assert_eq!(charges.renew(0), Ok(()));
+            let list = AccessList {
+                suspended: vec![suspended.to_string()],
+                ..AccessList::default()
+            };
+            callers.borrow_mut().access.end_read(1, Some(list));
+            assert_eq!(
+                charges.renew(0).map_err(|status| status.code),
+                Err(Code::PermissionDenied)
+            );
+        }
+    }
+}
