@@ -27,7 +27,7 @@ use crate::evm::{
     verdict_cache::{VerdictCache, VerdictKey},
 };
 
-/// The limit on concurrent node requests per caller. A Worker can wait for the headers of six responses at once.
+/// The limit on concurrent node requests per call. A Worker can wait for the headers of six responses at once.
 pub const CONCURRENT_REQUESTS: usize = 6;
 
 /// Why a node's response did not arrive. Never contains the node's address.

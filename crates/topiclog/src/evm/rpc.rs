@@ -20,6 +20,10 @@ pub const CALL_ANSWER_BYTES_MAX: usize = 64 << 10;
 /// The longest creation code that nodes run (EIP-3860), in bytes. A longer program runs as an account's code.
 pub const CREATION_CODE_BYTES_MAX: usize = 49_152;
 
+/// The gas limit of every call, because a stranger chooses the code that runs. After paying for the longest program, it
+/// leaves the 2^23 gas that the validator needs to call a signature invalid.
+pub const CALL_GAS: u64 = 10_000_000;
+
 /// A program too long for creation code replaces this account's code for one call. Nobody owns the account.
 const STAND_IN_ACCOUNT: &str = "0x636f6e636c6176652076616c696461746f722031";
 
@@ -105,10 +109,10 @@ pub fn run_request(program: &[u8], state: State) -> Vec<u8> {
     };
     let program = hex::encode(program);
     let parameters = if program.len() / 2 <= CREATION_CODE_BYTES_MAX {
-        format!(r#"{{"data":"0x{program}"}},{at}"#)
+        format!(r#"{{"gas":"{CALL_GAS:#x}","data":"0x{program}"}},{at}"#)
     } else {
         format!(
-            r#"{{"to":"{STAND_IN_ACCOUNT}","data":"0x"}},{at},{{"{STAND_IN_ACCOUNT}":{{"code":"0x{program}"}}}}"#
+            r#"{{"gas":"{CALL_GAS:#x}","to":"{STAND_IN_ACCOUNT}","data":"0x"}},{at},{{"{STAND_IN_ACCOUNT}":{{"code":"0x{program}"}}}}"#
         )
     };
     request("eth_call", &parameters)
@@ -256,7 +260,10 @@ mod tests {
         assert_eq!(parse(block_request(BlockChoice::Latest))["params"][0], "latest");
         assert_eq!(parse(block_request(BlockChoice::Number(0)))["params"][0], "0x0");
         let request = parse(run_request(&[1, 2], State::AtHeight(16)));
-        assert_eq!(request["params"], serde_json::json!([{"data": "0x0102"}, "0x10"]));
+        assert_eq!(
+            request["params"],
+            serde_json::json!([{"gas": "0x989680", "data": "0x0102"}, "0x10"])
+        );
         let request = parse(run_request(&[1, 2], State::OfBlock(HASH)));
         assert_eq!(
             request["params"][1]["blockHash"],
@@ -274,6 +281,7 @@ mod tests {
         };
         assert_eq!(parse(CREATION_CODE_BYTES_MAX).as_array().map(Vec::len), Some(2));
         let long = parse(CREATION_CODE_BYTES_MAX + 1);
+        assert_eq!(long[0]["gas"], "0x989680");
         assert_eq!(long[0]["to"], STAND_IN_ACCOUNT);
         assert_eq!(
             long[2][STAND_IN_ACCOUNT]["code"].as_str().map(str::len),
