@@ -337,3 +337,20 @@ fn an_idle_deployment_has_no_alarm_but_for_retention_after_publishes_across_shar
         assert!(is_done(&world, shard));
     }
 }
+
+#[test]
+fn damaged_prepared_rows_give_an_error_that_names_the_damage() {
+    let world = World::new(4);
+    let (shard, group) = (ObjectName::Shard(1), group_on(&world, 1, 0));
+    world.say(&group, "before");
+    for number in 1..=2 {
+        let row = format!("x'{number:040x}', 0, x'00', zeroblob(32), 0, 1, x'00'");
+        world.run_sql(shard, &format!("INSERT INTO prepared VALUES ({row})"));
+    }
+    let failure = world
+        .publish(vec![message(&group, "after")])
+        .expect_err("damaged");
+    assert!(failure.message.contains("two prepared publishes"), "{failure}");
+    world.run_sql(shard, "DELETE FROM prepared");
+    world.say(&group, "after");
+}

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use conclave_proto::conclave::internal::v1::{Association, Claim, NewEnvelope};
+use conclave_proto::conclave::internal::v1::{Association, Claim, NewEnvelope, Retention};
 use conclave_sql::{Row, Sql, SqlError, Value};
 
 use super::holds::{Key, Transaction};
@@ -58,6 +58,18 @@ pub(super) fn load(sql: &impl Sql) -> Result<BTreeMap<Transaction, Held>, SqlErr
     }
     for row in sql.query("SELECT DISTINCT tx FROM prepared_association", &[])? {
         held.entry(Transaction::from_bytes(row.array(0)?)).or_default();
+    }
+    let mut locked = HashSet::new();
+    if !held
+        .values()
+        .flat_map(|held| &held.keys)
+        .all(|key| locked.insert(key))
+    {
+        return Err(SqlError::Shape {
+            column: 1,
+            expected: "a topic or claim of one prepared publish",
+            found: "shared by two prepared publishes",
+        });
     }
     Ok(held)
 }
@@ -177,11 +189,18 @@ pub(super) fn delete(sql: &impl Sql, transaction: Transaction) -> Result<(), Sql
 }
 
 fn to_envelope(row: &Row) -> Result<NewEnvelope, SqlError> {
+    let retention = i32::try_from(row.integer(3)?)
+        .ok()
+        .filter(|class| Retention::is_valid(*class));
     Ok(NewEnvelope {
         topic: row.blob(0)?,
-        hash: row.blob(1)?,
+        hash: row.array::<32>(1)?.to_vec().into(),
         is_commit_or_proposal: row.unsigned(2)? != 0,
-        retention: i32::try_from(row.integer(3)?).unwrap_or_default(),
+        retention: retention.ok_or(SqlError::Shape {
+            column: 3,
+            expected: "a retention class",
+            found: "another number",
+        })?,
         body: row.blob(4)?,
     })
 }
