@@ -20,7 +20,10 @@ export default {
     ensureInstance();
     const watch = new InstanceWatch();
     try {
-      return await Promise.race([handleFetch(request, env, ctx), watch.lost.then(() => lostResponse(request))]);
+      const response = Promise.race([handleFetch(request, env, ctx), watch.lost.then(() => lostResponse(request))]);
+      // Without this, the runtime stops a call whose client has gone, and the call never frees its memory.
+      ctx.waitUntil(response);
+      return await response;
     } finally {
       watch.end();
     }

@@ -8,7 +8,7 @@ use js_sys::{Promise, Uint8Array};
 use wasm_bindgen::prelude::*;
 use worker::web_sys::{Headers, Request, Response};
 
-use crate::{body::BodySource, requests::RequestSink};
+use crate::{body::BodySource, requests::RequestSink, response::ResponseMemory};
 
 #[wasm_bindgen]
 extern "C" {
@@ -71,6 +71,33 @@ extern "C" {
 
     #[wasm_bindgen(js_name = refuseSocket)]
     pub(crate) fn refuse_socket(headers: Headers, trailers: Uint8Array, status: u32) -> Response;
+}
+
+#[wasm_bindgen(raw_module = "./transfer.js")]
+extern "C" {
+    pub(crate) type Upload;
+
+    #[wasm_bindgen(constructor)]
+    pub(crate) fn new(request: &Request) -> Upload;
+
+    #[wasm_bindgen(method, getter)]
+    pub(crate) fn length(this: &Upload) -> Option<f64>;
+
+    #[wasm_bindgen(method, catch, js_name = frameLength)]
+    pub(crate) async fn frame_length(this: &Upload) -> Result<JsValue, JsValue>;
+
+    #[wasm_bindgen(method, catch)]
+    pub(crate) async fn read(this: &Upload, bytes: usize) -> Result<JsValue, JsValue>;
+
+    #[wasm_bindgen(method)]
+    pub(crate) async fn discard(this: &Upload, bytes: usize);
+
+    #[wasm_bindgen(js_name = largeResponse)]
+    pub(crate) fn large_response(
+        headers: Headers,
+        parts: Vec<Uint8Array>,
+        memory: ResponseMemory,
+    ) -> Response;
 }
 
 #[wasm_bindgen(raw_module = "./signatures.js")]

@@ -2,11 +2,10 @@
 
 use std::{rc::Rc, time::Duration};
 
-use bytes::Bytes;
 use conclave_grpc_web::{
     Code, Encoding, Status,
     cors::{self, EXPECTED_ROUTER_INSTANCE_HEADER},
-    server::{self, Accepted, Refusal, RequestHead, UnaryRequest},
+    server::{self, Accepted, Refusal, RequestHead},
 };
 use conclave_limits::Caller;
 use conclave_operations::configuration::Settings;
@@ -17,7 +16,7 @@ use worker::{Request, web_sys::Response};
 
 use crate::{
     authentication::{self, Refusal as CredentialRefusal},
-    bindings::{self, describe, header},
+    bindings::{self, header},
     body::BodySource,
     environment,
     platform::WorkerPlatform,
@@ -118,20 +117,11 @@ impl Call {
         self.respond_error(encoding, None, status)
     }
 
-    /// Reads the body to its end. Skips bidirectional calls, whose body may not end before the response starts.
-    async fn discard_body(&self) {
-        if !self.is_bidirectional() {
-            // The client gets the same refusal if the upload fails.
-            let _ = bindings::read_body(self.request.inner(), 0).await;
-        }
-    }
-
-    fn is_bidirectional(&self) -> bool {
+    pub(crate) fn is_bidirectional(&self) -> bool {
         self.kind == Some(RpcKind::BidirectionalStream)
     }
 
     async fn run_unary(&self, accepted: Accepted, settings: &Settings) -> Result<Response, Status> {
-        let message = self.read_message(accepted.encoding, settings).await?;
         let mut configuration = Rc::clone(&settings.backend);
         if let Some(credentials) = &settings.credentials
             && self.path == GetConfiguration::PATH
@@ -141,16 +131,19 @@ impl Call {
                 keys.ok_or_else(|| CredentialRefusal::NoKeys.status())?;
         }
         let backend = self.platform.backend(&configuration);
-        let (length, context) = (message.len(), self.context(accepted.timeout));
+        let context = self.context(accepted.timeout);
+        let (message, memory) = self.read_message(accepted.encoding, &backend, &context).await?;
+        let length = message.len();
         let reply = within(&context, backend.unary(&self.path, message, length, &context)).await?;
-        Ok(self.respond_unary(accepted.encoding, reply))
+        Ok(self.respond_unary(accepted.encoding, reply, memory))
     }
 
     async fn run_stream(self, Accepted { encoding, timeout }: Accepted, settings: &Settings) -> Response {
         let opened = async {
-            let message = self.read_message(encoding, settings).await?;
             let backend = self.platform.backend(&settings.backend);
-            let (length, context) = (message.len(), self.context(timeout));
+            let context = self.context(timeout);
+            let (message, _memory) = self.read_message(encoding, &backend, &context).await?;
+            let length = message.len();
             within(&context, backend.stream(&self.path, message, length, &context)).await?
         };
         let session = match opened.await {
@@ -161,19 +154,6 @@ impl Call {
         let max_bytes = bytes_limit(settings.backend.limits.max_response_bytes);
         let source = BodySource::new(session, encoding, max_bytes, self.recording);
         bindings::stream_response(headers, source)
-    }
-
-    /// Reads a body that consists of one message.
-    async fn read_message(&self, encoding: Encoding, settings: &Settings) -> Result<Bytes, Status> {
-        let max_bytes = bytes_limit(settings.backend.limits.max_request_bytes);
-        let body = bindings::read_body(self.request.inner(), body_bytes_max(max_bytes))
-            .await
-            .map_err(|error| Status::cancelled(format!("the request did not arrive: {}", describe(error))))?
-            .to_vec();
-        self.recording.request_bytes.add(body.len());
-        let mut reader = UnaryRequest::new(encoding, max_bytes);
-        reader.push(body.into());
-        reader.finish()
     }
 
     /// The headers that the backend reads.
@@ -210,13 +190,6 @@ pub(crate) fn is_rpc_path(path: &str) -> bool {
     service.contains('.') && service.split('.').all(is_word) && is_word(method)
 }
 
-/// How much of a body to keep: enough for the largest message, plus a margin to detect a larger one.
-fn body_bytes_max(max_request_bytes: usize) -> usize {
-    const FRAMING_BYTES: usize = 64;
-    let base64 = max_request_bytes.div_ceil(3) * 4;
-    base64 + FRAMING_BYTES
-}
-
 pub(crate) fn bytes_limit(limit: u64) -> usize {
     usize::try_from(limit).unwrap_or(usize::MAX)
 }
@@ -249,14 +222,6 @@ mod tests {
             "/assets/app.js",
         ] {
             assert!(!is_rpc_path(path), "{path}");
-        }
-    }
-
-    #[test]
-    fn a_message_of_the_longest_allowed_length_fits_the_body_that_is_kept_in_either_encoding() {
-        for max_request_bytes in [0, 1, 2, 3, 4 << 20] {
-            let framed = max_request_bytes + conclave_grpc_web::frame::HEADER_BYTES;
-            assert!(body_bytes_max(max_request_bytes) >= framed.div_ceil(3) * 4);
         }
     }
 }

@@ -4,6 +4,7 @@
 //! `/fail/shard/`:
 //!
 //! - `rows`: the number of such rows stored.
+//! - `memory`: the size of the isolate's WebAssembly memory, in bytes. It never shrinks.
 //! - `sockets`: the number of open message streams.
 //! - `rows-written`: the rows written since the shard started, including index rows.
 //! - `activity`: the calls, messages and wake-ups since the shard started, including this request.
@@ -43,6 +44,12 @@ const CALL_DEADLINE_MS: u32 = 5_000;
 /// Fails in the Worker, or forwards to shard 0. Responds 200 with the shard's answer, 503, or 504 on timeout.
 pub(crate) async fn in_worker(platform: &WorkerPlatform, path: &str) -> Option<Response> {
     let (place, how) = path.strip_prefix(PREFIX)?.split_once('/')?;
+    #[cfg(target_arch = "wasm32")]
+    if how == "memory" {
+        const PAGE_BYTES: usize = 65_536;
+        let bytes = core::arch::wasm32::memory_size(0) * PAGE_BYTES;
+        return Some(plain(200, &[], bytes.to_string().as_bytes()));
+    }
     if place == "worker" {
         fail(how);
         return Some(plain(400, &[], &[]));

@@ -36,4 +36,5 @@ mod response;
 mod router;
 mod sql;
 mod time;
+mod upload;
 mod upstream;

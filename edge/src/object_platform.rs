@@ -1,11 +1,12 @@
 //! The parts of the platform that only a Durable Object has: storage, the alarm, and accepted WebSockets.
 
 use std::{
-    cell::{Cell, RefCell},
+    cell::{Cell, OnceCell, RefCell},
     collections::{HashMap, hash_map::Entry},
     rc::Rc,
 };
 
+use conclave_limits::Pool;
 use conclave_topiclog::platform::{CallError, ObjectPlatform, SocketId};
 use js_sys::{Date, Uint8Array};
 use wasm_bindgen_futures::spawn_local;
@@ -17,6 +18,11 @@ use crate::{
 };
 
 const NORMAL_CLOSE_CODE: u16 = 1000;
+
+thread_local! {
+    /// Cloudflare may run many shards in one isolate.
+    static MEMORY: OnceCell<Pool> = const { OnceCell::new() };
+}
 
 /// The platform of one Durable Object.
 pub(crate) type DurableObject = Runtime<Rc<ObjectScope>>;
@@ -83,6 +89,10 @@ impl ObjectPlatform for DurableObject {
 
     fn sql(&self) -> &Database {
         &self.scope.database
+    }
+
+    fn shared_memory(&self, own: Pool) -> Pool {
+        MEMORY.with(|memory| memory.get_or_init(|| own).clone())
     }
 
     async fn sync(&self) -> Result<(), CallError> {

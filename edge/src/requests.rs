@@ -59,6 +59,9 @@ impl RequestSink {
                 break;
             }
         }
+        if !self.requests.keep_incomplete(decoder.buffered_bytes()) {
+            *decoder = FrameDecoder::new(Encoding::Binary, 0);
+        }
         self.requests.is_ready()
     }
 

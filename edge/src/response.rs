@@ -5,19 +5,31 @@ use conclave_grpc_web::{
     cors::{NOW_HEADER, REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
     server::{self, RESPONSE_HTTP_STATUS},
 };
+use conclave_limits::Lease;
 use conclave_topiclog::{Reply, TRANSPORT_CEILING_BYTES};
 use js_sys::Uint8Array;
+use wasm_bindgen::prelude::wasm_bindgen;
 use worker::{
     console_error,
     web_sys::{Headers, Response},
 };
 
 use crate::{
-    bindings::{header, whole_response},
+    bindings::{header, large_response, whole_response},
     call::{Call, bytes_limit},
     platform::PassedResponse,
     time,
 };
+
+/// A response up to this size fits the network's buffers, so a client cannot keep it in memory by not reading.
+const UNCOUNTED_BYTES_MAX: usize = 16 << 10;
+
+/// The memory of a response that is being sent. JavaScript frees it.
+#[wasm_bindgen]
+#[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
+pub struct ResponseMemory {
+    _lease: Lease,
+}
 
 /// A response that does not belong to an RPC.
 pub(crate) fn plain(status: u16, headers: &[(&str, &str)], body: &[u8]) -> Response {
@@ -45,8 +57,13 @@ impl Call {
         to_headers(fields.iter().copied().chain(own).chain(instance))
     }
 
-    /// The response of a unary RPC.
-    pub(crate) fn respond_unary(&self, encoding: Encoding, reply: Reply<PassedResponse>) -> Response {
+    /// The response of a unary RPC. A large one counts as `memory` until it is sent.
+    pub(crate) fn respond_unary(
+        &self,
+        encoding: Encoding,
+        reply: Reply<PassedResponse>,
+        mut memory: Lease,
+    ) -> Response {
         // The backend has already applied max_response_bytes, from which GetConfiguration is exempt (CONF-009).
         let max_bytes = bytes_limit(TRANSPORT_CEILING_BYTES);
         let parts = reply.result.and_then(|message| match message {
@@ -65,7 +82,14 @@ impl Call {
         match parts {
             Ok(parts) => {
                 let headers = self.headers(&server::response_headers(encoding), instance);
-                self.respond(Code::Ok, headers, parts)
+                let bytes: usize = parts.iter().map(|part| part.length() as usize).sum();
+                if bytes <= UNCOUNTED_BYTES_MAX {
+                    return self.respond(Code::Ok, headers, parts);
+                }
+                self.recording.ended(Code::Ok);
+                self.recording.sent(bytes);
+                memory.resize(bytes as u64);
+                large_response(headers, parts, ResponseMemory { _lease: memory })
             }
             Err(status) => self.respond_error(encoding, instance, &status),
         }

@@ -26,7 +26,8 @@ describe("the status table", () => {
   let client;
 
   before(async () => {
-    deployment = await Deployment.start({ variables: DEAD_CHAIN });
+    const ceiling = { CONCLAVE_MAX_REQUEST_BYTES: TRANSPORT_CEILING_BYTES, CONCLAVE_MAX_RESPONSE_BYTES: TRANSPORT_CEILING_BYTES };
+    deployment = await Deployment.start({ variables: { ...DEAD_CHAIN, ...ceiling } });
     client = connect(deployment.url);
   });
   after(() => deployment?.stop());
@@ -64,7 +65,7 @@ describe("the status table", () => {
   // API-281, API-282
   test("OUT_OF_RANGE: the wire length of a request is longer than max_request_bytes or the transport ceiling", async () => {
     const { limits } = await client.configuration.getConfiguration({});
-    assert.equal(Number(limits.maxRequestBytes), TRANSPORT_CEILING_BYTES, "the default is the ceiling itself");
+    assert.equal(Number(limits.maxRequestBytes), TRANSPORT_CEILING_BYTES);
     const data = new Uint8Array(TRANSPORT_CEILING_BYTES);
     const tooLong = { payload: { case: "groupMessage", value: { data } } };
     assert.equal(await code(() => publish(tooLong)), Code.OutOfRange);

@@ -8,6 +8,8 @@ import * as envelopes from "../support/envelopes.mjs";
 import { request } from "../support/raw.mjs";
 
 const ROWS_AN_ENVELOPE_MAX = 3;
+/** A storage budget writes a row at random, about once in 650 small envelopes. Larger budgets keep the count exact here. */
+const variables = { CONCLAVE_LIMITS_FACTOR: "1000000" };
 
 describe("the rows written", () => {
   let deployment;
@@ -23,7 +25,7 @@ describe("the rows written", () => {
   };
 
   before(async () => {
-    deployment = await Deployment.start({ shards: 1, testBuild: true });
+    deployment = await Deployment.start({ shards: 1, testBuild: true, variables });
     client = connect(deployment.url);
   });
   after(() => deployment?.stop());

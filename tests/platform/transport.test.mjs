@@ -22,7 +22,8 @@ describe("the transport", () => {
   let send;
 
   before(async () => {
-    deployment = await Deployment.start({ variables: { CONCLAVE_ALLOWED_ORIGINS: "*" } });
+    const ceiling = { CONCLAVE_MAX_REQUEST_BYTES: "26214400", CONCLAVE_MAX_RESPONSE_BYTES: "26214400" };
+    deployment = await Deployment.start({ variables: { CONCLAVE_ALLOWED_ORIGINS: "*", ...ceiling } });
     send = (path, options) => request(deployment.url, path, options);
   });
   after(() => deployment?.stop());

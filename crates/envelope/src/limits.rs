@@ -92,9 +92,9 @@ limits! {
     /// The longest re-encoded envelope, in bytes.
     max_envelope_bytes: u64 = 1_048_576,
     /// The longest request, on the wire and re-encoded, in bytes.
-    max_request_bytes: u64 = TRANSPORT_CEILING_BYTES,
+    max_request_bytes: u64 = 4 << 20,
     /// The longest encoded unary response or Messages frame, in bytes.
-    max_response_bytes: u64 = TRANSPORT_CEILING_BYTES,
+    max_response_bytes: u64 = 5 << 20,
     /// Distinct topics of one publish.
     max_publish_topics: u32 = 1000,
     /// Entries of one Query.
@@ -108,9 +108,9 @@ limits! {
     /// Topics of a QueryNewest for envelopes.
     max_newest_full_topics: u32 = 100,
     /// Topics added by one Update of a stream.
-    max_update_adds: u32 = 100_000,
+    max_update_adds: u32 = 10_000,
     /// Topics removed by one Update of a stream.
-    max_update_removes: u32 = 100_000,
+    max_update_removes: u32 = 10_000,
     /// Topics registered on one stream.
     max_stream_topics: u32 = 100_000,
     /// Topics of one SubscribeStatic.

@@ -119,7 +119,7 @@ fn counts_that_bound_each_other_agree() {
         "default_query_limit"
     );
     let limits = Limits {
-        max_stream_topics: 99_999,
+        max_stream_topics: 9_999,
         ..Limits::default()
     };
     assert_eq!(

@@ -211,6 +211,12 @@ impl FrameDecoder {
         self.max_message_bytes = 0;
     }
 
+    /// The bytes received and not yet returned as a frame.
+    #[must_use]
+    pub fn buffered_bytes(&self) -> usize {
+        self.buffer.len()
+    }
+
     /// Appends the next chunk of the body, of any length.
     pub fn push(&mut self, piece: &[u8]) {
         if self.failure.is_some() || self.text_failed {
@@ -279,6 +285,10 @@ impl FrameDecoder {
         }
         self.buffer.advance(HEADER_BYTES);
         let payload = self.buffer.split_to(length).freeze();
+        if self.buffer.len() < length {
+            // Otherwise the rest would keep the payload's memory allocated.
+            self.buffer = BytesMut::from(&self.buffer[..]);
+        }
         Ok(Some(if kind == Kind::Trailers {
             self.ended = true;
             Frame::Trailers(Trailers::decode(&payload))

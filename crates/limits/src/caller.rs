@@ -87,6 +87,17 @@ impl CallerId {
         }
     }
 
+    /// The /48 network around an IPv6 caller, such as `ip:2001:db8::/48`. One customer may own all of it.
+    #[must_use]
+    pub fn site(&self) -> Option<Self> {
+        Self::site_of(self.text.strip_prefix("ip:")?.strip_suffix("/64")?)
+    }
+
+    fn site_of(address: &str) -> Option<Self> {
+        let site = Ipv6Addr::from_bits(address.parse::<Ipv6Addr>().ok()?.to_bits() & (u128::MAX << 80));
+        Some(Self::new(CallerKind::Ip, &format_args!("{site}/48")))
+    }
+
     /// How the caller was identified.
     #[must_use]
     pub const fn kind(&self) -> CallerKind {
@@ -154,9 +165,10 @@ impl FromStr for CallerId {
                 )
             }),
             Some(("agent", agent)) => agent.parse().ok().map(Self::agent),
-            Some(("ip", address)) => match address.strip_suffix("/64") {
-                Some(network) => network.parse().ok().map(IpAddr::V6).map(Self::address),
-                None => address.parse().ok().map(Self::address),
+            Some(("ip", address)) => match address.split_once('/') {
+                Some((site, "48")) => Self::site_of(site),
+                Some((network, "64")) => network.parse().ok().map(IpAddr::V6).map(Self::address),
+                _ => address.parse().ok().map(Self::address),
             },
             _ => None,
         };

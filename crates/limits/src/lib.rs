@@ -8,12 +8,14 @@
 //! | `table` | the state of that rule for many keys, in bounded memory |
 //! | `category`, `settings` | what is charged, at the default rates or the operator's |
 //! | `limiter` | counts all callers of one process; start here |
+//! | `pool` | shares something scarce, such as memory, between callers |
 //! | `scale` | turns all limits off, or raises them together |
 //! | `status` | the statuses that tell a caller to wait, or to sign a new proof |
 
 mod caller;
 mod category;
 mod limiter;
+mod pool;
 mod rate;
 mod scale;
 mod settings;
@@ -23,6 +25,7 @@ mod table;
 pub use caller::{Caller, CallerId, CallerIdError, CallerKind, network_of};
 pub use category::Category;
 pub use limiter::{LimitCounters, Limiter, Rejections};
+pub use pool::{Lease, Pool};
 pub use rate::{Rate, Rates, RatesError};
 pub use scale::Scale;
 pub use settings::RateSettings;

@@ -51,7 +51,8 @@ const ROOM_BELOW: [(&str, &str); 5] = [
 ];
 
 /// Settings that let every other variable reach its documented maximum.
-const ROOM_ABOVE: [(&str, &str); 3] = [
+const ROOM_ABOVE: [(&str, &str); 4] = [
+    ("CONCLAVE_MAX_RESPONSE_BYTES", "26214400"),
     ("CONCLAVE_MAX_PONG_WAIT_MS", "4294967295"),
     ("CONCLAVE_MAX_QUERY_LIMIT", "4294967295"),
     ("CONCLAVE_MAX_STREAM_TOPICS", "4294967295"),

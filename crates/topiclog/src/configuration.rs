@@ -6,7 +6,7 @@ use conclave_identity::HandlePolicy;
 use conclave_limits::{RateSettings, Scale};
 use conclave_proto::xmtp::backend::v1 as wire;
 
-use crate::{chain_routes::ChainRoutes, session::output::OUTPUT_BYTES_MAX};
+use crate::{budgets::Budgets, chain_routes::ChainRoutes, session::output::OUTPUT_BYTES_MAX};
 
 /// The shard count of a new deployment if `CONCLAVE_SHARDS` is unset.
 const DEFAULT_SHARD_COUNT: u32 = 16;
@@ -41,6 +41,8 @@ pub struct Configuration {
     pub limit_scale: Scale,
     /// Minimum time to keep each kind of envelope, in seconds.
     pub retention: RetentionSeconds,
+    /// The limits on storage and memory.
+    pub budgets: Budgets,
     /// Idle time before a stream sends a keepalive, in milliseconds.
     pub keepalive_interval_ms: u32,
     /// How long a Ping to a client may go unanswered, in milliseconds (API-257). Longer than the interval above.
@@ -93,6 +95,7 @@ impl Default for Configuration {
             rates: RateSettings::default(),
             limit_scale: Scale::default(),
             retention: RetentionSeconds::default(),
+            budgets: Budgets::default(),
             keepalive_interval_ms: DEFAULT_KEEPALIVE_INTERVAL_MS,
             max_pong_wait_ms: DEFAULT_MAX_PONG_WAIT_MS,
             stream_output_bytes_max: OUTPUT_BYTES_MAX,

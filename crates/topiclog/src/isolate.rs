@@ -10,6 +10,7 @@ use conclave_identity::StateCache;
 use crate::{
     Configuration,
     activity::Activity,
+    backend::shares::Shares,
     callers::Callers,
     chains::{Chains, NoChains},
 };
@@ -24,6 +25,8 @@ pub struct Isolate {
     activity: Activity,
     states: RefCell<StateCache>,
     chains: Rc<dyn Chains>,
+    /// Created by the first call, which knows the configuration.
+    pub(crate) shares: OnceCell<Shares>,
 }
 
 impl Isolate {
@@ -35,6 +38,7 @@ impl Isolate {
             activity: Activity::default(),
             states: RefCell::new(StateCache::new(STATE_CACHE_BYTES)),
             chains,
+            shares: OnceCell::new(),
         }
     }
 

@@ -6,6 +6,7 @@
 //!
 //! - [`platform`]: the traits that a runtime must implement;
 //! - [`configuration`]: the operator's settings and their published form;
+//! - [`budgets`]: the limits on storage and memory;
 //! - [`backend`]: handles each RPC in the Worker by calling the objects. Start here;
 //! - [`chains`], [`chain_routes`]: the interface for wallet checks, and the nodes of each chain;
 //! - [`isolate`]: the state that a process keeps between requests;
@@ -25,6 +26,7 @@
 pub mod activity;
 pub mod answer;
 pub mod backend;
+pub mod budgets;
 mod callers;
 pub mod chain_routes;
 pub mod chains;

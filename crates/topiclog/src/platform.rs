@@ -11,6 +11,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use conclave_limits::Pool;
 use conclave_sql::Sql;
 
 use crate::answer::{self, Answered};
@@ -172,6 +173,11 @@ pub trait ObjectPlatform: Platform {
 
     /// The object's database.
     fn sql(&self) -> &Self::Sql;
+
+    /// Returns the pool of all objects that share this object's memory. The first of them supplies it as `own`.
+    fn shared_memory(&self, own: Pool) -> Pool {
+        own
+    }
 
     /// Resolves when everything written so far is durable.
     ///

@@ -16,7 +16,7 @@ use crate::{
 const TEST_FEATURE: &str = "test-panics";
 
 /// The hand-written scripts in `edge/js`. The first is the entry point.
-const SCRIPTS: [&str; 7] = [
+const SCRIPTS: [&str; 8] = [
     "entry.js",
     "instance.js",
     "object.js",
@@ -24,6 +24,7 @@ const SCRIPTS: [&str; 7] = [
     "platform.js",
     "placement.js",
     "signatures.js",
+    "transfer.js",
 ];
 
 /// The built ES module. It exports the fetch handler and the object classes.

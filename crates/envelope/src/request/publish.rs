@@ -26,6 +26,28 @@ const ENVELOPES_FIELD_NUMBER: u32 = 1;
 /// bytes or names a wallet in more than 40.
 const MIN_SIGNED_ACTION_BYTES: u64 = 32;
 
+/// The most envelopes in one publish, unless `max_publish_topics` is higher. A publish reaches its shard in one call and
+/// is written in one transaction, so this limits how long it blocks that shard.
+pub const ENVELOPES_MAX: u32 = 4_096;
+/// The most identity actions in one publish.
+const ACTIONS_MAX: usize = 16_384;
+/// An estimate of the memory for one envelope of a publish, without its body, in bytes.
+const ENVELOPE_MEMORY_BYTES: usize = 1_024;
+/// An estimate of the memory for one decoded identity action, in bytes.
+const ACTION_MEMORY_BYTES: usize = 256;
+
+/// Estimates how much memory an encoded publish needs beyond its own length, in bytes. It decodes no envelope.
+#[must_use]
+pub fn overhead_bytes(encoded: &Bytes) -> usize {
+    let entries = Entries::new(encoded.clone(), ENVELOPES_FIELD_NUMBER).map_while(Result::ok);
+    let (mut envelopes, mut actions) = (0, 0);
+    for entry in entries.take(ENVELOPES_MAX as usize) {
+        envelopes += 1;
+        actions += count_actions(&entry);
+    }
+    (envelopes * ENVELOPE_MEMORY_BYTES).max(actions.min(ACTIONS_MAX) * ACTION_MEMORY_BYTES)
+}
+
 /// The type URL of the detail that a failed publish carries.
 pub const PUBLISH_ERROR_TYPE_URL: &str = "type.googleapis.com/xmtp.backend.v1.PublishError";
 
@@ -155,7 +177,7 @@ impl AdmittedPublish {
     ///
     /// 1. OUT_OF_RANGE if the request is too long on the wire;
     /// 2. the error of the first bad envelope, whose length is checked before its content;
-    /// 3. REASON_TOO_LARGE without an index if the re-encoded request is too long or has too many topics.
+    /// 3. REASON_TOO_LARGE without an index if the re-encoded request is too long or has too many topics or envelopes.
     pub fn admit(
         request: &PublishRequest,
         wire_bytes: u64,
@@ -240,6 +262,7 @@ struct PublishBuilder<'a> {
     limits: &'a Limits,
     envelopes: Vec<Admitted>,
     reencoded_bytes: u64,
+    actions: usize,
 }
 
 impl<'a> PublishBuilder<'a> {
@@ -248,6 +271,7 @@ impl<'a> PublishBuilder<'a> {
             limits,
             envelopes: Vec::new(),
             reencoded_bytes: 0,
+            actions: 0,
         }
     }
 
@@ -268,6 +292,18 @@ impl<'a> PublishBuilder<'a> {
 
     fn add(&mut self, envelope: &ClientEnvelope) -> Result<(), PublishFailure> {
         let index = self.envelopes.len();
+        let max = ENVELOPES_MAX.max(self.limits.max_publish_topics);
+        if index >= max as usize {
+            return Err(PublishFailure::too_large(
+                None,
+                format!("the request has more than {max} envelopes"),
+            ));
+        }
+        // The envelope that passes this limit is kept, so that a single update gets its own error.
+        if self.actions > ACTIONS_MAX {
+            let message = format!("the request has more than {ACTIONS_MAX} identity actions");
+            return Err(PublishFailure::too_large(None, message));
+        }
         let (length, max) = (envelope.encoded_len() as u64, self.limits.max_envelope_bytes);
         if length > max {
             let message = format!(
@@ -278,6 +314,7 @@ impl<'a> PublishBuilder<'a> {
         let admitted = Admitted::from_client_envelope(envelope)
             .map_err(|refused: Refused| PublishFailure::not_admitted(index, refused.reason(), refused))?;
         if let Some(Unchecked::IdentityUpdate(update)) = admitted.unchecked() {
+            self.actions += update.actions.len();
             let (count, max) = (count_wallet_signatures(update), self.limits.max_scw_signatures);
             if count as u64 > u64::from(max) {
                 let message = format!(

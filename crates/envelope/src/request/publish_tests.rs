@@ -192,7 +192,7 @@ fn more_actions_than_an_envelope_can_hold_are_counted_and_not_decoded() {
     };
     let failure =
         |actions| index_and_reason(&AdmittedPublish::decode(update(actions), &limits).expect_err("refused"));
-    assert_eq!(failure(5_000_000), (Some(0), Reason::TooLarge));
+    assert_eq!(failure(2_000_000), (Some(0), Reason::TooLarge));
     assert_eq!(failure(1_001), (Some(0), Reason::TooLarge));
     // These fit the size limit, but would not with a signature on each action.
     assert_eq!(failure(900), (Some(0), Reason::InvalidIdentityUpdate));

@@ -44,6 +44,13 @@ pub(crate) fn number(value: &str, min: u32, max: u32) -> Result<u32, String> {
         .ok_or_else(|| format!("{number} is not {min} to {max}"))
 }
 
+/// Parses a type that has its own text form.
+pub(crate) fn from_text<T: std::str::FromStr<Err: std::fmt::Display>>(value: &str) -> Result<T, String> {
+    value
+        .parse()
+        .map_err(|error| format!("{value:?} is invalid: {error}"))
+}
+
 /// Parses `true` or `false`.
 pub(crate) fn boolean(value: &str) -> Result<bool, String> {
     value

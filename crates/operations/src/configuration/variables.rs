@@ -120,6 +120,61 @@ const NAMED: &[(&str, Set)] = &[
     ("RETENTION_KEY_PACKAGE_SECONDS", |builder, value| {
         set(&mut builder.backend.retention.key_package, parse::integer(value))
     }),
+    ("RETENTION_IDLE_GROUP_SECONDS", |builder, value| {
+        set(
+            &mut builder.backend.budgets.idle_group_seconds,
+            parse::number(value, 0, u32::MAX),
+        )
+    }),
+    ("BUDGET_MIB", |builder, value| {
+        set(
+            &mut builder.backend.budgets.all.mib,
+            parse::number(value, 1, u32::MAX),
+        )
+    }),
+    ("BUDGET_ENVELOPES", |builder, value| {
+        set(
+            &mut builder.backend.budgets.all.envelopes,
+            parse::number(value, 1, u32::MAX),
+        )
+    }),
+    ("BUDGET_PERMANENT_MIB", |builder, value| {
+        set(
+            &mut builder.backend.budgets.permanent.mib,
+            parse::number(value, 1, u32::MAX),
+        )
+    }),
+    ("BUDGET_PERMANENT_ENVELOPES", |builder, value| {
+        set(
+            &mut builder.backend.budgets.permanent.envelopes,
+            parse::number(value, 1, u32::MAX),
+        )
+    }),
+    ("BUDGET_TOPIC_PERCENT", |builder, value| {
+        set(
+            &mut builder.backend.budgets.topic_percent,
+            parse::number(value, 1, 100),
+        )
+    }),
+    ("SHARD_CAPACITY_MIB", |builder, value| {
+        set(
+            &mut builder.backend.budgets.shard_mib,
+            parse::number(value, 1, u32::MAX),
+        )
+    }),
+    ("MEMORY_MIB", |builder, value| {
+        set(
+            &mut builder.backend.budgets.memory_mib,
+            parse::number(value, 48, 2048),
+        )
+    }),
+    ("BUDGET_EXEMPT", |builder, value| {
+        let callers = value.split_whitespace().map(parse::from_text).collect();
+        set(&mut builder.backend.budgets.exempt, callers)
+    }),
+    ("BUDGET_WIDE_PUBLISH", |builder, value| {
+        set(&mut builder.backend.budgets.wide_publish, parse::from_text(value))
+    }),
     ("HANDLES_MIN_NAME_LENGTH", |builder, value| {
         let max = u32::try_from(MAX_NAME_LENGTH).unwrap_or(u32::MAX);
         set(&mut builder.min_name_length, parse::number(value, 1, max))

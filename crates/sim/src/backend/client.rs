@@ -8,6 +8,7 @@ use std::{cell::RefCell, pin::pin, rc::Rc};
 
 use bytes::Bytes;
 use conclave_grpc_web::{Code, Status};
+use conclave_limits::CallerId;
 use conclave_proto::{
     Rpc,
     conclave::operator::v1::{GetStatusRequest, operator_service::GetStatus},
@@ -235,6 +236,8 @@ impl Client {
         if world.random.chance(500) {
             context.deadline_ms = u32::try_from(patience_ms).ok();
         }
+        // Each client is a caller of its own, so the shards reorder their queues and count budgets.
+        context.caller.account = Some(CallerId::api_key(&self.index.to_string()));
         let (life, backend) = self.edges[edge].current();
         let is_publish = path == Publish::PATH;
         self.world.executor.spawn(async move {

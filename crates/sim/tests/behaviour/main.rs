@@ -3,6 +3,7 @@
 mod associations;
 mod backup;
 mod boundary;
+mod budgets;
 mod catch_up;
 mod client;
 mod conditions;
@@ -19,6 +20,7 @@ mod query;
 mod restore;
 mod retention;
 mod services;
+mod shares;
 mod spanning;
 mod spanning_faults;
 mod stream_charges;

@@ -127,3 +127,56 @@ fn steady_traffic_causes_one_pass_a_day() {
     world.advance_ms(PASS_INTERVAL_MS);
     assert_eq!(world.read_all(&group_topic(&group)).len(), 1);
 }
+
+// OPS-002
+#[test]
+fn a_large_envelope_expires_although_it_is_the_newest_of_its_topic() {
+    let world = world_with(1);
+    let (large, topic) = (
+        message_of(&group(0), APPLICATION, &[7; 3_000]),
+        group_topic(&group(0)),
+    );
+    let deleted = ids(&world.publish(vec![large]).expect("published"))[0];
+    world.advance_ms(HOUR_S * 1_000 + EXPIRY_SLACK_MS + 60_000);
+    assert_eq!(world.read_all(&topic), []);
+    let mut stream = world.duplex();
+    stream.update(1, vec![query_of(&topic, deleted)], &[]);
+    world.settle();
+    let next = world.say(&group(0), "next");
+    assert_eq!(
+        crate::subscribe::delivered(&stream.frames(&world).0)[&topic],
+        [next]
+    );
+}
+
+#[test]
+fn the_commits_of_an_idle_group_end_only_if_the_operator_says_so() {
+    let world = world_with(1);
+    let (idle, active) = (group(0), group(1));
+    let commits = |group: &GroupId| {
+        let stored = world.read_all(&group_topic(group));
+        stored
+            .into_iter()
+            .filter_map(|stored| stored.meta)
+            .filter(|meta| meta.is_commit_or_proposal)
+            .count()
+    };
+    for group in [&idle, &active] {
+        world
+            .publish(vec![message_of(group, COMMIT, b"c"), message(group, "last")])
+            .expect("published");
+    }
+    world.advance_ms(100 * PASS_INTERVAL_MS);
+    assert_eq!((commits(&idle), commits(&active)), (1, 1));
+    let mut configuration = (*world.configuration()).clone();
+    configuration.budgets.idle_group_seconds = 10 * 24 * 3_600;
+    world.redeploy(configuration);
+    // This message expires long before the group counts as idle.
+    world
+        .publish(vec![message_of(&active, APPLICATION, &[7; 3_000])])
+        .expect("published");
+    world.advance_ms(10 * PASS_INTERVAL_MS);
+    assert_eq!((commits(&idle), commits(&active)), (0, 1));
+    world.advance_ms(3 * PASS_INTERVAL_MS);
+    assert_eq!(commits(&active), 0);
+}

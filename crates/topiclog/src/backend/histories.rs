@@ -16,7 +16,7 @@ use conclave_proto::{
 use futures_util::future::try_join_all;
 use prost::Message as _;
 
-use super::{Backend, CallContext, decode_message};
+use super::{Backend, CallContext, decode_message, shares::SMALL_READ_BYTES};
 use crate::{
     meta::topic_of,
     platform::{ObjectName, Platform},
@@ -73,7 +73,9 @@ impl<P: Platform> Backend<P> {
     ) -> Result<Vec<(usize, Log)>, Status> {
         // Pages go topic by topic, so everything before the last topic of a page is complete.
         let mut first = 0;
+        let mut max_bytes = SMALL_READ_BYTES;
         loop {
+            let _memory = self.borrow_memory(max_bytes, context).await?;
             let positions = logs[first..].iter().map(|(_, log)| TopicPosition {
                 topic: Bytes::copy_from_slice(log.topic.as_bytes()),
                 after: log.head,
@@ -81,7 +83,7 @@ impl<P: Platform> Backend<P> {
             let request = PageRequest {
                 positions: positions.collect(),
                 limit: PAGE_ENTRIES,
-                max_bytes: STREAM_FRAME_BYTES,
+                max_bytes,
                 whole: false,
             };
             let answer = self
@@ -89,9 +91,10 @@ impl<P: Platform> Backend<P> {
                 .await?;
             let page: PageResponse = decode_message(answer)?;
             let is_last = !page.cut_by_bytes && !page.continuation.is_some_and(|page| page.has_more);
-            if page.envelopes.is_empty() && !is_last {
+            if page.envelopes.is_empty() && !is_last && max_bytes == STREAM_FRAME_BYTES {
                 return Err(Status::internal("a stored envelope is longer than any may be"));
             }
+            max_bytes = STREAM_FRAME_BYTES;
             let mut rest = &page.envelopes[..];
             while let Some(envelope) = rest.first() {
                 let topic = topic_of(envelope);

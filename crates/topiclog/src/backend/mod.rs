@@ -9,6 +9,7 @@
 //! - [`registry`]: adds the caller to requests for the Registry;
 //! - `operator`: the operator's commands;
 //! - [`health`]: the health protocol;
+//! - `shares`: shares memory and chain nodes between callers;
 //! - [`streams`]: opens streams;
 //! - [`routes`]: maps paths to RPCs.
 
@@ -24,6 +25,7 @@ mod publish_cost;
 mod query;
 mod registry;
 mod routes;
+pub(crate) mod shares;
 mod streams;
 mod validation;
 mod wallets;
@@ -108,6 +110,12 @@ impl<P: Platform> Backend<P> {
     #[must_use]
     pub fn served_path(path: &str) -> Option<&'static str> {
         routes::served_path(path)
+    }
+
+    /// The longest request for `path`, in bytes, if it has a lower limit of its own than `max_request_bytes`.
+    #[must_use]
+    pub fn short_request_bytes(path: &str) -> Option<u64> {
+        routes::short_request_bytes(path)
     }
 
     /// Runs the unary RPC at `path`. `wire_length` is the length of the request message in bytes as the client encoded

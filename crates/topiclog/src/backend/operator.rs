@@ -66,7 +66,7 @@ impl<P: Platform> Backend<P> {
     /// The most bytes that one shard can store.
     #[must_use]
     pub fn shard_capacity_bytes(&self) -> u64 {
-        10_000_000_000
+        self.configuration.budgets.shard_bytes()
     }
 
     /// The counts of this process, for the metrics.

@@ -14,6 +14,7 @@ use prost::Message as _;
 
 use super::{Backend, CallContext, decode_message, publish_cost, validation::Rejection};
 use crate::{
+    budgets::payers,
     meta,
     placement::Placement,
     platform::{ObjectName, Platform},
@@ -37,6 +38,7 @@ impl<P: Platform> Backend<P> {
     ) -> Result<(wire::PublishResponse, u32), Status> {
         let meter = self.meter(&context.caller);
         publish_cost::refuse_early(&meter, &message)?;
+        let _memory = self.borrow_for_publish(&message, context).await?;
         let (publish, failure) = AdmittedPublish::decode_prefix(message, &self.configuration.limits);
         publish_cost::charge(&meter, &context.caller, publish.envelopes())?;
         let conditions = match failure {
@@ -49,13 +51,14 @@ impl<P: Platform> Backend<P> {
                 })?,
             Some(failure) => return Err(self.lowest_refusal(&publish, failure, context).await),
         };
+        self.charge_wide_publish(&publish, context)?;
         let request = StoreRequest {
             envelopes: publish.distinct().map(|(_, admitted)| to_new(admitted)).collect(),
             expected_router_instance: context.expected_router_instance.clone(),
             preconditions: conditions.preconditions,
             claims: conditions.claims,
             associations: conditions.associations,
-            callers: context.caller.charged().map(|id| id.to_string()).collect(),
+            callers: payers(&context.caller).map(|id| id.to_string()).collect(),
         };
         if request.envelopes.is_empty() && request.expected_router_instance.is_none() {
             return Ok((wire::PublishResponse::default(), 0));

@@ -1,4 +1,7 @@
-//! Query and QueryNewest: calls each shard involved at most once and merges the results (contract section 4).
+//! Query and QueryNewest: calls the shards involved and merges the results (contract section 4).
+//!
+//! The first attempt asks all shards at once, each for an equal part of the memory that the read has borrowed. If that is
+//! too little, the next attempt asks one shard after the other for what is left.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +26,6 @@ impl<P: Platform> Backend<P> {
         let plan = ReadPlan::decode(message, &self.configuration.limits).map_err(|error| invalid(&error))?;
         self.meter(&context.caller)
             .check_may_read(plan.positions.iter().map(|position| &position.topic))?;
-        let max_bytes = self.configuration.limits.max_response_bytes;
         let mut by_shard: BTreeMap<u32, Vec<internal::TopicPosition>> = BTreeMap::new();
         for position in &plan.positions {
             let shard = self.routing.shard_of(position.topic.as_bytes());
@@ -37,26 +39,72 @@ impl<P: Platform> Backend<P> {
             };
             return Ok(passed(&page));
         }
+        let read = async |bytes, at_once| {
+            self.read_pages(&by_shard, plan.limit, bytes, at_once, context)
+                .await
+        };
+        self.read_within_memory(context, by_shard.len() > 1, read).await
+    }
+
+    async fn read_pages(
+        &self,
+        by_shard: &BTreeMap<u32, Vec<internal::TopicPosition>>,
+        limit: u32,
+        bytes: u64,
+        at_once: bool,
+        context: &CallContext,
+    ) -> Result<P::Passed, Status> {
+        let max_response_bytes = self.configuration.limits.max_response_bytes;
         let whole = by_shard.len() == 1;
-        let mut requests = by_shard.into_iter().map(|(shard, positions)| {
-            let request = PageRequest {
+        let request = |shard: u32, limit: u32, bytes: u64| {
+            let (positions, max_bytes) = (by_shard[&shard].clone(), bytes.min(max_response_bytes));
+            PageRequest {
                 positions,
-                limit: plan.limit,
+                limit,
                 max_bytes,
                 whole,
-            };
-            (ObjectName::Shard(shard), request.encode_to_vec())
-        });
-        if whole && let Some((shard, request)) = requests.next() {
-            return self.call_passing(shard, "page", request, context).await;
+            }
+            .encode_to_vec()
+        };
+        let mut shards = by_shard.keys().copied();
+        if whole && let Some(shard) = shards.next() {
+            return self
+                .call_passing(
+                    ObjectName::Shard(shard),
+                    "page",
+                    request(shard, limit, bytes),
+                    context,
+                )
+                .await;
         }
-        let calls = requests.map(|(shard, request)| self.call(shard, "page", request, context));
-        let pages = try_join_all(calls)
-            .await?
-            .into_iter()
-            .map(decode_message)
-            .collect::<Result<Vec<PageResponse>, _>>()?;
-        merge(pages, plan.limit, max_bytes).map(|page| passed(&page))
+        let read = async |shard, limit, bytes| -> Result<PageResponse, Status> {
+            let request = request(shard, limit, bytes);
+            decode_message(
+                self.call(ObjectName::Shard(shard), "page", request, context)
+                    .await?,
+            )
+        };
+        let mut pages = Vec::new();
+        if at_once {
+            pages =
+                try_join_all(shards.map(|shard| read(shard, limit, bytes / by_shard.len() as u64))).await?;
+        } else {
+            let (mut room, mut bytes_left) = (limit, bytes);
+            for shard in shards {
+                // A full page still has to know whether more is eligible.
+                let page = read(shard, room.max(1), bytes_left).await?;
+                let is_last = page.cut_by_bytes || page.envelopes.len() > room as usize;
+                for stored in &page.envelopes {
+                    room = room.saturating_sub(1);
+                    bytes_left = bytes_left.saturating_sub(stored.envelope.len() as u64);
+                }
+                pages.push(page);
+                if is_last {
+                    break;
+                }
+            }
+        }
+        merge(pages, limit, max_response_bytes).map(|page| passed(&page))
     }
 
     pub(super) async fn query_newest(
@@ -75,21 +123,37 @@ impl<P: Platform> Backend<P> {
                 .or_default()
                 .push(Bytes::copy_from_slice(topic.as_bytes()));
         }
-        let calls = by_shard.into_iter().map(|(shard, topics)| {
+        let max_response_bytes = self.configuration.limits.max_response_bytes;
+        let read_shard = |shard: &u32, bytes: u64| {
             let request = NewestRequest {
-                topics,
+                topics: by_shard[shard].clone(),
                 include_full_envelope: plan.include_full_envelope,
-                max_bytes: self.configuration.limits.max_response_bytes,
+                max_bytes: bytes.min(max_response_bytes),
             };
             self.call(
-                ObjectName::Shard(shard),
+                ObjectName::Shard(*shard),
                 "newest",
                 request.encode_to_vec(),
                 context,
             )
-        });
+        };
         // Concatenating protobuf messages merges their repeated fields, so no decoding is needed.
-        Ok(try_join_all(calls).await?.concat())
+        let read = async |bytes: u64, at_once| {
+            if at_once {
+                let calls = by_shard
+                    .keys()
+                    .map(|shard| read_shard(shard, bytes / by_shard.len() as u64));
+                return Ok(try_join_all(calls).await?.concat());
+            }
+            let (mut parts, mut bytes_left) = (Vec::new(), bytes);
+            for shard in by_shard.keys() {
+                let part = read_shard(shard, bytes_left).await?;
+                bytes_left = bytes_left.saturating_sub(part.len() as u64);
+                parts.push(part);
+            }
+            Ok(parts.concat())
+        };
+        self.read_within_memory(context, true, read).await
     }
 }
 

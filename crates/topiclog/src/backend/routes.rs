@@ -88,6 +88,17 @@ pub(super) fn kind(path: &str) -> Option<RpcKind> {
     entry(path).map(|served| served.kind)
 }
 
+/// The longest request of an RPC whose requests are always short, in bytes. The contract's other RPCs must carry
+/// `max_request_bytes` (API-282).
+pub(super) fn short_request_bytes(path: &str) -> Option<u64> {
+    match find(path)? {
+        Route::HealthCheck | Route::HealthList | Route::HealthWatch => Some(64),
+        Route::GetConfiguration | Route::GetInstance | Route::GetStatus => Some(1_024),
+        Route::Registry => Some(4_096),
+        _ => None,
+    }
+}
+
 /// Returns UNIMPLEMENTED. The message distinguishes the wrong kind of call from an unknown path.
 pub(super) fn not_served(path: &str) -> Status {
     if find(path).is_some() {

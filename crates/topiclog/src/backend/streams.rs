@@ -19,6 +19,8 @@ use crate::{
 
 /// Time between the health checks of a Watch, in milliseconds.
 const WATCH_INTERVAL_MS: u32 = 30_000;
+/// The memory that a Watch counts, in bytes.
+const WATCH_BYTES: u64 = 16 << 10;
 
 impl<P: Platform> Backend<P> {
     pub(super) async fn subscribe_static(
@@ -33,6 +35,7 @@ impl<P: Platform> Backend<P> {
             &self.platform,
             &self.configuration,
             &self.routing,
+            self.stream_memory(context),
             plan,
             charges,
             context.deadline_ms,
@@ -54,6 +57,7 @@ impl<P: Platform> Backend<P> {
             &self.platform,
             &self.configuration,
             &self.routing,
+            self.stream_memory(context),
             router_instance,
             charges,
             context.deadline_ms,
@@ -68,12 +72,27 @@ impl<P: Platform> Backend<P> {
     ) -> Result<StreamSession<P>, Status> {
         let HealthCheckRequest { service } = decode(message)?;
         let router_instance = self.router_instance.borrow().clone();
+        let mut memory = self.memory(context);
+        if !memory.try_resize(WATCH_BYTES, 0) {
+            return Err(crate::status::busy("memory"));
+        }
+        let platform = self.platform.clone();
+        // Yields nothing. It keeps the lease for as long as the stream lives.
+        let renewals = stream::once(async move {
+            loop {
+                platform.delay(WATCH_INTERVAL_MS).await;
+                memory.resize(WATCH_BYTES);
+            }
+        });
         if !health::is_known(&service) {
             let unknown = HealthCheckResponse {
                 status: ServingStatus::ServiceUnknown.into(),
             };
             let frames = stream::iter([Ok(unknown.encode_to_vec())]).chain(stream::pending());
-            return Ok(StreamSession::over_frames(Box::pin(frames), router_instance));
+            return Ok(StreamSession::over_frames(
+                Box::pin(stream::select(frames, renewals)),
+                router_instance,
+            ));
         }
         let watcher = Self::in_isolate(
             self.platform.clone(),
@@ -93,6 +112,9 @@ impl<P: Platform> Backend<P> {
                 watcher.platform.delay(WATCH_INTERVAL_MS).await;
             }
         });
-        Ok(StreamSession::over_frames(Box::pin(frames), router_instance))
+        Ok(StreamSession::over_frames(
+            Box::pin(stream::select(frames, renewals)),
+            router_instance,
+        ))
     }
 }

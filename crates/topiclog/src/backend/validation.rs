@@ -247,6 +247,12 @@ impl<P: Platform> Backend<P> {
         if questions.is_empty() {
             return HashMap::new();
         }
+        let Ok(_requests) = self.borrow_chain_requests(questions.len(), context).await else {
+            return questions
+                .into_iter()
+                .map(|question| (question.clone(), WalletVerdict::Unavailable))
+                .collect();
+        };
         let verdicts = self
             .isolate
             .chains()

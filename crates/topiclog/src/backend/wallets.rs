@@ -36,6 +36,7 @@ impl<P: Platform> Backend<P> {
         self.meter(&context.caller)
             .spend(Category::ChainVerify, request.signatures.len().max(1))?;
         let questions = read(request)?;
+        let _requests = self.borrow_chain_requests(questions.len(), context).await?;
         let verdicts = self
             .isolate
             .chains()

@@ -13,6 +13,8 @@ use conclave_grpc_web::Status;
 use futures_channel::oneshot;
 use futures_util::future::{Either, FutureExt as _, Shared, select};
 
+use conclave_limits::Pool;
+
 use crate::platform::{CallError, ObjectName, ObjectPlatform, Platform, SocketId};
 
 /// The most bytes of requests that wait during one pause.
@@ -180,6 +182,10 @@ impl<P: ObjectPlatform> ObjectPlatform for Gate<P> {
 
     fn sql(&self) -> &P::Sql {
         self.platform.sql()
+    }
+
+    fn shared_memory(&self, own: Pool) -> Pool {
+        self.platform.shared_memory(own)
     }
 
     async fn sync(&self) -> Result<(), CallError> {

@@ -86,7 +86,9 @@ impl Session {
         if has_more {
             self.registrations.want(id, delivered + 1);
         } else if delivered < wanted_then {
-            return Err(Status::internal("a stored envelope has gone missing"));
+            return Err(Status::unavailable(
+                "an envelope was deleted before it could be delivered",
+            ));
         }
         self.registrations.end_turn(id);
         Ok(())
@@ -124,8 +126,11 @@ impl Session {
 
     /// Starts the next read if the output has room. It covers consecutive queued topics on the same shard.
     pub(super) fn plan_reads(&mut self) {
+        if self.read.is_none() {
+            self.memory.end_read();
+        }
         let is_waiting = self.read.is_some() || self.charges.read_delay_ms.is_some();
-        if is_waiting || self.updates.is_ended || !self.output.has_room_for_history(PAGE_BYTES) {
+        if is_waiting || self.updates.is_ended || !self.may_read_ahead(PAGE_BYTES) {
             return;
         }
         let (mut place, mut asked, mut positions) = (None, Vec::new(), Vec::new());
@@ -135,18 +140,20 @@ impl Session {
             let Some(registration) = self.registrations.get(id) else {
                 continue;
             };
-            if *place.get_or_insert(registration.place) != registration.place {
+            if *place.get_or_insert(registration.place()) != registration.place() {
                 self.registrations.return_turn(id);
                 break;
             }
             positions.push(TopicPosition {
-                topic: registration.topic.clone(),
+                topic: registration.topic(),
                 after: registration.delivered.min(SEQUENCE_ID_MAX),
             });
             asked.push((id, registration.wanted));
         }
         let Some(place) = place else { return };
-        if !self.charges.pay_read() {
+        self.charges.read_delay_ms = self.memory.begin_read().err();
+        if self.charges.read_delay_ms.is_some() || !self.charges.pay_read() {
+            self.memory.end_read();
             for (id, _) in asked.into_iter().rev() {
                 self.registrations.return_turn(id);
             }

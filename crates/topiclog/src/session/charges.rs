@@ -23,7 +23,7 @@ pub(crate) struct Charges {
     meter: Meter,
     /// The rent paid for this period.
     paid: usize,
-    /// Set while catch-up waits for the rate limit.
+    /// Set while catch-up waits for the rate limit, or for the reads of other streams.
     pub(super) read_delay_ms: Option<u32>,
 }
 

@@ -5,17 +5,17 @@
 //! Both share one cell. Dropping the client side closes all shard connections directly, because the task may never be
 //! polled again.
 
+mod requests;
+
 use std::{
     cell::RefCell,
     collections::VecDeque,
-    fmt,
     future::{Future, poll_fn},
     pin::Pin,
-    rc::{Rc, Weak},
+    rc::Rc,
     task::{Context, Poll, Waker},
 };
 
-use bytes::Bytes;
 use conclave_envelope::request::StaticPlan;
 use conclave_grpc_web::Status;
 use futures_util::{
@@ -27,12 +27,14 @@ use super::{
     StreamSession,
     charges::{ChargeTimers, Charges},
     machine::{PATIENCE_MS, Session},
+    memory::Memory,
 };
 use crate::{
     Configuration,
     platform::{CallError, Platform, Upstream as _},
     routing::Routing,
 };
+pub use requests::Requests;
 
 /// Maximum concurrent connection attempts. In production only six requests can wait for response headers.
 const CONNECT_WAVE: usize = 6;
@@ -70,21 +72,19 @@ pub(super) struct Driver<P: Platform> {
     shared: Rc<RefCell<Shared<P>>>,
 }
 
-/// Passes a client's requests to a Subscribe stream. Does nothing once the stream has ended.
-pub struct Requests<P: Platform> {
-    shared: Weak<RefCell<Shared<P>>>,
-}
-
 /// Opens a SubscribeStatic stream. Resolves when its Started frame is ready.
 pub(crate) async fn open_static<P: Platform>(
     platform: &P,
     configuration: &Configuration,
     routing: &Routing,
+    memory: Memory,
     plan: StaticPlan,
     charges: Charges,
     deadline_ms: Option<u32>,
 ) -> Result<StreamSession<P>, Status> {
-    let session = Session::new_static(plan, configuration, routing, platform.now_ns())?;
+    let mut session = Session::new_static(plan, configuration, routing, platform.now_ns())?;
+    session.memory = memory;
+    session.check_memory()?;
     let driver = start(platform, session, charges, configuration, deadline_ms);
     let limit = platform.clone();
     let deadline = Box::pin(async move { limit.delay(START_DEADLINE_MS).await });
@@ -102,12 +102,15 @@ pub(crate) fn open_bidirectional<P: Platform>(
     platform: &P,
     configuration: &Configuration,
     routing: &Routing,
+    memory: Memory,
     router_instance: Option<String>,
     charges: Charges,
     deadline_ms: Option<u32>,
 ) -> Result<(StreamSession<P>, Requests<P>), Status> {
     let mut session = Session::new_bidirectional(configuration, routing, platform.now_ns())?;
     session.router_instance.clone_from(&router_instance);
+    session.memory = memory;
+    session.check_memory()?;
     let driver = start(platform, session, charges, configuration, deadline_ms);
     let requests = Requests {
         shared: Rc::downgrade(&driver.shared),
@@ -171,6 +174,11 @@ impl<P: Platform> Driver<P> {
         if shared.is_over || shared.session.is_finished() {
             return Poll::Ready(None);
         }
+        // The client has read everything, which may have started a read of history.
+        shared.flush();
+        if shared.session.outbox.needs_pause() || shared.session.charges.read_delay_ms.is_some() {
+            shared.wake_task();
+        }
         shared.client = Some(context.waker().clone());
         Poll::Pending
     }
@@ -206,75 +214,6 @@ impl<P: Platform> Drop for Driver<P> {
         };
         drop(links);
         wakers.iter().flatten().for_each(Waker::wake_by_ref);
-    }
-}
-
-impl<P: Platform> Requests<P> {
-    /// Handles one encoded request frame.
-    pub fn push(&self, message: Bytes) {
-        self.act(|shared| {
-            let now_ns = shared.platform.now_ns();
-            shared.session.receive_client(message, now_ns)
-        });
-    }
-
-    /// Marks the end of the requests. The stream ends successfully once earlier requests are handled (API-259).
-    pub fn end(&self) {
-        self.act(|shared| shared.session.end_requests());
-    }
-
-    /// Reports unreadable client input. The stream fails with `status` after the queued frames.
-    pub fn fail(&self, status: Status) {
-        self.act(|_| Err(status));
-    }
-
-    /// Whether the client's next frame may be read.
-    #[must_use]
-    pub fn is_ready(&self) -> bool {
-        self.shared.upgrade().is_none_or(|shared| {
-            let shared = shared.borrow();
-            shared.is_over || shared.session.has_room_for_requests()
-        })
-    }
-
-    /// Waits until the session has room for the client's next frame.
-    pub async fn ready(&self) {
-        poll_fn(|context| {
-            if self.is_ready() {
-                return Poll::Ready(());
-            }
-            if let Some(shared) = self.shared.upgrade() {
-                shared.borrow_mut().requests = Some(context.waker().clone());
-            }
-            Poll::Pending
-        })
-        .await;
-    }
-
-    fn act(&self, act: impl FnOnce(&mut Shared<P>) -> Result<(), Status>) {
-        let Some(shared) = self.shared.upgrade() else {
-            return;
-        };
-        let mut state = shared.borrow_mut();
-        if state.is_over {
-            return;
-        }
-        let outcome = act(&mut state);
-        state.flush();
-        let links = match outcome {
-            Ok(()) => Vec::new(),
-            Err(failure) => state.fail(failure),
-        };
-        state.wake();
-        state.wake_task();
-        drop(state);
-        drop(links);
-    }
-}
-
-impl<P: Platform> fmt::Debug for Requests<P> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_struct("Requests").finish_non_exhaustive()
     }
 }
 
@@ -316,6 +255,7 @@ impl<P: Platform> Shared<P> {
                 let message =
                     message.ok_or_else(|| Status::unavailable("the connection to a shard was lost"))?;
                 self.session.receive(place, message)?;
+                self.session.check_memory()?;
                 taken += 1;
                 if taken == MESSAGES_PER_POLL {
                     may_have_more = true;

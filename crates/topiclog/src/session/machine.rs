@@ -25,6 +25,7 @@ use super::{
     charges::Charges,
     frames,
     liveness::{Liveness, Silence},
+    memory::Memory,
     outbox::Outbox,
     output::{Kind, Output},
     registrations::Registrations,
@@ -49,6 +50,7 @@ pub(super) struct Session {
     pub(super) charges: Charges,
     liveness: Liveness,
     pub(super) output: Output,
+    pub(super) memory: Memory,
     pub(super) outbox: Outbox,
     /// Shards to connect to, in the order of their places.
     pub(super) connects: Vec<u32>,
@@ -80,6 +82,7 @@ impl Session {
                 configuration.stream_output_bytes_max,
                 limits.max_response_bytes,
             ),
+            memory: Memory::default(),
             outbox: Outbox::default(),
             connects: Vec::new(),
             read: None,
@@ -153,6 +156,8 @@ impl Session {
     /// Takes the next frame, which may make room to read more history.
     pub(super) fn pop_frame(&mut self, now_ns: u64) -> Option<Vec<u8>> {
         let frame = self.output.pop_frame();
+        self.memory.sending_bytes = frame.as_ref().map_or(0, |frame| frame.bytes.len());
+        self.count_memory();
         if let Some(frame) = &frame {
             self.liveness.took(frame.ping, now_ns);
         }
@@ -275,6 +280,7 @@ impl Session {
     /// # Errors
     /// RESOURCE_EXHAUSTED if the client has left frames unread for the Pong timeout. The frames are dropped.
     pub(super) fn check_unread(&mut self) -> Result<(), Status> {
+        self.memory.renew();
         let has_frame = self.has_frame();
         if self.liveness.look(has_frame) > self.unread_looks_max {
             return Err(self.output.give_up());
@@ -285,6 +291,7 @@ impl Session {
     /// Drops the queued frames after the client has disconnected.
     pub(super) fn forget_frames(&mut self) {
         self.output.clear();
+        self.memory = Memory::default();
     }
 
     /// Frees a failed stream's state, except the queued frames, which the client may be slow to read.
@@ -294,6 +301,9 @@ impl Session {
         self.read = None;
         self.outbox = Outbox::default();
         self.connects.clear();
+        self.memory.receiving_bytes = 0;
+        self.memory.end_read();
+        self.count_memory();
     }
 
     /// Applies queued updates until one has to wait for a shard.
@@ -334,7 +344,7 @@ impl Session {
         let mut removes: BTreeMap<usize, Vec<Bytes>> = BTreeMap::new();
         for topic in &plan.removes {
             if let Some(removed) = self.registrations.remove(topic.as_bytes()) {
-                removes.entry(removed.place).or_default().push(removed.topic);
+                removes.entry(removed.place()).or_default().push(removed.topic());
             }
         }
         self.register(Answer::Applied(plan.id), adds, removes)

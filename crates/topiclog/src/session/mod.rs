@@ -5,6 +5,7 @@
 //! - `registering`: registers topics with the shards;
 //! - `catch_up`: delivers history and new envelopes;
 //! - `charges`: applies the caller's rate limits;
+//! - `memory`, `slots`: count the session's memory, and store its topics compactly;
 //! - `outbox`: queues messages to the shards, with pauses for other calls;
 //! - `output`, `frames`: the bounded queue to the client, and the control frames;
 //! - `registrations`, `updates`, `liveness`, `bucket`: topics, pending updates, keepalives and rate limits.
@@ -16,10 +17,12 @@ mod driver;
 mod frames;
 mod liveness;
 mod machine;
+pub(crate) mod memory;
 mod outbox;
 pub mod output;
 mod registering;
 mod registrations;
+mod slots;
 #[cfg(test)]
 mod tests;
 mod updates;

@@ -77,6 +77,11 @@ impl Output {
         self.kind
     }
 
+    /// The bytes in the queue.
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.items.is_empty()
     }

@@ -36,9 +36,11 @@ impl Session {
     ) -> Result<(), Status> {
         let mut added = Vec::with_capacity(adds.len());
         let mut added_by_place: BTreeMap<usize, Vec<RegistrationId>> = BTreeMap::new();
+        self.registrations.reserve(adds.len());
         for position in adds {
-            let topic = Bytes::copy_from_slice(position.topic.as_bytes());
-            let (id, place, is_new) = self.registrations.add(topic, position.cursor, &self.routing);
+            let (id, place, is_new) = self
+                .registrations
+                .add(position.topic, position.cursor, &self.routing);
             if is_new {
                 self.connects.push(self.registrations.places()[place].shard);
             }
@@ -110,12 +112,12 @@ impl Session {
         };
         let targets = added
             .iter()
-            .filter_map(|id| self.registrations.get(*id))
-            .map(|registration| wire::CatchupTarget {
+            .filter_map(|id| Some((*id, self.registrations.get(*id)?)))
+            .map(|(id, registration)| wire::CatchupTarget {
                 topic: Some(wire::Topic {
-                    topic: registration.topic.clone(),
+                    topic: registration.topic(),
                 }),
-                through_sequence_id: registration.target,
+                through_sequence_id: self.registrations.target(id),
             })
             .collect();
         self.output.push_frame(match answer {
@@ -147,10 +149,7 @@ impl Session {
     }
 
     fn send_whole(&mut self, place: usize) {
-        if let Some(known) = self.registrations.place_mut(place) {
-            let members = known.members.iter().copied().collect();
-            self.send_register(place, members, Vec::new(), true);
-        }
+        self.send_register(place, self.registrations.members(place), Vec::new(), true);
     }
 
     /// Sends the first part of `unsent`, and keeps the rest until the shard answers.
@@ -164,7 +163,7 @@ impl Session {
         let needs_answer = is_whole || !unsent.is_empty();
         // A topic may have been removed while its part waited.
         let (asked, topics) = std::iter::from_fn(|| unsent.pop_front())
-            .filter_map(|id| Some((id, self.registrations.get(id)?.topic.clone())))
+            .filter_map(|id| Some((id, self.registrations.get(id)?.topic())))
             .take(REGISTER_TOPICS)
             .unzip();
         let Some(known) = self.registrations.place_mut(place) else {

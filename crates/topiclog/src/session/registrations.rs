@@ -3,40 +3,13 @@
 //! Registration ids are never reused. If a topic is removed and added again, a late answer for the old registration
 //! cannot be applied to the new one.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 
-use bytes::Bytes;
+use conclave_envelope::Topic;
 
+pub(super) use super::slots::RegistrationId;
+use super::slots::{Registration, Slots};
 use crate::routing::Routing;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct RegistrationId(u64);
-
-/// One topic of a stream, from the update that adds it to the update that removes it.
-#[derive(Debug)]
-pub(super) struct Registration {
-    pub(super) topic: Bytes,
-    pub(super) place: usize,
-    /// Everything up to this sequence id was queued for the client, or is below its cursor.
-    pub(super) delivered: u64,
-    /// The highest sequence id known to exist, or `delivered + 1` if more exist but their ids are unknown.
-    pub(super) wanted: u64,
-    /// The catch-up target: the topic's head at registration, as reported by its shard.
-    pub(super) target: u64,
-    /// Whether the target was queued for the client. Delivery starts only after that.
-    pub(super) is_live: bool,
-    /// Whether a history read is queued or running for this topic.
-    has_turn: bool,
-    /// Whether a history read has finished for this topic.
-    had_turn: bool,
-}
-
-impl Registration {
-    /// Whether delivery has started and undelivered envelopes are known to exist.
-    pub(super) fn is_behind(&self) -> bool {
-        self.is_live && self.wanted > self.delivered
-    }
-}
 
 /// An unanswered Register request and its topics. A later request replaces it.
 #[derive(Debug)]
@@ -52,7 +25,6 @@ pub(super) struct PendingRegister {
 #[derive(Debug)]
 pub(super) struct Place {
     pub(super) shard: u32,
-    pub(super) members: BTreeSet<RegistrationId>,
     pub(super) register: Option<PendingRegister>,
     /// The number of the last Register sent; 0 before the first.
     pub(super) last_register: u64,
@@ -61,11 +33,11 @@ pub(super) struct Place {
 /// Everything a session has registered.
 #[derive(Debug, Default)]
 pub(super) struct Registrations {
-    by_id: BTreeMap<RegistrationId, Registration>,
-    by_topic: HashMap<Bytes, RegistrationId>,
+    by_id: Slots,
+    /// The catch-up targets of the update that is being applied: the heads that the shards reported.
+    targets: BTreeMap<RegistrationId, u64>,
     places: Vec<Place>,
     place_by_shard: HashMap<u32, usize>,
-    last_id: u64,
     /// Registrations waiting for their first history read, served before `turns`. Entries may since have been removed
     /// or caught up.
     first_turns: VecDeque<RegistrationId>,
@@ -76,7 +48,27 @@ pub(super) struct Registrations {
 impl Registrations {
     /// How many topics are registered.
     pub(super) fn count(&self) -> usize {
-        self.by_topic.len()
+        self.by_id.len()
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        let turns = self.first_turns.capacity() + self.turns.capacity();
+        self.by_id.memory_bytes() + turns * size_of::<RegistrationId>()
+    }
+
+    /// Makes room for `more` topics.
+    pub(super) fn reserve(&mut self, more: usize) {
+        self.by_id.reserve(more);
+    }
+
+    /// The registrations on the shard at `place`.
+    pub(super) fn members(&self, place: usize) -> VecDeque<RegistrationId> {
+        self.by_id.at_place(place).collect()
+    }
+
+    /// The catch-up target of a registration that is not live yet.
+    pub(super) fn target(&self, id: RegistrationId) -> u64 {
+        self.targets.get(&id).copied().unwrap_or(0)
     }
 
     pub(super) fn places(&self) -> &[Place] {
@@ -93,45 +85,30 @@ impl Registrations {
     }
 
     pub(super) fn get(&self, id: RegistrationId) -> Option<&Registration> {
-        self.by_id.get(&id)
+        self.by_id.get(id)
     }
 
     pub(super) fn find(&self, topic: &[u8]) -> Option<RegistrationId> {
-        self.by_topic.get(topic).copied()
+        self.by_id.find(topic)
     }
 
     /// Registers a new topic. Returns its id, the place of its shard, and whether that place is new.
     pub(super) fn add(
         &mut self,
-        topic: Bytes,
+        topic: Topic,
         cursor: u64,
         routing: &Routing,
     ) -> (RegistrationId, usize, bool) {
-        let shard = routing.shard_of(&topic);
+        let shard = routing.shard_of(topic.as_bytes());
         let known = self.place_by_shard.get(&shard).copied();
         let place = known.unwrap_or_else(|| self.add_place(shard));
-        self.last_id += 1;
-        let id = RegistrationId(self.last_id);
-        self.places[place].members.insert(id);
-        let registration = Registration {
-            topic: topic.clone(),
-            place,
-            delivered: cursor,
-            wanted: 0,
-            target: 0,
-            is_live: false,
-            has_turn: false,
-            had_turn: false,
-        };
-        self.by_topic.insert(topic, id);
-        self.by_id.insert(id, registration);
+        let id = self.by_id.insert(topic, place, cursor);
         (id, place, known.is_none())
     }
 
     fn add_place(&mut self, shard: u32) -> usize {
         self.places.push(Place {
             shard,
-            members: BTreeSet::new(),
             register: None,
             last_register: 0,
         });
@@ -142,19 +119,16 @@ impl Registrations {
 
     /// Ends the registration of a topic, if there is one.
     pub(super) fn remove(&mut self, topic: &[u8]) -> Option<Registration> {
-        let id = self.by_topic.remove(topic)?;
-        let registration = self.by_id.remove(&id)?;
-        let place = &mut self.places[registration.place];
-        place.members.remove(&id);
-        Some(registration)
+        self.by_id.remove(topic)
     }
 
     /// Starts delivery for the registrations of one update, whose targets are queued for the client.
     pub(super) fn go_live(&mut self, mut ids: Vec<RegistrationId>) {
         // One read serves neighbours in the queue that share a shard. Later rounds keep the order of the first.
-        ids.sort_by_cached_key(|id| self.get(*id).map(|registration| registration.place));
+        ids.sort_by_cached_key(|id| self.get(*id).map(|registration| registration.place()));
+        self.targets.clear();
         for id in ids {
-            if let Some(registration) = self.by_id.get_mut(&id) {
+            if let Some(registration) = self.by_id.get_mut(id) {
                 registration.is_live = true;
             }
             self.queue(id);
@@ -163,7 +137,7 @@ impl Registrations {
 
     /// Records that the topic has an envelope with this sequence id.
     pub(super) fn want(&mut self, id: RegistrationId, sequence_id: u64) {
-        if let Some(registration) = self.by_id.get_mut(&id) {
+        if let Some(registration) = self.by_id.get_mut(id) {
             registration.wanted = registration.wanted.max(sequence_id);
         }
         self.queue(id);
@@ -171,15 +145,15 @@ impl Registrations {
 
     /// Records the head that the shard read after registering the topic.
     pub(super) fn take_head(&mut self, id: RegistrationId, head: u64) {
-        if let Some(registration) = self.by_id.get_mut(&id).filter(|known| !known.is_live) {
-            registration.target = head;
+        if self.by_id.get(id).is_some_and(|known| !known.is_live) {
+            self.targets.insert(id, head);
         }
         self.want(id, head);
     }
 
     /// Records that all envelopes up to this sequence id are queued for the client.
     pub(super) fn deliver(&mut self, id: RegistrationId, sequence_id: u64) {
-        if let Some(registration) = self.by_id.get_mut(&id) {
+        if let Some(registration) = self.by_id.get_mut(id) {
             assert!(
                 sequence_id >= registration.delivered,
                 "a cursor must not move back"
@@ -193,8 +167,12 @@ impl Registrations {
     /// Dequeues the next registration that needs a history read.
     pub(super) fn next_turn(&mut self) -> Option<RegistrationId> {
         loop {
-            let id = self.first_turns.pop_front().or_else(|| self.turns.pop_front())?;
-            match self.by_id.get_mut(&id) {
+            let Some(id) = self.first_turns.pop_front().or_else(|| self.turns.pop_front()) else {
+                self.first_turns.shrink_to_fit();
+                self.turns.shrink_to_fit();
+                return None;
+            };
+            match self.by_id.get_mut(id) {
                 Some(registration) if registration.is_behind() => return Some(id),
                 Some(registration) => registration.has_turn = false,
                 None => {}
@@ -204,7 +182,7 @@ impl Registrations {
 
     /// Puts an unused turn back at the front of its queue.
     pub(super) fn return_turn(&mut self, id: RegistrationId) {
-        match self.by_id.get(&id) {
+        match self.by_id.get(id) {
             Some(registration) if registration.had_turn => self.turns.push_front(id),
             _ => self.first_turns.push_front(id),
         }
@@ -212,7 +190,7 @@ impl Registrations {
 
     /// Ends a turn, and queues the registration again if it is still behind.
     pub(super) fn end_turn(&mut self, id: RegistrationId) {
-        if let Some(registration) = self.by_id.get_mut(&id) {
+        if let Some(registration) = self.by_id.get_mut(id) {
             registration.has_turn = false;
             registration.had_turn = true;
         }
@@ -221,7 +199,7 @@ impl Registrations {
 
     /// Queues a registration for a history read if it is behind. First turns go before repeat turns (API-261).
     fn queue(&mut self, id: RegistrationId) {
-        let registration = self.by_id.get_mut(&id);
+        let registration = self.by_id.get_mut(id);
         let Some(registration) = registration.filter(|known| known.is_behind() && !known.has_turn) else {
             return;
         };
@@ -230,10 +208,10 @@ impl Registrations {
         // a client reads slowly and changes its topics often.
         for turns in [&mut self.first_turns, &mut self.turns] {
             if turns.len() > 2 * self.by_id.len() {
-                turns.retain(|id| self.by_id.contains_key(id));
+                turns.retain(|id| self.by_id.get(*id).is_some());
             }
         }
-        if self.by_id.get(&id).is_some_and(|known| known.had_turn) {
+        if self.by_id.get(id).is_some_and(|known| known.had_turn) {
             self.turns.push_back(id);
         } else {
             self.first_turns.push_back(id);
@@ -245,15 +223,32 @@ impl Registrations {
 mod tests {
     use super::*;
 
+    fn topic(number: u128) -> Topic {
+        Topic::parse(&[&[0][..], &number.to_be_bytes()].concat()).expect("a topic")
+    }
+
+    #[test]
+    fn a_topic_takes_less_than_80_bytes_at_every_size() {
+        let (mut registrations, routing) = (Registrations::default(), Routing::initial(4));
+        for number in 1..20_000 {
+            registrations.reserve(1);
+            registrations.add(topic(number), 0, &routing);
+            assert!(
+                registrations.memory_bytes() < 80 * registrations.count() + 64,
+                "{number} topics"
+            );
+        }
+    }
+
     #[test]
     fn topics_that_come_and_go_leave_no_turns_behind() {
         let (mut registrations, routing) = (Registrations::default(), Routing::initial(1));
-        let (lasting, _, _) = registrations.add(Bytes::from_static(b"lasting"), 0, &routing);
+        let (lasting, _, _) = registrations.add(topic(1), 0, &routing);
         for _ in 0..1_000 {
-            let (id, _, _) = registrations.add(Bytes::from_static(b"passing"), 0, &routing);
+            let (id, _, _) = registrations.add(topic(2), 0, &routing);
             registrations.take_head(id, 5);
             registrations.go_live(vec![id]);
-            registrations.remove(b"passing");
+            registrations.remove(topic(2).as_bytes());
         }
         let waiting = registrations.turns.len() + registrations.first_turns.len();
         assert!(waiting <= 8, "{waiting} turns wait for two topics");

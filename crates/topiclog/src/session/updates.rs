@@ -42,7 +42,7 @@ pub(super) struct Applying {
 #[derive(Debug, Default)]
 pub(super) struct Updates {
     waiting: VecDeque<Waiting>,
-    waiting_bytes: usize,
+    pub(super) waiting_bytes: usize,
     pub(super) applying: Option<Applying>,
     /// The id of the latest update that was started.
     pub(super) last_id: u64,

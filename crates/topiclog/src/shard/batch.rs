@@ -102,6 +102,20 @@ impl<P: ObjectPlatform> Shard<P> {
         if let Some(refusal) = conditions::check(self.platform.sql(), content, &fresh)? {
             return Ok(Err(refusal.status));
         }
+        let billed = content.envelopes.iter().filter_map(|envelope| {
+            let key = (envelope.topic.clone(), envelope.hash.clone());
+            let Found::New { topic_id } = state.found.get(&key)? else {
+                return None;
+            };
+            Some((
+                envelope,
+                topic_id.is_none() && !state.topic_ids.contains_key(&envelope.topic),
+            ))
+        });
+        let bill = self.bill(&content.callers, billed);
+        if let Some(refusal) = self.check_budgets(&bill)? {
+            return Ok(Err(refusal));
+        }
         let server_ns = self.platform.now_ns();
         let expiries: Result<Vec<u64>, Status> = content
             .envelopes
@@ -137,6 +151,7 @@ impl<P: ObjectPlatform> Shard<P> {
             };
             receipts.push(receipt);
         }
+        self.charge(&bill)?;
         conditions::make_claims(self.platform.sql(), &content.claims)?;
         for association in &content.associations {
             let sequence_id = new_ids.get(&association.envelope).copied().unwrap_or(0);
@@ -176,6 +191,7 @@ impl<P: ObjectPlatform> Shard<P> {
             let topic_id = rows::topic_id(self.platform.sql(), &envelope.topic)?;
             self.insert_one(envelope, Some(topic_id), receipt, state)?;
         }
+        self.charge_prepared(deciding.home)?;
         conditions::make_claims(self.platform.sql(), &deciding.local.claims)?;
         for association in &deciding.local.associations {
             let sequence_id = deciding.id_of(association, decided.first);

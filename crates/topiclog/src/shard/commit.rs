@@ -18,7 +18,9 @@ use std::{
     rc::Rc,
 };
 
+use conclave_envelope::limits::ENVELOPE_OVERHEAD_BYTES;
 use conclave_grpc_web::Status;
+use conclave_limits::{CallerId, Lease, Pool};
 use conclave_proto::conclave::internal::v1::{NewEnvelope, StoreRequest, StoreResponse};
 use conclave_sql::Sql as _;
 use futures_channel::oneshot;
@@ -32,7 +34,7 @@ use super::{
     queue::{Content, Item, Next, Queue, Waiting},
     rows::Found,
 };
-use crate::{placement::Placement, platform::ObjectPlatform, status};
+use crate::{budgets::whole_site, placement::Placement, platform::ObjectPlatform, status};
 
 /// The state of the loop.
 #[derive(Debug, Default)]
@@ -72,10 +74,14 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Handles the "store" call.
     pub(super) async fn store(self: &Rc<Self>, request: StoreRequest) -> Result<StoreResponse, Status> {
         self.deployment_record.ensure().await?;
+        let callers = parse_callers(&request.callers)?;
+        let _memory = self.borrow_memory(&callers, &request.envelopes)?;
         if !Placement::of(&request, &self.routing).is_all_on(self.index) {
-            return self.coordinate(request).await;
+            let _place = self.borrow(&self.spanning, "concurrent_publishes", &callers, 1)?;
+            return self.coordinate(request, &callers).await;
         }
         let content = Content {
+            callers,
             envelopes: request.envelopes,
             preconditions: request.preconditions,
             claims: request.claims,
@@ -94,14 +100,30 @@ impl<P: ObjectPlatform> Shard<P> {
             .unwrap_or_else(|_| Err(outcome_unknown("the shard stopped while it was stored")))
     }
 
+    /// Counts the memory of a publish while it waits. Publishes from many Workers meet here.
+    pub(super) fn borrow_memory(
+        &self,
+        callers: &[CallerId],
+        envelopes: &[NewEnvelope],
+    ) -> Result<Lease, Status> {
+        let bytes = envelopes
+            .iter()
+            .map(|envelope| envelope.body.len() as u64 + ENVELOPE_OVERHEAD_BYTES);
+        self.borrow(&self.memory, "memory", callers, bytes.sum())
+    }
+
+    fn borrow(&self, pool: &Pool, category: &str, callers: &[CallerId], units: u64) -> Result<Lease, Status> {
+        let mut lease = pool.lease(callers.first().map(whole_site).as_ref(), self.platform.now_ns());
+        match lease.try_resize(units, 0) {
+            true => Ok(lease),
+            false => Err(status::busy(category)),
+        }
+    }
+
     /// Queues an item and starts the loop.
     pub(super) fn enqueue(self: &Rc<Self>, item: Item) -> Result<(), Status> {
         self.commit.check()?;
-        self.commit
-            .queue
-            .borrow_mut()
-            .push(item)
-            .map_err(|_| Status::unavailable("too many publishes wait on this shard; nothing was stored"))?;
+        self.commit.queue.borrow_mut().push(item)?;
         self.run_commit_loop();
         Ok(())
     }
@@ -109,6 +131,7 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Releases a transaction's locks and retries the items that waited for them.
     pub(super) fn release(self: &Rc<Self>, transaction: Transaction) {
         self.commit.holds.borrow_mut().release(transaction);
+        self.usage.prepared.borrow_mut().remove(&transaction);
         self.commit.queue.borrow_mut().unpark();
         self.run_commit_loop();
     }
@@ -261,6 +284,11 @@ impl Drop for Running<'_> {
     fn drop(&mut self) {
         self.0.set(false);
     }
+}
+
+pub(super) fn parse_callers(texts: &[String]) -> Result<Vec<CallerId>, Status> {
+    let callers: Result<_, _> = texts.iter().map(|text| text.parse::<CallerId>()).collect();
+    callers.map_err(|error| Status::internal(format!("a publish names an invalid caller: {error}")))
 }
 
 pub(super) fn outcome_unknown(reason: &str) -> Status {

@@ -34,6 +34,9 @@ pub(super) const OWNERS: &str = "SELECT asked.key, \
 
 const CLAIM: &str = "INSERT INTO claim (key, owner) VALUES (?, ?) ON CONFLICT (key) DO NOTHING";
 
+/// The index of a refusal that no single envelope caused. Every other refusal is reported first.
+pub(super) const NO_INDEX: u32 = u32::MAX;
+
 /// The error of a rejected publish, and the index of the envelope that caused it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Refusal {

@@ -17,6 +17,7 @@ use std::{
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
+use conclave_limits::CallerId;
 use conclave_proto::conclave::internal::v1::{
     AbortRequest, Decision, IdRange, OutcomeRequest, OutcomeResponse, PrepareRequest, PrepareResponse,
     StoreRequest, StoreResponse,
@@ -31,7 +32,7 @@ use prost::Message as _;
 use super::{
     Shard,
     commit::outcome_unknown,
-    conditions::Refusal,
+    conditions::{NO_INDEX, Refusal},
     decide::{self, Deciding, Local, Undecided},
     holds::Transaction,
     participate::transaction_of,
@@ -158,8 +159,15 @@ type Attempt = Option<BTreeMap<u32, Prepared>>;
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Handles the "store" call for a cross-shard publish. Continues even if the caller disconnects.
-    pub(super) async fn coordinate(self: &Rc<Self>, request: StoreRequest) -> Result<StoreResponse, Status> {
-        let parts = self.split(&request)?;
+    pub(super) async fn coordinate(
+        self: &Rc<Self>,
+        request: StoreRequest,
+        callers: &[CallerId],
+    ) -> Result<StoreResponse, Status> {
+        let mut parts = self.split(&request)?;
+        for content in parts.contents.values_mut() {
+            content.callers = callers.to_vec();
+        }
         let bytes: usize = parts.contents.values().map(Content::bytes).sum();
         self.make_room(bytes)?;
         let (reply, outcome) = oneshot::channel();
@@ -230,6 +238,14 @@ impl<P: ObjectPlatform> Shard<P> {
     ) -> Result<StoreResponse, Status> {
         let local = parts.contents.get(&self.index).cloned().unwrap_or_default();
         let local = self.queue_prepare(home, local, true, true).await?;
+        // A caller over its budget must not cause writes on the other shards.
+        if let Some(Answer::Refused(Refused {
+            index: NO_INDEX,
+            failure: Some(failure),
+        })) = local.outcome
+        {
+            return Err(answer::from_failure(failure));
+        }
         let (transaction, prepared) = match self.attempt(home, parts, &local, false).await? {
             Some(prepared) => (home, prepared),
             None => {
@@ -391,6 +407,7 @@ impl<P: ObjectPlatform> Shard<P> {
             claims: content.claims,
             associations: content.associations,
             wait,
+            callers: content.callers.iter().map(CallerId::to_string).collect(),
         };
         let response = self.call_shard(shard, "prepare", request.encode_to_vec()).await?;
         answer::decode_message(response)

@@ -5,10 +5,11 @@
 //! - `holds`, `conditions`: locks and precondition checks;
 //! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes;
 //! - `operator`: measures and deletes topics for the operator;
+//! - `usage`: the storage budgets of callers;
 //! - `ids`: requests sequence ids;
 //! - `read`, `joined`: read pages, newest envelopes and heads;
 //! - `lookup`, `associations`: find duplicates, and inboxes by identifier or handle;
-//! - `subscribers`: the streams; `runs`: reads their history;
+//! - `subscribers`, `interests`: the streams and their topics; `runs`: reads their history;
 //! - `schema`: the tables.
 //!
 //! A shard uses no timers, so that it can hibernate. The platform delays its output (answers, calls, messages) until
@@ -23,6 +24,7 @@ mod decide;
 mod finish;
 mod holds;
 mod ids;
+mod interests;
 mod joined;
 mod lookup;
 pub(crate) mod operator;
@@ -37,11 +39,13 @@ mod rows;
 mod runs;
 mod schema;
 mod subscribers;
+mod usage;
 
 use std::rc::Rc;
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
+use conclave_limits::Pool;
 use conclave_proto::{
     conclave::{
         internal::v1::{NewestRequest, PageRequest, PageResponse, ReportRequest, ShardReport, StoredNewest},
@@ -79,6 +83,11 @@ pub struct Shard<P: ObjectPlatform> {
     alarm: recover::Alarm,
     retention: retention::Retention,
     subscribers: subscribers::Subscribers,
+    usage: usage::Usage,
+    /// The memory for publishes that wait in this isolate.
+    memory: Pool,
+    /// The places for cross-shard publishes that this shard coordinates.
+    spanning: Pool,
 }
 
 impl<P: ObjectPlatform> Shard<P> {
@@ -106,6 +115,13 @@ impl<P: ObjectPlatform> Shard<P> {
             alarm: recover::Alarm::default(),
             retention: restored.retention,
             subscribers: subscribers::Subscribers::default(),
+            usage: usage::Usage::default(),
+            memory: platform.shared_memory(configuration.budgets.memory(&configuration.limits)),
+            spanning: Pool::new(
+                configuration
+                    .limit_scale
+                    .count(coordinate::COORDINATED_MAX as u64),
+            ),
             platform,
             index,
             configuration,
@@ -176,7 +192,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let page =
             read::page(self.platform.sql(), &request.positions, bounds).map_err(status::from_sql_error)?;
         if request.whole && page.cut_by_bytes {
-            return Err(too_long(request.max_bytes));
+            return Err(too_long(self.configuration.limits.max_response_bytes));
         }
         Ok(PageResponse {
             envelopes: page.envelopes,
@@ -193,7 +209,7 @@ impl<P: ObjectPlatform> Shard<P> {
         read::newest(self.platform.sql(), &request.topics, full, max_bytes)
             .map_err(status::from_sql_error)?
             .map(|results| StoredNewest { results })
-            .ok_or_else(|| too_long(max_bytes))
+            .ok_or_else(|| too_long(self.configuration.limits.max_response_bytes))
     }
 
     /// Reports this shard's open ids to the Sequencer.

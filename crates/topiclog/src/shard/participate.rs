@@ -25,7 +25,7 @@ use prost::Message as _;
 use super::{
     Shard, associations,
     batch::Fresh,
-    commit::outcome_unknown,
+    commit::{outcome_unknown, parse_callers},
     conditions, decide,
     holds::{Key, Transaction},
     prepared::{self, Held},
@@ -72,12 +72,14 @@ impl<P: ObjectPlatform> Shard<P> {
         let transaction = transaction_of(request.transaction.as_ref())?;
         self.deployment_record.ensure().await?;
         let content = Content {
+            callers: parse_callers(&request.callers)?,
             envelopes: request.envelopes,
             preconditions: request.preconditions,
             claims: request.claims,
             associations: request.associations,
         };
         self.check_here(&content)?;
+        let _memory = self.borrow_memory(&content.callers, &content.envelopes)?;
         self.queue_prepare(transaction, content, request.wait, false)
             .await
     }
@@ -129,10 +131,18 @@ impl<P: ObjectPlatform> Shard<P> {
         let sql = self.platform.sql();
         let mut found = Vec::with_capacity(content.envelopes.len());
         let mut fresh: Vec<NewEnvelope> = Vec::new();
-        for envelope in &content.envelopes {
-            let stored = match rows::find(sql, &envelope.topic, &envelope.hash).map_err(from_sql_error)? {
+        let mut is_new_topic = Vec::new();
+        let keys: Vec<_> = content
+            .envelopes
+            .iter()
+            .map(|new| (&new.topic[..], &new.hash[..]))
+            .collect();
+        let known = rows::find_each(sql, &keys).map_err(from_sql_error)?;
+        for (envelope, known) in content.envelopes.iter().zip(known) {
+            let stored = match known {
                 rows::Found::Stored(receipt) => Some(receipt),
-                rows::Found::New { .. } => {
+                rows::Found::New { topic_id } => {
+                    is_new_topic.push(topic_id.is_none());
                     fresh.push(envelope.clone());
                     None
                 }
@@ -144,12 +154,11 @@ impl<P: ObjectPlatform> Shard<P> {
         }
         let topics = topics_of(&fresh);
         if let Some(refusal) = conditions::check(sql, &content, &topics).map_err(from_sql_error)? {
-            return Ok(PrepareResponse {
-                outcome: Some(prepare_response::Outcome::Refused(Refused {
-                    index: refusal.index,
-                    failure: Some(answer::to_failure(refusal.status)),
-                })),
-            });
+            return Ok(refused_answer(refusal.index, refusal.status));
+        }
+        let bill = self.bill(&content.callers, fresh.iter().zip(is_new_topic));
+        if let Some(refusal) = self.check_budgets(&bill).map_err(from_sql_error)? {
+            return Ok(refused_answer(conditions::NO_INDEX, refusal));
         }
         let claims = conditions::new_claims(sql, &content.claims).map_err(from_sql_error)?;
         if fresh.is_empty() && claims.is_empty() && content.associations.is_empty() {
@@ -180,6 +189,7 @@ impl<P: ObjectPlatform> Shard<P> {
                 .insert(transaction, held.clone());
             self.arm();
         }
+        self.usage.prepared.borrow_mut().insert(transaction, bill);
         self.commit.holds.borrow_mut().take(transaction, held.keys);
         Ok(prepared_answer(found, true))
     }
@@ -235,6 +245,7 @@ impl<P: ObjectPlatform> Shard<P> {
                 receipt,
             });
         }
+        self.charge_prepared(transaction)?;
         conditions::make_claims(sql, &claims)?;
         let associations = prepared::read_associations(sql, transaction)?;
         for (association, sequence_id) in associations.iter().zip(&request.association_ids) {
@@ -301,6 +312,13 @@ pub(super) fn transaction_of(wire: Option<&TransactionId>) -> Result<Transaction
 pub(super) fn busy_answer() -> PrepareResponse {
     PrepareResponse {
         outcome: Some(prepare_response::Outcome::Busy(Busy {})),
+    }
+}
+
+fn refused_answer(index: u32, status: Status) -> PrepareResponse {
+    let failure = Some(answer::to_failure(status));
+    PrepareResponse {
+        outcome: Some(prepare_response::Outcome::Refused(Refused { index, failure })),
     }
 }
 

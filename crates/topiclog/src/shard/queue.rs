@@ -1,19 +1,24 @@
 //! The commit loop's queue, limited in items and bytes. Start at `Queue::next`.
 //!
 //! An item that needs a locked topic is *parked* until the lock is released. Later items that share a topic with it are
-//! parked too. So a publish to many topics cannot starve, and each topic's publishes are stored in arrival order.
+//! parked too. So a publish to many topics cannot starve.
+//!
+//! Callers take turns by the amount of work (self-clocked fair queueing). An item's *turn* is its own work added to the
+//! turn of its caller's previous item, or to the turn now being served. The lowest turn goes first. So a small publish
+//! overtakes another caller's backlog, and one caller's publishes to a topic stay in arrival order.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::{BTreeMap, HashSet, VecDeque};
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
+use conclave_limits::CallerId;
 use conclave_proto::conclave::internal::v1::{
     Association, Claim, NewEnvelope, Precondition, PrepareResponse, StoreResponse,
 };
 use futures_channel::oneshot;
 
 use super::{
-    decide::Deciding,
+    decide::{Deciding, Undecided},
     holds::{Holds, Key, Transaction},
 };
 
@@ -26,9 +31,16 @@ pub const QUEUE_PUBLISHES_MAX: usize = 4_096;
 /// Maximum queued bytes. A single publish may exceed it.
 pub const QUEUE_BYTES_MAX: usize = 32 << 20;
 
+/// Each envelope is one unit of work, and so is each block of this many bytes.
+const BYTES_PER_WORK: usize = 4_096;
+/// A batch with several callers ends at this much work, so that a small publish does not wait for a large one.
+const SHARED_BATCH_WORK_MAX: u64 = 256;
+
 /// Envelopes to store, with their preconditions, claims and associations.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Content {
+    /// Who is charged. The first one takes turns in the queue.
+    pub(super) callers: Vec<CallerId>,
     pub(super) envelopes: Vec<NewEnvelope>,
     pub(super) preconditions: Vec<Precondition>,
     pub(super) claims: Vec<Claim>,
@@ -98,6 +110,14 @@ impl Item {
         }
     }
 
+    fn refuse(self, status: Status) {
+        match self {
+            Self::Publish(waiting) => drop(waiting.reply.send(Err(status))),
+            Self::Prepare(preparing) => drop(preparing.reply.send(Err(status))),
+            Self::Decide(deciding) => drop(deciding.reply.send(Err(Undecided::Refused(status)))),
+        }
+    }
+
     fn envelopes(&self) -> usize {
         match self {
             Self::Decide(deciding) => deciding.local.envelopes.len(),
@@ -111,11 +131,27 @@ struct Entry {
     item: Item,
     keys: HashSet<Key>,
     bytes: usize,
+    caller: Option<CallerId>,
+    work: u64,
+    turn: u64,
+}
+
+impl Entry {
+    /// How much of the queue the entry takes, in bytes. Each of the queue's places counts as an equal part.
+    fn weight(&self) -> usize {
+        self.bytes.max(QUEUE_BYTES_MAX / QUEUE_PUBLISHES_MAX)
+    }
 }
 
 /// The queue is full and the item was dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct QueueFull;
+
+impl From<QueueFull> for Status {
+    fn from(_: QueueFull) -> Self {
+        Self::unavailable("too many publishes wait on this shard; nothing was stored")
+    }
+}
 
 /// What the loop does next.
 #[derive(Debug)]
@@ -129,7 +165,7 @@ pub(super) enum Next {
     Batch(Vec<Item>),
 }
 
-/// A queue that is first in, first out per topic.
+/// A queue that is first in, first out for each caller and topic.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
     waiting: VecDeque<Entry>,
@@ -137,6 +173,8 @@ pub(super) struct Queue {
     parked: VecDeque<Entry>,
     /// The topics and claims of the parked entries.
     wanted: HashSet<Key>,
+    /// The highest turn that has left `waiting`.
+    turn: u64,
     bytes: usize,
 }
 
@@ -146,19 +184,66 @@ impl Queue {
         let (bytes, keys) = item
             .content()
             .map_or((0, HashSet::new()), |content| (content.bytes(), content.keys()));
-        let length = self.waiting.len() + self.parked.len();
-        let is_full = length >= QUEUE_PUBLISHES_MAX || self.bytes + bytes > QUEUE_BYTES_MAX;
-        if is_full && length > 0 && !matches!(item, Item::Decide(_)) {
-            return Err(QueueFull);
+        let caller = item
+            .content()
+            .and_then(|content| content.callers.first())
+            .cloned();
+        let work = (item.envelopes() + bytes / BYTES_PER_WORK).max(1) as u64;
+        let previous = self.waiting.iter().rfind(|entry| entry.caller == caller);
+        let turn = previous.map_or(0, |entry| entry.turn).max(self.turn) + work;
+        let entry = Entry {
+            item,
+            keys,
+            bytes,
+            caller,
+            work,
+            turn,
+        };
+        while self.is_full_for(&entry) {
+            self.push_out_for(&entry)?;
         }
         self.bytes += bytes;
-        self.waiting.push_back(Entry { item, keys, bytes });
+        let place = self.waiting.partition_point(|earlier| earlier.turn <= turn);
+        self.waiting.insert(place, entry);
+        Ok(())
+    }
+
+    fn is_full_for(&self, entry: &Entry) -> bool {
+        let length = self.waiting.len() + self.parked.len();
+        let is_full = length >= QUEUE_PUBLISHES_MAX || self.bytes + entry.bytes > QUEUE_BYTES_MAX;
+        is_full && length > 0 && !matches!(entry.item, Item::Decide(_))
+    }
+
+    /// Refuses the last item of the caller that takes most of the queue, unless that would be the newcomer's caller.
+    fn push_out_for(&mut self, newcomer: &Entry) -> Result<(), QueueFull> {
+        let mut weights: BTreeMap<&Option<CallerId>, usize> = BTreeMap::new();
+        for entry in self.waiting.iter().chain(&self.parked).chain([newcomer]) {
+            *weights.entry(&entry.caller).or_default() += entry.weight();
+        }
+        let own = weights[&newcomer.caller];
+        let heavier = weights
+            .into_iter()
+            .filter(|(caller, weight)| caller.is_some() && *weight > own);
+        let heaviest = heavier
+            .max_by_key(|(_, weight)| *weight)
+            .ok_or(QueueFull)?
+            .0
+            .clone();
+        let take_last = |entries: &mut VecDeque<Entry>| {
+            entries.remove(entries.iter().rposition(|entry| entry.caller == heaviest)?)
+        };
+        let last = take_last(&mut self.waiting)
+            .or_else(|| take_last(&mut self.parked))
+            .ok_or(QueueFull)?;
+        self.bytes -= last.bytes;
+        last.item.refuse(QueueFull.into());
         Ok(())
     }
 
     /// Takes the next batch or prepare, and parks blocked entries.
     pub(super) fn next(&mut self, holds: &Holds) -> Next {
         let (mut batch, mut envelopes, mut bytes) = (Vec::new(), 0, 0);
+        let (mut first_caller, mut is_shared, mut work) = (None, false, 0);
         while let Some(entry) = self.waiting.pop_front() {
             let is_free = self.is_free(&entry, holds);
             if let Item::Prepare(preparing) = entry.item {
@@ -168,6 +253,7 @@ impl Queue {
                         ..entry
                     });
                 } else if batch.is_empty() {
+                    self.turn = self.turn.max(entry.turn);
                     self.bytes -= entry.bytes;
                     return match is_free {
                         true => Next::Prepare(preparing),
@@ -188,11 +274,16 @@ impl Queue {
                 continue;
             }
             let more = entry.item.envelopes();
-            let fits = envelopes + more <= BATCH_ENVELOPES_MAX && bytes + entry.bytes <= BATCH_BYTES_MAX;
+            is_shared |= *first_caller.get_or_insert_with(|| entry.caller.clone()) != entry.caller;
+            work += entry.work;
+            let fits = envelopes + more <= BATCH_ENVELOPES_MAX
+                && bytes + entry.bytes <= BATCH_BYTES_MAX
+                && (!is_shared || work <= SHARED_BATCH_WORK_MAX);
             if !fits && !batch.is_empty() {
                 self.waiting.push_front(entry);
                 break;
             }
+            self.turn = self.turn.max(entry.turn);
             envelopes += more;
             bytes += entry.bytes;
             self.bytes -= entry.bytes;
@@ -231,6 +322,7 @@ impl Queue {
     }
 
     fn park(&mut self, entry: Entry) {
+        self.turn = self.turn.max(entry.turn);
         self.wanted.extend(entry.keys.iter().cloned());
         self.parked.push_back(entry);
     }

@@ -148,6 +148,46 @@ fn a_prepare_comes_after_what_arrived_before_it_and_is_busy_only_where_it_does_n
     assert_eq!(queue.bytes, 0);
 }
 
+/// A publish of `count` envelopes by the caller `name`, on a topic of the same name.
+fn publish_by(name: &str, count: usize) -> Item {
+    publish(Content {
+        callers: vec![CallerId::api_key(name)],
+        ..content(&vec![name; count], 1)
+    })
+}
+
+#[test]
+fn a_small_publish_overtakes_a_backlog_and_does_not_share_its_batch() {
+    let mut queue = Queue::default();
+    for (name, count) in [("big", 900), ("big", 900), ("a", 1), ("b", 2)] {
+        assert!(queue.push(publish_by(name, count)).is_ok());
+    }
+    for expected in ["a b", "big", "big"] {
+        assert_eq!(next(&mut queue, &Holds::default()), expected);
+    }
+}
+
+#[test]
+fn small_publishes_cannot_starve_a_large_one() {
+    let mut queue = Queue::default();
+    assert!(queue.push(publish_by("big", 900)).is_ok());
+    let served = (0..100).position(|_| {
+        assert!(queue.push(publish_by("small", 100)).is_ok());
+        next(&mut queue, &Holds::default()) == "big"
+    });
+    assert_eq!(served, Some(8));
+}
+
+#[test]
+fn a_full_queue_refuses_the_caller_that_filled_it() {
+    let mut queue = Queue::default();
+    while queue.push(publish_by("flood", 1)).is_ok() {}
+    assert!(queue.push(publish_by("other", 1)).is_ok());
+    assert!(queue.push(publish_by("flood", 1)).is_err());
+    assert_eq!(queue.waiting.len(), QUEUE_PUBLISHES_MAX);
+    assert!(next(&mut queue, &Holds::default()).starts_with("flood other"));
+}
+
 proptest! {
     // API-201
     #[test]

@@ -1,9 +1,9 @@
 //! Deletes expired envelopes from the alarm, a limited number of rows at a time (OPS-001, OPS-002). Start at
 //! `sweep_expired`.
 //!
-//! An expired envelope stays readable until it is deleted. Exempt envelopes and the newest envelope of each topic are
-//! never deleted. So heads, expected heads and catch-up targets stay valid, and a stream sees no gap before the next
-//! push. Publishing a deleted envelope again stores it as new.
+//! An expired envelope stays readable until it is deleted. The newest envelope of a topic stays if it is small, so that
+//! the topic keeps its head. Publishing a deleted envelope again stores it as new. Exempt envelopes stay too, unless the
+//! operator has set an end for the commits of idle groups.
 //!
 //! There is no expiry index, which would cost one more row write per envelope. Instead, a pass scans the table in id
 //! order and computes when the next pass is due. It runs about once a day if envelopes expire daily, and never if none
@@ -30,7 +30,16 @@ pub const EXPIRY_SLACK_MS: u64 = 24 * 60 * 60 * 1_000;
 /// so without this limit the shard would scan its table all the time.
 pub const PASS_INTERVAL_MS: u64 = 24 * 60 * 60 * 1_000;
 
-const SWEEP: &str = "SELECT seq, topic_id, expiry_ns FROM envelope WHERE seq > ? ORDER BY seq LIMIT ?";
+/// The largest expired envelope that stays because it is the newest of its topic, in bytes. Without this limit, a
+/// caller could store anything for ever by giving each envelope its own topic.
+pub const KEPT_HEAD_BYTES: u32 = 2_048;
+
+const DELETE_LARGE: &str = "DELETE FROM envelope WHERE seq = ?";
+
+const LAST_PUBLISH: &str = "SELECT server_ns FROM envelope WHERE topic_id = ? ORDER BY seq DESC LIMIT 1";
+
+const SWEEP: &str = "SELECT seq, topic_id, expiry_ns, is_commit_or_proposal, length(body), server_ns \
+     FROM envelope WHERE seq > ? ORDER BY seq LIMIT ?";
 
 /// Deletes an envelope unless it is the newest of its topic.
 const DELETE: &str =
@@ -91,22 +100,34 @@ impl Retention {
         self.set_due(sql, Some(due)).map(|()| true)
     }
 
-    /// Runs one step of a pass. Returns when the next step is due, in milliseconds since the Unix epoch.
-    fn sweep(&self, sql: &impl Sql, now_ns: u64) -> Result<Option<u64>, SqlError> {
+    /// Runs one step of a pass. Returns when the next step is due, in milliseconds since the Unix epoch. Commits expire
+    /// `idle_ns` after the last publish to their group.
+    fn sweep(&self, sql: &impl Sql, now_ns: u64, idle_ns: Option<u64>) -> Result<Option<u64>, SqlError> {
         let mut pass = self.pass.get();
         let rows = sql.query(SWEEP, &[Value::integer(pass.after)?, SWEEP_ROWS.into()])?;
         sql.transaction(|| {
             for row in &rows {
-                let (sequence_id, expiry_ns) = (row.unsigned(0)?, rows::nanos(row, 2)?);
+                let (sequence_id, mut expiry_ns) = (row.unsigned(0)?, rows::nanos(row, 2)?);
+                let key = [Value::integer(sequence_id)?, Value::integer(row.integer(1)?)?];
                 pass.after = sequence_id;
+                if let Some(idle_ns) = idle_ns
+                    && row.unsigned(3)? != 0
+                    && let Some(newest) = sql.query(LAST_PUBLISH, &key[1..])?.first()
+                {
+                    expiry_ns = rows::nanos(newest, 0)?.saturating_add(idle_ns);
+                }
                 if expiry_ns == 0 {
                     continue;
                 }
-                if expiry_ns.saturating_add(EXPIRY_SLACK_MS * NS_PER_MS) < now_ns {
-                    sql.execute(
-                        DELETE,
-                        &[Value::integer(sequence_id)?, Value::integer(row.integer(1)?)?],
-                    )?;
+                let is_past = |time_ns: u64| time_ns.saturating_add(EXPIRY_SLACK_MS * NS_PER_MS) < now_ns;
+                if is_past(expiry_ns) {
+                    // A group's newest envelope is the only record of its last publish, so it stays until the group is idle.
+                    let idle_at_ns = rows::nanos(row, 5)?.saturating_add(idle_ns.unwrap_or(0));
+                    if row.unsigned(4)? > KEPT_HEAD_BYTES.into() && is_past(idle_at_ns) {
+                        sql.execute(DELETE_LARGE, &key[..1])?;
+                    } else {
+                        sql.execute(DELETE, &key)?;
+                    }
                 } else {
                     pass.earliest_ns = Some(pass.earliest_ns.map_or(expiry_ns, |known| known.min(expiry_ns)));
                 }
@@ -122,6 +143,11 @@ impl Retention {
         let due = pass
             .earliest_ns
             .map(|expiry| due_after(expiry).max(not_before_ms));
+        let due = if idle_ns.is_some() {
+            Some(not_before_ms)
+        } else {
+            due
+        };
         self.set_due(sql, due)?;
         Ok(due)
     }
@@ -153,12 +179,26 @@ impl<P: ObjectPlatform> Shard<P> {
         }
         // Set the retry alarm first, in case the sweep fails.
         self.arm_at(now_ns / NS_PER_MS + super::recover::RECOVERY_DELAY_MS);
-        if let Ok(Some(next)) = self.retention.sweep(self.platform.sql(), now_ns) {
+        if let Ok(Some(next)) = self
+            .retention
+            .sweep(self.platform.sql(), now_ns, self.idle_group_ns())
+        {
             self.arm_at(next);
         }
     }
 
+    fn idle_group_ns(&self) -> Option<u64> {
+        let seconds = self.configuration.budgets.idle_group_seconds;
+        (seconds > 0).then(|| u64::from(seconds) * 1_000 * NS_PER_MS)
+    }
+
     pub(super) fn arm_retention(&self) {
+        // Commits have no stored expiry, so a pass runs every day while idle groups can end.
+        let tomorrow_ms = self.platform.now_ns() / NS_PER_MS + PASS_INTERVAL_MS;
+        if self.idle_group_ns().is_some() && self.retention.due_ms().is_none_or(|due| due > tomorrow_ms) {
+            // After an error, the next restart or alarm tries again.
+            let _ = self.retention.set_due(self.platform.sql(), Some(tomorrow_ms));
+        }
         if let Some(due) = self.retention.due_ms() {
             self.arm_at(due);
         }

@@ -4,7 +4,7 @@
 //! (topic, hash), the idempotency key. The body is the last column, so that reading metadata skips its pages.
 //! Nanosecond timestamps are 8-byte big-endian blobs, because they exceed the SQL interface's integer range.
 
-use super::{associations, conditions, decide, prepared, retention};
+use super::{associations, conditions, decide, prepared, retention, usage};
 use crate::{deployment_record, sequencer::allocator, storage::Migration};
 
 pub(super) const MIGRATIONS: &[Migration] = &[
@@ -37,4 +37,5 @@ pub(super) const MIGRATIONS: &[Migration] = &[
         associations::LIVE_INDEX,
         prepared::ASSOCIATION_TABLE,
     ],
+    &[usage::TABLE, usage::BLOCKED_INDEX],
 ];

@@ -7,7 +7,7 @@
 
 use std::{
     cell::{Cell, RefCell},
-    collections::{BTreeMap, HashMap, HashSet},
+    collections::{BTreeMap, HashMap},
 };
 
 use bytes::Bytes;
@@ -20,7 +20,7 @@ use conclave_proto::conclave::internal::v1::{
 use conclave_sql::SqlError;
 use prost::Message as _;
 
-use super::{batch::Fresh, read, runs};
+use super::{batch::Fresh, interests::Interests, read, runs};
 use crate::{
     answer, meta,
     platform::{ObjectPlatform, SocketId},
@@ -32,50 +32,19 @@ const PUSH_BYTES_MAX: usize = 1 << 20;
 
 #[derive(Debug, Default)]
 pub(super) struct Subscribers {
-    sockets_by_topic: RefCell<HashMap<Bytes, Vec<SocketId>>>,
-    topics_by_socket: RefCell<HashMap<SocketId, HashSet<Bytes>>>,
+    interests: RefCell<Interests>,
     has_reintroduced: Cell<bool>,
 }
 
 impl Subscribers {
     /// Adds a new stream. Its first message will register its topics.
     pub(super) fn opened(&self, socket: SocketId) {
-        self.topics_by_socket.borrow_mut().entry(socket).or_default();
+        self.interests.borrow_mut().open(socket);
     }
 
     /// Removes a stream and its topics.
     pub(super) fn closed(&self, socket: SocketId) {
-        let topics = self.topics_by_socket.borrow_mut().remove(&socket);
-        for topic in topics.iter().flatten() {
-            self.leave(socket, topic);
-        }
-    }
-
-    /// Stops pushing a topic to a stream.
-    fn leave(&self, socket: SocketId, topic: &Bytes) {
-        let mut by_topic = self.sockets_by_topic.borrow_mut();
-        if let Some(sockets) = by_topic.get_mut(topic) {
-            sockets.retain(|known| *known != socket);
-            if sockets.is_empty() {
-                by_topic.remove(topic);
-            }
-        }
-    }
-
-    /// Subscribes a stream to additional topics.
-    fn join(&self, socket: SocketId, topics: &[Bytes]) {
-        let mut by_socket = self.topics_by_socket.borrow_mut();
-        let (known, mut by_topic) = (
-            by_socket.entry(socket).or_default(),
-            self.sockets_by_topic.borrow_mut(),
-        );
-        for topic in topics {
-            // A slice would keep the whole message in memory for as long as one of its topics is registered.
-            let topic = Bytes::copy_from_slice(topic);
-            if known.insert(topic.clone()) {
-                by_topic.entry(topic).or_default().push(socket);
-            }
-        }
+        self.interests.borrow_mut().close(socket);
     }
 
     /// Answers a message from a stream. Closes the stream if the message is malformed.
@@ -115,11 +84,11 @@ impl Subscribers {
             return;
         }
         let unknown: Vec<SocketId> = {
-            let known = self.topics_by_socket.borrow();
+            let known = self.interests.borrow();
             platform
                 .sockets()
                 .into_iter()
-                .filter(|socket| !known.contains_key(socket))
+                .filter(|socket| !known.knows(*socket))
                 .collect()
         };
         for socket in unknown {
@@ -132,18 +101,20 @@ impl Subscribers {
     /// A read error only loses this push. The session detects the gap at the next one.
     pub(super) fn announce<P: ObjectPlatform>(&self, platform: &P, fresh: &[Fresh]) {
         self.reintroduce(platform);
-        let by_topic = self.sockets_by_topic.borrow();
-        if by_topic.is_empty() {
+        let interests = self.interests.borrow();
+        if interests.is_empty() {
             return;
         }
-        let Ok(links) = links_of(platform, fresh, |topic| by_topic.contains_key(topic)) else {
+        let Ok(links) = links_of(platform, fresh, |topic| {
+            interests.sockets_of(topic).next().is_some()
+        }) else {
             return;
         };
         let mut places_by_socket: HashMap<SocketId, Vec<usize>> = HashMap::new();
         for (place, link) in links.iter().enumerate() {
             let topic = link.stored.as_ref().map(meta::topic_of).unwrap_or_default();
-            for socket in by_topic.get(topic).into_iter().flatten() {
-                places_by_socket.entry(*socket).or_default().push(place);
+            for socket in interests.sockets_of(topic) {
+                places_by_socket.entry(socket).or_default().push(place);
             }
         }
         // Streams that get the same envelopes get the same bytes, encoded once.
@@ -168,21 +139,19 @@ impl Subscribers {
         register: to_shard::Register,
         router_instance: &str,
     ) -> Result<Outgoing, SqlError> {
+        let mut interests = self.interests.borrow_mut();
         if register.is_whole {
-            self.closed(socket);
-        } else if !self.topics_by_socket.borrow().contains_key(&socket) {
+            interests.close(socket);
+            interests.open(socket);
+        } else if !interests.knows(socket) {
             return Ok(Outgoing::Reintroduce(Reintroduce {}));
         }
-        if let Some(known) = self.topics_by_socket.borrow_mut().get_mut(&socket) {
-            register.removes.iter().for_each(|topic| {
-                known.remove(topic);
-            });
+        for topic in &register.removes {
+            interests.remove(socket, topic);
         }
-        register
-            .removes
-            .iter()
-            .for_each(|topic| self.leave(socket, topic));
-        self.join(socket, &register.topics);
+        for topic in &register.topics {
+            interests.add(socket, topic);
+        }
         Ok(Outgoing::Registered(Registered {
             id: register.id,
             heads: read::heads(platform.sql(), &register.topics)?,

@@ -78,7 +78,7 @@ fn an_update_over_several_shards_waits_for_every_one_of_them() {
     assert_eq!(stream.session.take_connects().len(), 4);
     for place in 0..4 {
         assert_eq!(stream.frames(), []);
-        let heads = vec![0; stream.session.registrations.places()[place].members.len()];
+        let heads = vec![0; stream.session.registrations.members(place).len()];
         let registered = Registered {
             id: 1,
             heads,
@@ -282,7 +282,7 @@ fn topics_of_several_shards_take_turns_in_one_order() {
     stream.update(1, &adds, &[]).expect("accepted");
     let shards = stream.session.take_connects().len();
     for place in 0..shards {
-        let heads = vec![9; stream.session.registrations.places()[place].members.len()];
+        let heads = vec![9; stream.session.registrations.members(place).len()];
         stream.tell_at(
             place,
             Incoming::Registered(Registered {

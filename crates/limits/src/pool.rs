@@ -1,0 +1,222 @@
+//! Shares something scarce between callers, such as bytes of memory or connections to a server.
+//!
+//! One caller gets at most a third of a [`Pool`]. A reserve on top serves callers that use very little, so small calls
+//! still work while a few callers hold everything else.
+
+use std::{cell::RefCell, collections::BTreeMap, rc::Rc};
+
+use crate::CallerId;
+
+/// The reserve is this part of the capacity.
+const RESERVE_PART: u64 = 8;
+/// A caller may use the reserve while it holds at most this part of the capacity.
+const SMALL_PART: u64 = 128;
+/// A lease ends if it is not resized between two checks this far apart. The runtime can cancel a request without
+/// running its destructors, and its lease must not stay for ever.
+const CHECK_INTERVAL_NS: u64 = 120_000_000_000;
+
+/// A number of units that callers borrow. Clones share the same units.
+#[derive(Clone, Debug)]
+pub struct Pool(Rc<RefCell<State>>);
+
+#[derive(Debug, Default)]
+struct State {
+    capacity: u64,
+    used: u64,
+    by_caller: BTreeMap<CallerId, u64>,
+    loans: BTreeMap<u64, Loan>,
+    last_id: u64,
+    checked_ns: u64,
+}
+
+#[derive(Debug)]
+struct Loan {
+    caller: CallerId,
+    units: u64,
+    is_renewed: bool,
+}
+
+impl Pool {
+    /// How many callers can use their whole share at once.
+    pub const SHARES: u64 = 3;
+
+    /// Creates a pool of `capacity` units, plus an eighth as its reserve.
+    #[must_use]
+    pub fn new(capacity: u64) -> Self {
+        Self(Rc::new(RefCell::new(State {
+            capacity,
+            ..State::default()
+        })))
+    }
+
+    /// Starts an empty lease. Without a caller, the lease has no limit and is not counted.
+    #[must_use]
+    pub fn lease(&self, caller: Option<&CallerId>, now_ns: u64) -> Lease {
+        let mut state = self.0.borrow_mut();
+        state.end_abandoned(now_ns);
+        state.last_id += 1;
+        Lease {
+            holder: caller.map(|caller| (self.clone(), caller.clone())),
+            id: state.last_id,
+            units: 0,
+        }
+    }
+
+    /// The units that are lent now.
+    #[must_use]
+    pub fn used(&self) -> u64 {
+        self.0.borrow().used
+    }
+}
+
+impl State {
+    fn room(&self, caller: &CallerId) -> u64 {
+        let held = self.by_caller.get(caller).copied().unwrap_or(0);
+        let within = |own: u64, all: u64| own.saturating_sub(held).min(all.saturating_sub(self.used));
+        let with_reserve = self.capacity.saturating_add(self.capacity / RESERVE_PART);
+        within(self.capacity / Pool::SHARES, self.capacity)
+            .max(within(self.capacity / SMALL_PART, with_reserve))
+    }
+
+    fn end(&mut self, id: u64) {
+        let Some(loan) = self.loans.remove(&id) else {
+            return;
+        };
+        self.used -= loan.units;
+        match self.by_caller.get_mut(&loan.caller) {
+            Some(held) if *held > loan.units => *held -= loan.units,
+            _ => drop(self.by_caller.remove(&loan.caller)),
+        }
+    }
+
+    fn end_abandoned(&mut self, now_ns: u64) {
+        if now_ns.abs_diff(self.checked_ns) < CHECK_INTERVAL_NS {
+            return;
+        }
+        self.checked_ns = now_ns;
+        let mut abandoned = Vec::new();
+        for (id, loan) in &mut self.loans {
+            if !std::mem::take(&mut loan.is_renewed) {
+                abandoned.push(*id);
+            }
+        }
+        abandoned.into_iter().for_each(|id| self.end(id));
+    }
+}
+
+/// Units that one caller has borrowed. Dropping the lease returns them. Resize it at least every two minutes to keep it.
+#[derive(Debug, Default)]
+pub struct Lease {
+    holder: Option<(Pool, CallerId)>,
+    id: u64,
+    units: u64,
+}
+
+impl Lease {
+    /// The size of this lease.
+    #[must_use]
+    pub const fn units(&self) -> u64 {
+        self.units
+    }
+
+    /// How many more units its caller may borrow now.
+    #[must_use]
+    pub fn room(&self) -> u64 {
+        self.holder
+            .as_ref()
+            .map_or(u64::MAX, |(pool, caller)| pool.0.borrow().room(caller))
+    }
+
+    /// Changes the size to `units`. Growing fails, and changes nothing, unless it leaves the caller `spare` more units.
+    #[must_use]
+    pub fn try_resize(&mut self, units: u64, spare: u64) -> bool {
+        let fits = units <= self.units || (units - self.units).saturating_add(spare) <= self.room();
+        if fits {
+            self.resize(units);
+        }
+        fits
+    }
+
+    /// Changes the size to `units` without a check, for something that exists already.
+    pub fn resize(&mut self, units: u64) {
+        self.units = units;
+        let Some((pool, caller)) = &self.holder else {
+            return;
+        };
+        let mut state = pool.0.borrow_mut();
+        state.end(self.id);
+        if units > 0 {
+            state.used += units;
+            *state.by_caller.entry(caller.clone()).or_default() += units;
+            state.loans.insert(
+                self.id,
+                Loan {
+                    caller: caller.clone(),
+                    units,
+                    is_renewed: true,
+                },
+            );
+        }
+    }
+}
+
+impl Drop for Lease {
+    fn drop(&mut self) {
+        self.resize(0);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn borrow(pool: &Pool, name: &str, units: u64) -> Option<Lease> {
+        let mut lease = pool.lease(Some(&CallerId::api_key(name)), 0);
+        lease.try_resize(units, 0).then_some(lease)
+    }
+
+    #[test]
+    fn one_caller_gets_a_third_however_it_splits_its_leases() {
+        let pool = Pool::new(3_000);
+        let leases: Vec<_> = std::iter::from_fn(|| borrow(&pool, "greedy", 10)).collect();
+        assert_eq!(pool.used(), 1_000);
+        assert!(borrow(&pool, "other", 1_000).is_some());
+        drop(leases);
+        assert_eq!(pool.used(), 0);
+        assert!(pool.0.borrow().by_caller.is_empty());
+    }
+
+    #[test]
+    fn a_full_pool_serves_small_callers_until_its_reserve_is_used() {
+        let pool = Pool::new(3_840);
+        let _large = ["a", "b", "c"].map(|name| borrow(&pool, name, 1_280).expect("a share"));
+        assert!(borrow(&pool, "a", 1).is_none() && borrow(&pool, "d", 31).is_none());
+        let small: Vec<_> = (0..100)
+            .filter_map(|n| borrow(&pool, &n.to_string(), 30))
+            .collect();
+        assert_eq!(small.len(), 16);
+    }
+
+    #[test]
+    fn growing_must_leave_the_spare_units_and_shrinking_always_works() {
+        let mut lease = borrow(&Pool::new(300), "a", 50).expect("room");
+        assert!(!lease.try_resize(60, 41) && lease.try_resize(60, 40));
+        assert!(lease.try_resize(10, u64::MAX));
+        assert_eq!(lease.room(), 90);
+    }
+
+    #[test]
+    fn a_lease_ends_unless_it_is_renewed() {
+        let pool = Pool::new(300);
+        let abandoned = borrow(&pool, "a", 50);
+        let mut renewed = borrow(&pool, "a", 7).expect("room");
+        for check in 1..=2 {
+            assert_eq!(pool.used(), 57);
+            renewed.resize(7);
+            drop(pool.lease(None, check * CHECK_INTERVAL_NS));
+        }
+        assert_eq!(pool.used(), 7);
+        drop(abandoned);
+        assert_eq!(pool.used(), 7);
+    }
+}

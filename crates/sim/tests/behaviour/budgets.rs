@@ -1,0 +1,170 @@
+//! Tests the storage budgets: who is refused, that a refusal stores nothing, and what counting costs.
+
+use conclave_grpc_web::Status;
+use conclave_limits::{Caller, CallerId, limited_category, retry_delay_ms};
+use conclave_proto::xmtp::backend::v1::{
+    ClientEnvelope, PublishRequest, PublishResponse, publish_service::Publish,
+};
+use conclave_topiclog::{CallContext, Configuration, budgets::Budgets, platform::ObjectName};
+
+use crate::{client::*, world::World};
+
+/// A call by the holder of the API key `name`.
+pub(crate) fn by(name: &str) -> CallContext {
+    let caller = Caller {
+        account: Some(CallerId::api_key(name)),
+        ..Caller::default()
+    };
+    CallContext {
+        caller,
+        ..CallContext::default()
+    }
+}
+
+fn world_with(shard_count: u32, change: impl FnOnce(&mut Budgets)) -> World {
+    let mut configuration = Configuration {
+        shard_count,
+        ..Configuration::default()
+    };
+    change(&mut configuration.budgets);
+    World::with(configuration)
+}
+
+fn store(world: &World, name: &str, envelopes: Vec<ClientEnvelope>) -> Result<PublishResponse, Status> {
+    world.run(call::<Publish>(
+        &world.client(),
+        &PublishRequest { envelopes },
+        by(name),
+    ))
+}
+
+/// Publishes `make(0)`, `make(1)` and so on. Returns how many were stored, and the first refusal.
+fn fill(world: &World, name: &str, make: impl Fn(u32) -> Vec<ClientEnvelope>) -> (u32, Status) {
+    (0..2_000)
+        .find_map(|n| Some((n, store(world, name, make(n)).err()?)))
+        .expect("a refusal")
+}
+
+fn sized(group: &GroupId, content_type: u8, n: u32, bytes: usize) -> ClientEnvelope {
+    message_of(group, content_type, &n.to_be_bytes().repeat(bytes / 4))
+}
+
+pub(crate) fn category(status: &Status) -> String {
+    limited_category(status).unwrap_or_else(|| panic!("not a limit: {status}"))
+}
+
+// API-222
+#[test]
+fn a_caller_over_its_budget_can_repeat_a_publish_and_is_served_after_the_delay() {
+    let world = world_with(1, |budgets| budgets.all.mib = 1);
+    let make = |n| vec![sized(&group(n % 4), APPLICATION, n, 100_000)];
+    let first = store(&world, "eve", make(0));
+    let (stored, refusal) = fill(&world, "eve", make);
+    assert_eq!((stored, category(&refusal).as_str()), (11, "storage"));
+    assert_eq!(store(&world, "eve", make(0)), first);
+    world.advance_ms(retry_delay_ms(&refusal).expect("a delay") - 1);
+    let written = world.rows_written(ObjectName::Shard(0));
+    assert!(store(&world, "eve", make(stored)).is_err());
+    assert_eq!(world.rows_written(ObjectName::Shard(0)), written);
+    world.advance_ms(1);
+    assert!(store(&world, "eve", make(stored)).is_ok());
+}
+
+#[test]
+fn a_stranger_cannot_use_up_the_budget_of_another_callers_topic() {
+    let world = world_with(1, |budgets| budgets.all.envelopes = 32);
+    let (stored, refusal) = fill(&world, "eve", |n| vec![welcome([1; 32], &n.to_string())]);
+    assert_eq!((stored, category(&refusal).as_str()), (17, "topic_storage"));
+    assert!(store(&world, "alice", vec![welcome([1; 32], "hello")]).is_ok());
+    assert!(store(&world, "eve", vec![welcome([2; 32], "hello")]).is_ok());
+}
+
+#[test]
+fn commits_commit_log_entries_and_new_topics_have_a_stricter_budget() {
+    let kinds: [fn(u32) -> ClientEnvelope; 3] = [
+        |n| sized(&group(n % 4), COMMIT, n, 4),
+        |n| commit_log_entry(&group(n % 4), n.into()),
+        |n| message(&group(n), "a new topic"),
+    ];
+    for make in kinds {
+        let world = world_with(1, |budgets| budgets.permanent.envelopes = 16);
+        world.say(&group(99), "an old topic");
+        let (stored, refusal) = fill(&world, "eve", |n| vec![make(n)]);
+        assert!((13..=17).contains(&stored), "{stored}");
+        assert_eq!(category(&refusal), "permanent_storage");
+        assert!(store(&world, "eve", vec![message(&group(99), "expires")]).is_ok());
+    }
+}
+
+#[test]
+fn a_budget_is_reached_although_the_shard_restarts_after_every_small_publish() {
+    let world = world_with(1, |budgets| budgets.all.envelopes = 1_600);
+    let (stored, _) = fill(&world, "eve", |n| {
+        world.hibernate(ObjectName::Shard(0));
+        vec![sized(&group(0), APPLICATION, n, 4)]
+    });
+    assert!((640..=960).contains(&stored), "{stored} of 800");
+}
+
+// API-220
+#[test]
+fn a_publish_that_one_shard_refuses_is_stored_and_charged_on_none() {
+    for (busy, other) in [(0, 2), (2, 0)] {
+        let world = world_with(4, |budgets| budgets.all.envelopes = 16);
+        let (busy, other) = (group_on(&world, busy, 0), group_on(&world, other, 0));
+        let both =
+            |second: GroupId, n| vec![sized(&busy, APPLICATION, n, 4), sized(&second, APPLICATION, n, 4)];
+        assert_eq!(fill(&world, "eve", |n| both(group_on(&world, 1, n), n)).0, 9);
+        for n in 100..120 {
+            let refusal = store(&world, "eve", both(other, n)).expect_err("over the budget");
+            assert_eq!(category(&refusal), "topic_storage");
+        }
+        assert_eq!(world.read_all(&group_topic(&other)), []);
+        assert!(store(&world, "eve", vec![message(&other, "not charged")]).is_ok());
+        assert!(
+            store(&world, "alice", both(other, 100)).is_ok(),
+            "no topic stays locked"
+        );
+    }
+}
+
+#[test]
+fn budgets_shrink_as_a_shard_fills_and_a_full_shard_still_serves_reads_and_duplicates() {
+    let world = world_with(1, |budgets| {
+        (budgets.shard_mib, budgets.all.mib, budgets.topic_percent) = (4, 1, 100);
+        budgets.exempt = vec![CallerId::api_key("app")];
+    });
+    let make = |topic| move |n| vec![sized(&group(topic), APPLICATION, n, 100_000)];
+    let stored = [0, 1, 2].map(|caller| fill(&world, &caller.to_string(), make(caller)).0);
+    assert!(stored[0] > stored[1] && stored[1] > stored[2], "{stored:?}");
+    assert_eq!(category(&fill(&world, "app", make(3)).1), "shard_capacity");
+    assert!(store(&world, "app", make(3)(0)).is_ok());
+    assert_eq!(world.read_all(&group_topic(&group(0))).len(), stored[0] as usize);
+    world.run_sql(ObjectName::Shard(0), "DELETE FROM envelope WHERE topic_id = 1");
+    assert!(store(&world, "app", make(4)(0)).is_ok());
+}
+
+#[test]
+fn counting_adds_no_call_and_less_than_three_percent_of_rows_and_statements() {
+    let [off, on] = [false, true].map(|is_enabled| {
+        let mut configuration = Configuration {
+            shard_count: 1,
+            ..Configuration::default()
+        };
+        configuration.limit_scale.is_enabled = is_enabled;
+        let world = World::with(configuration);
+        for n in 0..1_000 {
+            store(&world, "alice", vec![sized(&group(n % 5), APPLICATION, n, 2_000)]).expect("stored");
+        }
+        (
+            world.all_calls(),
+            world.rows_written(ObjectName::Shard(0)),
+            world.statements(),
+        )
+    });
+    assert_eq!(on.0, off.0);
+    assert!(
+        on.1 * 100 < off.1 * 103 && on.2 * 100 < off.2 * 103,
+        "{on:?} against {off:?}"
+    );
+}

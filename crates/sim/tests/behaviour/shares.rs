@@ -1,0 +1,217 @@
+//! Tests that one caller cannot take a shard's time or an isolate's memory from the others.
+
+use std::{cell::Cell, rc::Rc};
+
+use conclave_envelope::request::publish::ENVELOPES_MAX;
+use conclave_grpc_web::{Code, Status};
+use conclave_proto::{
+    Rpc as _,
+    conclave::internal::v1::from_shard,
+    xmtp::backend::v1::{
+        PublishRequest, QueryRequest, publish_service::Publish, query_service::Query,
+        subscription_service::Subscribe,
+    },
+};
+use conclave_topiclog::{Backend, platform::ObjectName};
+
+use crate::{
+    budgets::{by, category},
+    client::*,
+    world::{Fate, Worker, World},
+};
+
+fn open(world: &World, backend: &Rc<Backend<Worker>>, name: &str) -> Duplex {
+    let (backend, context) = (Rc::clone(backend), by(name));
+    let opened = world.run(async move { backend.duplex(Subscribe::PATH, &context).await });
+    let (stream, requests) = opened.expect("a stream");
+    Duplex { stream, requests }
+}
+
+fn publish_large(world: &World, group: &GroupId, fill: u8) {
+    world
+        .publish(vec![message_of(group, APPLICATION, &vec![fill; 1_000_000])])
+        .expect("stored");
+}
+
+#[test]
+fn a_publish_overtakes_the_backlog_of_another_caller() {
+    let world = World::new(1);
+    let first = world.say(&group(0), "first");
+    world.hold_syncs(ObjectName::Shard(0), true);
+    let start = |name, topic, count: u32| {
+        let envelopes = (0..count)
+            .map(|n| message(&group(topic), &n.to_string()))
+            .collect();
+        let started = world.start(call::<Publish>(
+            &world.client(),
+            &PublishRequest { envelopes },
+            by(name),
+        ));
+        world.settle();
+        started
+    };
+    let flood = [1, 2, 3, 4].map(|topic| start("eve", topic, 300));
+    let small = start("alice", 5, 1);
+    world.hold_syncs(ObjectName::Shard(0), false);
+    world.settle();
+    let stored = small.take().expect("an answer").expect("stored");
+    assert_eq!(
+        ids(&stored.envelope_metas),
+        [first + 301],
+        "only the running batch goes first"
+    );
+    assert!(flood.iter().all(|answer| matches!(answer.take(), Some(Ok(_)))));
+}
+
+#[test]
+fn a_publish_has_a_limited_number_of_envelopes() {
+    let world = World::new(1);
+    let copies = |count: u32| vec![message(&group(0), "copy"); count as usize];
+    assert_eq!(
+        world
+            .publish(copies(ENVELOPES_MAX + 1))
+            .expect_err("too many")
+            .code,
+        Code::InvalidArgument
+    );
+    assert_eq!(world.read_all(&group_topic(&group(0))), []);
+    assert!(world.publish(copies(ENVELOPES_MAX)).is_ok());
+}
+
+#[test]
+fn a_call_waits_for_its_callers_memory_and_is_refused_if_none_comes_free() {
+    let world = World::new(1);
+    let backend = world.client();
+    let request = QueryRequest {
+        queries: vec![query_of(&group_topic(&group(0)), 0)],
+        limit: 1,
+    };
+    let read = |name| call::<Query>(&backend, &request, by(name));
+    let mut held = backend.memory(&by("eve"));
+    held.resize(held.room());
+    assert!(world.run(read("alice")).is_ok());
+    let refused = world.start(read("eve"));
+    world.advance_ms(6_000);
+    assert_eq!(
+        category(&refused.take().expect("an answer").expect_err("no room")),
+        "memory"
+    );
+    let served = world.start(read("eve"));
+    world.advance_ms(1_000);
+    drop(held);
+    world.advance_ms(1_000);
+    assert!(matches!(served.take(), Some(Ok(_))));
+}
+
+// API-240, API-283
+#[test]
+fn a_read_that_needs_more_memory_than_it_first_borrowed_is_complete() {
+    let world = World::new(4);
+    let groups = [0, 1, 3].map(|shard| group_on(&world, shard, 0));
+    let topics = groups.map(|group| group_topic(&group));
+    for (fill, place) in [(0, 0), (1, 0), (2, 1), (3, 2)] {
+        publish_large(&world, &groups[place], fill);
+    }
+    for (limit, expected) in [
+        (1, (1, true)),
+        (2, (2, true)),
+        (3, (3, true)),
+        (4, (4, false)),
+        (9, (4, false)),
+    ] {
+        let page = world
+            .query(topics.iter().map(|topic| query_of(topic, 0)).collect(), limit)
+            .expect("a page");
+        assert_eq!(
+            (page.envelopes.len(), page.continuation.expect("set").has_more),
+            expected
+        );
+    }
+    assert_eq!(world.newest(&topics, true).expect("results").results.len(), 3);
+}
+
+// API-254, API-281
+#[test]
+fn unread_streams_end_at_their_callers_share_and_return_its_memory() {
+    let world = World::new(1);
+    let backend = world.client();
+    let share = backend.memory(&by("eve")).room();
+    let mut streams =
+        ["alice", "eve", "eve", "eve", "eve", "eve", "eve"].map(|name| open(&world, &backend, name));
+    for stream in &streams {
+        stream.update(1, vec![query_of(&group_topic(&group(0)), 0)], &[]);
+    }
+    world.settle();
+    (0..4).for_each(|fill| publish_large(&world, &group(0), fill));
+    let endings = streams
+        .each_mut()
+        .map(|stream| stream.frames(&world).1.and_then(Result::err));
+    assert_eq!(endings[0], None);
+    assert_eq!(
+        endings.iter().flatten().map(category).collect::<Vec<_>>(),
+        ["memory"; 3]
+    );
+    drop(streams);
+    assert_eq!(backend.memory(&by("eve")).room(), share);
+}
+
+// API-254
+#[test]
+fn a_caller_with_little_memory_left_still_gets_its_whole_history() {
+    let world = World::new(1);
+    let backend = world.client();
+    (0..4).for_each(|fill| publish_large(&world, &group(0), fill));
+    let mut held = backend.memory(&by("alice"));
+    held.resize(held.room() - 2_500_000);
+    let mut stream = open(&world, &backend, "alice");
+    stream.update(1, vec![query_of(&group_topic(&group(0)), 0)], &[]);
+    let frames: Vec<_> = (0..4).flat_map(|_| stream.frames(&world).0).collect();
+    assert_eq!(
+        crate::subscribe::delivered(&frames)[&group_topic(&group(0))].len(),
+        4
+    );
+}
+
+#[test]
+fn incomplete_request_frames_count_as_memory() {
+    let world = World::new(1);
+    let backend = world.client();
+    let streams = [(); 4].map(|()| open(&world, &backend, "eve"));
+    let kept = streams
+        .each_ref()
+        .map(|stream| stream.requests.keep_incomplete(4 << 20));
+    assert_eq!(kept, [true, true, true, false]);
+}
+
+// API-254
+#[test]
+fn only_a_few_of_a_callers_streams_read_history_at_once_and_the_others_follow() {
+    let world = World::new(1);
+    let (backend, topic) = (world.client(), group_topic(&group(0)));
+    world.say(&group(0), "history");
+    let mut streams = ["eve"; 10].map(|name| open(&world, &backend, name));
+    // A lost page keeps its read under way.
+    let pages = Rc::new(Cell::new(0));
+    let counted = Rc::clone(&pages);
+    world.on_message(move |message| match message.message {
+        Some(from_shard::Message::Page(_)) => {
+            counted.update(|count| count + 1);
+            Fate::Drop
+        }
+        _ => Fate::Deliver,
+    });
+    for stream in &streams {
+        stream.update(1, vec![query_of(&topic, 0)], &[]);
+        world.advance_ms(10);
+    }
+    assert_eq!(pages.get(), 7);
+    world.without_faults();
+    streams[0].requests.fail(Status::cancelled("the client has gone"));
+    world.advance_ms(1_000);
+    for stream in &mut streams[7..] {
+        assert_eq!(
+            crate::subscribe::delivered(&stream.frames(&world).0)[&topic].len(),
+            1
+        );
+    }
+}

@@ -1,0 +1,210 @@
+//! Shares an isolate's memory and its connections to chain nodes between callers (docs/limits.md).
+//!
+//! A call borrows before it allocates. If its caller has no room, the call waits a few seconds and is then refused.
+
+use std::cell::RefCell;
+
+use bytes::Bytes;
+use conclave_envelope::request::{AdmittedPublish, publish::overhead_bytes};
+use conclave_grpc_web::{Code, Status};
+use conclave_limits::{Caller, CallerId, CallerKind, Lease, Pool, Table, rate_limited};
+
+use super::{Backend, CallContext};
+use crate::{
+    budgets::{payers, whole_site},
+    evm::client::CONCURRENT_REQUESTS,
+    platform::Platform,
+    session::memory::{Memory, READ_POOL_UNITS},
+    status,
+};
+
+/// The requests to chain nodes that one isolate runs at once.
+const CHAIN_REQUESTS_MAX: u64 = 36;
+/// The calls that may wait for room in one isolate.
+const WAITING_CALLS_MAX: u64 = 768;
+/// How long a call waits for room, in milliseconds.
+const WAIT_MS_MAX: u32 = 5_000;
+/// The longest pause between two attempts to borrow, in milliseconds.
+const PAUSE_MS_MAX: u32 = 200;
+
+/// The memory of a call apart from its messages, in bytes.
+const CALL_BYTES: u64 = 4 << 10;
+/// What a read borrows first, in bytes, if its caller has little else under way.
+const GENEROUS_READ_BYTES: u64 = 2 << 20;
+/// What a read borrows first otherwise, in bytes.
+pub(super) const SMALL_READ_BYTES: u64 = 64 << 10;
+/// A read that does not fit is repeated with this many times the memory.
+const READ_GROWTH: u64 = 8;
+
+/// The topics of a publish that `Budgets::wide_publish` does not count.
+const FREE_TOPICS: usize = 16;
+/// The callers whose wide publishes an isolate remembers.
+const WIDE_PUBLISHERS_MAX: usize = 1_024;
+
+/// What the calls of one isolate share.
+#[derive(Debug)]
+pub(crate) struct Shares {
+    memory: Pool,
+    history_reads: Pool,
+    chain_requests: Pool,
+    waiting_calls: Pool,
+    wide_publishes: RefCell<Table<CallerId>>,
+}
+
+impl<P: Platform> Backend<P> {
+    /// Starts an empty lease on the isolate's memory, in bytes, for the caller.
+    #[must_use]
+    pub fn memory(&self, context: &CallContext) -> Lease {
+        self.lease(&self.shares().memory, context)
+    }
+
+    pub(super) fn stream_memory(&self, context: &CallContext) -> Memory {
+        Memory::new(
+            self.memory(context),
+            self.lease(&self.shares().history_reads, context),
+        )
+    }
+
+    /// Borrows the memory for a request body of `bytes`. Call it before reading the body.
+    ///
+    /// # Errors
+    /// RESOURCE_EXHAUSTED if the caller gets no room within five seconds.
+    pub async fn borrow_for_request(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
+        // A request is copied on its way to a shard. The spare room lets the calls that have arrived finish.
+        self.wait_for(self.memory(context), CALL_BYTES + 2 * bytes, bytes / 2, context)
+            .await
+            .ok_or_else(|| status::busy("memory"))
+    }
+
+    pub(super) async fn borrow_memory(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
+        self.wait_for(self.memory(context), bytes, 0, context)
+            .await
+            .ok_or_else(|| status::busy("memory"))
+    }
+
+    /// Borrows the memory to decode a publish. Many small envelopes need far more than their length.
+    pub(super) async fn borrow_for_publish(
+        &self,
+        message: &Bytes,
+        context: &CallContext,
+    ) -> Result<Lease, Status> {
+        self.borrow_memory(
+            (overhead_bytes(message) as u64).saturating_sub(CALL_BYTES),
+            context,
+        )
+        .await
+    }
+
+    /// Borrows the connections to check this many wallet signatures.
+    pub(super) async fn borrow_chain_requests(
+        &self,
+        signatures: usize,
+        context: &CallContext,
+    ) -> Result<Lease, Status> {
+        let lease = self.lease(&self.shares().chain_requests, context);
+        self.wait_for(lease, signatures.min(CONCURRENT_REQUESTS) as u64, 0, context)
+            .await
+            .ok_or_else(|| status::busy("chain_requests"))
+    }
+
+    /// Runs a read whose size is unknown. `read` gets the bytes that it may load, and fails with OUT_OF_RANGE if it needs
+    /// more. It then runs again with more, up to `max_response_bytes`. Its second argument is true on the first run.
+    /// Merging the answers of several shards copies them, so such a read borrows twice as much.
+    pub(super) async fn read_within_memory<T>(
+        &self,
+        context: &CallContext,
+        is_merged: bool,
+        read: impl AsyncFn(u64, bool) -> Result<T, Status>,
+    ) -> Result<T, Status> {
+        let max_bytes = self.configuration.limits.max_response_bytes;
+        let has_plenty = self.memory(context).room() >= 6 * GENEROUS_READ_BYTES;
+        let mut bytes = if has_plenty {
+            GENEROUS_READ_BYTES
+        } else {
+            SMALL_READ_BYTES
+        };
+        let mut is_first = true;
+        loop {
+            let _memory = self
+                .borrow_memory(if is_merged { 2 * bytes } else { bytes }, context)
+                .await?;
+            match read(bytes, is_first).await {
+                Err(status) if status.code == Code::OutOfRange && (is_first || bytes < max_bytes) => {}
+                result => return result,
+            }
+            (bytes, is_first) = ((bytes * READ_GROWTH).min(max_bytes), false);
+        }
+    }
+
+    /// Limits publishes to many topics. Each one keeps all shards busy at once, which no queue can make fair.
+    pub(super) fn charge_wide_publish(
+        &self,
+        publish: &AdmittedPublish,
+        context: &CallContext,
+    ) -> Result<(), Status> {
+        let budgets = &self.configuration.budgets;
+        if publish.envelopes().len() > FREE_TOPICS
+            && let Some(payer) = budgets.payer(payers(&context.caller))
+        {
+            let topics = publish.topics().len().saturating_sub(FREE_TOPICS);
+            let spend = (
+                payer,
+                self.configuration.limit_scale.rates(budgets.wide_publish),
+                topics as u64,
+            );
+            let spent = self
+                .shares()
+                .wide_publishes
+                .borrow_mut()
+                .spend(&[spend], self.platform.now_ns());
+            spent.map_err(|denied| rate_limited("wide_publish", denied.delay_ms))?;
+        }
+        Ok(())
+    }
+
+    /// Grows `lease` as soon as there is room. It uses timers, because one request must not wake another: the runtime
+    /// would run the woken code in the wrong request's context.
+    async fn wait_for(
+        &self,
+        mut lease: Lease,
+        units: u64,
+        spare: u64,
+        context: &CallContext,
+    ) -> Option<Lease> {
+        if lease.try_resize(units, spare) {
+            return Some(lease);
+        }
+        let mut place = self.lease(&self.shares().waiting_calls, context);
+        let mut waited_ms = 0;
+        while waited_ms < WAIT_MS_MAX && place.try_resize(1, 0) {
+            let pause_ms = (waited_ms / 2).clamp(2, PAUSE_MS_MAX);
+            self.platform.delay(pause_ms).await;
+            waited_ms += pause_ms;
+            if lease.try_resize(units, spare) {
+                return Some(lease);
+            }
+        }
+        None
+    }
+
+    fn lease(&self, pool: &Pool, context: &CallContext) -> Lease {
+        let Caller { account, address, .. } = &context.caller;
+        // All users of an app may share one API key, and one of them must not take the others' memory.
+        let is_shared = account
+            .as_ref()
+            .is_some_and(|account| account.kind() == CallerKind::ApiKey);
+        let holder = address.as_ref().filter(|_| is_shared).or(account.as_ref());
+        pool.lease(holder.map(whole_site).as_ref(), self.platform.now_ns())
+    }
+
+    fn shares(&self) -> &Shares {
+        let configuration = &self.configuration;
+        self.isolate.shares.get_or_init(|| Shares {
+            memory: configuration.budgets.memory(&configuration.limits),
+            chain_requests: Pool::new(configuration.limit_scale.count(CHAIN_REQUESTS_MAX)),
+            history_reads: Pool::new(READ_POOL_UNITS),
+            waiting_calls: Pool::new(WAITING_CALLS_MAX),
+            wide_publishes: RefCell::new(Table::new(WIDE_PUBLISHERS_MAX)),
+        })
+    }
+}

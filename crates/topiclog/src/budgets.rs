@@ -1,0 +1,119 @@
+//! The operator's limits on storage and memory (docs/limits.md). `shard::usage` and `backend::shares` enforce them.
+
+use conclave_envelope::Limits;
+use conclave_limits::{Caller, CallerId, Pool, Rate, Rates};
+
+pub(crate) const MIB: u64 = 1 << 20;
+
+/// How much one caller may store on one shard in a day.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Budget {
+    /// The size of the envelopes, in MiB. At least 1.
+    pub mib: u32,
+    /// The number of envelopes. At least 1.
+    pub envelopes: u32,
+}
+
+/// The limits on storage and memory. They are not published.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Budgets {
+    /// For envelopes of every kind.
+    pub all: Budget,
+    /// For envelopes that never expire, and for new topics.
+    pub permanent: Budget,
+    /// How much of each budget a caller may spend on one topic, 1 to 100.
+    pub topic_percent: u32,
+    /// Accounts without a budget. A call's agent is charged instead, or else its address.
+    pub exempt: Vec<CallerId>,
+    /// Limits the topics of publishes that have many.
+    pub wide_publish: Rates,
+    /// The size at which a shard refuses new envelopes, in MiB. At least 1.
+    pub shard_mib: u32,
+    /// A group's commits and proposals are deleted when its newest message is this old, in seconds. 0 keeps them.
+    pub idle_group_seconds: u32,
+    /// The memory for the requests, responses and streams of one isolate, in MiB.
+    pub memory_mib: u32,
+}
+
+impl Default for Budgets {
+    fn default() -> Self {
+        Self {
+            all: Budget {
+                mib: 512,
+                envelopes: 500_000,
+            },
+            permanent: Budget {
+                mib: 16,
+                envelopes: 20_000,
+            },
+            topic_percent: 50,
+            exempt: Vec::new(),
+            wide_publish: Rates::of(&[Rate::new(3_000, 60)]),
+            shard_mib: 9_000,
+            idle_group_seconds: 0,
+            memory_mib: 48,
+        }
+    }
+}
+
+/// Who may pay for a call, in order: its account, its agent, its address.
+pub(crate) fn payers(caller: &Caller) -> impl Iterator<Item = CallerId> {
+    let address = caller
+        .address
+        .clone()
+        .filter(|address| caller.account.as_ref().is_some_and(|account| account != address));
+    caller.charged().chain(address)
+}
+
+/// Widens an IPv6 caller to its /48. One home connection has hundreds of /64 networks, enough to take every share.
+pub(crate) fn whole_site(caller: &CallerId) -> CallerId {
+    caller.site().unwrap_or_else(|| caller.clone())
+}
+
+impl Budgets {
+    /// The first of `payers` that is not exempt.
+    pub(crate) fn payer(&self, mut payers: impl Iterator<Item = CallerId>) -> Option<CallerId> {
+        payers
+            .find(|caller| !self.exempt.contains(caller))
+            .as_ref()
+            .map(whole_site)
+    }
+
+    /// The size at which a shard refuses new envelopes, in bytes.
+    #[must_use]
+    pub fn shard_bytes(&self) -> u64 {
+        u64::from(self.shard_mib) * MIB
+    }
+
+    /// Creates the memory pool of an isolate. It exceeds `memory_mib` if one caller needs more to reach the published
+    /// limits, because a request within them must be carried (API-282).
+    #[must_use]
+    pub fn memory(&self, limits: &Limits) -> Pool {
+        let largest_call = (4 * limits.max_request_bytes).max(3 * limits.max_response_bytes);
+        // A topic takes less than 100 bytes. The rest is for the stream's output.
+        let largest_stream = 160 * u64::from(limits.max_stream_topics);
+        let needed = Pool::SHARES * largest_call.max(largest_stream);
+        Pool::new(needed.max(u64::from(self.memory_mib) * MIB))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_exempt_key_without_an_agent_charges_the_site_of_its_address() {
+        let caller = Caller {
+            account: Some(CallerId::api_key("app")),
+            address: "ip:2001:db8:1:2::3".parse().ok(),
+            ..Caller::default()
+        };
+        let mut budgets = Budgets::default();
+        assert_eq!(budgets.payer(payers(&caller)), caller.account);
+        budgets.exempt.extend(caller.account.clone());
+        assert_eq!(
+            budgets.payer(payers(&caller)).expect("a payer").as_str(),
+            "ip:2001:db8:1::/48"
+        );
+    }
+}

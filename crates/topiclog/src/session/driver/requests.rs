@@ -1,0 +1,96 @@
+//! The client's sending side of a Subscribe stream.
+
+use std::{cell::RefCell, fmt, future::poll_fn, rc::Weak, task::Poll};
+
+use bytes::Bytes;
+use conclave_grpc_web::Status;
+
+use super::Shared;
+use crate::platform::Platform;
+
+/// Passes a client's requests to a Subscribe stream. Does nothing once the stream has ended.
+pub struct Requests<P: Platform> {
+    pub(super) shared: Weak<RefCell<Shared<P>>>,
+}
+
+impl<P: Platform> Requests<P> {
+    /// Handles one encoded request frame.
+    pub fn push(&self, message: Bytes) {
+        self.act(|shared| {
+            let now_ns = shared.platform.now_ns();
+            shared.session.receive_client(message, now_ns)
+        });
+    }
+
+    /// Counts the `bytes` of an incomplete frame as the stream's memory. Returns `false` if the stream has ended, and the
+    /// transport must drop them.
+    #[must_use]
+    pub fn keep_incomplete(&self, bytes: usize) -> bool {
+        self.act(|shared| {
+            shared.session.memory.receiving_bytes = bytes;
+            Ok(())
+        });
+        self.shared
+            .upgrade()
+            .is_some_and(|shared| !shared.borrow().is_over)
+    }
+
+    /// Marks the end of the requests. The stream ends successfully once earlier requests are handled (API-259).
+    pub fn end(&self) {
+        self.act(|shared| shared.session.end_requests());
+    }
+
+    /// Reports unreadable client input. The stream fails with `status` after the queued frames.
+    pub fn fail(&self, status: Status) {
+        self.act(|_| Err(status));
+    }
+
+    /// Whether the client's next frame may be read.
+    #[must_use]
+    pub fn is_ready(&self) -> bool {
+        self.shared.upgrade().is_none_or(|shared| {
+            let shared = shared.borrow();
+            shared.is_over || shared.session.has_room_for_requests()
+        })
+    }
+
+    /// Waits until the session has room for the client's next frame.
+    pub async fn ready(&self) {
+        poll_fn(|context| {
+            if self.is_ready() {
+                return Poll::Ready(());
+            }
+            if let Some(shared) = self.shared.upgrade() {
+                shared.borrow_mut().requests = Some(context.waker().clone());
+            }
+            Poll::Pending
+        })
+        .await;
+    }
+
+    fn act(&self, act: impl FnOnce(&mut Shared<P>) -> Result<(), Status>) {
+        let Some(shared) = self.shared.upgrade() else {
+            return;
+        };
+        let mut state = shared.borrow_mut();
+        if state.is_over {
+            return;
+        }
+        let outcome = act(&mut state).and_then(|()| state.session.check_memory());
+        state.flush();
+        let links = match outcome {
+            Ok(()) => Vec::new(),
+            Err(failure) => state.fail(failure),
+        };
+        state.wake();
+        state.wake_task();
+        drop(state);
+        drop(links);
+    }
+}
+
+impl<P: Platform> fmt::Debug for Requests<P> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.debug_struct("Requests").finish_non_exhaustive()
+    }
+}

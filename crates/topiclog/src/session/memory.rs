@@ -1,0 +1,102 @@
+//! Counts a session's topics and queues against its caller's share of the isolate's memory.
+
+use conclave_grpc_web::Status;
+use conclave_limits::Lease;
+
+use super::machine::Session;
+use crate::status;
+
+/// Memory is counted in blocks of this size, so that most frames leave the lease unchanged.
+const BLOCK_BYTES: usize = 4_096;
+/// The size of a session without topics.
+const SESSION_BYTES: usize = 2_560;
+/// A session reads history ahead of its client only while its caller has room for this many pages.
+const READ_AHEAD_PAGES: usize = 6;
+
+/// The size of an isolate's pool for history reads. A page's size is unknown until it arrives, so the pool limits their
+/// number: 7 for one caller and about 21 in all. Its reserve gives 16 more callers one read each.
+pub(crate) const READ_POOL_UNITS: u64 = 128;
+const UNITS_PER_READ: u64 = 6;
+/// The longest pause between two attempts to start a read, in milliseconds.
+const READ_PAUSE_MS_MAX: u32 = 250;
+
+/// What a session has borrowed. The default is not counted.
+#[derive(Debug, Default)]
+pub(crate) struct Memory {
+    lease: Lease,
+    read: Lease,
+    read_pause_ms: u32,
+    /// The last frame that the transport took. It is sent when the transport asks for the next one.
+    pub(super) sending_bytes: usize,
+    /// The part of a request frame that the transport has received.
+    pub(super) receiving_bytes: usize,
+}
+
+impl Memory {
+    /// Takes empty leases on the isolate's memory and on its history reads.
+    pub(crate) fn new(lease: Lease, read: Lease) -> Self {
+        Self {
+            lease,
+            read,
+            ..Self::default()
+        }
+    }
+
+    /// Takes a place among the isolate's history reads, or returns the milliseconds until the next attempt.
+    pub(super) fn begin_read(&mut self) -> Result<(), u32> {
+        if self.read.try_resize(UNITS_PER_READ, 0) || self.read.try_resize(1, 0) {
+            self.read_pause_ms = 0;
+            return Ok(());
+        }
+        self.read_pause_ms = (self.read_pause_ms + 5).min(READ_PAUSE_MS_MAX);
+        Err(self.read_pause_ms)
+    }
+
+    pub(super) fn end_read(&mut self) {
+        if self.read.units() > 0 {
+            self.read.resize(0);
+        }
+    }
+
+    pub(super) fn renew(&mut self) {
+        self.lease.resize(self.lease.units());
+    }
+}
+
+impl Session {
+    /// Borrows the memory that the session uses now.
+    ///
+    /// # Errors
+    /// RESOURCE_EXHAUSTED if the caller has no room. A session must leave as much room as its output takes. So among a
+    /// caller's streams, those that are not read fail first.
+    pub(super) fn check_memory(&mut self) -> Result<(), Status> {
+        let (bytes, spare) = (self.memory_bytes(), self.output.bytes() as u64);
+        if bytes == self.memory.lease.units() || self.memory.lease.try_resize(bytes, spare) {
+            return Ok(());
+        }
+        self.output.clear();
+        Err(status::busy("memory"))
+    }
+
+    /// Updates the lease after the session has freed memory.
+    pub(super) fn count_memory(&mut self) {
+        let bytes = self.memory_bytes();
+        if bytes != self.memory.lease.units() {
+            self.memory.lease.resize(bytes);
+        }
+    }
+
+    /// Whether to read a page of history now. A session whose client waits for a frame always may.
+    pub(super) fn may_read_ahead(&self, page_bytes: usize) -> bool {
+        let is_drained = self.output.is_empty() && self.memory.sending_bytes < BLOCK_BYTES;
+        self.output.has_room_for_history(page_bytes)
+            && (is_drained || self.memory.lease.room() >= (READ_AHEAD_PAGES * page_bytes) as u64)
+    }
+
+    fn memory_bytes(&self) -> u64 {
+        let requests = self.memory.receiving_bytes + self.updates.waiting_bytes;
+        let responses = self.memory.sending_bytes + self.output.bytes();
+        (SESSION_BYTES + self.registrations.memory_bytes() + requests + responses)
+            .next_multiple_of(BLOCK_BYTES) as u64
+    }
+}

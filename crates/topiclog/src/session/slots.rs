@@ -1,0 +1,150 @@
+//! Stores a session's registrations in one array, with an index by topic. A registration takes 64 bytes and its index
+//! entry about 8, because neither has an allocation of its own.
+
+use std::hash::{BuildHasher as _, RandomState};
+
+use bytes::Bytes;
+use conclave_envelope::Topic;
+use hashbrown::HashTable;
+
+/// Names one registration. A later registration in the same slot has another generation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct RegistrationId {
+    slot: u32,
+    generation: u32,
+}
+
+/// One topic of a stream, from the update that adds it to the update that removes it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Registration {
+    topic: Topic,
+    place: u16,
+    generation: u32,
+    is_removed: bool,
+    /// Everything up to this sequence id was queued for the client, or is below its cursor.
+    pub(super) delivered: u64,
+    /// The highest sequence id known to exist, or `delivered + 1` if more exist but their ids are unknown.
+    pub(super) wanted: u64,
+    /// Whether the catch-up target was queued for the client. Delivery starts only after that.
+    pub(super) is_live: bool,
+    /// Whether a history read is queued or running for this topic.
+    pub(super) has_turn: bool,
+    /// Whether a history read has finished for this topic.
+    pub(super) had_turn: bool,
+}
+
+const _: () = assert!(size_of::<Registration>() <= 64);
+
+impl Registration {
+    pub(super) fn topic(&self) -> Bytes {
+        Bytes::copy_from_slice(self.topic.as_bytes())
+    }
+
+    /// The index of its shard in the session's list of shards.
+    pub(super) fn place(&self) -> usize {
+        self.place.into()
+    }
+
+    /// Whether delivery has started and undelivered envelopes are known to exist.
+    pub(super) fn is_behind(&self) -> bool {
+        self.is_live && self.wanted > self.delivered
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Slots {
+    slots: Vec<Registration>,
+    free: Vec<u32>,
+    by_topic: HashTable<u32>,
+    hasher: RandomState,
+}
+
+impl Slots {
+    pub(super) fn len(&self) -> usize {
+        self.by_topic.len()
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.slots.capacity() * size_of::<Registration>()
+            + self.free.capacity() * size_of::<u32>()
+            + self.by_topic.allocation_size()
+    }
+
+    /// Makes room for `more` registrations. A `Vec` would double, and leave up to half of its memory unused.
+    pub(super) fn reserve(&mut self, more: usize) {
+        let missing = more.saturating_sub(self.free.len());
+        if self.slots.len() + missing > self.slots.capacity() {
+            self.slots.reserve_exact(missing.max(self.slots.len() / 32));
+        }
+    }
+
+    pub(super) fn get(&self, id: RegistrationId) -> Option<&Registration> {
+        self.slots
+            .get(id.slot as usize)
+            .filter(|found| found.generation == id.generation)
+    }
+
+    pub(super) fn get_mut(&mut self, id: RegistrationId) -> Option<&mut Registration> {
+        self.slots
+            .get_mut(id.slot as usize)
+            .filter(|found| found.generation == id.generation)
+    }
+
+    pub(super) fn find(&self, topic: &[u8]) -> Option<RegistrationId> {
+        let has_topic = |slot: &u32| self.slots[*slot as usize].topic.as_bytes() == topic;
+        let slot = *self.by_topic.find(self.hasher.hash_one(topic), has_topic)?;
+        Some(RegistrationId {
+            slot,
+            generation: self.slots[slot as usize].generation,
+        })
+    }
+
+    /// The registrations on one shard.
+    pub(super) fn at_place(&self, place: usize) -> impl Iterator<Item = RegistrationId> {
+        (0..)
+            .zip(&self.slots)
+            .filter(move |(_, found)| !found.is_removed && found.place() == place)
+            .map(|(slot, found)| RegistrationId {
+                slot,
+                generation: found.generation,
+            })
+    }
+
+    /// Adds a topic that is not registered.
+    pub(super) fn insert(&mut self, topic: Topic, place: usize, cursor: u64) -> RegistrationId {
+        let slot = self.free.pop().unwrap_or(self.slots.len() as u32);
+        let generation = self.slots.get(slot as usize).map_or(0, |old| old.generation);
+        let registration = Registration {
+            topic,
+            place: u16::try_from(place).expect("a deployment has at most 1024 shards"),
+            generation,
+            is_removed: false,
+            delivered: cursor,
+            wanted: 0,
+            is_live: false,
+            has_turn: false,
+            had_turn: false,
+        };
+        match self.slots.get_mut(slot as usize) {
+            Some(old) => *old = registration,
+            None => self.slots.push(registration),
+        }
+        let hash = |slot: &u32| self.hasher.hash_one(self.slots[*slot as usize].topic.as_bytes());
+        self.by_topic.insert_unique(hash(&slot), slot, hash);
+        RegistrationId { slot, generation }
+    }
+
+    pub(super) fn remove(&mut self, topic: &[u8]) -> Option<Registration> {
+        let has_topic = |slot: &u32| self.slots[*slot as usize].topic.as_bytes() == topic;
+        let (slot, _) = self
+            .by_topic
+            .find_entry(self.hasher.hash_one(topic), has_topic)
+            .ok()?
+            .remove();
+        self.free.push(slot);
+        let registration = &mut self.slots[slot as usize];
+        registration.is_removed = true;
+        registration.generation = registration.generation.wrapping_add(1);
+        Some(*registration)
+    }
+}

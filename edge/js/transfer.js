@@ -1,0 +1,106 @@
+// @ts-check
+// Reads and sends the bodies of unary calls. Both have a deadline, because they hold borrowed memory.
+
+import { concatenate, within } from "./platform.js";
+
+/** How long a client may take to send a request, or to read a response. */
+const TRANSFER_MS = 60_000;
+/** How long the body of a refused request is discarded. */
+const DISCARD_MS = 10_000;
+/** The runtime gets a response in pieces of this size, so it asks for more only as fast as the client reads. */
+const PIECE_BYTES = 128 * 1024;
+const FRAME_HEADER_BYTES = 5;
+
+/** The body of a request. */
+export class Upload {
+  #request;
+  /** @type {ReadableStreamDefaultReader<Uint8Array> | undefined} */
+  #reader;
+  /** @type {Uint8Array[]} */
+  #pieces = [];
+  #bytes = 0;
+
+  constructor(/** @type {Request} */ request) {
+    this.#request = request;
+    const length = request.headers.get("content-length");
+    /** The `content-length`, if there is one. */
+    this.length = length === null ? undefined : Number(length);
+  }
+
+  /** Reads until the body ends or `bytes` have arrived in all. */
+  async #readTo(/** @type {number} */ bytes, keep = true) {
+    this.#reader ??= this.#request.body?.getReader();
+    while (this.#bytes < bytes) {
+      const piece = (await this.#reader?.read())?.value;
+      if (!piece) break;
+      this.#bytes += piece.length;
+      if (keep) this.#pieces.push(piece);
+    }
+    return concatenate(this.#pieces);
+  }
+
+  /** The length of a binary body's first frame, from its header. 0 if the body is shorter, `undefined` after the deadline. */
+  async frameLength() {
+    const start = await within(TRANSFER_MS, this.#readTo(FRAME_HEADER_BYTES));
+    if (!start) return undefined;
+    if (start.length < FRAME_HEADER_BYTES) return 0;
+    return FRAME_HEADER_BYTES + new DataView(start.buffer, start.byteOffset).getUint32(1);
+  }
+
+  /** The whole body, or at least its first `bytes`. `undefined` after the deadline. */
+  async read(/** @type {number} */ bytes) {
+    const isShort = !this.#reader && (this.length ?? Infinity) <= bytes;
+    const body = isShort ? this.#request.arrayBuffer().then((whole) => new Uint8Array(whole)) : this.#readTo(bytes);
+    return within(TRANSFER_MS, body);
+  }
+
+  /** Skips the rest of the body without keeping it, unless the body is longer than `bytes`. */
+  async discard(/** @type {number} */ bytes) {
+    if ((this.length ?? 0) > bytes) return;
+    // The client gets the same refusal if its upload fails.
+    await within(DISCARD_MS, this.#readTo(bytes + 1, false)).catch(() => {});
+  }
+}
+
+/**
+ * A successful response that frees `memory` when it is sent, when its client has gone, or at the deadline.
+ * @param {Headers} headers @param {Uint8Array[]} parts @param {{ free(): void }} memory
+ */
+export function largeResponse(headers, parts, memory) {
+  /** @type {ReturnType<typeof setTimeout>} */
+  let deadline;
+  let isReleased = false;
+  const release = () => {
+    if (isReleased) return;
+    isReleased = true;
+    clearTimeout(deadline);
+    parts.length = 0;
+    try {
+      memory.free();
+    } catch {
+      // The WebAssembly instance is lost, and its count of memory with it.
+    }
+  };
+  const body = new ReadableStream(
+    {
+      start(controller) {
+        deadline = setTimeout(() => {
+          release();
+          controller.error(new Error("the client does not read the response"));
+        }, TRANSFER_MS);
+      },
+      pull(controller) {
+        const part = parts.shift();
+        if (!part) {
+          release();
+          return controller.close();
+        }
+        if (part.length > PIECE_BYTES) parts.unshift(part.subarray(PIECE_BYTES));
+        controller.enqueue(part.subarray(0, PIECE_BYTES));
+      },
+      cancel: release,
+    },
+    { highWaterMark: 0 },
+  );
+  return new Response(body, { headers });
+}

@@ -1,0 +1,140 @@
+//! Reads the body of a call that has one message, after checking its length and borrowing its memory.
+//!
+//! The body of a refused call is never kept. But a client that is still sending would see a network error in place of the
+//! status, so a body of a plausible length is skipped first. A longer one is not read at all.
+
+use bytes::Bytes;
+use conclave_grpc_web::{Encoding, Status, server::UnaryRequest};
+use conclave_limits::Lease;
+use conclave_topiclog::{Backend, CallContext, TRANSPORT_CEILING_BYTES};
+use js_sys::Uint8Array;
+use wasm_bindgen::{JsCast as _, JsValue};
+
+use crate::{
+    bindings::{Upload, describe},
+    call::{Call, bytes_limit},
+    environment,
+    platform::WorkerPlatform,
+};
+
+/// Room for a frame's header, and for the start of a second message, which is refused.
+const FRAMING_BYTES: usize = 64;
+/// A refused body of this length is always skipped.
+const SKIPPED_BYTES_MIN: usize = 64 << 10;
+
+impl Call {
+    /// Returns the message, and the lease on its memory.
+    pub(crate) async fn read_message(
+        &self,
+        encoding: Encoding,
+        backend: &Backend<WorkerPlatform>,
+        context: &CallContext,
+    ) -> Result<(Bytes, Lease), Status> {
+        if !self.is_served() {
+            // The backend refuses an unknown path whatever its message is.
+            self.discard_body().await;
+            return Ok(Default::default());
+        }
+        let upload = Upload::new(self.request.inner());
+        let read = self.read_upload(&upload, encoding, backend, context).await;
+        if read.is_err() {
+            // A client that has not read the configuration may send up to the ceiling, and must get OUT_OF_RANGE (API-281).
+            let plausible = self.short_request_bytes().unwrap_or(TRANSPORT_CEILING_BYTES);
+            upload.discard(skipped_bytes_max(bytes_limit(plausible))).await;
+        }
+        read
+    }
+
+    /// Skips the body of a refused call. A bidirectional call's body may not end before the response starts.
+    pub(crate) async fn discard_body(&self) {
+        if !self.is_bidirectional() {
+            let upload = Upload::new(self.request.inner());
+            upload.discard(skipped_bytes_max(self.request_bytes_max())).await;
+        }
+    }
+
+    async fn read_upload(
+        &self,
+        upload: &Upload,
+        encoding: Encoding,
+        backend: &Backend<WorkerPlatform>,
+        context: &CallContext,
+    ) -> Result<(Bytes, Lease), Status> {
+        let max_bytes = self.request_bytes_max();
+        let declared = match (upload.length(), encoding) {
+            (None, Encoding::Binary) => arrived(upload.frame_length().await)?.as_f64(),
+            (length, _) => length,
+        };
+        let longest = body_bytes_max(max_bytes);
+        let length = declared.map_or(longest, |length| length as usize);
+        if length > longest {
+            return Err(Status::out_of_range(format!(
+                "the request is longer than {max_bytes} bytes"
+            )));
+        }
+        let mut memory = backend.borrow_for_request(length as u64, context).await?;
+        let body = arrived(upload.read(length + FRAMING_BYTES).await)?
+            .unchecked_into::<Uint8Array>()
+            .to_vec();
+        if declared.is_none() {
+            drop(memory);
+            memory = backend.borrow_for_request(body.len() as u64, context).await?;
+        }
+        self.recording.request_bytes.add(body.len());
+        let mut reader = UnaryRequest::new(encoding, max_bytes);
+        reader.push(body.into());
+        Ok((reader.finish()?, memory))
+    }
+
+    fn short_request_bytes(&self) -> Option<u64> {
+        Backend::<WorkerPlatform>::short_request_bytes(&self.path)
+    }
+
+    /// The longest message that this call may have. 0 if it cannot be served.
+    fn request_bytes_max(&self) -> usize {
+        let settings = environment::settings(&self.platform.env)
+            .ok()
+            .filter(|_| self.is_served());
+        let published = settings.map_or(0, |settings| settings.backend.limits.max_request_bytes);
+        bytes_limit(
+            self.short_request_bytes()
+                .map_or(published, |own| own.min(published)),
+        )
+    }
+}
+
+/// Converts a failed or late read to a status.
+fn arrived(read: Result<JsValue, JsValue>) -> Result<JsValue, Status> {
+    match read {
+        Ok(value) if value.is_undefined() => {
+            Err(Status::deadline_exceeded("the request did not arrive in time"))
+        }
+        Ok(value) => Ok(value),
+        Err(error) => Err(Status::cancelled(format!(
+            "the request did not arrive: {}",
+            describe(error)
+        ))),
+    }
+}
+
+/// The longest body with a message of `max_request_bytes`, in either encoding.
+fn body_bytes_max(max_request_bytes: usize) -> usize {
+    max_request_bytes.div_ceil(3) * 4 + FRAMING_BYTES
+}
+
+fn skipped_bytes_max(max_request_bytes: usize) -> usize {
+    body_bytes_max(max_request_bytes).max(SKIPPED_BYTES_MIN)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_of_the_longest_allowed_length_fits_the_body_that_is_kept_in_either_encoding() {
+        for max_request_bytes in [0, 1, 2, 3, 4 << 20] {
+            let framed = max_request_bytes + conclave_grpc_web::frame::HEADER_BYTES;
+            assert!(body_bytes_max(max_request_bytes) >= framed.div_ceil(3) * 4);
+        }
+    }
+}
