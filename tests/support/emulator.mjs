@@ -1,7 +1,9 @@
 // Runs the built Worker on wrangler's emulator, which can evict objects on request and accepts non-text variables.
 
+import { on, once } from "node:events";
 import fs from "node:fs";
 import { createRequire } from "node:module";
+import { SOON_MS } from "./until.mjs";
 
 const require = createRequire(createRequire(import.meta.url).resolve("wrangler"));
 const { Miniflare } = require("miniflare");
@@ -9,10 +11,9 @@ const { Miniflare } = require("miniflare");
 /** The worker's name. */
 export const SCRIPT = "conclave";
 
-const built = (name) => fs.readFileSync(new URL(`../../target/worker/${name}`, import.meta.url));
-
 /** Starts an emulator. `variables` may be strings or other JSON values. `state` is an optional folder to persist in. */
-export function startEmulator({ variables, state, bindings }) {
+export function startEmulator({ variables, state, bindings, testBuild = false, inspectorPort }) {
+  const built = (name) => fs.readFileSync(new URL(`../../target/worker${testBuild ? "-test" : ""}/${name}`, import.meta.url));
   const classes = { SEQUENCER: "Sequencer", SHARD: "Shard", REGISTRY: "Registry" };
   const toBinding = (value) => ({ type: typeof value === "string" ? "text" : "json", value });
   const config = {
@@ -33,10 +34,34 @@ export function startEmulator({ variables, state, bindings }) {
       ...Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, toBinding(value)])),
     },
   };
-  return new Miniflare({ resourcePersistencePath: state, workers: [{ config }] });
+  return new Miniflare({ resourcePersistencePath: state, inspectorPort, workers: [{ config }] });
 }
 
 /** Returns an emulator's address when it is ready. */
 export async function addressOf(emulator) {
   return String(await emulator.ready).replace(/\/$/, "");
+}
+
+/**
+ * Connects to the inspector of an emulator that has an `inspectorPort`. `bytes()` collects the Worker's garbage, and
+ * returns the size of its JavaScript heap and array buffers.
+ */
+export async function inspectHeap(emulator) {
+  const socket = new WebSocket(new URL(`/core:user:${SCRIPT}`, await emulator.getInspectorURL()));
+  await once(socket, "open");
+  let id = 0;
+  const ask = async (method) => {
+    socket.send(JSON.stringify({ id: (id += 1), method }));
+    for await (const [{ data }] of on(socket, "message", { signal: AbortSignal.timeout(SOON_MS) })) {
+      const answer = JSON.parse(data);
+      if (answer.id === id) return answer.result;
+    }
+  };
+  const bytes = async () => {
+    // Taking a snapshot collects the garbage first.
+    await ask("HeapProfiler.takeHeapSnapshot");
+    const { usedSize, backingStorageSize } = await ask("Runtime.getHeapUsage");
+    return usedSize + backingStorageSize;
+  };
+  return { bytes, close: () => socket.close() };
 }

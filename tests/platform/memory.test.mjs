@@ -1,0 +1,92 @@
+// Measures memory in the runtime, with default settings. Here the Worker and all shards share one isolate.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
+import { ATTACKER, whileRefused } from "../support/attacked.mjs";
+import * as exceedMemory from "../support/attacks/exceed_memory.mjs";
+import { Code } from "../support/clients.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { addressOf, inspectHeap, startEmulator } from "../support/emulator.mjs";
+import * as envelopes from "../support/envelopes.mjs";
+import { PUBLISH, QUERY, begin, bodyOf, call, variantOf } from "../support/flood.mjs";
+import { frame, request } from "../support/raw.mjs";
+import { TRANSPORTS } from "../support/subscriber.mjs";
+import { until } from "../support/until.mjs";
+
+const MB = 1_000_000;
+
+async function start(t, options) {
+  const deployment = await Deployment.start({ shards: 4, testBuild: true, ...options });
+  t.after(() => deployment.stop());
+  return deployment;
+}
+
+/** The most memory that WebAssembly has needed so far. */
+const wasmBytes = async (url) => Number((await request(url, "/fail/shard/memory", { method: "GET" })).body);
+
+test("a caller with many large and stalled calls gets its share, and the largest calls of another are served", async (t) => {
+  const { url } = await start(t);
+  const group = envelopes.groupId();
+  const large = envelopes.groupMessageOf(1_040_000, group);
+  const publish = bodyOf("PublishRequest", { envelopes: Array.from({ length: 4 }, () => variantOf(large)) });
+  await whileRefused(exceedMemory.attack, url, "memory", async () => {
+    assert.equal(await call({ url }, PUBLISH, publish), "ok");
+    assert.equal(await call({ url }, QUERY, bodyOf("QueryRequest", { queries: [{ topic: envelopes.groupTopic(group) }] })), "ok");
+  });
+  const used = await wasmBytes(url);
+  t.diagnostic(`WebAssembly memory: ${used} bytes`);
+  assert.ok(used < 48 * MB, `${used} bytes`);
+  await until("the attacker's memory to be freed", async () => (await call({ url, address: ATTACKER }, PUBLISH, publish)) === "ok");
+});
+
+test("the isolate stays under 128 MB while four callers take all the memory they can", async (t) => {
+  const variables = { CONCLAVE_IDENTIFIER: "memory", CONCLAVE_SHARDS: "4", CONCLAVE_REQUEST_LOGGER: "false" };
+  const emulator = startEmulator({ variables, testBuild: true, inspectorPort: 0 });
+  t.after(() => emulator.dispose());
+  const [url, heap] = [await addressOf(emulator), await inspectHeap(emulator)];
+  const attack = (target) => Promise.all([2, 3, 4, 5].map((host) => exceedMemory.attack({ ...target, address: `127.0.0.${host}` })));
+  let javascript;
+  await whileRefused(attack, url, "memory", async () => (javascript = await heap.bytes()));
+  heap.close();
+  const wasm = await wasmBytes(url);
+  t.diagnostic(`JavaScript: ${javascript} bytes; WebAssembly: ${wasm} bytes`);
+  assert.ok(javascript + wasm < 128 * MB);
+});
+
+test("a topic of a stream takes less than 100 bytes, in the session and the shard together", async (t) => {
+  const [TOPICS, WARM_STREAMS, STREAMS] = [5_000, 4, 16];
+  const { url } = await start(t, { variables: { CONCLAVE_LIMITS_FACTOR: "10" } });
+  const open = async (count) => {
+    for (let number = 0; number < count; number += 1) {
+      const stream = await TRANSPORTS["a WebSocket"].open(url);
+      t.after(() => stream.leave());
+      stream.update(1, Array.from({ length: TOPICS }, () => ({ topic: envelopes.groupTopic(envelopes.groupId()) })));
+      assert.deepEqual([(await stream.next()).case, (await stream.next()).case], ["started", "applied"]);
+    }
+    return wasmBytes(url);
+  };
+  // The first streams also allocate the memory in which updates are decoded.
+  const before = await open(WARM_STREAMS);
+  const bytes = ((await open(STREAMS)) - before) / (STREAMS * TOPICS);
+  t.diagnostic(`${bytes} bytes a topic`);
+  assert.ok(bytes > 17 && bytes < 100, `${bytes} bytes a topic`);
+});
+
+test("each RPC has its own limit, and a body far over it is refused before it is sent", async (t) => {
+  const { url } = await start(t, { direct: true });
+  for (const [path, limit] of [
+    ["/grpc.health.v1.Health/Check", 64],
+    ["/xmtp.backend.v1.ConfigurationService/GetConfiguration", 1_024],
+    ["/conclave.registry.v1.RegistryService/Lookup", 4_096],
+    [PUBLISH, 4 << 20],
+  ]) {
+    assert.notEqual(await call({ url }, path, frame(Buffer.alloc(limit))), `status ${Code.OutOfRange}`, path);
+    assert.equal(await call({ url }, path, frame(Buffer.alloc(limit + 1))), `status ${Code.OutOfRange}`, path);
+    const unsent = begin({ url }, path, path === PUBLISH ? 50 * MB : MB);
+    unsent.flushHeaders();
+    const [response] = await once(unsent, "response");
+    assert.equal(Number(response.headers["grpc-status"]), Code.OutOfRange, path);
+    unsent.destroy();
+  }
+});

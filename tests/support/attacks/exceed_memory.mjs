@@ -1,0 +1,29 @@
+// Keeps the largest allowed publishes and reads under way, beside uploads that never end and responses that are not read.
+
+import { setMaxListeners } from "node:events";
+import * as envelopes from "../envelopes.mjs";
+import { PUBLISH, QUERY, begin, bodyOf, call, flood, variantOf } from "../flood.mjs";
+
+export const title = "exceed an isolate's 128 MB";
+
+const AT_ONCE = 16;
+
+export async function attack({ counts = {}, ...rest }) {
+  const target = { counts, cut: rest.signal, ...rest };
+  setMaxListeners(0, target.cut);
+  const large = envelopes.groupMessageOf(1_040_000);
+  const groups = Array.from({ length: 4 }, envelopes.groupId);
+  const publish = bodyOf("PublishRequest", { envelopes: groups.map((group) => variantOf(large, group)) });
+  const query = bodyOf("QueryRequest", { queries: groups.map((group) => ({ topic: envelopes.groupTopic(group) })) });
+  await call(target, PUBLISH, publish);
+  const floods = [
+    flood(target, { connections: AT_ONCE, path: QUERY, body: () => query }),
+    flood(target, { connections: 4, path: PUBLISH, body: () => publish }),
+  ];
+  for (let number = 0; number < AT_ONCE; number += 1) {
+    begin(target, PUBLISH, publish.length).write(publish.subarray(0, -1));
+    begin(target, QUERY, query.length).on("response", () => {}).end(query);
+  }
+  await Promise.all(floods);
+  return counts;
+}

@@ -1,0 +1,21 @@
+// Publishes large MLS commits, which are kept for ever, to one shard. Each goes to a new group.
+
+import { createHash } from "node:crypto";
+import * as envelopes from "../envelopes.mjs";
+import { PUBLISH, bodyOf, flood, variantOf } from "../flood.mjs";
+
+export const title = "fill storage that is never emptied";
+
+/** A new group on shard 0, in a deployment of 1, 2, 4, 8 or 16 shards. */
+function groupOnFirstShard() {
+  for (;;) {
+    const group = envelopes.groupId();
+    if (createHash("sha256").update(envelopes.groupTopic(group).topic).digest()[7] % 16 === 0) return group;
+  }
+}
+
+export function attack(target) {
+  const commit = envelopes.commit(envelopes.groupId(), "x".repeat(1_000_000));
+  const body = () => bodyOf("PublishRequest", { envelopes: [variantOf(commit, groupOnFirstShard())] });
+  return flood(target, { connections: 4, path: PUBLISH, body });
+}

@@ -1,0 +1,67 @@
+// Sends calls from a chosen source address, as fast as the deployment answers them. The attacks use it.
+
+import http from "node:http";
+import { randomFillSync } from "node:crypto";
+import { frame, grpcStatus, statusDetails } from "./raw.mjs";
+import { encode } from "./wire.mjs";
+
+export const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
+export const QUERY = "/xmtp.backend.v1.QueryService/Query";
+
+/** The body of a call whose message has this type of the contract. */
+export const bodyOf = (type, fields) => frame(encode(`xmtp.backend.v1.${type}`, fields));
+
+/** A copy of a group message with new random bytes at the end of its ciphertext, and optionally in another group. */
+export function variantOf(envelope, group) {
+  const GROUP_OFFSET = 5;
+  const data = envelope.payload.value.data.slice();
+  randomFillSync(data, data.length - 8);
+  if (group) data.set(group, GROUP_OFFSET);
+  return { payload: { case: "groupMessage", value: { data } } };
+}
+
+/** Starts a request with a body of `length` bytes, and sends none of them. The signal `cut` breaks its connection. */
+export function begin({ url, address, cut }, path, length) {
+  const headers = { "content-type": "application/grpc-web+proto", "content-length": length };
+  const request = http.request(new URL(path, url), { method: "POST", headers, localAddress: address, agent: false, signal: cut });
+  return request.on("error", () => {});
+}
+
+/** Makes one call. Resolves with "ok", the category of the limit that refused it, "status N" or "cut". */
+export function call(target, path, body) {
+  return new Promise((resolve) => {
+    const request = begin(target, path, body.length).on("error", () => resolve("cut"));
+    request.on("response", (response) => response.toArray()
+      .then((chunks) => outcomeOf({ headers: response.headers, body: Buffer.concat(chunks) }))
+      .then(resolve, () => resolve("cut")));
+    request.end(body);
+  });
+}
+
+function outcomeOf(response) {
+  const status = grpcStatus(response);
+  if (status === 0) return "ok";
+  return /^the (\w+) limit/.exec(statusDetails(response)?.message)?.[1] ?? `status ${status}`;
+}
+
+/**
+ * Repeats a call on several connections until `target.signal` aborts. Resolves with the counts: `admitted`, `refused`,
+ * the `bytes` of admitted requests, and one count for each reason of a refusal. A test can watch them as `target.counts`.
+ */
+export async function flood(target, { connections, path, body }) {
+  const counts = target.counts ?? {};
+  const add = (name, number) => (counts[name] = (counts[name] ?? 0) + number);
+  for (const name of ["admitted", "refused", "bytes"]) add(name, 0);
+  const repeat = async () => {
+    while (!target.signal.aborted) {
+      const bytes = body();
+      const outcome = await call(target, path, bytes);
+      if (target.cut?.aborted) return;
+      add(outcome === "ok" ? "admitted" : "refused", 1);
+      if (outcome === "ok") add("bytes", bytes.length);
+      else add(outcome, 1);
+    }
+  };
+  await Promise.all(Array.from({ length: connections }, repeat));
+  return counts;
+}
