@@ -89,7 +89,7 @@ test("a backend's call fails after ten waits, a registration fails at once, and 
     return [await outcome, proofs.length];
   };
   assert.deepEqual(await run(() => backend.newest(TOPIC)), ["resource-exhausted", 11]);
-  assert.deepEqual(await run(endpoint()), ["retryable", 1]);
+  assert.deepEqual(await run(endpoint()), ["rate-limited", 1]);
   assert.deepEqual(await run(endpoint("alice")), [undefined, 21]);
 });
 

@@ -6,13 +6,14 @@ import { askForIdentifier } from "./deployment.js";
 import { Feed, type FeedEvent } from "./feed.js";
 import { ProofSource, type Sign } from "./transport/agent_proof.js";
 import type { Answer, Connection } from "./transport/connection.js";
+import { limitDelayOf } from "./transport/details.js";
 import { delayAfter, isCredentialRefused, isRefusal, isRetryable } from "./transport/retry.js";
 import { CallFailure, type End, localEnd } from "./transport/status.js";
 
 /** A call that failed. */
 export interface Failed {
   /** `ErrorKind` in `src/transport/call.rs`. */
-  readonly kind: "retryable" | "refusal" | "credential-refused" | "failed-precondition" | "fault";
+  readonly kind: "retryable" | "rate-limited" | "refusal" | "credential-refused" | "failed-precondition" | "fault";
   readonly text: string;
   readonly routerInstance: string | undefined;
 }
@@ -65,6 +66,7 @@ function failed(thrown: unknown): Failed {
 }
 
 function kindOf(end: End): Failed["kind"] {
+  if (limitDelayOf(end) !== undefined) return "rate-limited";
   if (isRetryable(end)) return "retryable";
   if (isCredentialRefused(end)) return "credential-refused";
   if (isRefusal(end)) return "refusal";

@@ -88,6 +88,8 @@ export type OpenErrorCode =
   | "name-suspended"
   /** The deployment takes names from its users' tokens, and this token has another. Final: open under the name in the token. */
   | "name-not-claimed"
+  /** This address or credential has registered too many names, or made too many calls. Retryable: wait as the message says. */
+  | "rate-limited"
   /**
    * The key is registered under another name. Final: open under the name that this store registered, or with another
    * `storageName`.

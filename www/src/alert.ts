@@ -7,6 +7,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   "name-taken": "This name is taken. Choose another. A name of your own is lost with the browser's data, which held its key.",
   "name-reserved": "This name is reserved. Choose another.",
   "name-suspended": "The operator has suspended this name.",
+  "rate-limited": "Too many agents were created from this network. Try again in a few minutes.",
   "unknown-agent": "There is no such agent yet. Open it in another window first.",
   "invalid-address": "This is not a name an agent can have, or it is your own.",
   "membership-invalid": "A conversation has 2 to 32 members, each named once.",

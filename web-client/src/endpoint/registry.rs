@@ -241,6 +241,7 @@ pub(super) fn open_failure(error: &CallError) -> Failure {
     let message = format!("the Registry does not answer: {error}");
     match error.kind {
         ErrorKind::Retryable => Failure::open("network-unavailable", message).retryable(),
+        ErrorKind::RateLimited => Failure::open("rate-limited", error).retryable(),
         ErrorKind::CredentialRefused => Failure::open("unauthenticated", message),
         ErrorKind::FailedPrecondition => Failure::open("registry-outdated", error),
         ErrorKind::Refusal | ErrorKind::Fault => Failure::open("decode-failed", message),

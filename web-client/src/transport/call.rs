@@ -75,6 +75,8 @@ extern "C" {
 pub(crate) enum ErrorKind {
     /// The same call may succeed soon.
     Retryable,
+    /// A rate limit asks for a long wait. Only opening sees this, because a running endpoint waits.
+    RateLimited,
     /// The deployment itself refused the request.
     Refusal,
     /// The deployment itself refused the credential.
@@ -133,6 +135,7 @@ impl OpenCall {
         }
         let kind = match outcome.kind().as_str() {
             "retryable" => ErrorKind::Retryable,
+            "rate-limited" => ErrorKind::RateLimited,
             "refusal" => ErrorKind::Refusal,
             "credential-refused" => ErrorKind::CredentialRefused,
             "failed-precondition" => ErrorKind::FailedPrecondition,
