@@ -1,0 +1,84 @@
+// Tests the Registry's policies and its key rotation, as an app sees them.
+
+import assert from "node:assert/strict";
+import { after, afterEach, before, describe, test } from "node:test";
+import { KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
+import { OPERATOR, operate } from "../support/operator.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { tabsOf } from "../support/tabs.mjs";
+
+describe("an open Registry", () => {
+  const suite = inBrowser({ shards: 1, variables: OPERATOR });
+  const { end, open, tabs, peer, send, history } = tabsOf(suite);
+  const command = (...words) => operate(suite.deployment.url, ...words);
+  afterEach(end);
+
+  test("a reserved name needs its token, and a suspended name must be resumed", async () => {
+    const [page] = await tabs(1, "first");
+    assert.equal(await open(page, "support"), "OpenError name-reserved");
+    const { token } = await command("token", "support");
+    assert.equal(await open(page, "support", { admissionToken: token }), undefined);
+    await command("suspend-name", "spammer");
+    assert.equal(await open(page, "spammer"), "OpenError name-suspended");
+    await command("resume-name", "spammer");
+    assert.equal(await open(page, "spammer"), undefined);
+  });
+
+  test("agents from before and after a key rotation talk, reopen and export", async () => {
+    const inviter = await peer("old-inviter");
+    // In the page, so that the test can move its clock.
+    const [invited] = await tabs(1, "old-invited", { worker: false });
+    await send(inviter, "agent:old-invited", "before");
+    const registryKey = await inviter.evaluate(() => window.endpoint.registryKey());
+
+    await command("rotate-key", "--now");
+    const [newcomer] = await tabs(1, "newcomer", { registryKey });
+    await send(inviter, "agent:newcomer", "found by a lookup");
+    // Stands in for the notice period.
+    await invited.evaluate(() => {
+      const realNow = Date.now;
+      Date.now = () => realNow() + 301_000;
+    });
+    await send(newcomer, "agent:old-invited", "found before an invitation");
+
+    await inviter.reload();
+    assert.equal(await open(inviter, "old-inviter", { registryKey }), undefined);
+    await send(inviter, "agent:old-invited", "after");
+    assert.deepEqual(await history(inviter, "agent:old-invited"), ["before", "after"]);
+    const verdicts = await inviter.evaluate(async (first) => {
+      const { verify } = await import("/client/verify.js");
+      const { rotations } = await window.endpoint.registryKey();
+      const check = async (address, key) =>
+        verify(await window.endpoint.export(address), key).then(({ verified }) => verified, ({ code }) => code);
+      return [
+        await check("agent:old-invited", first),
+        await check("agent:newcomer", first),
+        await check("agent:newcomer", { ...first, rotations }),
+        await check("agent:newcomer", { ...first, rotations: rotations.slice(0, 90) + "AAAAAAAA" + rotations.slice(98) }),
+      ];
+    }, registryKey);
+    assert.deepEqual(verdicts, [true, false, true, "invalid-options"]);
+  });
+});
+
+describe("a Registry that takes names from tokens", () => {
+  const variables = { CONCLAVE_AUTH_ENABLED: "true", CONCLAVE_REGISTRY_POLICY: "claim:username", CONCLAVE_REGISTRY_RATE: "1/3600" };
+  let pair;
+  let issuer;
+  before(async () => {
+    pair = await keyPair("app", "EdDSA");
+    issuer = await KeySetServer.start([pair]);
+    variables.CONCLAVE_AUTH_JWKS_URL = issuer.url;
+  });
+  after(() => issuer?.stop());
+  const { end, open, tabs } = tabsOf(inBrowser({ shards: 1, variables }));
+  afterEach(end);
+
+  test("a user registers only the name in their token, and only at their own rate", async () => {
+    const credential = await sign(pair, { sub: "bob", username: "alice", exp: now() + 600 });
+    const [page] = await tabs(1, "alice", { credential });
+    const as = async (sub, username) => ({ credential: await sign(pair, { sub, username, exp: now() + 600 }) });
+    assert.equal(await open(page, "carol", await as("carol", "dave")), "OpenError name-not-claimed");
+    assert.equal(await open(page, "renamed", await as("bob", "renamed")), "OpenError rate-limited");
+  });
+});
