@@ -64,6 +64,16 @@ impl TrustedProxies {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Client(IpAddr);
 
+impl Client {
+    /// The /48 network of an IPv6 client. One customer often owns all of it.
+    pub(crate) fn site(self) -> Option<Ipv6Addr> {
+        match self.0 {
+            IpAddr::V6(address) => Some(Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 80))),
+            IpAddr::V4(_) => None,
+        }
+    }
+}
+
 impl From<IpAddr> for Client {
     fn from(address: IpAddr) -> Client {
         Client(match address.to_canonical() {

@@ -5,10 +5,31 @@
 
 use std::{
     collections::HashMap,
+    net::Ipv6Addr,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use crate::address::Client;
+
+/// All clients of one IPv6 /48 network together get this many shares.
+const SHARES_PER_SITE: usize = 2;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Holder {
+    Client(Client),
+    Site(Ipv6Addr),
+}
+
+/// The holders that a client's use counts for, each with its number of shares.
+fn holders(client: Option<Client>) -> impl Iterator<Item = (Holder, usize)> {
+    let site = client
+        .and_then(Client::site)
+        .map(|site| (Holder::Site(site), SHARES_PER_SITE));
+    client
+        .map(|client| (Holder::Client(client), 1))
+        .into_iter()
+        .chain(site)
+}
 
 /// One resource.
 #[derive(Clone, Debug)]
@@ -18,8 +39,8 @@ pub(crate) struct Pool(Arc<Mutex<Counts>>);
 struct Counts {
     free: usize,
     client_max: usize,
-    /// Only clients that use something have an entry.
-    used: HashMap<Client, usize>,
+    /// Only holders that use something have an entry.
+    used: HashMap<Holder, usize>,
 }
 
 impl Pool {
@@ -66,12 +87,15 @@ impl Permit {
         if units > counts.free {
             return false;
         }
-        if let Some(client) = self.client.filter(|_| units > 0) {
-            let used = counts.used.get(&client).copied().unwrap_or(0);
-            if used >= counts.free || used + units > counts.client_max {
+        let client = self.client.filter(|_| units > 0);
+        for (holder, shares) in holders(client) {
+            let used = counts.used.get(&holder).copied().unwrap_or(0);
+            if used >= counts.free || used + units > counts.client_max.saturating_mul(shares) {
                 return false;
             }
-            counts.used.insert(client, used + units);
+        }
+        for (holder, _) in holders(client) {
+            *counts.used.entry(holder).or_default() += units;
         }
         counts.free -= units;
         self.units += units;
@@ -83,12 +107,13 @@ impl Drop for Permit {
     fn drop(&mut self) {
         let mut counts = self.pool.lock();
         counts.free += self.units;
-        if let Some(client) = self.client
-            && let Some(used) = counts.used.get_mut(&client)
-        {
+        for (holder, _) in holders(self.client) {
+            let Some(used) = counts.used.get_mut(&holder) else {
+                continue;
+            };
             *used -= self.units;
             if *used == 0 {
-                counts.used.remove(&client);
+                counts.used.remove(&holder);
             }
         }
     }
@@ -102,6 +127,21 @@ mod tests {
 
     fn client(number: u8) -> Client {
         IpAddr::from([10, 0, 0, number]).into()
+    }
+
+    #[test]
+    fn the_clients_of_one_ipv6_site_get_two_shares_together() {
+        let pool = Pool::new(100, 10);
+        let take = |site, subnet| {
+            pool.take(Some(
+                IpAddr::from([0x2001, 0xdb8, site, subnet, 0, 0, 0, 1_u16]).into(),
+            ))
+        };
+        let taken: Vec<_> = (0..256).filter_map(|subnet| take(1, subnet)).collect();
+        assert_eq!(taken.len(), 20);
+        assert!(take(2, 0).is_some());
+        drop(taken);
+        assert!(pool.lock().used.is_empty());
     }
 
     #[test]

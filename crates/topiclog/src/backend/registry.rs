@@ -1,7 +1,9 @@
 //! Builds the requests for the Registry object.
 
+use std::net::Ipv6Addr;
+
 use bytes::Bytes;
-use conclave_limits::Caller;
+use conclave_limits::{Caller, CallerId, CallerKind};
 use conclave_proto::{
     Rpc as _,
     conclave::{
@@ -18,12 +20,7 @@ pub(super) fn request(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
     }
     let call = RegisterCall {
         request,
-        // Never the agent: each new agent would bring a new allowance.
-        caller: caller
-            .account
-            .as_ref()
-            .map(ToString::to_string)
-            .unwrap_or_default(),
+        caller: charged(caller),
         claims: caller
             .claims
             .iter()
@@ -32,4 +29,50 @@ pub(super) fn request(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
             .collect(),
     };
     call.encode_to_vec()
+}
+
+/// The key of the registration rate. Never the agent: each new agent would bring a new allowance.
+fn charged(caller: &Caller) -> String {
+    let Some(account) = &caller.account else {
+        return String::new();
+    };
+    match (account.kind(), &caller.address) {
+        (CallerKind::Ip, _) => site(account),
+        // All users of an app may share its key.
+        (CallerKind::ApiKey, Some(address)) => format!("{account} {}", site(address)),
+        _ => account.to_string(),
+    }
+}
+
+/// Widens an IPv6 caller to its /48 network, because one customer often owns all of it.
+fn site(address: &CallerId) -> String {
+    let network = address.as_str().trim_start_matches("ip:").trim_end_matches("/64");
+    match network.parse::<Ipv6Addr>() {
+        Ok(network) => format!(
+            "ip:{}/48",
+            Ipv6Addr::from_bits(network.to_bits() & (u128::MAX << 80))
+        ),
+        Err(_) => address.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn registrations_count_by_subject_or_by_site() {
+        for (account, address, expected) in [
+            ("ip:2001:db8:1:2::3", "ip:2001:db8:1:2::3", "ip:2001:db8:1::/48"),
+            ("api_key:app", "ip:192.0.2.1", "api_key:app ip:192.0.2.1"),
+            ("jwt:app#alice", "ip:192.0.2.1", "jwt:app#alice"),
+        ] {
+            let caller = Caller {
+                account: account.parse().ok(),
+                address: address.parse().ok(),
+                ..Caller::default()
+            };
+            assert_eq!(charged(&caller), expected);
+        }
+    }
 }
