@@ -9,7 +9,7 @@ import * as ignoreDelay from "../support/attacks/ignore_delay.mjs";
 import { Code, connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { addressOf, startEmulator } from "../support/emulator.mjs";
-import { groupId, groupMessage, welcome } from "../support/envelopes.mjs";
+import { groupId, groupMessage, groupMessageOf, groupTopic, welcome } from "../support/envelopes.mjs";
 import { keyPair, now, sign } from "../support/issuer.mjs";
 import { grpcStatus, request, statusDetails } from "../support/raw.mjs";
 import { until } from "../support/until.mjs";
@@ -37,6 +37,7 @@ describe("rate limits by address and agent", () => {
     const rates = { REQUEST: 9, REQUEST_AGENT: 6, PUBLISH: 7, INVITATION: 2, IDENTITY_UPDATE: 3, CHAIN_VERIFY: 4, PUSH: 4, UPLOAD: 1, PROOF: 2 };
     const variables = {
       ...Object.fromEntries(Object.entries(rates).map(([name, count]) => [`CONCLAVE_RATE_${name}`, daily(count)])),
+      CONCLAVE_RATE_TRANSFER: daily(100),
       CONCLAVE_RATE_OVERRIDES: "ip:192.0.2.99 request=unlimited",
       CONCLAVE_OPERATOR_TOKEN: OPERATOR,
       CONCLAVE_OPEN: true,
@@ -84,7 +85,11 @@ describe("rate limits by address and agent", () => {
     const update = (actions) => ({ payload: { case: "identityUpdate", value: { inboxId: "ab".repeat(32), actions } } });
     const byWallet = { kind: { case: "createInbox", value: { initialIdentifierSignature: { signature: { case: "erc6492", value: {} } } } } };
     const publish = (...envelopes) => (caller) => client.publish.publish({ envelopes }, caller);
+    const group = groupId();
     const cases = [
+      ["transfer", 2, publish(groupMessageOf(40_000, group))],
+      ["transfer", 3, (caller) => client.query.query({ queries: [{ topic: groupTopic(group) }] }, caller)],
+      ["transfer", 2, (caller) => client.query.queryNewest({ topics: Array(50).fill(groupTopic(groupId())) }, caller)],
       ["publish", 2, publish(message, message, message)],
       ["publish", 7, publish()],
       ["invitation", 2, publish(welcome(carol.invitationTopic.subarray(1), "join")), carol],

@@ -23,11 +23,13 @@ pub enum Category {
     Invitation,
     /// Agent proofs that must be verified. Not in the published specification.
     Proof,
+    /// KiB that are published or read, and topics that are queried. Not in the published specification.
+    Transfer,
 }
 
 impl Category {
     /// Every category.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Request,
         Self::Publish,
         Self::IdentityUpdate,
@@ -37,6 +39,7 @@ impl Category {
         Self::StreamRent,
         Self::Invitation,
         Self::Proof,
+        Self::Transfer,
     ];
 
     /// The name in statuses, metrics and settings.
@@ -52,6 +55,7 @@ impl Category {
             Self::StreamRent => "stream_rent",
             Self::Invitation => "invitation",
             Self::Proof => "proof",
+            Self::Transfer => "transfer",
         }
     }
 
@@ -75,6 +79,8 @@ impl Category {
             (Self::Invitation, CallerKind::Agent) => minute_and_hour(600, 6_000),
             (Self::Invitation, _) => minute_and_hour(3_000, 30_000),
             (Self::Proof, _) => minute(600),
+            (Self::Transfer, CallerKind::Agent) => minute_and_hour(200_000, 6_000_000),
+            (Self::Transfer, _) => minute_and_hour(1_000_000, 30_000_000),
         }
     }
 }

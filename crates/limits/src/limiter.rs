@@ -67,6 +67,12 @@ impl Limiter {
         })
     }
 
+    /// Charges `cost` to all `callers`, even if they have no room.
+    pub fn owe(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) {
+        let spends = self.spends(callers, category, cost);
+        self.table.owe(&spends, now_ns);
+    }
+
     /// The milliseconds until [`Limiter::spend`] would succeed; 0 if it would now.
     pub fn delay_ms(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) -> u64 {
         let spends = self.spends(callers, category, cost);

@@ -60,6 +60,9 @@ impl RateSettings {
             let mut words = entry.split_whitespace();
             let Some(name) = words.next() else { continue };
             let caller: CallerId = name.parse().map_err(|error| format!("{name}: {error}"))?;
+            if caller.kind() == CallerKind::Ip && name.ends_with("/48") {
+                return Err(format!("{name}: rates count IPv6 callers by /64"));
+            }
             let rates = parse_override(words).map_err(|error| format!("{name}: {error}"))?;
             if self.overrides.insert(caller.to_string(), rates).is_some() {
                 return Err(format!("{name}: this caller has two entries"));

@@ -55,13 +55,19 @@ impl<K: Ord + Clone> Table<K> {
     /// If any rate denies its spend. Nothing is charged then.
     pub fn spend(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) -> Result<(), Denied> {
         self.check(spends, now_ns)?;
+        self.owe(spends, now_ns);
+        Ok(())
+    }
+
+    /// Charges `spends` even if there is no room, for work whose cost is known only afterwards.
+    pub fn owe(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) {
+        self.advance(now_ns);
         for (key, rates, cost) in spends {
             if *cost > 0 && *rates != Rates::UNLIMITED {
                 self.charge(key, *rates, *cost);
             }
         }
         self.forget();
-        Ok(())
     }
 
     /// Like [`Table::spend`], but charges nothing.

@@ -57,9 +57,21 @@ impl<P: Platform> Backend<P> {
         Ok(HealthListResponse { statuses }.encode_to_vec())
     }
 
+    async fn is_sequencer_answering(&self, context: &CallContext) -> bool {
+        let callers = self.isolate.callers(&self.configuration);
+        if !callers.borrow_mut().health.may_call(self.platform.now_ns()) {
+            return !callers.borrow().health.has_failed;
+        }
+        let is_answering = self.ask_sequencer("instance", context).await.is_ok();
+        // A caller's own short deadline must not make the deployment look down to others.
+        if is_answering || self.call_deadline_ms(context) == self.configuration.max_call_duration_ms {
+            callers.borrow_mut().health.has_failed = !is_answering;
+        }
+        is_answering
+    }
+
     pub(super) async fn health(&self, context: &CallContext) -> HealthCheckResponse {
-        let is_serving =
-            self.platform.is_ready().await && self.ask_sequencer("instance", context).await.is_ok();
+        let is_serving = self.platform.is_ready().await && self.is_sequencer_answering(context).await;
         let status = if is_serving {
             ServingStatus::Serving
         } else {

@@ -1,6 +1,6 @@
 //! The stateless part of the backend: validates a request, calls the objects and responds. Start at `Backend::unary`.
 //!
-//! - `admission`: checks and charges the caller of each request; `publish_cost` charges for envelopes;
+//! - `admission`: checks and charges the caller of each request; `publish_cost` and `transfer` add its other costs;
 //! - [`publish`]: Publish; its [`validation`] reads stored state through [`histories`] and [`finds`];
 //! - [`query`]: Query and QueryNewest;
 //! - [`inboxes`]: serves GetInboxIds;
@@ -27,6 +27,7 @@ mod registry;
 mod routes;
 pub(crate) mod shares;
 mod streams;
+mod transfer;
 mod validation;
 mod wallets;
 
@@ -131,7 +132,7 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Reply<P::Passed> {
         let result = match self.check_wire_length(wire_length.max(message.len())) {
-            Ok(()) => self.dispatch(path, message, context).await,
+            Ok(()) => self.dispatch_charged(path, message, context).await,
             Err(refusal) => Err(refusal),
         };
         Reply {

@@ -21,7 +21,8 @@ pub(crate) struct AccessCache {
 
 impl AccessCache {
     pub(crate) fn is_suspended(&self, caller: &CallerId) -> bool {
-        self.suspended.contains(caller.as_str())
+        let is_listed = |caller: &CallerId| self.suspended.contains(caller.as_str());
+        !self.suspended.is_empty() && (is_listed(caller) || caller.site().as_ref().is_some_and(is_listed))
     }
 
     /// Returns the number of a new read, unless one began in the last `interval_ms`.
@@ -52,6 +53,22 @@ impl AccessCache {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_suspended_site_covers_all_its_networks() {
+        let mut cache = AccessCache::default();
+        let site: CallerId = "ip:2001:db8:1:5::/48".parse().unwrap();
+        assert_eq!(site.as_str(), "ip:2001:db8:1::/48");
+        cache.end_read(
+            1,
+            Some(AccessList {
+                suspended: vec![site.to_string()],
+                ..AccessList::default()
+            }),
+        );
+        assert!(cache.is_suspended(&"ip:2001:db8:1:ffff::1".parse().unwrap()));
+        assert!(!cache.is_suspended(&"ip:2001:db8:2::1".parse().unwrap()));
+    }
 
     #[test]
     fn a_late_answer_or_a_failed_read_leaves_the_list_unchanged() {

@@ -72,6 +72,19 @@ impl Meter {
         })
     }
 
+    /// Charges for `bytes` that were read already. If there was no room for them, the next read waits.
+    pub(crate) fn owe_for_read(&self, bytes: usize) {
+        if let Some(payer) = &self.payer {
+            let limiter = &mut payer.callers.borrow_mut().limiter;
+            limiter.owe(
+                &payer.charged,
+                Category::Transfer,
+                bytes as u64 / 1_024,
+                (payer.now_ns)(),
+            );
+        }
+    }
+
     /// The milliseconds until there is room for `cost` units. Charges nothing.
     pub(crate) fn delay_ms(&self, category: Category, cost: usize) -> u64 {
         self.payer.as_ref().map_or(0, |payer| {

@@ -2,9 +2,11 @@
 //!
 //! - `meter`: charges one caller, and checks which topics it may read;
 //! - `proofs`: caches verified agent proofs;
+//! - `health_checks`: keeps a flood of health checks away from the Sequencer;
 //! - `access`: caches the Registry's keys and the suspended callers.
 
 mod access;
+mod health_checks;
 mod meter;
 mod proofs;
 
@@ -18,6 +20,7 @@ pub(crate) use meter::Meter;
 pub(crate) struct Callers {
     pub(crate) limiter: Limiter,
     pub(crate) proofs: proofs::ProofCache,
+    pub(crate) health: health_checks::HealthChecks,
     pub(crate) access: access::AccessCache,
 }
 
@@ -26,6 +29,7 @@ impl Callers {
         Self {
             limiter: Limiter::new(configuration.rates.clone(), configuration.limit_scale),
             proofs: proofs::ProofCache::default(),
+            health: health_checks::HealthChecks::default(),
             access: access::AccessCache::default(),
         }
     }

@@ -58,9 +58,16 @@ impl Charges {
 
     /// Pays for one catch-up read. Otherwise sets `read_delay_ms` and returns `false`.
     pub(super) fn pay_read(&mut self) -> bool {
-        let delay_ms = self.meter.try_spend(Category::Request, 1).err();
+        let delay_ms = [Category::Transfer, Category::Request]
+            .into_iter()
+            .find_map(|category| self.meter.try_spend(category, 1).err());
         self.read_delay_ms = delay_ms.map(|delay_ms| u32::try_from(delay_ms).unwrap_or(u32::MAX));
         delay_ms.is_none()
+    }
+
+    /// Pays for the `bytes` that a catch-up read returned.
+    pub(super) fn pay_page(&self, bytes: usize) {
+        self.meter.owe_for_read(bytes);
     }
 
     fn pay_rent(&mut self, topic_count: usize) -> Result<(), Status> {
@@ -117,6 +124,21 @@ mod tests {
 
     use super::*;
     use crate::{Configuration, callers::Callers};
+
+    #[test]
+    fn a_page_beyond_the_transfer_limit_delays_the_next_read() {
+        let mut configuration = Configuration::default();
+        configuration.rates.set("TRANSFER", "60/60").expect("valid rates");
+        let callers = Rc::new(RefCell::new(Callers::new(&configuration)));
+        let caller = Caller {
+            account: Some(CallerId::api_key("app")),
+            ..Caller::default()
+        };
+        let mut charges = Charges::open(Meter::new(&callers, &caller, || 0), &[]).expect("opens");
+        assert!(charges.pay_read());
+        charges.pay_page(100 << 10);
+        assert_eq!((charges.pay_read(), charges.read_delay_ms), (false, Some(42_000)));
+    }
 
     #[test]
     fn a_stream_ends_at_its_next_rent_once_its_account_agent_or_address_is_suspended() {

@@ -203,7 +203,10 @@ impl Session {
             .ok_or_else(|| Status::internal("a message of a shard does not decode"))?;
         match message {
             Incoming::Registered(registered) => self.take_registered(place, registered)?,
-            Incoming::Page(page) => self.take_page(place, page)?,
+            Incoming::Page(page) => {
+                self.charges.pay_page(page.encoded_len());
+                self.take_page(place, page)?;
+            }
             Incoming::Push(push) => {
                 push.links.into_iter().try_for_each(|link| self.take_link(link))?;
             }

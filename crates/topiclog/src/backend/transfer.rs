@@ -1,0 +1,44 @@
+//! Charges publishes and reads for their size. Otherwise a call that moves megabytes, or reads a thousand topics, would
+//! cost as little as an empty one.
+
+use bytes::Bytes;
+use conclave_grpc_web::Status;
+use conclave_limits::Category;
+
+use super::{
+    Backend, CallContext,
+    routes::{self, Route},
+};
+use crate::platform::{Passed as _, Platform};
+
+/// About the size of one topic in a read request. Looking it up costs as much as moving a KiB.
+const TOPIC_BYTES: usize = 24;
+/// The most that the topics of one read cost. A much longer request is refused before any topic is looked up.
+const TOPIC_UNITS_MAX: usize = 2_000;
+
+impl<P: Platform> Backend<P> {
+    /// Runs a unary RPC. Charges its request before, and the response of a read afterwards.
+    pub(super) async fn dispatch_charged(
+        &self,
+        path: &str,
+        message: Bytes,
+        context: &CallContext,
+    ) -> Result<P::Passed, Status> {
+        let is_read = match routes::find(path) {
+            Some(Route::Query | Route::QueryNewest) => true,
+            Some(Route::Publish) => false,
+            _ => return self.dispatch(path, message, context).await,
+        };
+        let topics = if is_read { message.len() / TOPIC_BYTES } else { 0 };
+        let meter = self.meter(&context.caller);
+        meter.spend(
+            Category::Transfer,
+            message.len().div_ceil(1_024) + topics.min(TOPIC_UNITS_MAX),
+        )?;
+        let response = self.dispatch(path, message, context).await?;
+        if is_read {
+            meter.owe_for_read(response.length());
+        }
+        Ok(response)
+    }
+}

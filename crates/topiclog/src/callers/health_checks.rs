@@ -1,0 +1,42 @@
+//! Limits how often health checks call the Sequencer. They are free for everybody, and every publish needs that object.
+
+/// More checks than this in one second get the latest result.
+const CALLS_PER_SECOND_MAX: u32 = 20;
+
+#[derive(Debug, Default)]
+pub(crate) struct HealthChecks {
+    /// Whether the latest call to the Sequencer failed.
+    pub(crate) has_failed: bool,
+    second: u64,
+    calls: u32,
+}
+
+impl HealthChecks {
+    /// Counts a check, and returns whether it may call the Sequencer.
+    pub(crate) fn may_call(&mut self, now_ns: u64) -> bool {
+        let second = now_ns / 1_000_000_000;
+        self.calls = if second == self.second {
+            self.calls.saturating_add(1)
+        } else {
+            1
+        };
+        self.second = second;
+        self.calls <= CALLS_PER_SECOND_MAX
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flood_of_checks_causes_twenty_calls_a_second() {
+        let mut checks = HealthChecks::default();
+        assert_eq!(
+            (0..3_000)
+                .filter(|now_ms| checks.may_call(now_ms * 1_000_000))
+                .count(),
+            60
+        );
+    }
+}
