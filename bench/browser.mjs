@@ -56,7 +56,7 @@ const open = (page, name) =>
   page.evaluate(async (name) => {
     const { Endpoint } = await import("/client/index.js");
     const begin = performance.now();
-    const endpoint = await Endpoint.open({ url: location.origin, name, worker: false });
+    const endpoint = await Endpoint.open({ url: location.origin, name, worker: false, shareBytes: { known: 2 ** 40 } });
     const took = performance.now() - begin;
     // Wait for the connection: an earlier post would be queued, and its promise would not wait for it.
     for await (const event of endpoint.events()) {
@@ -271,6 +271,8 @@ async function twoMembers() {
   const [writer, reader] = [await newPage(), await newPage()];
   await open(writer, "eve");
   await open(reader, "fay");
+  // A stranger's posts would be slowed down, and stopped when its share is used up.
+  await reader.evaluate(() => window.bench.endpoints.fay.endpoint.accept("agent:eve"));
   const pair = { members: ["eve"], all: ["eve", "fay"], inFlight: PAIR_IN_FLIGHT };
   await post(writer, { ...pair, posts: 1 });
   const fresh = await memory(reader);

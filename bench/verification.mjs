@@ -4,7 +4,7 @@
 
 import fs from "node:fs";
 
-/** The numbers match bench/verification/src/cases.rs. `most` is the highest acceptable ratio. */
+/** The numbers match bench/verification/src/cases.rs. `most` is the highest acceptable ratio, `mostMicroseconds` the highest cost. */
 const CASES = [
   { number: 0, what: "a group message of 1 KiB, over SHA-256 twice", most: 10 },
   { number: 1, what: "a key package, over its two signatures" },
@@ -12,6 +12,10 @@ const CASES = [
   { number: 3, what: "the same, the log remembered, over its own signatures" },
   { number: 4, what: "an identity update after 255 predecessors, nothing remembered, over all signatures", most: 1.25 },
   { number: 5, what: "the same, the log remembered, over its own signatures" },
+  { number: 6, what: "a member refuses 4 KiB of junk on a conversation's topic, over the cipher" },
+  { number: 7, what: "a member refuses 4 KiB of junk on its invitation topic, over one key agreement", mostMicroseconds: 600 },
+  { number: 8, what: "a member refuses an invitation in another agent's name, over a key agreement and a signature", mostMicroseconds: 600 },
+  { number: 9, what: "a member refuses a signed invitation with a forged card, over a key agreement and two signatures", mostMicroseconds: 600 },
 ];
 
 const quick = process.argv.includes("--quick");
@@ -37,18 +41,19 @@ const roundsOf = (work) => {
 };
 const digits = (value) => String(Number(value.toPrecision(3)));
 
-for (const { number, what, most } of CASES) {
+for (const { number, what, most, mostMicroseconds } of CASES) {
   if (!prepare(number)) throw new Error(`there is no case ${number}`);
   const rounds = [floor, act].map(roundsOf);
   const turns = Array.from({ length: TURNS }, () => [timed(floor, rounds[0]), timed(act, rounds[1])]);
   const ratio = median(turns.map(([under, ours]) => ours / under));
+  const cost = median(turns.map(([, ours]) => ours));
   console.log(JSON.stringify({
     what,
     unit: "µs of CPU",
     floor: digits(median(turns.map(([under]) => under))),
-    backend: digits(median(turns.map(([, ours]) => ours))),
+    backend: digits(cost),
     ratio: ratio.toFixed(2),
-    goal: most === undefined ? undefined : `at most ${most}`,
-    is_met: most === undefined ? undefined : ratio <= most,
+    ...(most && { goal: `at most ${most}`, is_met: ratio <= most }),
+    ...(mostMicroseconds && { goal: `at most ${mostMicroseconds} µs`, is_met: cost <= mostMicroseconds }),
   }));
 }

@@ -52,6 +52,24 @@ describe("the demo", () => {
     assert.deepEqual(bob.said, []);
   });
 
+  test("a stranger's conversation is a request that can be blocked or accepted", async () => {
+    const [alice, bob] = await pair();
+    const requests = bob.page.getByTestId("requests");
+    const choose = (name) => requests.getByRole("button", { name, exact: true }).click();
+    await choose("Block");
+    await requests.getByText(`${alice.name} is blocked.`).waitFor();
+    await alice.say("second");
+    await choose("Unblock");
+    await bob.holds(["first", "second"]);
+
+    const carol = await agent("carol");
+    await carol.talkTo(bob.name);
+    await carol.say("hello");
+    await requests.getByText(`${carol.name} wants to talk.`).waitFor();
+    await choose("Accept");
+    await requests.waitFor({ state: "hidden" });
+  });
+
   test("an open post shows its hashes and signers, and verifies in the browser", async () => {
     const [alice, bob] = await pair();
     const post = bob.page.getByTestId("post").first();

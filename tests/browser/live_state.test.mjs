@@ -124,6 +124,9 @@ describe("live state", () => {
   test("a page that slept for hours makes one attempt, makes sure of its stream, and says what it waits for until that comes", async () => {
     const [alice, bob] = await pair();
     await bob.leave();
+    // Only the page's clock jumps, so the deployment would refuse a proof that is signed after a jump.
+    let headers;
+    await alice.page.route("**/Publish", (route) => route.continue({ headers: (headers ??= route.request().headers()) }));
     let published = 0;
     // Count finished calls, because simulating sleep during a call would end it.
     alice.page.on("requestfinished", (request) => (published += /Publish/.test(request.url())));

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { recordedStore, storesInPage, useLaterRelease } from "../support/stores.mjs";
+import { recordedStore, storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
@@ -27,13 +27,6 @@ describe("the store in a browser", () => {
   const withStore = async (content, prepare) => {
     const opened = await page(prepare);
     await opened.evaluate(([name, rows]) => window.stores.load(name, rows), [STORE, content]);
-    return opened;
-  };
-
-  /** Like `withStore`, in a page that runs a later release. */
-  const withStoreToMigrate = async (content, prepare) => {
-    const opened = await withStore(content, prepare);
-    await useLaterRelease(opened);
     return opened;
   };
 
@@ -79,10 +72,23 @@ describe("the store in a browser", () => {
       return Endpoint.restore({ storageName }).then(() => "restored", (error) => error.code);
     }, STORE);
 
+  let migrated;
+  /** The recorded store in the current layout. It keeps its bare seed, so that it opens in any profile. */
+  const currentStore = async () => {
+    if (migrated === undefined) {
+      const opened = await withStore(recordedStore());
+      await open(opened);
+      await close(opened);
+      migrated = await dump(opened);
+      migrated.stores.local = recordedStore().stores.local;
+    }
+    return structuredClone(migrated);
+  };
+
   // CONV-G14, CONV-G02
   test("a store of the previous layout is copied, migrated, verified and goes on; there is no way back then", async () => {
     const before = recordedStore();
-    const opened = await withStoreToMigrate(before);
+    const opened = await withStore(before);
     assert.equal(await inspect(opened), "migrate");
     assert.deepEqual(await dump(opened), before);
     assert.deepEqual(await opened.evaluate(() => window.stores.names()), [STORE]);
@@ -121,8 +127,8 @@ describe("the store in a browser", () => {
 
   test("a bare seed is gone from the store and from its backup after the first start, and the agent opens again", async () => {
     const { seed } = JSON.parse(recordedStore().stores.local[0][1]);
-    for (const load of [withStore, withStoreToMigrate]) {
-      const opened = await load(recordedStore());
+    for (const content of [await currentStore(), recordedStore()]) {
+      const opened = await withStore(content);
       const hasSeed = async () => JSON.stringify([await dump(opened), await dump(opened, `${STORE} backup`)]).includes(seed);
       assert.equal(await hasSeed(), true);
       for (const start of ["first", "second"]) {
@@ -139,7 +145,7 @@ describe("the store in a browser", () => {
     const evidence = before.stores.protocol_evidence[3];
     evidence[1] = evidence[1].replace(/"evidence_key":"agt_./, (text) => `${text.slice(0, -1)}0`);
     evidence[0][3] = JSON.parse(evidence[1]).evidence_key;
-    const opened = await withStoreToMigrate(before);
+    const opened = await withStore(before);
     const { stores } = await dump(opened);
     const refused = await open(opened);
     assert.equal(refused.code, "migration-failed");
@@ -159,7 +165,7 @@ describe("the store in a browser", () => {
     for (const row of before.stores.outbound_messages) {
       row[1] = row[1].replace(/"wire_version":"[^"]*"/, '"wire_version":"2020.101.1"');
     }
-    const opened = await withStoreToMigrate(before);
+    const opened = await withStore(before);
     const refused = await open(opened);
     assert.equal(refused.code, "corrupt");
     assert.match(refused.message, /outbound_messages/);
@@ -170,7 +176,7 @@ describe("the store in a browser", () => {
   // CONV-G14, CONV-N03
   test("a migration whose transaction fails leaves the store as it was", async () => {
     const before = recordedStore();
-    const opened = await withStoreToMigrate(before, () => {
+    const opened = await withStore(before, () => {
       const { put } = IDBObjectStore.prototype;
       IDBObjectStore.prototype.put = function (...row) {
         if (window.failing && this.transaction.mode === "versionchange") {
@@ -197,7 +203,7 @@ describe("the store in a browser", () => {
 
   test("an upgrade that another page holds up is told so after a while, and made when that page is gone", async () => {
     const before = recordedStore();
-    const opened = await withStoreToMigrate(before);
+    const opened = await withStore(before);
     const holder = await page(undefined, opened.context());
     await holder.evaluate(async (name) => { window.held = await window.stores.open(name); }, STORE);
     await opened.clock.install();
@@ -240,7 +246,7 @@ describe("the store in a browser", () => {
 
   // CONV-G11, CONV-G12
   test("a corrupt row refuses the start and an owner's read, and is named", async () => {
-    const opened = await withStore(recordedStore());
+    const opened = await withStore(await currentStore());
     assert.equal((await open(opened)).code, undefined);
     const key = await opened.evaluate(async (name) => {
       let changed;
@@ -284,7 +290,7 @@ describe("the store in a browser", () => {
       };
     };
     for (const [platform, prepare] of Object.entries(platforms)) {
-      const opened = await withStore(recordedStore(), prepare);
+      const opened = await withStore(await currentStore(), prepare);
       await opened.evaluate(count);
       assert.equal((await open(opened)).code, undefined, platform);
       const vouched = await opened.evaluate(() => window.vouched);
@@ -313,7 +319,7 @@ describe("the store in a browser", () => {
 
   test("a long verification lets the page go on between its slices, and can be given up", async () => {
     // Every clock reading advances the time by more than a slice.
-    const opened = await withStore(recordedStore(), () => {
+    const opened = await withStore(await currentStore(), () => {
       const { now } = Date;
       let late = 0;
       Date.now = () => now() + (late += 100);
@@ -354,7 +360,7 @@ describe("the store in a browser", () => {
         for (const table of names.tables) store(table).clear();
       }),
       "the tables are another store's": (names) => window.stores.change(names.store, ["schema_meta"], (store, { bytes }) => {
-        const row = { singleton: 1, version: 3, baseline: 3, store_id: "another", migrated_from: null };
+        const row = { singleton: 1, version: 4, baseline: 3, store_id: "another", migrated_from: null };
         store("schema_meta").put(bytes(JSON.stringify(row)), [1]);
       }),
       "all but the version is emptied": (names) => window.stores.change(names.store, names.tables, (store) => {
@@ -369,7 +375,7 @@ describe("the store in a browser", () => {
       },
     };
     for (const [what, lose] of Object.entries(losses)) {
-      const opened = await withStore(recordedStore());
+      const opened = await withStore(await currentStore());
       assert.equal((await open(opened)).code, undefined);
       await close(opened);
       const tables = Object.keys(recordedStore().stores).filter((table) => table !== "local");

@@ -184,7 +184,7 @@ describe("many tabs", () => {
         await new Promise((held) => void navigator.locks.request(name, () => new Promise(held)));
         const tabChannel = new BroadcastChannel(name);
         const welcome = new Promise((resolve) => tabChannel.addEventListener("message", resolve, { once: true }));
-        channel.postMessage({ protocol: 2, kind: "hello", tab: String(at) });
+        channel.postMessage({ protocol: 3, kind: "hello", tab: String(at) });
         await welcome;
         tabChannel.close();
       }
@@ -229,14 +229,14 @@ describe("many tabs", () => {
       const channel = new BroadcastChannel(store);
       channel.postMessage({ protocol: 0, kind: "hello", tab: "older" });
       channel.postMessage("nonsense");
-      channel.postMessage({ protocol: 2, kind: "owner", epoch: 7 });
+      channel.postMessage({ protocol: 3, kind: "owner", epoch: 7 });
     }, "conclave/conclave conclave-local mixed");
     assert.deepEqual(await other.evaluate(() => window.endpoint.conversations()), [], "what is not understood is not heard");
     await owner.close();
     const [, attached] = await tabs(2, "unmixed");
     const newer = await tab(attached.context());
     await newer.evaluate((store) => {
-      new BroadcastChannel(store).postMessage({ protocol: 3, kind: "owner", epoch: "newer", state: "open" });
+      new BroadcastChannel(store).postMessage({ protocol: 4, kind: "owner", epoch: "newer", state: "open" });
     }, "conclave/conclave conclave-local unmixed");
     assert.equal(await attached.evaluate(async () => (await window.endpoint.closed).code), "incompatible-owner");
   });

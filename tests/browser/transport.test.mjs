@@ -129,7 +129,7 @@ describe("the connection of an endpoint", () => {
     const [a, b] = [await pageOf(suite.browser, suite.deployment.url), await pageOf(suite.browser, suite.deployment.url)];
     await Promise.all([open(a, "six-a"), open(b, "six-b")]);
     const status = (code) => (route) => route.fulfill({ headers: { "grpc-status": code, "grpc-message": "the reason" } });
-    await b.page.route("**/Lookup", status("13"), { times: 2 });
+    await b.page.route("**/Lookup", status("13"));
     await a.page.route("**/Publish", status("14"), { times: 1 });
     await b.page.route("**/Publish", (route) => route.fulfill({ status: 403 }), { times: 1 });
     await send(a, "agent:six-b", "arrives");

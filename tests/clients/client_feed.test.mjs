@@ -10,6 +10,7 @@ import { decode, encode } from "../support/wire.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
 const { Connection } = await import(new URL("transport/connection.js", dist));
+const { Backlog } = await import(new URL("backlog.js", dist));
 const { Feed } = await import(new URL("feed.js", dist));
 
 const topic = groupTopic(groupId());
@@ -20,9 +21,10 @@ const dropped = () => Promise.reject(new TypeError("connection reset"));
 
 /** A feed that reads one topic after position 1. The first reads get the `failures`. Retries do not wait. */
 function start(t, { failures = [], streams = true } = {}) {
-  const world = { instance: "first", stored: [1n, 2n], events: [] };
-  const above = ([{ cursor }]) => ({
-    envelopes: world.stored.filter((id) => id > (cursor?.sequenceId ?? 0n)).map((sequenceId) => ({ meta: { topic, cursor: { sequenceId } } })),
+  const world = { instance: "first", stored: [1n, 2n], events: [], taken: [] };
+  const above = (queries) => ({
+    envelopes: queries.flatMap(({ topic, cursor }) =>
+      world.stored.filter((id) => id > (cursor?.sequenceId ?? 0n)).map((sequenceId) => ({ meta: { topic, cursor: { sequenceId } } }))),
   });
   const answer = (method, body) => {
     if (method === "GetConfiguration") return answered("xmtp.backend.v1.GetConfigurationResponse", { identifier: "test" });
@@ -46,12 +48,12 @@ function start(t, { failures = [], streams = true } = {}) {
   t.after(() => feed.close());
   feed.watch(topic.topic, 1n, 1n);
   const eventsOf = (kind) => world.events.filter((event) => event.kind === kind);
-  const received = (count) =>
-    until(`${count} envelopes`, () => {
-      const all = eventsOf("envelopes").flatMap(({ instance, envelopes }) => envelopes.map(({ sequenceId }) => `${instance} ${sequenceId}`));
-      return all.length >= count && all;
-    });
-  return Object.assign(world, { feed, eventsOf, received });
+  const takeAll = () => {
+    for (let next = feed.take(); next !== undefined; next = feed.take()) world.taken.push(`${next.instance} ${next.sequenceId}`);
+    return world.taken;
+  };
+  const received = (count) => until(`${count} envelopes`, () => takeAll().length >= count && world.taken);
+  return Object.assign(world, { feed, eventsOf, takeAll, received });
 }
 
 // CONV-H15
@@ -76,7 +78,7 @@ test("a refusal in the response headers ends a feed with the deployment's reason
     const world = start(t, { failures: [trailersOnly(code)] });
     const { detail } = await until("the refusal", () => world.eventsOf("refused")[0]);
     assert.match(detail, /: the reason$/);
-    assert.deepEqual(world.eventsOf("envelopes"), []);
+    assert.deepEqual(world.takeAll(), []);
   }
 });
 
@@ -87,6 +89,46 @@ test("a stream that ends because its token has expired is opened again from its 
   world.stream.enqueue(frame(Buffer.from("grpc-status:16\r\n"), 0x80));
   world.stream.close();
   assert.deepEqual(await world.received(2), ["first 2", "first 3"]);
+});
+
+/** A feed whose topic has 5,000 envelopes waiting on the server, and as many as fit in its queue. */
+async function flooded(t, options) {
+  const world = start(t, options);
+  world.stored = Array.from({ length: 5_000 }, (_, at) => BigInt(at + 2));
+  await until("the flood", () => world.eventsOf("readable")[0]);
+  return world;
+}
+
+for (const streams of [true, false]) {
+  test(`a flood waits on the server and then arrives complete and in order, ${streams ? "streamed" : "polled"}`, async (t) => {
+    const world = await flooded(t, { streams });
+    assert.equal(world.takeAll().length, 4_096);
+    assert.deepEqual(await world.received(5_000), world.stored.map((id) => `first ${id}`));
+  });
+}
+
+test("a topic that waits for room is read from the start at a new Router instance", async (t) => {
+  const world = await flooded(t);
+  Object.assign(world, { instance: "second", stored: [1n] });
+  world.feed.watch(groupTopic(groupId()).topic, 0n, 2n);
+  await until("the new instance", () => world.eventsOf("online").some(({ instance }) => instance === "second"));
+  assert.deepEqual(await world.received(2), ["second 1", "second 1"]);
+});
+
+test("the queued envelopes of a topic are dropped when it is no longer read", async (t) => {
+  const world = await flooded(t);
+  world.feed.unwatch(1n);
+  assert.deepEqual(world.takeAll(), []);
+});
+
+test("topics take turns, and many flooded topics together fill a limited queue", () => {
+  const backlog = new Backlog();
+  const payload = new Uint8Array(1024 * 1024);
+  for (const reading of [1n, 1n, 1n, 2n, 3n, 2n]) backlog.push({ reading, payload });
+  assert.deepEqual(Array.from({ length: 6 }, () => backlog.take().reading), [1n, 2n, 3n, 1n, 2n, 1n]);
+  assert.ok(backlog.isEmpty);
+  const hasRoom = Array.from({ length: 32 }, (_, at) => backlog.push({ reading: BigInt(at), payload }));
+  assert.deepEqual([hasRoom.lastIndexOf(true), backlog.isFull], [14, true]);
 });
 
 const NOTICED_BY = {

@@ -30,6 +30,8 @@ describe("the present of an endpoint", () => {
       keyChanges: [],
       conversations: [unavailable],
       recoveries: [recovery],
+      requests: [],
+      shares: [],
       stalls: [stall],
       posts: [post("stored")],
     });
@@ -38,6 +40,16 @@ describe("the present of an endpoint", () => {
     live.take({ ...recovery, waits: null });
     live.take({ ...stall, waits: null });
     assert.deepEqual(live.current(), [online]);
+  });
+
+  test("ends the waits for requests and shares when another tab takes over", () => {
+    const live = new LiveState();
+    const request = { kind: "request", address: ADDRESS, isWaiting: true };
+    const share = { kind: "share", address: ADDRESS, usedUpBy: ADDRESS };
+    const full = ["agent:bob", "agent:carol"].map((member) => ({ kind: "member-full", address: ADDRESS, member, isFull: true }));
+    for (const event of [request, share, ...full]) live.take(event);
+    const ends = [{ ...request, isWaiting: false }, { ...share, usedUpBy: null }, ...full.map((event) => ({ ...event, isFull: false }))];
+    assert.deepEqual(live.take(BEGIN), ends);
   });
 
   test("begins anew with the endpoint of another tab, and what the one before waited for has ended", () => {

@@ -60,7 +60,7 @@ describe("messages between tabs", () => {
       { kind: "events", epoch: "e", number: 1, events: [] },
     ]) {
       const { protocol, ...read } = parse(withVersion(message));
-      assert.equal(protocol, 2);
+      assert.equal(protocol, 3);
       assert.deepEqual(read, message);
     }
   });
@@ -69,12 +69,12 @@ describe("messages between tabs", () => {
     const good = withVersion({ kind: "response", epoch: "e", number: 1, result: "" });
     for (const data of [
       undefined, null, 7, "hello", [], {}, { kind: "hello", tab: "a" }, { ...good, number: "1" }, { ...good, epoch: undefined }, { ...good, kind: "events", events: {} },
-      { ...good, kind: "toString" }, { ...good, protocol: "2" }, { protocol: 2, kind: "failure", epoch: "e", number: 1, failure: null },
-      { ...good, protocol: 3 }, { protocol: 3, kind: "hello", tab: "a" }, { protocol: 3, kind: "owner", state: "leaving" },
+      { ...good, kind: "toString" }, { ...good, protocol: "3" }, { protocol: 3, kind: "failure", epoch: "e", number: 1, failure: null },
+      { ...good, protocol: 4 }, { protocol: 4, kind: "hello", tab: "a" }, { protocol: 4, kind: "owner", state: "leaving" },
     ]) {
       assert.equal(parse(data), undefined, JSON.stringify(data));
     }
-    assert.equal(parse({ protocol: 3, kind: "owner", state: "open" }), "foreign");
+    assert.equal(parse({ protocol: 4, kind: "owner", state: "open" }), "foreign");
     assert.equal(parse({ protocol: 1, kind: "welcome" }), "foreign");
   });
 });

@@ -61,20 +61,26 @@ export class EndpointPage {
 
   /** Opens agents, records and acknowledges their deliveries, and records their events. */
   join(...names) {
-    return this.page.evaluate(async (all) => {
+    return this.joinWith({}, ...names);
+  }
+
+  /** Like `join`, with more options for `Endpoint.open`. */
+  joinWith(options, ...names) {
+    return this.page.evaluate(async ([all, more]) => {
       const { Endpoint } = await import("/client/index.js");
       await Promise.all(all.map(async (name) => {
         // `prepare` and the test clock change only the page, not its workers.
-        const endpoint = await Endpoint.open({ url: location.origin, name, storageName: name, worker: false });
-        const agent = { endpoint, taken: [], events: [], sent: [], ended: undefined };
+        const endpoint = await Endpoint.open({ url: location.origin, name, storageName: name, worker: false, ...more });
+        const agent = { endpoint, taken: [], standings: [], events: [], sent: [], ended: undefined };
         window.agents[name] = agent;
         void endpoint.closed.then((failure) => (agent.ended = failure?.code ?? "closed"));
         void (async () => {
-          for await (const { message, acknowledge } of endpoint.messages()) {
+          for await (const { message, standing, acknowledge } of endpoint.messages()) {
             // Ignore deliveries after `leave`.
             if (window.isLeft) return;
             const taken = { postId: message.postId, isAcknowledged: false };
             agent.taken.push(taken);
+            agent.standings.push(standing);
             await acknowledge();
             taken.isAcknowledged = true;
           }
@@ -83,7 +89,17 @@ export class EndpointPage {
           for await (const event of endpoint.events()) agent.events.push(event);
         })();
       }));
-    }, names);
+    }, [names, options]);
+  }
+
+  /** Calls a method of an agent's endpoint. An error keeps its `code`. */
+  async call(name, method, ...args) {
+    const { result, code, message } = await this.page.evaluate(
+      ([of, called, given]) => window.agents[of].endpoint[called](...given).then((result) => ({ result }), ({ code, message }) => ({ code, message })),
+      [name, method, args],
+    );
+    if (message !== undefined) throw Object.assign(new Error(message), { code });
+    return result;
   }
 
   /** Stops all scripts by reloading the page. Returns each agent's deliveries. */

@@ -6,17 +6,6 @@ import fs from "node:fs";
 export const recordedStore = () =>
   JSON.parse(fs.readFileSync(new URL("../fixtures/store_v3.json", import.meta.url), "utf8"));
 
-/**
- * Makes a page load the test build of the wasm module, which acts as a later release and migrates the recorded store.
- * `cargo xtask build store-suite` builds it.
- */
-export async function useLaterRelease(page) {
-  for (const [ending, contentType] of [[".js", "text/javascript"], ["_bg.wasm", "application/wasm"]]) {
-    const body = fs.readFileSync(new URL(`../../target/store-suite/index${ending}`, import.meta.url));
-    await page.route(`**/conclave_web_client${ending}`, (route) => route.fulfill({ contentType, body }));
-  }
-}
-
 /** Runs in every page of a context before its own scripts: `window.stores`. */
 export function storesInPage() {
   const answered = (request) =>

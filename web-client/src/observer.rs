@@ -28,6 +28,10 @@ extern "C" {
     #[wasm_bindgen(method)]
     fn pause(this: &Observer) -> Promise;
 
+    /// Yields to every task that is waiting, including network and storage events.
+    #[wasm_bindgen(method, js_name = nextTask)]
+    pub(crate) async fn next_task(this: &Observer);
+
     /// Verifies packed signatures with Web Crypto. The result has a 1 for each valid one.
     #[wasm_bindgen(method)]
     pub(crate) fn verify(this: &Observer, packed: &[u8]) -> Promise;

@@ -8,7 +8,8 @@ import type { RawDelivery } from "./endpoint_client.js";
 import type { EndpointEvent } from "./events.js";
 import type { SeedVault } from "./keys/seed_vault.js";
 import type { EndpointSettings } from "./local_endpoint.js";
-import type { AgentAddress, Conversation, Ed25519Jwk, OpeningProgress } from "./types.js";
+import type { Contact, RawRequest } from "./requests.js";
+import type { AgentAddress, Content, Conversation, Ed25519Jwk, OpeningProgress } from "./types.js";
 
 /** Loads the module. Without an argument it is fetched from beside this file. */
 export default function init(options?: {
@@ -27,6 +28,8 @@ export interface Observer {
   opening(progress: OpeningProgress): void;
   /** Resolves when the page had a chance to paint. */
   pause(): Promise<void>;
+  /** Resolves when the tasks that are waiting have run. */
+  nextTask(): Promise<void>;
   /** See `platformVerifier`. */
   verify(packed: Uint8Array): Promise<Uint8Array>;
   /** The endpoint ended, with the failure that ended it if there was one. Called once. */
@@ -51,6 +54,10 @@ export class Handle {
   unsubscribe(subscription: number): void;
   acknowledge(token: string): Promise<void>;
   history(address: string, query_json: string): Promise<string>;
+  requests(): Promise<RawRequest[]>;
+  contacts(): Promise<Contact[]>;
+  preview(address: string): Promise<Content | null>;
+  choose(choice: string, address: string): Promise<void>;
   conversations(): Promise<Conversation[]>;
   is_registered(address: string): Promise<boolean>;
   registry_key(): Ed25519Jwk;

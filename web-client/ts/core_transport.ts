@@ -7,7 +7,7 @@ import { Feed, type FeedEvent } from "./feed.js";
 import { ProofSource, type Sign } from "./transport/agent_proof.js";
 import type { Answer, Connection } from "./transport/connection.js";
 import { limitDelayOf } from "./transport/details.js";
-import { delayAfter, isCredentialRefused, isRefusal, isRetryable } from "./transport/retry.js";
+import { isCredentialRefused, isRefusal, isRetryable } from "./transport/retry.js";
 import { CallFailure, type End, localEnd } from "./transport/status.js";
 
 /** A call that failed. */
@@ -49,10 +49,6 @@ export class CoreTransport {
 
   open_feed(listener: (event: FeedEvent) => void): Feed {
     return new Feed(this.#connection, listener);
-  }
-
-  back_off(failures: number): Promise<void> {
-    return this.#connection.pause(delayAfter(failures));
   }
 
   reconnect_now(): void {

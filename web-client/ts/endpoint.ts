@@ -19,6 +19,7 @@ import { Messages } from "./messages.js";
 import { type PostProof, type ProofOptions, readProof } from "./proof.js";
 import { bindMembers, unwrap } from "./proxy.js";
 import { keyJson } from "./registry_key.js";
+import { applyRequestOptions, type Contact, type ConversationRequest, parsePolicy, requestOf } from "./requests.js";
 import {
   inspectStore,
   nameOf,
@@ -114,6 +115,7 @@ export class Endpoint {
     const connection = connectionOf(options);
     const { url } = connection;
     const registryKey = encodeRegistryKey(options.registryKey);
+    const policy = parsePolicy(options);
     for (const [option, value] of Object.entries({ name, admissionToken, storageName })) {
       if (typeof value !== "string" && (value !== undefined || option === "name")) {
         throw new OpenError("invalid-options", `\`${option}\` is not a string`);
@@ -132,7 +134,7 @@ export class Endpoint {
       identifier = await identify(connection, signal);
       store = await abortable(storeName(identifier, url, name), signal);
     }
-    const settings: EndpointSettings = { url, name, registryKey, thumbprint: await thumbprint(registryKey), admissionToken, store, isShared: share !== false, wasm };
+    const settings: EndpointSettings = { url, name, registryKey, thumbprint: await thumbprint(registryKey), admissionToken, store, isShared: share !== false, policy, wasm };
     onOpening?.({ phase: "waiting-for-store" });
     const client = await TabClient.open({ ...tabOptions(settings, connection, onOpening), startWorker: startWorker?.(settings) }, signal);
     const endpoint = new Endpoint(settings, client);
@@ -145,6 +147,7 @@ export class Endpoint {
       throw thrown;
     }
     if (identifier !== undefined) await rememberIdentifier(url, identifier);
+    applyRequestOptions(client, options);
     return endpoint;
   }
 
@@ -223,6 +226,9 @@ export class Endpoint {
    * members, including this agent. A string is sent as one text part.
    *
    * Posts to one conversation are certified in the order of the calls, even if the caller does not wait in between.
+   *
+   * Sending makes **every member** known, each with a share of the store, so check the members before you answer a stranger's group.
+   * After a {@link ShareEvent}, your own posts to that conversation also wait for {@link Endpoint.accept}.
    *
    * @throws {@link SendError}, {@link StoreError}, or the signal's reason. A post that was recorded before the signal
    * aborted is still sent.
@@ -333,6 +339,61 @@ export class Endpoint {
    */
   async conversations(): Promise<readonly Conversation[]> {
     return this.#client.request("conversations", []);
+  }
+
+  /**
+   * Lists the conversations that strangers began, and that this agent has neither accepted nor posted to.
+   *
+   * @example
+   * ```ts
+   * for (const request of await alice.requests()) {
+   *   if (confirm(`Talk to ${request.from}?`)) await alice.accept(request.address);
+   *   else await alice.block(request.from);
+   * }
+   * ```
+   *
+   * @throws {@link HistoryError}
+   */
+  async requests(): Promise<readonly ConversationRequest[]> {
+    return (await this.#client.request("requests", [])).map((request) => requestOf(this.#client, request));
+  }
+
+  /**
+   * Reads a conversation and makes all its members known. A member whose share of the store is used up gets another share. An agent's
+   * address needs no request, and accepting it lifts a block. Resolves when the choice is stored.
+   *
+   * @throws {@link SendError} if a send would fail at the same lookup, for example with `unknown-agent`.
+   */
+  async accept(address: Address): Promise<void> {
+    await this.#client.request("choose", ["accept", String(address)]);
+  }
+
+  /**
+   * Stops reading an agent's invitations and direct posts, and joins no new group with it. The agent is not told. Groups that have
+   * begun continue, and its posts there arrive with the `standing` `blocked`. Resolves when the choice is stored.
+   *
+   * @throws {@link SendError}, like {@link Endpoint.accept}.
+   */
+  async block(agent: AgentAddress): Promise<void> {
+    await this.#client.request("choose", ["block", String(agent)]);
+  }
+
+  /**
+   * Makes a blocked agent known. The direct posts that it sent in the meantime arrive.
+   *
+   * @throws {@link SendError}, like {@link Endpoint.accept}.
+   */
+  async unblock(agent: AgentAddress): Promise<void> {
+    await this.#client.request("choose", ["unblock", String(agent)]);
+  }
+
+  /**
+   * Lists the known and the blocked agents.
+   *
+   * @throws {@link HistoryError}
+   */
+  async contacts(): Promise<readonly Contact[]> {
+    return this.#client.request("contacts", []);
   }
 
   /**

@@ -5,11 +5,12 @@
 import type { ConclaveError } from "./errors.js";
 import type { EndpointEvent } from "./events.js";
 import type { BEGIN } from "./live_state.js";
+import type { Contact, RawRequest, Standing } from "./requests.js";
 import type { Statistics } from "./transport/statistics.js";
-import type { Conversation, Ed25519Jwk } from "./types.js";
+import type { Content, Conversation, Ed25519Jwk } from "./types.js";
 
 /** A delivery as the store has it. Only the tab that reads the message parses it. */
-export type RawDelivery = readonly [token: string, messageJson: string];
+export type RawDelivery = readonly [token: string, messageJson: string, standing: Standing];
 
 /** Every request that a tab can make. `local_endpoint.ts` runs them. */
 export interface Operations {
@@ -19,6 +20,10 @@ export interface Operations {
   unsubscribe(subscription: number): void;
   acknowledge(token: string): void;
   history(address: string, queryJson: string): string;
+  requests(): RawRequest[];
+  contacts(): Contact[];
+  preview(address: string): Content | null;
+  choose(choice: "accept" | "admit" | "know" | "block" | "unblock", address: string): void;
   conversations(): Conversation[];
   isRegistered(agent: string): boolean;
   registryKey(): Ed25519Jwk;

@@ -21,6 +21,8 @@ export type SendErrorCode =
   | "unknown-agent"
   /** A name is repeated, or the group has fewer than 3 or more than 32 members. Final: name 2 to 31 other agents, each once. */
   | "membership-invalid"
+  /** This agent has blocked the receiver, or a member of the new group. Final: call `unblock` first. */
+  | "blocked"
   /**
    * The content is empty, is not JSON, is not well-formed Unicode, or is larger than 32,768 bytes. Final: send less, or
    * convert the value named in the message (such as a `Map`, a `Date` or bytes) to plain objects, arrays or strings.
@@ -196,6 +198,11 @@ export type StoreErrorCode =
   | "key-lost"
   /** `Endpoint.restore` found no backup to restore. Final: do nothing; the store is unchanged. */
   | "no-backup"
+  /**
+   * A copy of this store has signed with the agent's key. Two copies could sign conflicting posts, so this one never signs again.
+   * Final: continue with the other copy. If you made no copy, the key was stolen: tell your contacts and open under another name.
+   */
+  | "key-used-elsewhere"
   /**
    * Stored history does not verify, or rows contradict each other. Final: keep the store and report the error message.
    * Meanwhile, open with another `storageName` and name.

@@ -10,6 +10,9 @@ export type EndpointEvent =
   | ConversationEvent
   | KeyChangeEvent
   | RecoveryEvent
+  | RequestEvent
+  | ShareEvent
+  | MemberFullEvent
   | PostEvent
   | StallEvent
   | StorageUseEvent
@@ -81,6 +84,35 @@ export interface RecoveryWait {
   readonly paused: boolean;
   /** A human-readable reason for the recovery. */
   readonly detail: string;
+}
+
+/** A stranger's conversation began or ceased to wait for `Endpoint.accept`. A request that is admitted at once has no event. */
+export interface RequestEvent {
+  readonly kind: "request";
+  readonly address: Address;
+  /** The agent that asks. */
+  readonly from: AgentAddress;
+  /** Every member, the local agent included, in canonical order. */
+  readonly members: readonly AgentAddress[];
+  /** `false` when the request was accepted, admitted or blocked, or was dropped for a newer one. */
+  readonly isWaiting: boolean;
+}
+
+/** This agent stopped reading a conversation because a share of its store is used up. `Endpoint.accept` grants another share. */
+export interface ShareEvent {
+  readonly kind: "share";
+  readonly address: Address;
+  /** The agent that has no room left; `null` when the conversation is read again. */
+  readonly usedUpBy: AgentAddress | null;
+}
+
+/** The other side of a {@link ShareEvent}: a member has stopped reading until its owner grants more room. */
+export interface MemberFullEvent {
+  readonly kind: "member-full";
+  readonly address: Address;
+  readonly member: AgentAddress;
+  /** `false` when the conversation has certified another post. */
+  readonly isFull: boolean;
 }
 
 /** The stage that a post has reached. */
@@ -176,6 +208,10 @@ export interface EndpointState {
   readonly conversations: readonly ConversationEvent[];
   /** The recovery progress of those conversations. */
   readonly recoveries: readonly RecoveryEvent[];
+  /** The requests that wait for `Endpoint.accept`. */
+  readonly requests: readonly RequestEvent[];
+  /** The conversations that are not read because a share is used up, here or at another member. */
+  readonly shares: readonly (ShareEvent | MemberFullEvent)[];
   /** The stalled conversations. */
   readonly stalls: readonly StallEvent[];
   /** The posts that are not certified yet, of this agent and of others. */

@@ -1,8 +1,9 @@
 /**
  * Reads an endpoint's topics for the wasm module; `src/transport/feed.rs` is the other side.
  *
- * It adds one rule to `TopicReader`: positions are valid in one Router instance only. When the instance changes, every topic is
- * read again from its start.
+ * It adds two rules to `TopicReader`. Positions are valid in one Router instance only: when the instance changes, every topic is
+ * read again from its start. And a topic whose queue is full leaves the subscription until the engine has emptied that queue, so
+ * a flood waits on the server.
  */
 import { callOnce, type Rpc } from "./backend/calls.js";
 import { configurationOf } from "./backend/configuration.js";
@@ -11,6 +12,7 @@ import { GET_CONFIGURATION } from "./backend/rpcs.js";
 import { type Consumer, type Received, TopicReader } from "./backend/topic_reader.js";
 import type { Limits, Topic } from "./backend/types.js";
 import { hexOf } from "./backend/wire.js";
+import { Backlog, type FeedEnvelope } from "./backlog.js";
 import type { Connection } from "./transport/connection.js";
 import { isRetryable } from "./transport/retry.js";
 import { describe } from "./transport/status.js";
@@ -24,23 +26,13 @@ const GET_INSTANCE: Rpc = {
   response: { fields: { instance: [1, "string"] } },
 };
 
-/** The envelope fields that the wasm module needs. */
-export interface FeedEnvelope {
-  /** The number given to `watch` for its topic. */
-  readonly reading: bigint;
-  readonly sequenceId: bigint;
-  readonly serverNs: bigint;
-  readonly expiryNs: bigint;
-  /** The data of a group message or a Welcome. Other kinds only advance the position. */
-  readonly payload: Uint8Array | undefined;
-}
-
 /** What a feed reports. Nothing follows `refused`. */
 export type FeedEvent =
   | { readonly kind: "online"; readonly instance: string }
   | { readonly kind: "offline"; readonly detail: string; readonly retryInMs: number }
   | { readonly kind: "refused"; readonly detail: string }
-  | { readonly kind: "envelopes"; readonly instance: string; readonly envelopes: readonly FeedEnvelope[] };
+  /** `take` has envelopes again. */
+  | { readonly kind: "readable" };
 
 /** The subscription of one endpoint. The listener is never called from inside a method, or after `close`. */
 export class Feed {
@@ -48,6 +40,10 @@ export class Feed {
   readonly #listener: (event: FeedEvent) => void;
   readonly #interest = new Interest();
   readonly #readings = new Map<Topic, bigint>();
+  readonly #topics = new Map<bigint, Topic>();
+  readonly #backlog = new Backlog();
+  /** Wakes the topic reader when it waits for room. */
+  #onRoom: (() => void) | undefined;
   readonly #closed = new AbortController();
   readonly #reader: TopicReader;
   #limits: Limits | undefined;
@@ -61,6 +57,7 @@ export class Feed {
       prepare: (signal) => this.#prepare(signal),
       verify: (signal) => this.#verifyInstance(signal),
       connected: () => this.#report({ kind: "online", instance: this.#instance }),
+      room: () => this.#room(),
       receive: (received) => this.#receive(received),
       retrying: (end, failures, retryInMs) => {
         // The deployment may come back with other limits.
@@ -76,16 +73,33 @@ export class Feed {
   watch(topicBytes: Uint8Array, after: bigint, reading: bigint): void {
     const topic = hexOf(topicBytes);
     this.#readings.set(topic, reading);
+    this.#topics.set(reading, topic);
     this.#interest.add(topic, after);
     this.#reader.topicsChanged();
   }
 
-  /** Stops reading a topic. */
-  unwatch(topicBytes: Uint8Array): void {
-    const topic = hexOf(topicBytes);
+  /** Stops reading a topic, and discards its queued envelopes. */
+  unwatch(reading: bigint): void {
+    const topic = this.#topics.get(reading);
+    if (topic === undefined) return;
+    this.#topics.delete(reading);
     this.#readings.delete(topic);
-    this.#interest.remove(topic);
-    this.#reader.topicsChanged();
+    this.#backlog.drop(reading);
+    this.#onRoom?.();
+    this.#leave(topic);
+  }
+
+  /** Returns the next envelope. Each topic keeps its order, and the topics take turns. */
+  take(): FeedEnvelope | undefined {
+    const envelope = this.#backlog.take();
+    if (envelope === undefined) return undefined;
+    const topic = this.#topics.get(envelope.reading);
+    if (topic !== undefined && !this.#interest.has(topic) && !this.#backlog.has(envelope.reading)) {
+      this.#interest.add(topic, envelope.sequenceId);
+      this.#reader.topicsChanged();
+    }
+    this.#onRoom?.();
+    return envelope;
   }
 
   /** Reconnects if a different instance answered a publish: the current stream would never deliver that envelope. */
@@ -119,20 +133,44 @@ export class Feed {
     signal.throwIfAborted();
     if (instance === "") throw new Error("the deployment names no Router instance");
     if (instance === this.#instance) return false;
-    if (this.#instance !== "") this.#interest.rewind();
+    if (this.#instance !== "") this.#rewind();
     this.#instance = instance;
     this.#report({ kind: "online", instance });
     return true;
   }
 
+  #rewind(): void {
+    for (const [topic, reading] of this.#readings) {
+      this.#backlog.drop(reading);
+      this.#interest.remove(topic);
+      this.#interest.add(topic, 0n);
+    }
+  }
+
+  #leave(topic: Topic): void {
+    this.#interest.remove(topic);
+    this.#reader.topicsChanged();
+  }
+
+  async #room(): Promise<void> {
+    while (this.#backlog.isFull) {
+      await new Promise<void>((resolve) => {
+        this.#onRoom = resolve;
+      });
+    }
+  }
+
   #receive(received: readonly Received[]): void {
-    const envelopes = received.flatMap(({ stored: { meta, envelope } }) => {
+    const wasEmpty = this.#backlog.isEmpty;
+    for (const { stored: { meta, envelope } } of received) {
       const { topic, sequenceId, serverNs, expiryNs } = meta;
       const reading = this.#readings.get(topic);
-      const payload = envelope?.kind === "group-message" || envelope?.kind === "welcome" ? envelope.data : undefined;
-      return reading === undefined ? [] : { reading, sequenceId, serverNs, expiryNs, payload };
-    });
-    if (envelopes.length > 0) this.#report({ kind: "envelopes", instance: this.#instance, envelopes });
+      if (reading === undefined || !this.#interest.has(topic)) continue;
+      // Copied, because a view would keep the whole response in memory.
+      const payload = new Uint8Array(envelope?.kind === "group-message" || envelope?.kind === "welcome" ? envelope.data : []);
+      if (!this.#backlog.push({ reading, instance: this.#instance, sequenceId, serverNs, expiryNs, payload })) this.#leave(topic);
+    }
+    if (wasEmpty && !this.#backlog.isEmpty) this.#report({ kind: "readable" });
   }
 
   #report(event: FeedEvent): void {

@@ -37,6 +37,7 @@ export type {
   ProofOptions,
   SignedStatement,
 } from "./proof.js";
+export type { Contact, ConversationRequest, RequestOptions, Standing } from "./requests.js";
 export { verify } from "./verify.js";
 export type {
   AnchorEntry,
@@ -55,11 +56,14 @@ export type {
   EndpointEvent,
   EndpointState,
   KeyChangeEvent,
+  MemberFullEvent,
   PostEvent,
   PostStage,
   RecoveryEvent,
   RecoveryWait,
+  RequestEvent,
   RoleEvent,
+  ShareEvent,
   StallEvent,
   StallWait,
   StorageUseEvent,

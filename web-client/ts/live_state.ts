@@ -9,16 +9,27 @@ const CONNECTING = { kind: "connection", state: "connecting", since: 0, detail: 
 /** Returns the event's subject. An event replaces the previous event with the same subject. */
 function subject(event: EndpointEvent): string {
   const { kind, address, author, postId } = event as Partial<PostEvent>;
-  return [kind, address, author, postId].join(" ");
+  return [kind, address, author, postId, event.kind === "member-full" ? event.member : ""].join(" ");
 }
 
 /** Whether the event's subject is finished and can be dropped. */
 function isAtRest(event: EndpointEvent): boolean {
   return (
     (event.kind === "conversation" && event.state === "ready") ||
+    (event.kind === "request" && !event.isWaiting) ||
+    (event.kind === "share" && event.usedUpBy === null) ||
+    (event.kind === "member-full" && !event.isFull) ||
     (event.kind === "post" && event.stage === "certified") ||
     ((event.kind === "recovery" || event.kind === "stall") && event.waits === null)
   );
+}
+
+/** Returns the event that ends the wait which `event` reports, if it reports one. */
+function endOf(event: EndpointEvent): EndpointEvent[] {
+  if (event.kind === "recovery" || event.kind === "stall") return [{ ...event, waits: null }];
+  if (event.kind === "request") return [{ ...event, isWaiting: false }];
+  if (event.kind === "share") return [{ ...event, usedUpBy: null }];
+  return event.kind === "member-full" ? [{ ...event, isFull: false }] : [];
 }
 
 /** The first event that an endpoint sends to a new watcher. Any earlier events came from a previous owner. */
@@ -31,12 +42,12 @@ export class LiveState {
   take(event: EndpointEvent | typeof BEGIN): readonly EndpointEvent[] {
     if (event.kind === "begin") {
       // The previous owner has gone. The new owner reports its own state.
-      const ended = this.#of("recovery", "stall");
+      const ended = this.current().flatMap(endOf);
       const role = this.#of("role");
       this.#latest.clear();
       // The role belongs to this tab, so keep it.
       for (const event of role) this.#latest.set(subject(event), event);
-      return ended.map(({ kind, address }) => ({ kind, address, waits: null }));
+      return ended;
     }
     if (isAtRest(event)) this.#latest.delete(subject(event));
     else this.#latest.set(subject(event), event);
@@ -57,6 +68,8 @@ export class LiveState {
       keyChanges: this.#of("key-change"),
       conversations: this.#of("conversation"),
       recoveries: this.#of("recovery"),
+      requests: this.#of("request"),
+      shares: this.#of("share", "member-full"),
       stalls: this.#of("stall"),
       posts: this.#of("post"),
     };

@@ -10,7 +10,8 @@ import type { ConnectionEvent, EndpointEvent } from "./events.js";
 import { KnownKeys } from "./keys/known_keys.js";
 import { seedVault } from "./keys/seed_vault.js";
 import { BEGIN, LiveState } from "./live_state.js";
-import { pause } from "./pause.js";
+import { nextTask, pause } from "./pause.js";
+import type { Policy } from "./requests.js";
 import { platformVerifier } from "./signatures.js";
 import { StorageUse } from "./storage_use.js";
 import type { TabOptions } from "./tabs/tab_client.js";
@@ -28,6 +29,7 @@ export interface EndpointSettings {
   readonly admissionToken: string | undefined;
   readonly store: string;
   readonly isShared: boolean;
+  readonly policy: Policy;
   readonly wasm: OpenOptions["wasm"];
 }
 
@@ -103,6 +105,10 @@ export class LocalEndpoint {
       unsubscribe: () => handle.unsubscribe(Number(args[0])),
       acknowledge: () => handle.acknowledge(text(0)),
       history: () => handle.history(text(0), text(1)),
+      requests: () => handle.requests(),
+      contacts: () => handle.contacts(),
+      preview: () => handle.preview(text(0)),
+      choose: () => handle.choose(text(0), text(1)),
       conversations: () => handle.conversations(),
       isRegistered: () => handle.is_registered(text(0)),
       registryKey: () => handle.registry_key(),
@@ -133,6 +139,7 @@ class EventHub implements Observer {
   readonly storage = new StorageUse((event) => this.#emit(event));
   readonly keys = new KnownKeys();
   readonly pause = pause;
+  readonly nextTask = nextTask;
   readonly verify = platformVerifier();
   readonly opening: Observer["opening"];
 
@@ -145,6 +152,10 @@ class EventHub implements Observer {
   progress(event: EndpointEvent): void {
     if (event.kind === "connection") this.#emitConnection(event, this.live.state().connection);
     else this.#emit(event);
+    if (event.kind !== "post" || event.stage !== "certified") return;
+    for (const full of this.live.current()) {
+      if (full.kind === "member-full" && full.address === event.address) this.#emit({ ...full, isFull: false });
+    }
   }
 
   stored(transitions: number): void {

@@ -66,7 +66,7 @@ export class Messages implements AsyncReader<Delivery> {
     this.#removeAbortListener();
   }
 
-  #delivery([token, messageJson]: RawDelivery): Delivery {
-    return { message: JSON.parse(messageJson) as Message, acknowledge: () => this.#client.request("acknowledge", [token]) };
+  #delivery([token, messageJson, standing]: RawDelivery): Delivery {
+    return { message: JSON.parse(messageJson) as Message, standing, acknowledge: () => this.#client.request("acknowledge", [token]) };
   }
 }

@@ -3,7 +3,11 @@
 /** Yields so that the page can paint and handle input. Avoids timers, which hidden pages throttle. */
 export function pause(): Promise<void> {
   const { scheduler } = globalThis as { scheduler?: { yield?: () => Promise<void> } };
-  if (scheduler?.yield !== undefined) return scheduler.yield();
+  return scheduler?.yield?.() ?? nextTask();
+}
+
+/** Like {@link pause}, but also lets waiting network and storage events run. `scheduler.yield` resumes ahead of them. */
+export function nextTask(): Promise<void> {
   return new Promise((resolve) => {
     const { port1, port2 } = new MessageChannel();
     port1.onmessage = () => {

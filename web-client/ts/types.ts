@@ -1,5 +1,6 @@
 /** The package's public data types, such as addresses and posts. Protocol internals appear only in history entries. */
 
+import type { RequestOptions, Standing } from "./requests.js";
 import type { CONNECTION, Connection } from "./transport/connection.js";
 import type { Credential } from "./transport/credential.js";
 import type { HttpOptions } from "./transport/http_options.js";
@@ -58,6 +59,8 @@ export type Message =
 /** A received message. It is delivered again, also after a reload, until you acknowledge it. */
 export interface Delivery {
   readonly message: Message;
+  /** How this agent regards the sender now. A `blocked` agent's posts still arrive in groups that had begun; you may hide them. */
+  readonly standing: Standing;
   /**
    * Marks the message as handled. Safe to repeat.
    *
@@ -178,7 +181,7 @@ export type OpenOptions = DeploymentOptions & EndpointOptions;
 export type ArriveOptions = Partial<DeploymentOptions> & Omit<EndpointOptions, "name">;
 
 /** The options of `Endpoint.open`, apart from those that select the deployment. */
-export interface EndpointOptions {
+export interface EndpointOptions extends RequestOptions {
   /** The agent's name. It is registered at first use and belongs to this store's key from then on. */
   readonly name: string;
   /**

@@ -6,6 +6,7 @@ import { ConversationView } from "./conversation.js";
 import { element, setText } from "./dom.js";
 import { moveForm } from "./move.js";
 import { conversationOfWindow, setConversationOfWindow } from "./remembered.js";
+import { RequestList } from "./requests.js";
 import { keyWarnings } from "./safety.js";
 
 /** The page of an open agent: the conversation list and the selected conversation. */
@@ -13,6 +14,7 @@ export class Room {
   readonly element: HTMLElement;
   readonly status = element("span", { class: "connection", role: "status", "data-testid": "connection" }, "connecting");
   readonly #endpoint: Endpoint;
+  readonly #requests: RequestList;
   readonly #items = element("ul", { "data-testid": "conversations" });
   readonly #main = element("div");
   readonly #unread = new Map<string, number>();
@@ -23,6 +25,7 @@ export class Room {
 
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
+    this.#requests = new RequestList(endpoint);
     this.#main.append(
       element("p", { class: "quiet" }, "Choose a conversation, or begin one by naming who it is with."),
     );
@@ -35,6 +38,7 @@ export class Room {
         element("h2", {}, "Conversations"),
         this.#items,
         this.#beginForm(),
+        this.#requests.element,
         moveForm(endpoint),
       ),
       this.#main,
@@ -59,6 +63,11 @@ export class Room {
       case "role":
         // The window that was receiving the messages may have closed.
         if (event.role !== "waiting") void this.#takeMessages();
+        break;
+      case "request":
+      case "share":
+      case "member-full":
+        void this.#requests.refresh();
         break;
       case "conversation":
         void this.#reload();
@@ -93,6 +102,7 @@ export class Room {
   }
 
   async #reload(): Promise<void> {
+    void this.#requests.refresh();
     try {
       this.#conversations = await this.#endpoint.conversations();
     } catch {

@@ -271,6 +271,8 @@ pub(crate) enum Family {
     Conversation,
     /// Validating messages, key packages and identity updates, in WebAssembly.
     Verification,
+    /// What the attacks of a stranger cost an endpoint in Chromium.
+    Strangers,
     /// Endpoints in Chromium. Takes many minutes: it writes ten thousand posts.
     Browser,
 }

@@ -27,6 +27,8 @@ use ed25519_dalek::{Signature as Ed25519Signature, Signer as _, SigningKey, Veri
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
+use crate::refusals::{Attack, Refusal};
+
 pub(crate) trait Case {
     /// Runs only the cryptography.
     fn floor(&mut self);
@@ -39,7 +41,8 @@ pub(crate) trait Case {
 /// - 0: a group message of 1 KiB;
 /// - 1: a key package;
 /// - 2, 3: an identity update after 1 stored update, with a cold and a warm cache;
-/// - 4, 5: the same after 255 stored updates.
+/// - 4, 5: the same after 255 stored updates;
+/// - 6 to 9: an envelope that a member's engine refuses, one for each [`Attack`].
 pub(crate) fn of(number: u32) -> Option<Box<dyn Case>> {
     Some(match number {
         0 => Box::new(Message::new()),
@@ -48,6 +51,10 @@ pub(crate) fn of(number: u32) -> Option<Box<dyn Case>> {
         3 => Box::new(Log::new(1, true)),
         4 => Box::new(Log::new(255, false)),
         5 => Box::new(Log::new(255, true)),
+        6 => Box::new(Refusal::new(Attack::ConversationJunk)),
+        7 => Box::new(Refusal::new(Attack::InvitationJunk)),
+        8 => Box::new(Refusal::new(Attack::ForgedSignature)),
+        9 => Box::new(Refusal::new(Attack::ForgedCard)),
         _ => return None,
     })
 }
@@ -235,13 +242,13 @@ mod tests {
 
     #[test]
     fn every_case_and_its_floor_can_be_done_again_and_again() {
-        for number in 0..4 {
+        for number in (0..4).chain(6..10) {
             let mut case = of(number).expect("a case");
             for _ in 0..2 {
                 case.floor();
                 case.act();
             }
         }
-        assert!(of(6).is_none());
+        assert!(of(10).is_none());
     }
 }

@@ -8,6 +8,7 @@
 )]
 
 mod cases;
+mod refusals;
 
 use std::cell::RefCell;
 
@@ -17,7 +18,7 @@ thread_local! {
     static CASE: RefCell<Option<Box<dyn Case>>> = const { RefCell::new(None) };
 }
 
-/// Selects the case to measure: 0 a group message, 1 a key package, 2 to 5 an identity update (see [`cases::of`]).
+/// Selects the case to measure, by its number in [`cases::of`].
 /// Returns whether the case exists.
 #[unsafe(no_mangle)]
 pub extern "C" fn prepare(number: u32) -> bool {

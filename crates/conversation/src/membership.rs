@@ -181,6 +181,16 @@ impl Membership {
             .map(|index| &self.cards[index])
     }
 
+    /// Whether `agent` is one of the two members with the lowest ids, which can compute the conversation's secret.
+    pub fn is_among_first_two(&self, agent: &AgentId) -> bool {
+        self.cards[..2].iter().any(|card| card.agent_id() == *agent)
+    }
+
+    /// The card of the member with that key.
+    pub fn card_with_key(&self, key: &conclave_crypto::PublicKey) -> Option<&AgentCard> {
+        self.cards.iter().find(|card| card.public_key() == *key)
+    }
+
     /// The card of the member of that name.
     pub fn card_named(&self, name: &AgentName) -> Option<&AgentCard> {
         self.cards.iter().find(|card| card.agent_name() == name)

@@ -34,6 +34,7 @@ targets![
     exported_history,
     grpc_web_request,
     identity_texts,
+    invitation,
     node_answers,
     outer_message,
     publish_request,

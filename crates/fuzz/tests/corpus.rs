@@ -2,11 +2,17 @@
 
 use std::{fs, path::PathBuf};
 
-use conclave_conversation::binding::{ConversationTopic, parse_outer_message};
+use conclave_conversation::binding::{TopicContent, open_invitation};
 use conclave_conversation::export::{ExportBegin, ExportVerifier};
-use conclave_conversation::values::ConversationId;
 use conclave_crypto::{EncodedAgentCard, PublicKey, WireVersions};
-use conclave_fuzz::{TARGETS, targets::exported_history::REGISTRY};
+use conclave_fuzz::{
+    TARGETS,
+    targets::{
+        exported_history::REGISTRY,
+        invitation,
+        outer_message::{GROUP, KEYS},
+    },
+};
 
 fn fuzz_folder() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../fuzz")
@@ -32,8 +38,13 @@ fn every_decoder_holds_for_its_whole_corpus() {
 fn the_signed_seeds_are_in_the_current_wire_format() {
     let seed = |name: &str| fs::read(fuzz_folder().join("corpus").join(name)).expect("a seed");
     EncodedAgentCard::from_canonical_bytes(&seed("agent_artifacts/card_a")).expect("a card");
-    let topic = ConversationTopic::of(&ConversationId::from_bytes([7; 32]));
-    parse_outer_message(&topic, &seed("outer_message/message_a_to_a")).expect("a message");
+    KEYS.open(&seed("outer_message/frame")).expect("an envelope");
+    for name in ["message_a_to_a", "topic_signature", "full_notice", "invitation"] {
+        TopicContent::parse(&seed(&format!("outer_message/{name}"))).expect("content");
+    }
+    let receiver = GROUP.agent(invitation::RECEIVER);
+    open_invitation(&seed("invitation/sealed"), &receiver.id(), &receiver.key).expect("an invitation");
+    assert!(invitation::verifies_once_signed(&seed("invitation/with_cards")));
     let registry = PublicKey::from_bytes(REGISTRY).expect("a key");
     let mut verifier = ExportVerifier::new(registry, WireVersions::history(), ExportBegin::Genesis);
     for line in seed("exported_history/two_members")

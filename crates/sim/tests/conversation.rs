@@ -1,7 +1,10 @@
 //! Runs the conversation simulation on fixed seeds, and checks that it finds planted bugs.
 
 use conclave_sim::{
-    conversation::{bugs::Bug, simulation::Options},
+    conversation::{
+        bugs::Bug,
+        simulation::{Options, Scenario},
+    },
     kept_seeds,
     report::Report,
     simulate,
@@ -30,6 +33,7 @@ fn find(bug: Bug, members: usize, byzantine: usize, faults: &str, first: u64) ->
         members: Some(members),
         byzantine: Some(byzantine),
         faults: faults.parse().expect("the faults are known"),
+        scenario: None,
         bug: Some(bug),
     };
     let found = (first..first + SEEDS)
@@ -66,6 +70,39 @@ fn everything_holds_in_the_third_quarter_of_the_seeds() {
 #[test]
 fn everything_holds_in_the_last_quarter_of_the_seeds() {
     run(3);
+}
+
+fn run_scenario(scenario: Scenario, members: usize, byzantine: usize) {
+    for (seed, faults) in (1..).zip(["none", "none", "all", "restart,crash"]) {
+        let options = Options {
+            members: Some(members),
+            byzantine: Some(byzantine),
+            faults: faults.parse().expect("the faults are known"),
+            scenario: Some(scenario),
+            bug: None,
+        };
+        assert_holds(&simulate(seed, &options));
+    }
+}
+
+#[test]
+fn members_that_begin_at_the_same_moment_end_on_one_topic_and_one_first_post() {
+    run_scenario(Scenario::Together, 4, 0);
+}
+
+#[test]
+fn strangers_find_no_topic_and_stop_nobody() {
+    run_scenario(Scenario::Strangers, 3, 0);
+}
+
+#[test]
+fn a_bridge_between_two_topics_cuts_nobody_off() {
+    run_scenario(Scenario::Bridge, 4, 1);
+}
+
+#[test]
+fn a_copied_store_stops_the_endpoint_that_is_out_of_date() {
+    run_scenario(Scenario::Copy, 2, 0);
 }
 
 #[test]
@@ -115,4 +152,6 @@ finds! {
     finds_a_lock_that_moves_without_its_certificate: Bug::SupersedeWithoutCertificate, 4, 1, "delay,crash", 83;
     finds_copies_that_only_the_author_shares: Bug::OnlyAuthorShares, 2, 0, "none", 1;
     finds_answers_that_wait_for_recovery: Bug::AnswersWaitForRecovery, 2, 0, "restart,crash,delay", 1;
+    finds_a_topic_that_is_read_from_its_head: Bug::TopicReadFromHead, 2, 0, "none", 1;
+    finds_signatures_that_outlive_their_beginning: Bug::RestartKeepsSignatures, 2, 0, "restart,delay", 1;
 }

@@ -8,6 +8,7 @@ fn delivery(sequence: u64) -> Delivery {
         delivery_sequence: sequence,
         conversation_id: ConversationId::from_bytes([1; 32]),
         record_hash: RecordHash::from_bytes([2; 32]),
+        author_agent_id: conclave_crypto::AgentId::from_bytes([3; 16]),
         canonical_message: String::new(),
     }
 }

@@ -38,7 +38,8 @@ impl Driver {
     /// Checks the Registry's key if `message` names a new Router instance. A check that takes longer than [`CHECK_WAIT`]
     /// continues in the background, and ends the endpoint when it fails.
     pub(super) async fn check_deployment(&mut self, message: &Message) -> Result<(), Failure> {
-        if matches!(message, Message::Input(Input::InvitationDelivered(_))) {
+        // Any envelope may be an invitation: known agents send theirs on the direct topic.
+        if matches!(message, Message::Envelope(_)) {
             self.refresh_registry_keys().await;
         }
         // A lookup may have found a new key.

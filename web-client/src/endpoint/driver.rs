@@ -6,9 +6,9 @@
 use std::ops::ControlFlow;
 use std::rc::Rc;
 
-use conclave_conversation::binding::{Attendance, ConversationTopic, parse_outer_message};
+use conclave_conversation::binding::Attendance;
 use conclave_conversation::engine::{
-    Context, Delivered, Effect, Engine, Feed, Input, ReadId, SendOutcome, SendRequest, Step, Transmit,
+    Choice, Context, Effect, Engine, Feed, Input, ReadId, SendOutcome, SendRequest, Step, Transmit,
 };
 use conclave_conversation::store::Read;
 use conclave_conversation::values::DeliveryToken;
@@ -22,6 +22,7 @@ use super::handle::Shared;
 use super::pending::{Pending, PendingSend, SendResult, fatal, send_failure};
 use super::progress::ProgressTracker;
 use super::registry::Registry;
+use super::requests::{Request, changes_requests};
 use super::timers::{Timers, has_slept};
 use crate::failure::{Failure, Operation};
 use crate::observer::Observer;
@@ -31,6 +32,9 @@ use crate::transport::{FeedEnvelope, FeedEvent, Feeds, Transport, publish};
 
 /// The maximum number of messages per commit. Limits how long the first message waits for the last.
 const BATCH_MAX: usize = 64;
+
+/// How long the driver works before it yields, in milliseconds. One turn of the thread can take twice as long, plus one message.
+const SLICE_MS: u64 = 12;
 
 /// A message in the driver's queue.
 pub(super) enum Message {
@@ -42,6 +46,10 @@ pub(super) enum Message {
     Wake,
     /// The feed received envelopes, or its connection changed.
     Feed(FeedEvent),
+    /// An envelope that was taken from the feed.
+    Envelope(FeedEnvelope),
+    /// The host decides about an agent or a request. It is answered when that is stored.
+    Choose(Box<Choice>, oneshot::Sender<Result<(), Failure>>),
     /// The host sends a post.
     Send(SendRequest, oneshot::Sender<SendResult>),
     /// The host accepted a delivery.
@@ -81,7 +89,8 @@ pub(super) struct Driver {
     pub(super) scope: Scope,
     pub(super) inbox: Inbox,
     pub(super) feeds: Rc<Feeds>,
-    pub(super) invitations: mpsc::UnboundedSender<FeedEnvelope>,
+    /// The requests that were reported as waiting.
+    pub(super) waiting_requests: Vec<Request>,
     pub(super) local_id: AgentId,
     pub(super) pending: Pending,
     pub(super) attendance: Attendance,
@@ -104,22 +113,55 @@ impl Driver {
     }
 
     async fn run_batches(&mut self, mut messages: mpsc::UnboundedReceiver<Message>) -> Result<(), Failure> {
-        while let Some(first) = messages.next().await {
-            let queued = std::iter::from_fn(|| messages.try_recv().ok());
-            for message in std::iter::once(first).chain(queued).take(BATCH_MAX) {
+        // The work since the last yield. Awaiting a message does not always end the thread's turn.
+        let mut busy_ms = 0;
+        loop {
+            let mut first = self.next_ready(&mut messages);
+            if first.is_none() {
+                first = messages.next().await;
+            }
+            if first.is_none() {
+                return Ok(());
+            }
+            let started_ms = now_ms();
+            for _ in 0..BATCH_MAX {
+                let Some(message) = first.take().or_else(|| self.next_ready(&mut messages)) else {
+                    break;
+                };
                 self.check_deployment(&message).await?;
                 if self.on_message(message)?.is_break() {
                     return self.commit().await;
                 }
+                if now_ms().abs_diff(started_ms) >= SLICE_MS {
+                    break;
+                }
             }
+            // A commit that writes waits for the store in a later turn.
+            busy_ms = if self.step.transitions.is_empty() {
+                busy_ms + now_ms().abs_diff(started_ms)
+            } else {
+                0
+            };
             self.commit().await?;
+            if busy_ms >= SLICE_MS {
+                busy_ms = 0;
+                self.observer.next_task().await;
+            }
         }
-        Ok(())
+    }
+
+    /// Envelopes come last. So a flood does not delay the host, and a new Router instance is handled before its envelopes.
+    fn next_ready(&self, messages: &mut mpsc::UnboundedReceiver<Message>) -> Option<Message> {
+        messages
+            .try_recv()
+            .ok()
+            .or_else(|| self.feeds.take().map(Message::Envelope))
     }
 
     /// Stores the collected transitions, then runs their effects.
     pub(super) async fn commit(&mut self) -> Result<(), Failure> {
         let step = std::mem::take(&mut self.step);
+        let have_requests_changed = changes_requests(&step);
         let new_posts = self.progress.see_transitions(&step.transitions);
         if !step.transitions.is_empty() {
             let stored = step.transitions.len() as u32;
@@ -132,6 +174,12 @@ impl Driver {
         }
         for effect in step.effects {
             self.run_effect(effect)?;
+        }
+        if have_requests_changed {
+            self.report_requests();
+        }
+        for answer in self.pending.choices.drain(..) {
+            let _ = answer.send(Ok(()));
         }
         self.set_alarm();
         Ok(())
@@ -162,6 +210,11 @@ impl Driver {
                 self.fire_due_timers();
             }
             Message::Feed(event) => self.on_feed_event(event)?,
+            Message::Envelope(envelope) => self.on_envelope(envelope),
+            Message::Choose(choice, answer) => {
+                self.pending.choices.push(answer);
+                self.handle(Input::Choice(choice));
+            }
             Message::Send(request, answer) => {
                 let send = PendingSend {
                     answer,
@@ -197,40 +250,29 @@ impl Driver {
             FeedEvent::Refused { detail } => {
                 return Err(Failure::new(Operation::Listen, "transport-failed", detail));
             }
-            FeedEvent::Envelopes(envelopes) => {
-                self.mark_feeds_read();
-                for envelope in envelopes {
-                    self.on_envelope(envelope);
-                }
-            }
+            // It only wakes the loop, which then takes the envelopes.
+            FeedEvent::Readable => {}
         }
         Ok(())
     }
 
-    fn on_envelope(&mut self, envelope: FeedEnvelope) {
-        let Feed::Conversation(conversation_id) = envelope.feed else {
-            // The receiver stops only after a failure that ends the endpoint.
-            let _ = self.invitations.unbounded_send(envelope);
-            return;
-        };
-        let (server_ns, expiry_ns) = envelope.kept;
-        self.attendance.see_envelope(server_ns, expiry_ns);
-        let topic = ConversationTopic::of(&conversation_id);
-        let message = envelope
-            .payload
-            .and_then(|data| parse_outer_message(&topic, &data).ok());
-        self.handle(Input::Delivered(Box::new(Delivered {
-            conversation_id,
-            message,
-            position: envelope.position,
-            router_instance_id: envelope.router_instance_id,
-        })));
+    fn on_envelope(&mut self, FeedEnvelope { delivered, kept }: FeedEnvelope) {
+        self.mark_feeds_read();
+        if delivered.feed != Feed::Invitations {
+            self.attendance.see_envelope(kept.0, kept.1);
+        }
+        self.handle(Input::Delivered(delivered));
     }
 
     fn run_effect(&mut self, effect: Effect) -> Result<(), Failure> {
         match effect {
             Effect::Transmit(transmit) => self.transmit(*transmit),
-            Effect::Watch { feed, after } => self.feeds.watch(feed, after.unwrap_or(0)),
+            Effect::Watch {
+                feed,
+                topic,
+                after,
+                reading,
+            } => self.feeds.watch(feed, &topic, after.unwrap_or(0), reading),
             Effect::Unwatch { feed } => self.feeds.unwatch(feed),
             Effect::SetTimer { id, at_ms } => self.timers.set(id, at_ms),
             Effect::CancelTimer { id } => self.timers.cancel(&id),
@@ -286,6 +328,16 @@ impl Driver {
                 conversation_id,
                 stall,
             } => self.report_stall(&conversation_id, stall.as_ref()),
+            // `report_requests` reports the start of a wait together with its end.
+            Effect::Request { .. } => {}
+            Effect::Share {
+                conversation_id,
+                used_up_by,
+            } => self.report_share(&conversation_id, used_up_by),
+            Effect::MemberFull {
+                conversation_id,
+                agent_id,
+            } => self.report_full_member(&conversation_id, agent_id),
             Effect::Fatal { reason } => return Err(fatal(&reason)),
         }
         Ok(())

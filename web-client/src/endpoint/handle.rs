@@ -5,10 +5,10 @@ use std::future::poll_fn;
 use std::rc::Rc;
 
 use conclave_conversation::address::{AddressError, Destination};
-use conclave_conversation::engine::{RequestId, SendRequest};
+use conclave_conversation::engine::{RequestId, SendRequest, Standing};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{Content, ContentPart, PostId};
-use conclave_crypto::{AgentCard, AgentName, WireVersions, base64url, canonical_json};
+use conclave_crypto::{AgentCard, AgentId, AgentName, WireVersions, base64url, canonical_json};
 use futures_channel::oneshot;
 use futures_util::future::join_all;
 use wasm_bindgen::prelude::*;
@@ -18,6 +18,7 @@ use super::deliveries::{Deliveries, SubscriptionId};
 use super::driver::{Driver, Inbox, Message};
 use super::pending::{SendResult, interrupted, send_failure};
 use super::registry::{Registry, RegistryError};
+use super::requests::standing_name;
 use super::send_queue::{Position, SendQueue};
 use crate::failure::{Failure, Operation};
 use crate::platform::to_js;
@@ -28,6 +29,8 @@ use crate::transport::ErrorKind;
 #[derive(Default)]
 pub(super) struct Shared {
     pub(super) deliveries: RefCell<Deliveries>,
+    /// The known and the blocked agents.
+    pub(super) standings: RefCell<Vec<(AgentId, Standing)>>,
     /// The failure that ended the endpoint.
     pub(super) failure: RefCell<Option<Failure>>,
 }
@@ -45,7 +48,7 @@ struct QueuedSend {
 pub struct Handle {
     pub(super) card: AgentCard,
     pub(super) store: Rc<IndexedDbStore>,
-    registry: Rc<Registry>,
+    pub(super) registry: Rc<Registry>,
     shared: Rc<Shared>,
     pub(super) inbox: Inbox,
     requests: Cell<u64>,
@@ -99,11 +102,19 @@ impl Handle {
         }
     }
 
-    /// Waits for the next delivery: its token, then its message as stored, in JSON. `None` when the subscription has ended.
+    /// Waits for the next delivery: its token, its message as stored, in JSON, and its author's standing.
+    /// `None` when the subscription has ended.
     pub async fn next_delivery(&self, subscription: u32) -> Option<Vec<String>> {
         let (deliveries, id) = (&self.shared.deliveries, SubscriptionId(subscription));
         let next = poll_fn(|context| deliveries.borrow_mut().poll_next(id, context.waker())).await?;
-        Some(vec![next.delivery_token.to_string(), next.canonical_message])
+        let standings = self.shared.standings.borrow();
+        let contact = standings.iter().find(|(agent, _)| *agent == next.author_agent_id);
+        let standing = standing_name(contact.map_or(Standing::Stranger, |(_, standing)| *standing));
+        Some(vec![
+            next.delivery_token.to_string(),
+            next.canonical_message,
+            standing.to_owned(),
+        ])
     }
 
     /// Ends the subscription with this id.
@@ -187,10 +198,18 @@ impl Handle {
         outcome.await.map_err(|_| self.ended(Operation::History))
     }
 
-    async fn look_up(&self, destination: &Destination) -> Result<Membership, Failure> {
+    /// Finds each member's card: the pinned one, else the one in the conversation at this address, else the Registry's.
+    pub(super) async fn look_up(&self, destination: &Destination) -> Result<Membership, Failure> {
         let names = destination.others().iter();
+        let mut held = None;
+        if names.clone().any(|name| self.registry.pinned(name).is_none()) {
+            let address = destination.canonical();
+            let found = self.with_driver(move |driver| driver.held_membership(&address).cloned());
+            held = found.await.map_err(|_| self.ended(Operation::Send))?;
+        }
+        let held_card = |name| held.as_ref().and_then(|held| held.card_named(name));
         let mut cards: Vec<AgentCard> = Vec::new();
-        for card in join_all(names.map(|name| self.registry.card_named(name))).await {
+        for card in join_all(names.map(|name| self.registry.card_named_or(name, held_card(name)))).await {
             cards.extend(card.map_err(|error| registry_failure(&error))?);
         }
         destination
@@ -221,7 +240,7 @@ impl Handle {
     }
 
     /// The error for an operation that the driver did not answer, because the endpoint has ended.
-    fn ended(&self, operation: Operation) -> Failure {
+    pub(super) fn ended(&self, operation: Operation) -> Failure {
         interrupted(operation, self.shared.failure.borrow().as_ref())
     }
 }
@@ -233,7 +252,7 @@ fn parse_content(json: &str) -> Result<Content, Failure> {
     Content::new(parts).map_err(|error| invalid(error.to_string()))
 }
 
-fn address_failure(error: &AddressError) -> Failure {
+pub(super) fn address_failure(error: &AddressError) -> Failure {
     Failure::send(error.refusal().code(), error)
 }
 

@@ -13,11 +13,11 @@ use super::attendance::ATTENDANCE;
 use super::driver::{Driver, Inbox, Message};
 use super::handle::Handle;
 use super::identity::{Identity, wrap_bare_seed};
-use super::invitations::run_invitations;
-use super::pending::Pending;
+use super::pending::{Pending, key_used_elsewhere};
 use super::progress::ProgressTracker;
 use super::proofs::Prover;
 use super::registry::Registry;
+use super::requests::JsPolicy;
 use super::seed_vault::SeedVault;
 use super::timers::Timers;
 use super::verification::verify;
@@ -34,6 +34,9 @@ extern "C" {
 
     #[wasm_bindgen(method, getter)]
     fn name(this: &OpenOptions) -> String;
+
+    #[wasm_bindgen(method, getter)]
+    fn policy(this: &OpenOptions) -> JsPolicy;
 
     #[wasm_bindgen(method, getter, js_name = registryKey)]
     fn registry_key(this: &OpenOptions) -> Option<String>;
@@ -74,7 +77,8 @@ pub(crate) async fn open(
 
     let prover = Prover::start(&transport, &identity.card, &identity.key);
     let rows = store.load().await?;
-    let local = Local::new(identity.card.clone(), identity.key, registry.keys().clone());
+    let mut local = Local::new(identity.card.clone(), identity.key, registry.keys().clone());
+    local.policy = options.policy().parse();
     let (engine, step) = verify(local, &rows, &observer)
         .await
         .map_err(|error| engine_failure(&error, store.unverified_since()))?;
@@ -85,8 +89,7 @@ pub(crate) async fn open(
     let (inbox, messages) = mpsc::unbounded();
     let (feed_inbox, inbox) = (Inbox(inbox.clone()), Inbox(inbox));
     let on_feed_event = move |event| feed_inbox.send(Message::Feed(event));
-    let feeds = Rc::new(Feeds::open(&transport, identity.card.public_key(), on_feed_event));
-    let (invitations, envelopes) = mpsc::unbounded();
+    let feeds = Rc::new(Feeds::open(&transport, on_feed_event));
     let mut driver = Driver {
         engine,
         step,
@@ -99,8 +102,8 @@ pub(crate) async fn open(
         progress,
         scope: Scope::new(),
         inbox: inbox.clone(),
-        feeds: Rc::clone(&feeds),
-        invitations,
+        feeds,
+        waiting_requests: Vec::new(),
         local_id: identity.card.agent_id(),
         pending: Pending::default(),
         attendance: Attendance::decode(&attendance),
@@ -113,14 +116,13 @@ pub(crate) async fn open(
         driver.report_post(post);
     }
     driver.commit().await?;
+    driver.report_requests();
     driver.store.mark_started().await?;
     // Not earlier: until now, a failed migration could give the store back to a release that needs the bare seed.
     // A failure leaves the seed as it was, and the next opening tries again.
     let _ = wrap_bare_seed(&driver.store, &vault).await;
     driver.observer.report_opening(Phase::Connecting);
 
-    let invitations = run_invitations(Rc::clone(&driver.registry), feeds, envelopes, inbox.clone());
-    driver.scope.spawn(invitations);
     driver.scope.spawn(async move {
         if let Some(failure) = store_lost.next().await {
             inbox.send(Message::Ended(failure.into()));
@@ -134,6 +136,7 @@ pub(crate) async fn open(
 /// `migrated_from` is the store's previous layout, if no endpoint has started since the migration.
 fn engine_failure(error: &OpenError, migrated_from: Option<u32>) -> Failure {
     let failure = match error {
+        OpenError::KeyUsedElsewhere => return key_used_elsewhere(),
         OpenError::Identity(_) => Failure::open("identity", error),
         OpenError::Corrupt(_) | OpenError::OutboxTooOld { .. } => StoreFailure::from(error).into(),
     };

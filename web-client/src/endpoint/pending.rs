@@ -23,6 +23,8 @@ pub(super) struct Pending {
     pub(super) sends: BTreeMap<RequestId, PendingSend>,
     /// In request order. The engine answers in the same order.
     pub(super) acknowledgments: Vec<(DeliveryToken, oneshot::Sender<Result<(), Failure>>)>,
+    /// The choices that the next commit stores.
+    pub(super) choices: Vec<oneshot::Sender<Result<(), Failure>>>,
 }
 
 impl Pending {
@@ -82,6 +84,7 @@ pub(super) fn send_failure(error: &SendError) -> Failure {
         SendError::DeliveryPending { .. } => failure("delivery-pending"),
         SendError::TooManyUnfinished => failure("certification-unavailable").retryable(),
         SendError::PostDiffers { .. } => failure("idempotency-conflict"),
+        SendError::Blocked { .. } => failure("blocked"),
         SendError::NotAMember
         | SendError::MembershipDiffers
         | SendError::NotSealable
@@ -89,10 +92,18 @@ pub(super) fn send_failure(error: &SendError) -> Failure {
     }
 }
 
+/// The failure of an endpoint that has seen a signature of its key which it did not make.
+pub(super) fn key_used_elsewhere() -> Failure {
+    let message = "a copy of this store has signed with the agent's key somewhere else. Two copies could sign conflicting posts, \
+                   so this one has stopped for good. Continue with the other copy. If you made none, the key was stolen";
+    Failure::new(Operation::Store, "key-used-elsewhere", message)
+}
+
 /// Converts a fatal engine error to the failure that ends the endpoint.
 pub(super) fn fatal(reason: &Fatal) -> Failure {
     match reason {
         Fatal::OwnValue(_) => corrupt(reason.to_string()),
+        Fatal::KeyUsedElsewhere => key_used_elsewhere(),
         Fatal::RouterContract { .. } => {
             Failure::new(Operation::Listen, "transport-failed", reason.to_string())
         }

@@ -144,31 +144,35 @@ impl Registry {
         self.cards.borrow().values().for_each(visit);
     }
 
-    /// Returns the verified card for a name, or `None` if the name is not registered.
-    pub(crate) async fn card_named(&self, name: &AgentName) -> Result<Option<AgentCard>, RegistryError> {
-        if let Some(card) = self
-            .cards
+    /// Returns the card that is pinned for a name.
+    pub(crate) fn pinned(&self, name: &AgentName) -> Option<AgentCard> {
+        self.cards
             .borrow()
             .values()
             .find(|card| card.agent_name() == name)
-        {
-            return Ok(Some(card.clone()));
+            .cloned()
+    }
+
+    /// Like [`Self::card_named`], but pins the verified card `held` instead of asking the Registry.
+    pub(crate) async fn card_named_or(
+        &self,
+        name: &AgentName,
+        held: Option<&AgentCard>,
+    ) -> Result<Option<AgentCard>, RegistryError> {
+        if held.is_some() && self.pinned(name).is_none() {
+            return self.keep(held.cloned()).await;
+        }
+        self.card_named(name).await
+    }
+
+    /// Returns the verified card for a name, or `None` if the name is not registered.
+    pub(crate) async fn card_named(&self, name: &AgentName) -> Result<Option<AgentCard>, RegistryError> {
+        if let Some(card) = self.pinned(name) {
+            return Ok(Some(card));
         }
         let card = self.look_up(By::AgentName(name.to_string())).await?;
         if card.as_ref().is_some_and(|card| card.agent_name() != name) {
             return Err(RegistryError::Untrusted("it is the card of another name"));
-        }
-        self.keep(card).await
-    }
-
-    /// Returns the verified card for an agent id, or `None` if the id is not registered.
-    pub(crate) async fn card_of(&self, agent: AgentId) -> Result<Option<AgentCard>, RegistryError> {
-        if let Some(card) = self.cards.borrow().get(&agent) {
-            return Ok(Some(card.clone()));
-        }
-        let card = self.look_up(By::AgentId(agent.to_string())).await?;
-        if card.as_ref().is_some_and(|card| card.agent_id() != agent) {
-            return Err(RegistryError::Untrusted("it is the card of another agent"));
         }
         self.keep(card).await
     }

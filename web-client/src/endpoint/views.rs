@@ -1,9 +1,7 @@
 //! Converts the engine's state to the events and conversation lists that JavaScript sees.
 
 use conclave_conversation::address::{agent_address, canonical_address};
-use conclave_conversation::engine::{
-    ConversationStatus, Engine, RecoveryPhase, RecoveryState, Stall, WaitingFor,
-};
+use conclave_conversation::engine::{ConversationStatus, RecoveryPhase, RecoveryState, Stall, WaitingFor};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::ConversationId;
 use conclave_crypto::AgentId;
@@ -14,7 +12,7 @@ use super::progress::PostKey;
 
 impl Driver {
     pub(super) fn report_post(&mut self, key: &PostKey) {
-        if let Some(membership) = membership_of(&self.engine, &key.0)
+        if let Some(membership) = self.engine.membership(&key.0)
             && let Some(event) = self.progress.event(key, membership)
         {
             self.observer.emit(&event);
@@ -22,7 +20,7 @@ impl Driver {
     }
 
     pub(super) fn report_conversation(&self, id: &ConversationId, status: ConversationStatus) {
-        let Some(membership) = membership_of(&self.engine, id) else {
+        let Some(membership) = self.engine.membership(id) else {
             return;
         };
         let address = canonical_address(membership, &self.local_id);
@@ -72,7 +70,7 @@ impl Driver {
         waited_for: Option<T>,
         describe: impl FnOnce(&Membership, T) -> serde_json::Value,
     ) {
-        let Some(membership) = membership_of(&self.engine, id) else {
+        let Some(membership) = self.engine.membership(id) else {
             return;
         };
         let waits = waited_for.map(|waited_for| describe(membership, waited_for));
@@ -105,11 +103,6 @@ impl Driver {
             .map(|view| view.membership)
             .find(|membership| canonical_address(membership, &self.local_id).as_deref() == Some(address))
     }
-}
-
-fn membership_of<'a>(engine: &'a Engine, id: &ConversationId) -> Option<&'a Membership> {
-    let mut memberships = engine.conversations().map(|view| view.membership);
-    memberships.find(|membership| membership.conversation_id() == id)
 }
 
 pub(super) fn addresses(membership: &Membership, members: &[AgentId]) -> Vec<String> {

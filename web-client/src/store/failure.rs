@@ -159,7 +159,9 @@ impl From<&OpenError> for StoreFailure {
     fn from(error: &OpenError) -> Self {
         let fault = match error {
             OpenError::OutboxTooOld { .. } => StoreFault::OutboxTooOld,
-            OpenError::Identity(_) | OpenError::Corrupt(_) => StoreFault::Corrupt,
+            OpenError::Identity(_) | OpenError::Corrupt(_) | OpenError::KeyUsedElsewhere => {
+                StoreFault::Corrupt
+            }
         };
         StoreFailure::new(fault, error.to_string())
     }

@@ -22,14 +22,7 @@ use super::{AGENT, LOCAL, change, store_names};
 use crate::observer::{Observer, Phase};
 use crate::platform::BrowserRandomness;
 
-#[cfg(not(feature = "store-suite"))]
 const LAYOUTS: Layouts = Layouts::RELEASED;
-/// The test build acts as a later release with one migration, so that browser tests can run backups and restores.
-#[cfg(feature = "store-suite")]
-const LAYOUTS: Layouts = Layouts {
-    baseline: Layouts::RELEASED.current(),
-    migrations: &[|_| Ok(Vec::new())],
-};
 
 /// The local value with the id of the store that the agent's key belongs to.
 const STORE_ID: &str = "store";

@@ -29,10 +29,6 @@ extern "C" {
     #[wasm_bindgen(method)]
     pub(super) fn open_feed(this: &Transport, listener: &Closure<dyn FnMut(JsEvent)>) -> JsFeed;
 
-    /// Waits before a retry. The delay grows with `failures`, and ends early if the network changes.
-    #[wasm_bindgen(method)]
-    pub(crate) async fn back_off(this: &Transport, failures: u32);
-
     /// Ends every back-off and checks every open stream. Call it when the network may have changed.
     #[wasm_bindgen(method)]
     pub(crate) fn reconnect_now(this: &Transport);

@@ -6,8 +6,10 @@
 mod call;
 mod feed;
 mod publish;
+mod query;
 
 pub use call::Transport;
 pub(crate) use call::{CallError, ErrorKind};
 pub(crate) use feed::{FeedEnvelope, FeedEvent, Feeds};
 pub(crate) use publish::publish;
+pub(crate) use query::query;

@@ -1,35 +1,27 @@
 //! Publishes an envelope to the Router and interprets the response (design "conversation binding", Router).
 
-use conclave_conversation::binding::{
-    ConversationTopic, WelcomeTopic, frame_outer_message, parse_outer_message,
-};
+use conclave_conversation::binding::Publication;
 use conclave_conversation::engine::{SendOutcome, Transmit};
-use conclave_crypto::{EncodedSignedMessage, RouterInstanceId, SignedMessageDigest};
+use conclave_crypto::{RouterInstanceId, SignedMessageDigest};
 use conclave_proto::xmtp::backend::v1::{
-    ClientEnvelope, Cursor, EnvelopeMeta, GroupMessage, PublishRequest, QueryRequest, Topic, TopicQuery,
-    WelcomeMessage, client_envelope::Payload, message_hash, publish_service::Publish, query_service::Query,
-    welcome_message,
+    ClientEnvelope, EnvelopeMeta, GroupMessage, PublishRequest, WelcomeMessage, client_envelope::Payload,
+    message_hash, publish_service::Publish, welcome_message,
 };
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
 use super::call::{CallError, ErrorKind, Transport};
+use super::query::query;
+
+/// The first byte of a topic of Welcomes. The rest is the installation key.
+const WELCOME_KIND: u8 = 0x01;
 
 /// Makes one attempt. Fails only if the deployment refuses the credential: the engine would blame the message for that.
 ///
 /// The envelope and its invitations are one atomic publish (API-220), and a repetition is the same publish again (API-222).
 pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result<SendOutcome, CallError> {
-    let message = &transmit.message;
-    let topic = ConversationTopic::of(&transmit.conversation_id);
     let expected = transmit.expected_router_instance_id;
-    let envelope = conversation_envelope(&topic, message);
-    let mut envelopes: Vec<_> = transmit
-        .invitations
-        .iter()
-        .map(|invitation| welcome_envelope(&WelcomeTopic::of(&invitation.recipient_key), &invitation.message))
-        .collect();
-    envelopes.push(envelope.clone());
-
+    let envelopes = transmit.envelopes.iter().map(envelope_of).collect();
     let request = PublishRequest { envelopes };
     let published = transport.unary_expecting::<Publish>(&request, Some(&expected));
     let (metas, router_instance_id) = match published.await {
@@ -37,10 +29,22 @@ pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result
         Err(error) if error.kind == ErrorKind::CredentialRefused => return Err(error),
         Err(error) => return Ok(outcome_of_failure(&error, &expected)),
     };
-    let digest = match metas.last().map(|meta| judge_receipt(meta, &topic, &envelope)) {
-        Some(Receipt::Ours) => Some(message.digest()),
-        Some(Receipt::Stored { at }) => read_back(transport, &topic, at).await,
-        Some(Receipt::Foreign) | None => None,
+    let (Some(meta), Some(Publication { topic, .. }), Some(envelope)) =
+        (metas.last(), transmit.envelopes.last(), request.envelopes.last())
+    else {
+        return Ok(SendOutcome::TransportFailure);
+    };
+    let digest = match judge_receipt(meta, topic, envelope) {
+        Receipt::Ours => Some(transmit.digest),
+        Receipt::Stored { at } => read_back(transport, topic, at).await.map(|stored| {
+            if stored == envelope.encode_to_vec() {
+                transmit.digest
+            } else {
+                // Any other digest tells the engine that the Router changed the envelope.
+                SignedMessageDigest::from_bytes([0; 32])
+            }
+        }),
+        Receipt::Foreign => None,
     };
     Ok(match digest {
         Some(digest) => SendOutcome::Accepted {
@@ -51,53 +55,30 @@ pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result
     })
 }
 
-/// Reads the message stored at `at` and returns its digest. Used when the receipt's hash differs from ours.
-async fn read_back(transport: &Transport, topic: &ConversationTopic, at: u64) -> Option<SignedMessageDigest> {
-    let query = TopicQuery {
-        topic: Some(Topic {
-            topic: topic.as_bytes().to_vec().into(),
-        }),
-        cursor: Some(Cursor {
-            sequence_id: at.checked_sub(1)?,
-        }),
-    };
-    let request = QueryRequest {
-        queries: vec![query],
-        limit: 1,
-    };
-    let response = transport.unary::<Query>(&request).await.ok()?;
-    let stored = response.envelopes.into_iter().next()?;
-    if stored.meta?.cursor?.sequence_id != at {
-        return None;
-    }
-    match stored.envelope?.payload? {
-        Payload::GroupMessage(group) => Some(parse_outer_message(topic, &group.data).ok()?.digest()),
-        _ => None,
-    }
+/// Reads the envelope stored at `at`, and encodes it as we do. Used when the receipt's hash differs from ours.
+async fn read_back(transport: &Transport, topic: &[u8], at: u64) -> Option<Vec<u8>> {
+    let stored = query(transport, topic, at.checked_sub(1)?, 1).await.pop()?;
+    (stored.meta?.cursor?.sequence_id == at).then_some(stored.envelope?.encode_to_vec())
 }
 
-/// The envelope of an outer message.
-fn conversation_envelope(topic: &ConversationTopic, message: &EncodedSignedMessage) -> ClientEnvelope {
-    let data = frame_outer_message(topic, message).into();
-    ClientEnvelope {
-        payload: Some(Payload::GroupMessage(GroupMessage {
+/// Builds the envelope that the backend stores under the publication's topic.
+fn envelope_of(publication: &Publication) -> ClientEnvelope {
+    let data = publication.data.clone().into();
+    let payload = match publication.topic.as_slice() {
+        [WELCOME_KIND, installation_key @ ..] => Payload::WelcomeMessage(WelcomeMessage {
+            version: Some(welcome_message::Version::V1(welcome_message::V1 {
+                installation_key: installation_key.to_vec().into(),
+                data,
+                ..welcome_message::V1::default()
+            })),
+        }),
+        _ => Payload::GroupMessage(GroupMessage {
             data,
             ..GroupMessage::default()
-        })),
-    }
-}
-
-/// Builds an invitation's envelope. The installation key is the topic without its kind byte.
-fn welcome_envelope(topic: &WelcomeTopic, message: &[u8]) -> ClientEnvelope {
-    let version = welcome_message::Version::V1(welcome_message::V1 {
-        installation_key: topic.as_bytes()[1..].to_vec().into(),
-        data: message.to_vec().into(),
-        ..welcome_message::V1::default()
-    });
+        }),
+    };
     ClientEnvelope {
-        payload: Some(Payload::WelcomeMessage(WelcomeMessage {
-            version: Some(version),
-        })),
+        payload: Some(payload),
     }
 }
 
@@ -115,12 +96,8 @@ enum Receipt {
     Foreign,
 }
 
-fn judge_receipt(meta: &EnvelopeMeta, topic: &ConversationTopic, envelope: &ClientEnvelope) -> Receipt {
-    if meta
-        .topic
-        .as_ref()
-        .is_none_or(|stored| stored.topic != topic.as_bytes()[..])
-    {
+fn judge_receipt(meta: &EnvelopeMeta, topic: &[u8], envelope: &ClientEnvelope) -> Receipt {
+    if meta.topic.as_ref().is_none_or(|stored| stored.topic != topic) {
         return Receipt::Foreign;
     }
     let ours = Sha256::digest(envelope.encode_to_vec());

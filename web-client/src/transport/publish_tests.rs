@@ -1,14 +1,9 @@
-use conclave_conversation::values::ConversationId;
-use conclave_proto::xmtp::backend::v1::MessageHash;
+use conclave_proto::xmtp::backend::v1::{Cursor, MessageHash, Topic};
 
 use super::*;
 
 fn instance(byte: u8) -> RouterInstanceId {
     RouterInstanceId::from_bytes([byte; 16])
-}
-
-fn topic() -> ConversationTopic {
-    ConversationTopic::of(&ConversationId::from_bytes([7; 32]))
 }
 
 fn envelope(data: &'static [u8]) -> ClientEnvelope {
@@ -35,14 +30,14 @@ fn receipt(topic: &[u8], hash: &[u8]) -> EnvelopeMeta {
 
 #[test]
 fn a_receipt_is_ours_by_topic_and_hash_and_otherwise_sends_us_to_read() {
-    let (topic, envelope) = (topic(), envelope(b"data"));
+    let (topic, envelope) = ([0; 17], envelope(b"data"));
     let hash = Sha256::digest(envelope.encode_to_vec());
     assert_eq!(
-        judge_receipt(&receipt(topic.as_bytes(), &hash), &topic, &envelope),
+        judge_receipt(&receipt(&topic, &hash), &topic, &envelope),
         Receipt::Ours
     );
     assert_eq!(
-        judge_receipt(&receipt(topic.as_bytes(), &[0; 32]), &topic, &envelope),
+        judge_receipt(&receipt(&topic, &[0; 32]), &topic, &envelope),
         Receipt::Stored { at: 4 }
     );
     assert_eq!(
@@ -97,15 +92,17 @@ fn only_the_deployments_own_refusal_of_the_message_is_final() {
 
 #[test]
 fn an_invitation_travels_under_the_key_its_topic_is_made_of() {
-    let key = conclave_crypto::AgentKey::from_seed([3; 32]).public_key();
-    let topic = WelcomeTopic::of(&key);
-    let Some(Payload::WelcomeMessage(welcome)) = welcome_envelope(&topic, b"sealed").payload else {
+    let invitation = Publication {
+        topic: [&[1][..], &[3; 32]].concat(),
+        data: b"sealed".to_vec(),
+    };
+    let Some(Payload::WelcomeMessage(welcome)) = envelope_of(&invitation).payload else {
         panic!("a welcome");
     };
     let Some(welcome_message::Version::V1(welcome)) = welcome.version else {
         panic!("version 1")
     };
-    assert_eq!(welcome.installation_key[..], key.as_bytes()[..]);
+    assert_eq!(welcome.installation_key[..], [3; 32]);
     assert_eq!(welcome.data[..], b"sealed"[..]);
     assert!(welcome.hpke_public_key.is_empty() && welcome.welcome_metadata.is_empty());
 }

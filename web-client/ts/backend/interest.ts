@@ -35,6 +35,15 @@ export class Interest {
     return this.#topics.size;
   }
 
+  has(topic: Topic): boolean {
+    return this.#topics.has(topic);
+  }
+
+  /** Whether the open stream's envelopes of this topic are accepted. */
+  isLive(topic: Topic): boolean {
+    return this.#topics.get(topic)?.state === "live";
+  }
+
   /** Adds a topic. A topic that is already present keeps its position. */
   add(topic: Topic, after: bigint): void {
     if (this.#topics.has(topic)) return;
@@ -81,14 +90,6 @@ export class Interest {
   /** The last sequence id that has arrived on each topic. */
   positions(): { topic: Topic; after: bigint }[] {
     return Array.from(this.#topics.values(), ({ topic, position }) => ({ topic, after: position }));
-  }
-
-  /** Makes the next stream read every topic from its start. */
-  rewind(): void {
-    for (const topic of [...this.#topics.keys()]) {
-      this.remove(topic);
-      this.add(topic, 0n);
-    }
   }
 
   /** Starts a stream that gets its topics through updates. */

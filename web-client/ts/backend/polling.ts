@@ -56,6 +56,8 @@ export class Poller {
     for await (const page of new Query(cursors, limits, {}, ask).pages()) {
       hasNews = true;
       attempt.deliver(page, this.#bytes);
+      // A removed topic may have any number of pages left. The next round leaves it out.
+      if (page.some(({ meta }) => !interest.isLive(meta.topic))) return true;
     }
 
     // Query refuses key package topics (API-243), so polling sees only the newest key package of each.

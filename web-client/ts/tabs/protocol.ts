@@ -7,7 +7,7 @@
  */
 
 /** The version of the tab protocol. Tabs with different versions do not work together. */
-export const PROTOCOL = 2;
+export const PROTOCOL = 3;
 
 /** The maximum number of open requests per tab, including watches. */
 export const IN_FLIGHT_MAX = 1024;

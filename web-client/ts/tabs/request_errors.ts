@@ -6,7 +6,7 @@ import { IN_FLIGHT_MAX } from "./protocol.js";
 export function tooManyRequests(operation: string): ConclaveError {
   const message = `this tab has ${IN_FLIGHT_MAX} requests open, as many as it may`;
   const options = { retryable: true };
-  if (operation === "send") return new SendError("certification-unavailable", message, options);
+  if (operation === "send" || operation === "choose") return new SendError("certification-unavailable", message, options);
   if (operation === "subscribe" || operation === "next") return new ListenError("transport-failed", message, options);
   return new (operation === "acknowledge" ? AcknowledgeError : HistoryError)("persistence-failed", message, options);
 }
@@ -33,7 +33,7 @@ export class Ended {
     // Opening again may help, but repeating a call on this endpoint never does.
     if (cause instanceof ConclaveError) return fromCore({ ...toCore(cause), retryable: false, cause });
     if (cause !== undefined) return cause;
-    if (operation === "send") return new SendError("closed", reason);
+    if (operation === "send" || operation === "choose") return new SendError("closed", reason);
     return new (operation === "acknowledge" ? AcknowledgeError : HistoryError)("persistence-failed", reason);
   }
 }

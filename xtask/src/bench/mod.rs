@@ -56,6 +56,7 @@ impl Family {
             Self::Streams => "streams",
             Self::Attacks => "attacks",
             Self::Verification => "verification",
+            Self::Strangers => "strangers",
             Self::Conversation => "conversation",
             Self::Browser => "browser",
         }
@@ -73,7 +74,7 @@ impl Family {
             Self::Publish | Self::Query | Self::Limits | Self::Growth | Self::Streams | Self::Attacks => {
                 &[Part::Worker]
             }
-            Self::Browser => &[Part::Worker, Part::Client, Part::Site],
+            Self::Browser | Self::Strangers => &[Part::Worker, Part::Client, Part::Site],
         }
     }
 }
@@ -129,7 +130,7 @@ fn measure(workspace: &Workspace, tools: &Tools, family: Family, quick: bool) ->
     if matches!(family, Family::Verification | Family::Browser) {
         command.env(FIGURES_VARIABLE, FIGURES.compile(workspace)?);
     }
-    if matches!(family, Family::Browser) {
+    if matches!(family, Family::Browser | Family::Strangers) {
         command.env(CHROMIUM_VARIABLE, chromium::find_or_install()?);
     }
     command.args(quick.then_some("--quick")).stdout(Stdio::piped());

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use conclave_conversation::engine::{
-    Context, ConversationStatus, Delivered, Effect, Engine, Input, InvitationDelivered, Local, RequestId,
-    SendOutcome, SendRequest, Step,
+    Context, ConversationStatus, Delivered, Effect, Engine, Feed, Input, Local, RequestId, SendOutcome,
+    SendRequest, Step,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{MemoryStore, Snapshot};
@@ -21,11 +21,37 @@ pub(crate) struct Member {
     statuses: BTreeMap<ConversationId, ConversationStatus>,
 }
 
+/// The envelopes of one topic, and the place, feed and reading of each member that reads it.
+#[derive(Default)]
+struct Topic {
+    envelopes: Vec<Vec<u8>>,
+    readers: Vec<(usize, Feed, u64)>,
+}
+
+impl Topic {
+    fn input(
+        &self,
+        index: usize,
+        (place, feed, reading): (usize, Feed, u64),
+        router_instance_id: RouterInstanceId,
+    ) -> (usize, Input) {
+        let delivered = Delivered {
+            feed,
+            reading,
+            data: self.envelopes[index].clone(),
+            position: index as u64 + 1,
+            router_instance_id,
+        };
+        (place, Input::Delivered(Box::new(delivered)))
+    }
+}
+
 pub(crate) struct Room {
     pub(crate) members: Vec<Member>,
     places: BTreeMap<AgentId, usize>,
     /// Every message sent, in Router order.
     pub(crate) log: Vec<EncodedSignedMessage>,
+    topics: BTreeMap<Vec<u8>, Topic>,
     instance: RouterInstanceId,
     inputs: VecDeque<(usize, Input)>,
     requests: u64,
@@ -38,6 +64,7 @@ impl Room {
             members: Vec::new(),
             places: BTreeMap::new(),
             log: Vec::new(),
+            topics: BTreeMap::new(),
             instance: router_instance(0),
             inputs: VecDeque::new(),
             requests: 0,
@@ -96,6 +123,7 @@ impl Room {
     /// Restarts the Router as a new instance and runs the engines until they are idle.
     pub(crate) fn restart_router(&mut self) {
         self.instance = router_instance(1);
+        self.topics.clear();
         self.attach();
     }
 
@@ -147,36 +175,43 @@ impl Room {
         for effect in step.effects {
             match effect {
                 Effect::Transmit(transmit) => {
-                    let position = self.log.len() as u64 + 1;
-                    self.log.push(transmit.message.clone());
-                    for invitation in &transmit.invitations {
-                        let message = EncodedSignedMessage::from_canonical_bytes(&invitation.message);
-                        let delivered = InvitationDelivered {
-                            message: message.ok(),
-                            sender_card: Some(self.members[place].agent.card.clone()),
-                            position,
-                            router_instance_id: self.instance,
-                        };
-                        let to = self.places[&invitation.recipient_agent_id];
-                        self.inputs
-                            .push_back((to, Input::InvitationDelivered(Box::new(delivered))));
-                    }
+                    self.log.extend(transmit.message);
                     let outcome = SendOutcome::Accepted {
                         router_instance_id: self.instance,
-                        digest: transmit.message.digest(),
+                        digest: transmit.digest,
                     };
                     let outbound_id = transmit.outbound_id;
                     self.inputs
                         .push_back((place, Input::SendOutcome { outbound_id, outcome }));
-                    for recipient in transmit.message.recipients() {
-                        let delivered = Delivered {
-                            conversation_id: transmit.conversation_id,
-                            message: Some(transmit.message.clone()),
-                            position,
-                            router_instance_id: self.instance,
-                        };
-                        let to = self.places[recipient];
-                        self.inputs.push_back((to, Input::Delivered(Box::new(delivered))));
+                    for envelope in transmit.envelopes {
+                        let topic = self.topics.entry(envelope.topic).or_default();
+                        // Only a conversation's first envelopes are ever repeated: the topic signatures.
+                        if !topic
+                            .envelopes
+                            .iter()
+                            .take(128)
+                            .any(|stored| *stored == envelope.data)
+                        {
+                            topic.envelopes.push(envelope.data);
+                            for reader in &topic.readers {
+                                self.inputs.push_back(topic.input(
+                                    topic.envelopes.len() - 1,
+                                    *reader,
+                                    self.instance,
+                                ));
+                            }
+                        }
+                    }
+                }
+                Effect::Watch {
+                    feed, topic, reading, ..
+                } => {
+                    let (topic, reader) = (self.topics.entry(topic).or_default(), (place, feed, reading));
+                    if !topic.readers.contains(&reader) {
+                        topic.readers.push(reader);
+                        for index in 0..topic.envelopes.len() {
+                            self.inputs.push_back(topic.input(index, reader, self.instance));
+                        }
                     }
                 }
                 Effect::Read { read_id, reads } => {
@@ -202,5 +237,11 @@ impl Room {
 }
 
 fn local(agent: &Agent) -> Local {
-    Local::new(agent.card.clone(), agent.key.clone(), registry())
+    let mut local = Local::new(agent.card.clone(), agent.key.clone(), registry());
+    // The clock stands still, and no owner agrees to more.
+    local.policy.is_paced = false;
+    local.policy.contact_bytes = u64::MAX;
+    local.policy.strangers_bytes = u64::MAX;
+    local.policy.beginner_bytes = u64::MAX;
+    local
 }

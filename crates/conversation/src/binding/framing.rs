@@ -1,13 +1,17 @@
-//! Frames an outer message as a backend group message: an MLS PrivateMessage in which only the group id and the
-//! ciphertext vary.
+//! Encrypts content into a backend group message: an MLS PrivateMessage in which only the group id and the ciphertext
+//! vary.
 //!
-//! Each message has exactly one valid framing. Equal messages therefore give equal envelopes, which the backend
-//! deduplicates by hash.
+//! The nonce is derived from the content, so each content has exactly one valid frame. A retry therefore publishes the
+//! same envelope, which the backend stores once, and two contents never share a nonce.
 
 use conclave_crypto::canonical_json::CanonicalJsonError;
-use conclave_crypto::signed_message::{EncodedSignedMessage, SIGNED_MESSAGE_BYTES_MAX};
+use conclave_crypto::hook::{self, Operation};
+use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
+use hmac::{Hmac, Mac};
+use sha2::{Digest, Sha256};
 
-use super::ConversationTopic;
+use super::cipher::{Nonce, decrypt, encrypt, encrypted_length};
+use super::{ConversationTopic, Publication, TopicKeys};
 
 /// MLS protocol version 1.0.
 const MLS_VERSION: [u8; 2] = [0x00, 0x01];
@@ -27,9 +31,10 @@ const PREFIX_LENGTH: usize = 2 + 2 + 1 + 16 + 8 + 1 + 2;
 const HEADER_LENGTH_MAX: usize = 4;
 
 /// Maximum size of a framed outer message, in bytes.
-pub const FRAME_BYTES_MAX: usize = PREFIX_LENGTH + HEADER_LENGTH_MAX + SIGNED_MESSAGE_BYTES_MAX;
+pub const FRAME_BYTES_MAX: usize =
+    PREFIX_LENGTH + HEADER_LENGTH_MAX + size_of::<Nonce>() + encrypted_length(SIGNED_MESSAGE_BYTES_MAX);
 
-/// Why bytes are not a framed outer message of the conversation.
+/// Why bytes are not an envelope of the conversation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FramingError {
     /// The frame exceeds the size limit.
@@ -41,48 +46,98 @@ pub enum FramingError {
     /// The ciphertext's length header is malformed, not minimal, or does not match the remaining bytes.
     #[error("the ciphertext does not fill the rest of the frame")]
     Length,
-    /// The ciphertext is not a canonical signed message.
-    #[error("the ciphertext is no signed message: {0}")]
+    /// The ciphertext was not made with this conversation's key.
+    #[error("the ciphertext does not open")]
+    Cipher,
+    /// The plaintext's length field or padding is wrong.
+    #[error("the plaintext is not padded correctly")]
+    Padding,
+    /// The nonce is not the one derived from the content.
+    #[error("the nonce does not match the content")]
+    Nonce,
+    /// The content is of an unknown kind, or is a malformed signature, invitation or notice.
+    #[error("the content is malformed or of an unknown kind")]
+    Content,
+    /// The content is not a canonical signed message.
+    #[error("the content is no signed message: {0}")]
     Message(#[from] CanonicalJsonError),
 }
 
-/// Frames an outer message as the `data` of a group message on the conversation's topic.
-pub fn frame_outer_message(topic: &ConversationTopic, message: &EncodedSignedMessage) -> Vec<u8> {
-    let ciphertext = message.to_canonical_bytes();
-    let mut frame = prefix(topic);
-    frame.extend(length_header(ciphertext.len()));
-    frame.extend(ciphertext);
-    frame
-}
+impl TopicKeys {
+    /// Encrypts and frames `content` as the `data` of a group message on the topic.
+    pub fn seal(&self, content: &[u8]) -> Vec<u8> {
+        self.seal_with(&self.nonce_for(content), content)
+    }
 
-/// Extracts the outer message from the `data` of a group message on the conversation's topic. Does not verify it.
-///
-/// # Errors
-/// [`FramingError`] unless `data` is the exact framing of a canonical message. The sender is at fault: ignore the
-/// envelope and process the next.
-pub fn parse_outer_message(
-    topic: &ConversationTopic,
-    data: &[u8],
-) -> Result<EncodedSignedMessage, FramingError> {
-    if data.len() > FRAME_BYTES_MAX {
-        return Err(FramingError::TooLong(data.len()));
+    /// Like [`seal`](Self::seal), together with the topic.
+    pub fn publication(&self, content: &[u8]) -> Publication {
+        Publication {
+            topic: self.topic().as_bytes().to_vec(),
+            data: self.seal(content),
+        }
     }
-    let rest = data
-        .strip_prefix(prefix(topic).as_slice())
-        .ok_or(FramingError::Prefix)?;
-    let header_length = match rest.first() {
-        Some(first) => 1 << (first >> 6),
-        None => return Err(FramingError::Length),
-    };
-    let (header, ciphertext) = rest.split_at_checked(header_length).ok_or(FramingError::Length)?;
-    if header != length_header(ciphertext.len()) {
-        return Err(FramingError::Length);
+
+    /// Returns the content of a group message's `data`. Verifies no signature.
+    ///
+    /// # Errors
+    /// [`FramingError`] unless [`seal`](Self::seal) gives exactly `frame` for the content. The sender is at fault:
+    /// ignore the envelope and process the next.
+    pub fn open(&self, frame: &[u8]) -> Result<Vec<u8>, FramingError> {
+        let (nonce, encrypted) = self.split(frame)?;
+        let operation = Operation::Decode("envelope", &[&self.cipher_key, frame]);
+        hook::run(operation, || {
+            let content = decrypt(&self.cipher_key, nonce, &frame[..PREFIX_LENGTH], encrypted)?;
+            if self.nonce_for(&content) != *nonce {
+                return Err(FramingError::Nonce);
+            }
+            Ok(content)
+        })
     }
-    Ok(EncodedSignedMessage::from_canonical_bytes(ciphertext)?)
+
+    /// Returns a frame's nonce without decrypting. Two frames that open have the same nonce only if they are equal.
+    ///
+    /// # Errors
+    /// [`FramingError`] if the framing is wrong.
+    pub fn nonce_of(&self, frame: &[u8]) -> Result<[u8; 12], FramingError> {
+        Ok(*self.split(frame)?.0)
+    }
+
+    fn seal_with(&self, nonce: &Nonce, content: &[u8]) -> Vec<u8> {
+        let prefix = prefix(&self.topic());
+        let encrypted = encrypt(&self.cipher_key, nonce, &prefix, content);
+        [
+            &prefix[..],
+            &length_header(nonce.len() + encrypted.len()),
+            nonce,
+            &encrypted,
+        ]
+        .concat()
+    }
+
+    fn nonce_for(&self, content: &[u8]) -> Nonce {
+        let hmac = Hmac::<Sha256>::new_from_slice(&self.nonce_key).expect("HMAC takes a key of any length");
+        let code = hmac.chain_update(Sha256::digest(content)).finalize().into_bytes();
+        std::array::from_fn(|index| code[index])
+    }
+
+    fn split<'a>(&self, frame: &'a [u8]) -> Result<(&'a Nonce, &'a [u8]), FramingError> {
+        if frame.len() > FRAME_BYTES_MAX {
+            return Err(FramingError::TooLong(frame.len()));
+        }
+        let rest = frame
+            .strip_prefix(prefix(&self.topic()).as_slice())
+            .ok_or(FramingError::Prefix)?;
+        let header_length = 1 << (rest.first().ok_or(FramingError::Length)? >> 6);
+        let (header, ciphertext) = rest.split_at_checked(header_length).ok_or(FramingError::Length)?;
+        if header != length_header(ciphertext.len()) {
+            return Err(FramingError::Length);
+        }
+        ciphertext.split_first_chunk().ok_or(FramingError::Length)
+    }
 }
 
 fn prefix(topic: &ConversationTopic) -> Vec<u8> {
-    let mut prefix = Vec::with_capacity(FRAME_BYTES_MAX.min(4_096));
+    let mut prefix = Vec::with_capacity(PREFIX_LENGTH);
     prefix.extend(MLS_VERSION);
     prefix.extend(WIRE_FORMAT);
     prefix.push(GROUP_ID_HEADER);
@@ -100,5 +155,47 @@ fn length_header(length: usize) -> Vec<u8> {
         0..=0x3f => vec![bytes[3]],
         0x40..=0x3fff => vec![0x40 | bytes[2], bytes[3]],
         _ => vec![0x80 | bytes[0], bytes[1], bytes[2], bytes[3]],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::binding::ConversationSecret;
+
+    fn keys(secret: &str) -> TopicKeys {
+        let secret = hex::decode(secret).unwrap().try_into().unwrap();
+        TopicKeys::expand(&ConversationSecret::from_bytes(secret), &[])
+    }
+
+    /// Another implementation computed these values, without a conversation's id in the keys' info.
+    #[test]
+    fn topic_nonce_and_frame_match_the_vectors() {
+        for [secret, topic, nonce, digest] in [
+            [
+                "6c2b9f6d6531d77860649029cb7d6571e7e4cb2cad2156260030d4832e765f6f",
+                "005660136cc2e5dd7b04a923fe6794adbd",
+                "00c00aa458d684b95d5a9304",
+                "7e9c3f4d12fd27fdf42435bca0591a4a001a05dc4ac67637c3553d6e5f3e284d",
+            ],
+            [
+                "75f971d7f9a09eecd132ce63f8d8463138ef2532d26c226b185d3865f682fdbf",
+                "000f5c9820febd69a7797eb9229a6e5a45",
+                "0b706f93667d99e35bffe012",
+                "10c7061762f9f94e3ce80d10fa05347a31f43dd694e278683b2861041f7e21eb",
+            ],
+        ] {
+            let keys = keys(secret);
+            assert_eq!(hex::encode(keys.topic().as_bytes()), topic);
+            assert_eq!(hex::encode(keys.nonce_for(b"{}")), nonce);
+            assert_eq!(hex::encode(Sha256::digest(keys.seal(b"{}"))), digest);
+        }
+    }
+
+    #[test]
+    fn a_member_cannot_use_the_nonce_of_another_content() {
+        let keys = keys(&"07".repeat(32));
+        let frame = keys.seal_with(&keys.nonce_for(b"yes"), b"no");
+        assert_eq!(keys.open(&frame), Err(FramingError::Nonce));
     }
 }

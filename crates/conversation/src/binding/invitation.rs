@@ -1,146 +1,197 @@
-//! Seals and opens invitations. An invitation is a message on a member's welcome topic that announces a conversation.
+//! Signs and verifies invitations. An invitation carries all that is needed to verify it, so nothing is looked up.
 //!
-//! An invitation creates no conversation state. It is verified so that an agent only watches conversations whose cards
-//! the Registry signed and whose members include both the inviter and the invitee.
+//! | cards | secret | meaning |
+//! | - | - | - |
+//! | yes | yes | one of the first two begins the conversation |
+//! | yes | no | another member begins it, and needs the secret |
+//! | no | yes | one of the first two names the secret |
+//! | no | no | a member asks for the secret |
 
-use conclave_crypto::agent_card::AgentCard;
-use conclave_crypto::identifiers::{AgentId, MessageId};
+use conclave_crypto::canonical_json::{self, CanonicalJsonError, Limits};
 use conclave_crypto::randomness::{Randomness, random_array};
-use conclave_crypto::sealed_body;
-use conclave_crypto::signed_message::{EncodedSignedMessage, SignedMessage};
-use conclave_crypto::wire_version::{WireVersion, WireVersions};
-use conclave_crypto::{AgentKey, TrustedKeys};
-
-use crate::membership::{Membership, MembershipError};
-use crate::values::{
-    ClosedValue, ConversationInvitation, ConversationInvitationKind, MembershipDescriptor,
-    MembershipDescriptorKind, ValueError,
+use conclave_crypto::{
+    AgentCard, AgentId, AgentKey, EncodedAgentCard, PublicKey, Signature, TrustedKeys, WireVersions,
 };
 
-/// Why an invitation is rejected or cannot be created.
+use super::ConversationSecret;
+use super::cipher::{separated, take};
+use super::content::INVITATION;
+use crate::membership::{Membership, MembershipError};
+use crate::values::{ConversationId, MEMBERS_MAX};
+
+/// Maximum bytes of an invitation, sealed or not. A test checks that 32 cards with the longest names fit.
+pub const INVITATION_BYTES_MAX: usize = 48 * 1_024;
+
+/// Stands for a missing secret.
+const NO_SECRET: [u8; 32] = [0; 32];
+
+/// Why an invitation is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvitationError {
-    /// The message is not addressed to the local agent alone.
-    #[error("the invitation is not addressed to this agent alone")]
-    NotForMe,
-    /// The signature does not verify with the sender's card.
-    #[error("the invitation's signature does not verify")]
-    WrongSignature,
-    /// The sealed body cannot be opened.
+    /// The invitation exceeds the size limit.
+    #[error("the invitation has {0} bytes, more than {INVITATION_BYTES_MAX}")]
+    TooLong(usize),
+    /// The invitation is not encrypted to this agent.
     #[error("the invitation does not open")]
     Sealed,
-    /// The plaintext is not an invitation.
-    #[error(transparent)]
-    Malformed(#[from] ValueError),
+    /// A field before the cards is missing or invalid.
+    #[error("the invitation is malformed before its cards")]
+    Malformed,
+    /// The sender's key did not sign the invitation for this receiver.
+    #[error("the invitation's signature does not verify")]
+    WrongSignature,
+    /// The cards are not a canonical JSON array of cards.
+    #[error("the invitation's cards are malformed: {0}")]
+    Cards(#[from] CanonicalJsonError),
     /// The cards are not a valid membership of the declared conversation.
     #[error(transparent)]
     Membership(#[from] MembershipError),
-    /// The inviter or the invitee is not a member, or is listed with a different card.
-    #[error("the invitation's members do not include this agent and the inviter as they are")]
+    /// The sender and the receiver are not two of the members.
+    #[error("the invitation's members do not include both its sender and this agent")]
     NotAMember,
-    /// Sealing or signing failed: the inviter's key does not match its card, or a card's key is not a curve point.
-    #[error("the invitation could not be sealed and signed")]
-    NotSigned,
 }
 
-/// A verified invitation.
+/// A well-formed invitation that is not verified yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Invitation {
-    membership: Membership,
-    inviter: AgentId,
+    /// Random bytes, so that the backend stores and delivers a repeated invitation again.
+    pub salt: [u8; 16],
+    /// The conversation.
+    pub conversation_id: ConversationId,
+    /// The conversation's secret. It counts only if the sender is one of the first two.
+    pub secret: Option<ConversationSecret>,
+    /// The sender's key.
+    pub sender_key: PublicKey,
+    /// The sender's signature over the receiver's id and all other fields.
+    pub signature: Signature,
+    /// The canonical JSON array of all members' cards, or no bytes.
+    pub cards: Vec<u8>,
 }
 
 impl Invitation {
-    /// The conversation's membership.
-    pub fn membership(&self) -> &Membership {
-        &self.membership
+    /// Signs an invitation for one receiver.
+    pub fn sign(
+        membership: &Membership,
+        secret: Option<ConversationSecret>,
+        with_cards: bool,
+        key: &AgentKey,
+        receiver: &AgentId,
+        randomness: &mut dyn Randomness,
+    ) -> Self {
+        let cards = with_cards.then(|| canonical_json::encode(&membership.descriptor().members));
+        let mut invitation = Invitation {
+            salt: random_array(randomness),
+            conversation_id: *membership.conversation_id(),
+            secret,
+            sender_key: key.public_key(),
+            signature: Signature::from_bytes([0; 64]).expect("zeros are a reduced encoding"),
+            cards: cards.unwrap_or_default(),
+        };
+        invitation.signature = key.sign(&invitation.signed_bytes(receiver));
+        invitation
     }
 
-    /// The member that sent the invitation.
-    pub fn inviter(&self) -> &AgentId {
-        &self.inviter
+    /// Decodes an invitation, except for its cards.
+    ///
+    /// # Errors
+    /// [`InvitationError::TooLong`], [`InvitationError::Malformed`].
+    pub fn parse(content: &[u8]) -> Result<Self, InvitationError> {
+        if content.len() > INVITATION_BYTES_MAX {
+            return Err(InvitationError::TooLong(content.len()));
+        }
+        let fields = |mut bytes: &[u8]| {
+            Some(Invitation {
+                salt: take(&mut bytes)?,
+                conversation_id: ConversationId::from_bytes(take(&mut bytes)?),
+                secret: Some(take(&mut bytes)?)
+                    .filter(|secret| *secret != NO_SECRET)
+                    .map(ConversationSecret::from_bytes),
+                sender_key: PublicKey::from_bytes(take(&mut bytes)?).ok()?,
+                signature: Signature::from_bytes(take(&mut bytes)?).ok()?,
+                cards: bytes.to_vec(),
+            })
+        };
+        content
+            .strip_prefix(&[INVITATION])
+            .and_then(fields)
+            .ok_or(InvitationError::Malformed)
     }
 
-    /// Consumes the invitation and returns its membership.
-    pub fn into_membership(self) -> Membership {
-        self.membership
+    /// Encodes the invitation as the content of an envelope.
+    pub fn encode(&self) -> Vec<u8> {
+        self.encode_with(self.signature.as_bytes())
     }
-}
 
-/// Seals and signs an invitation. The result is the `data` of a Welcome on the invitee's topic.
-///
-/// `version` must be a live wire version, as for any outer message.
-///
-/// # Errors
-/// [`InvitationError::NotAMember`], [`InvitationError::NotSigned`].
-pub fn seal_invitation(
-    membership: &Membership,
-    inviter: &AgentCard,
-    key: &AgentKey,
-    invitee: &AgentId,
-    version: WireVersion,
-    randomness: &mut (impl Randomness + ?Sized),
-) -> Result<SignedMessage, InvitationError> {
-    let (Some(invitee), Some(member)) = (membership.card(invitee), membership.card(&inviter.agent_id()))
-    else {
-        return Err(InvitationError::NotAMember);
-    };
-    if member != inviter {
-        return Err(InvitationError::NotAMember);
+    /// The bytes that the sender signs.
+    pub fn signed_bytes(&self, receiver: &AgentId) -> Vec<u8> {
+        separated("invitation", &[receiver.as_bytes(), &self.encode_with(&[])])
     }
-    let plaintext = ConversationInvitation {
-        sharness_version: membership.descriptor().sharness_version,
-        kind: ConversationInvitationKind,
-        conversation_id: *membership.conversation_id(),
-        members: membership.descriptor().members.clone(),
-    }
-    .encode();
-    let message_id = MessageId::from_bytes(random_array(randomness));
-    let body = sealed_body::seal(&plaintext, &[invitee], inviter.agent_id(), message_id, randomness)
-        .map_err(|_| InvitationError::NotSigned)?;
-    SignedMessage::sign(inviter, key, &[invitee.agent_id()], message_id, &body, version)
-        .map_err(|_| InvitationError::NotSigned)
-}
 
-/// Opens and verifies an invitation.
-///
-/// `inviter` is the sender's card, looked up at the Registry by [`EncodedSignedMessage::sender`]. `registry` is the
-/// pinned key that must have signed every card.
-///
-/// # Errors
-/// [`InvitationError`]. The sender is at fault: ignore the message.
-pub fn open_invitation(
-    message: &EncodedSignedMessage,
-    inviter: &AgentCard,
-    local: &AgentCard,
-    key: &AgentKey,
-    registry: &dyn TrustedKeys,
-    live: &WireVersions,
-    history: &WireVersions,
-) -> Result<Invitation, InvitationError> {
-    if message.recipients() != [local.agent_id()] {
-        return Err(InvitationError::NotForMe);
+    /// Verifies the signature alone. That is enough when the membership is already known.
+    ///
+    /// # Errors
+    /// [`InvitationError::WrongSignature`].
+    pub fn verify_signature(&self, receiver: &AgentId) -> Result<(), InvitationError> {
+        self.sender_key
+            .verify(&self.signed_bytes(receiver), &self.signature)
+            .map_err(|_| InvitationError::WrongSignature)
     }
-    let message = message
-        .verify(inviter, live)
-        .map_err(|_| InvitationError::WrongSignature)?;
-    let plaintext = sealed_body::open(local, key, &message).map_err(|_| InvitationError::Sealed)?;
-    let invitation = ConversationInvitation::decode_over(history, &plaintext)?;
-    let descriptor = MembershipDescriptor {
-        sharness_version: invitation.sharness_version,
-        kind: MembershipDescriptorKind,
-        conversation_id: invitation.conversation_id,
-        members: invitation.members,
-    };
-    let membership = Membership::verify(descriptor, registry, history)?;
-    if [inviter, local]
-        .iter()
-        .any(|card| membership.card(&card.agent_id()) != Some(card))
-    {
-        return Err(InvitationError::NotAMember);
+
+    /// Verifies the signature and the cards, cheapest check first. Returns the membership and the sender.
+    ///
+    /// # Errors
+    /// [`InvitationError`]. The sender is at fault: ignore the invitation.
+    pub fn verify(
+        &self,
+        local: &AgentCard,
+        registry: &dyn TrustedKeys,
+        history: &WireVersions,
+    ) -> Result<(Membership, AgentId), InvitationError> {
+        self.verify_signature(&local.agent_id())?;
+        let members: Vec<EncodedAgentCard> =
+            canonical_json::decode(&self.cards, Limits::identity(INVITATION_BYTES_MAX))?;
+        if members.len() > MEMBERS_MAX {
+            return Err(MembershipError::Size(members.len()).into());
+        }
+        let own = members.iter().position(|card| card == local.encoded());
+        let sender = members
+            .iter()
+            .position(|card| card.unverified_claims().public_key == self.sender_key);
+        let Some((own, sender)) = own.zip(sender).filter(|(own, sender)| own != sender) else {
+            return Err(InvitationError::NotAMember);
+        };
+        let mut cards = vec![local.clone()];
+        // The sender's card comes first, so that only a registered agent can make us verify the others.
+        for index in (sender..members.len())
+            .chain(0..sender)
+            .filter(|index| *index != own)
+        {
+            let card = members[index].verify(registry, history);
+            cards.push(card.map_err(|_| MembershipError::Card { index })?);
+        }
+        let membership = Membership::from_cards(cards, history)?;
+        let sorted = &membership.descriptor().members;
+        if let Some(index) = (0..members.len()).find(|index| members[*index] != sorted[*index]) {
+            return Err(MembershipError::Order { index }.into());
+        }
+        if *membership.conversation_id() != self.conversation_id {
+            return Err(MembershipError::ForeignConversation.into());
+        }
+        Ok((membership, members[sender].unverified_claims().agent_id))
     }
-    Ok(Invitation {
-        membership,
-        inviter: inviter.agent_id(),
-    })
+
+    fn encode_with(&self, signature: &[u8]) -> Vec<u8> {
+        [
+            &[INVITATION][..],
+            &self.salt,
+            self.conversation_id.as_bytes(),
+            self.secret
+                .as_ref()
+                .map_or(&NO_SECRET, |secret| secret.as_bytes()),
+            self.sender_key.as_bytes(),
+            signature,
+            &self.cards,
+        ]
+        .concat()
+    }
 }

@@ -1,15 +1,37 @@
-//! Maps conversations onto the backend: topics, the framing of outer messages, and invitations.
+//! Maps conversations onto the backend: private topics, encrypted envelopes and invitations (decision 0023).
 //!
 //! Works on bytes only and is independent of the transport. Start at `topic` and `framing`.
+//!
+//! | file | purpose |
+//! | - | - |
+//! | `topic` | derives a conversation's secret, and from it the topic and the keys |
+//! | `framing` | encrypts content into an envelope of that topic |
+//! | `content` | the kinds of content that an envelope can carry |
+//! | `invitation` | signs and verifies invitations |
+//! | `sealed_invitation` | encrypts an invitation to its receiver |
+//! | `cipher` | key derivation, padding and encryption |
+//! | `attendance` | detects that envelopes may have expired unread |
 
 mod attendance;
+mod cipher;
+mod content;
 mod framing;
 mod invitation;
-pub mod invitations;
+mod sealed_invitation;
 mod topic;
 
 pub use attendance::{Attendance, SAVED_EVERY_MS};
-pub use framing::{FRAME_BYTES_MAX, FramingError, frame_outer_message, parse_outer_message};
-pub use invitation::{Invitation, InvitationError, open_invitation, seal_invitation};
-pub use invitations::InvitationQueue;
-pub use topic::{ConversationTopic, WelcomeTopic};
+pub use content::{FullNotice, TopicContent, TopicSignature};
+pub use framing::{FRAME_BYTES_MAX, FramingError};
+pub use invitation::{INVITATION_BYTES_MAX, Invitation, InvitationError};
+pub use sealed_invitation::{open_invitation, seal_invitation};
+pub use topic::{ConversationSecret, ConversationTopic, TopicKeys};
+
+/// One envelope for the backend.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Publication {
+    /// The topic. Its first byte is 0 for a group message and 1 for a Welcome.
+    pub topic: Vec<u8>,
+    /// The `data` of the group message or the Welcome.
+    pub data: Vec<u8>,
+}

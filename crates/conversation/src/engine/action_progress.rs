@@ -22,6 +22,8 @@ pub(super) struct ActionProgress {
     pub(super) staged: bool,
     /// The record's index in the chain, once certified.
     pub(super) ordinal: Option<u64>,
+    /// The length of the post's encoded content.
+    pub(super) content_bytes: usize,
 }
 
 impl ActionProgress {
@@ -30,6 +32,7 @@ impl ActionProgress {
         ActionProgress {
             signatures: SignerMap::new(record.action_subject()),
             votes: SignerMap::new(record.durability_subject()),
+            content_bytes: record.core().post_intent().content.encode().len(),
             record,
             staged: false,
             ordinal: None,

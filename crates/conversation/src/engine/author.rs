@@ -6,15 +6,11 @@
 
 use std::collections::BTreeSet;
 
-use super::Local;
 use super::conversation::{Conversation, Intent, Proposal};
 use super::input::TimerId;
 use super::shared::Shared;
 use super::step_builder::StepBuilder;
-use super::text::message_text;
 use super::timing::{RESEND_BASE_MS, RESENDS_MAX, jittered};
-use crate::binding::{InvitationError, seal_invitation};
-use crate::store::rows::OutboundInvitation;
 use crate::values::{
     ActionCore, ActionProposal, ActionProposalKind, ClosedValue, DirectPacket, GenesisActionCore,
     GenesisActionKind, Null, PostActionCore, PostActionKind, PostIntent, RouterAnchor,
@@ -65,7 +61,7 @@ impl Conversation {
     /// Builds the proposal to send now, if there is one.
     fn next_proposal(&self, shared: &mut Shared) -> Option<Proposal> {
         let Intent { intent, .. } = self.intents.front()?;
-        if !self.is_recovered() || shared.instance.is_none() {
+        if !self.is_recovered() || shared.instance.is_none() || !shared.has_secret(&self.membership) {
             return None;
         }
         let Some(action) = self.action(intent) else {
@@ -121,20 +117,16 @@ impl Conversation {
     fn send_proposal(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         assert!(self.is_recovered(), "a fenced conversation proposes nothing");
         let Some(open) = &self.proposal else { return };
-        let mut invitations = Vec::new();
-        match self.head_action() {
-            Some(head) => {
-                let anchor = self.chain.anchor(head.record.anchor_hash());
-                let record = anchor.and_then(|anchor| head.certified(anchor, &self.membership));
-                let Some(record) = record else {
-                    return shared.fail_own_value("the head does not assemble");
-                };
-                let packet: DirectPacket = record.to_value().into();
-                shared.enqueue(&self.membership, &packet.encode(), Vec::new(), None, builder);
-            }
-            None => invitations = self.invitations(shared, builder),
-        }
-        shared.enqueue(&self.membership, &open.plaintext, invitations, None, builder);
+        let Some(head) = self.head_action() else {
+            return shared.enqueue_genesis(&self.membership, &open.plaintext, builder);
+        };
+        let anchor = self.chain.anchor(head.record.anchor_hash());
+        let Some(record) = anchor.and_then(|anchor| head.certified(anchor, &self.membership)) else {
+            return shared.fail_own_value("the head does not assemble");
+        };
+        let packet: DirectPacket = record.to_value().into();
+        shared.enqueue(&self.membership, &packet.encode(), None, builder);
+        shared.enqueue(&self.membership, &open.plaintext, None, builder);
     }
 
     fn schedule_resend(&self, builder: &mut StepBuilder<'_>) {
@@ -176,41 +168,6 @@ impl Conversation {
                 post_intent_hash,
             }
             .into(),
-        })
-    }
-
-    /// Seals a separate invitation to each other member.
-    fn invitations(&self, shared: &mut Shared, builder: &mut StepBuilder<'_>) -> Vec<OutboundInvitation> {
-        let Local {
-            card,
-            key,
-            wire_version,
-            ..
-        } = &shared.local;
-        let others = self
-            .membership
-            .agent_ids()
-            .into_iter()
-            .filter(|member| *member != shared.local_id);
-        let sealed: Result<Vec<_>, _> = others
-            .map(|invitee| {
-                let message = seal_invitation(
-                    &self.membership,
-                    card,
-                    key,
-                    &invitee,
-                    *wire_version,
-                    builder.randomness,
-                )?;
-                Ok::<_, InvitationError>(OutboundInvitation {
-                    recipient_agent_id: invitee,
-                    canonical_signed_message: message_text(message.encoded()),
-                })
-            })
-            .collect();
-        sealed.unwrap_or_else(|error| {
-            shared.fail_own_value(error);
-            Vec::new()
         })
     }
 }

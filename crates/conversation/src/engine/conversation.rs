@@ -7,11 +7,13 @@ use litemap::LiteMap;
 
 use super::action_progress::ActionProgress;
 use super::chain::Chain;
+use super::dormancy::Dormant;
 use super::effect::ConversationStatus;
 use super::ignored::Ignored;
 use super::input::RequestId;
 use super::limits::RETAINED_ACTIONS_MAX;
 use super::recovery::{Answering, Asked, Candidate, Run};
+use super::shares::record_bytes;
 use super::stall::Reported;
 use crate::membership::Membership;
 use crate::store::rows::AnchorRow;
@@ -62,6 +64,8 @@ pub(super) struct Conversation {
     pub(super) intents: VecDeque<Intent>,
     /// The open proposal for the oldest unfinished post.
     pub(super) proposal: Option<Proposal>,
+    /// The work that is put off since the last connection to a Router instance.
+    pub(super) dormant: Option<Dormant>,
     /// The recovery in progress. The conversation is fenced until it ends.
     pub(super) recovery: Option<Box<Run>>,
     /// The certified records and the anchors, in order.
@@ -72,10 +76,8 @@ pub(super) struct Conversation {
     pub(super) answering: LiteMap<AgentId, Answering>,
     /// The rate-limit state of each member's catch-up requests.
     pub(super) asked: LiteMap<AgentId, Asked>,
-    /// The author of its GENESIS; none while no GENESIS is locked or certified.
-    pub(super) begun_by: Option<AgentId>,
-    /// Whether the local agent ever posted in it.
-    pub(super) is_asked_for: bool,
+    /// The estimated stored bytes of each member's certified posts, in the membership's order.
+    pub(super) stored_bytes: Vec<u64>,
     /// The last record that started a recovery run by revealing missing history.
     pub(super) missed: Option<RecordHash>,
     /// The members whose votes have already restarted the catch-up of this empty conversation.
@@ -88,6 +90,7 @@ impl Conversation {
     /// Creates a conversation that has only its foundation: the membership and the genesis anchor.
     pub(super) fn founded(membership: Membership, anchor: VerifiedRouterAnchor) -> Self {
         Conversation {
+            stored_bytes: vec![0; membership.len()],
             membership,
             chain: Chain::new(anchor.clone()),
             anchor,
@@ -99,12 +102,11 @@ impl Conversation {
             posts: BTreeMap::new(),
             intents: VecDeque::new(),
             proposal: None,
+            dormant: None,
             recovery: None,
             candidates: Vec::new(),
             answering: LiteMap::new(),
             asked: LiteMap::new(),
-            begun_by: None,
-            is_asked_for: false,
             missed: None,
             missed_by: BTreeSet::new(),
             reported: Reported::default(),
@@ -180,8 +182,12 @@ impl Conversation {
         let (position, record_hash) = (progress.record.position(), *progress.record.hash());
         self.chain.push_record(position, record_hash, action_hash);
         let intent = progress.record.core().post_intent();
-        if self.next_ordinal == 0 {
-            self.begun_by = Some(intent.author_agent_id);
+        let cards = self.membership.cards();
+        if let Some(place) = cards
+            .iter()
+            .position(|card| card.agent_id() == intent.author_agent_id)
+        {
+            self.stored_bytes[place] += record_bytes(progress, cards.len());
         }
         let made = CertifiedPost {
             intent: intent.hash(),

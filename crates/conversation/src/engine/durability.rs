@@ -23,7 +23,8 @@ use crate::verification::VerifiedCertifiedRecord;
 impl Conversation {
     /// Stages an action once it has enough signatures, and certifies it once it also has enough durability votes.
     ///
-    /// After voting to re-anchor, this member stages no more records under the old anchor and votes for none.
+    /// After voting to re-anchor, this member stages no more records under the old anchor and votes for none. A
+    /// GENESIS also waits for the topic signatures.
     pub(super) fn evaluate(
         &mut self,
         action_hash: ActionHash,
@@ -40,6 +41,9 @@ impl Conversation {
             self.locked == Some(action_hash),
             "an uncertified action holds the lock"
         );
+        if self.head.is_none() && !progress.staged && !shared.unconfirmed(&self.membership).is_empty() {
+            return;
+        }
         if !progress.staged && !self.has_candidate() && progress.action_complete(&self.membership) {
             self.stage(action_hash, shared, builder);
         }
@@ -117,7 +121,6 @@ impl Conversation {
         shared.enqueue(
             &self.membership,
             &packet.encode(),
-            Vec::new(),
             Some(*copy.record().hash()),
             builder,
         );
@@ -230,6 +233,7 @@ impl Conversation {
         builder.step.effects.extend(delivery);
         self.close_proposal(builder);
         self.advance_head(action_hash);
+        shared.advanced.push(*self.membership.conversation_id());
         self.finish_intent(&certified, builder);
         if self.is_recovered() {
             self.propose(shared, builder);
@@ -256,6 +260,7 @@ impl Conversation {
             delivery_sequence: take(&mut shared.numbers.delivery),
             conversation_id: *self.membership.conversation_id(),
             record_hash: *progress.record.hash(),
+            author_agent_id: *progress.record.author(),
             canonical_message: canonical(&message),
         };
         shared.deliveries.insert(

@@ -1,10 +1,11 @@
 //! The engine's output: the transitions and effects that the shell must carry out. Start at `Step` and `Effect`.
 
-use conclave_crypto::{AgentId, EncodedSignedMessage, MessageId, PublicKey, RouterInstanceId};
+use conclave_crypto::{AgentId, EncodedSignedMessage, MessageId, RouterInstanceId, SignedMessageDigest};
 
 use super::error::{AcknowledgeError, Fatal, SendError};
 use super::ignored::Ignored;
 use super::input::{Feed, ReadId, RequestId, TimerId};
+use crate::binding::Publication;
 use crate::store::{Read, Transition};
 use crate::values::{ConversationId, DeliveryToken, PostId, RecordHash};
 
@@ -32,19 +33,7 @@ pub enum SendMode {
     Retry,
 }
 
-/// An invitation that is published together with an envelope.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TransmitInvitation {
-    /// The invited agent.
-    pub recipient_agent_id: AgentId,
-    /// The recipient's key, from which its welcome topic is derived.
-    pub recipient_key: PublicKey,
-    /// The canonical bytes of the signed message: the `data` of a Welcome.
-    pub message: Vec<u8>,
-}
-
-/// One attempt to send, answered by one [`SendOutcome`](super::SendOutcome). Envelope and invitations are published
-/// together or not at all.
+/// One attempt to send, answered by one [`SendOutcome`](super::SendOutcome).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Transmit {
     /// The envelope.
@@ -53,12 +42,14 @@ pub struct Transmit {
     pub mode: SendMode,
     /// The Router instance that must order the envelope.
     pub expected_router_instance_id: RouterInstanceId,
-    /// The conversation, from which its topic is derived.
+    /// The conversation.
     pub conversation_id: ConversationId,
-    /// The signed message, exactly as stored.
-    pub message: EncodedSignedMessage,
-    /// The invitations to publish with the message.
-    pub invitations: Vec<TransmitInvitation>,
+    /// The envelopes to publish in this order, all or none. Never empty.
+    pub envelopes: Vec<Publication>,
+    /// The digest to report in the outcome if the Router stored the last envelope unchanged.
+    pub digest: SignedMessageDigest,
+    /// The signed message in the last envelope, exactly as stored; `None` if there are only invitations or notices.
+    pub message: Option<EncodedSignedMessage>,
 }
 
 /// A finished post.
@@ -83,6 +74,8 @@ pub struct Delivery {
     pub conversation_id: ConversationId,
     /// The certified record.
     pub record_hash: RecordHash,
+    /// The post's author.
+    pub author_agent_id: AgentId,
     /// The canonical JSON of the message projection ([`Message`](crate::projection::Message)).
     pub canonical_message: String,
 }
@@ -211,6 +204,10 @@ pub enum Effect {
         feed: Feed,
         /// The last position whose effects are durable.
         after: Option<u64>,
+        /// The backend's topic.
+        topic: Vec<u8>,
+        /// The number to pass back with each envelope. It changes after each [`Unwatch`](Self::Unwatch).
+        reading: u64,
     },
     /// Stop reading a feed.
     Unwatch {
@@ -297,6 +294,26 @@ pub enum Effect {
         conversation_id: ConversationId,
         /// The current stall; `None` if it has ended.
         stall: Option<Stall>,
+    },
+    /// A stranger's request waits for the owner or for room. Repeated when the engine opens.
+    Request {
+        /// The conversation; see [`Engine::requests`](super::Engine::requests).
+        conversation_id: ConversationId,
+    },
+    /// The engine stopped reading a conversation because a share of the store is used up, or that has ended.
+    /// [`Choice::Accept`](super::Choice::Accept) ends it. Repeated when the engine opens.
+    Share {
+        /// The conversation.
+        conversation_id: ConversationId,
+        /// The agent whose posts wait; `None` if no share holds the conversation back any more.
+        used_up_by: Option<AgentId>,
+    },
+    /// Another member stopped reading a conversation until its owner agrees to store more.
+    MemberFull {
+        /// The conversation.
+        conversation_id: ConversationId,
+        /// The member.
+        agent_id: AgentId,
     },
     /// The engine stopped permanently. It sends nothing more and repeats this effect for every input.
     Fatal {

@@ -1,6 +1,6 @@
 //! The engine's errors: failures to send, acknowledge or open, and fatal errors.
 
-use conclave_crypto::{MessageId, WireVersion};
+use conclave_crypto::{AgentId, MessageId, WireVersion};
 
 pub use crate::store::Corruption;
 use crate::values::PostId;
@@ -14,6 +14,12 @@ pub enum SendError {
     /// The conversation's stored membership differs from the resolved one.
     #[error("the conversation has another membership than the resolved one")]
     MembershipDiffers,
+    /// The owner blocked the other agent, or a member of a group that has not begun.
+    #[error("the agent {agent_id} is blocked")]
+    Blocked {
+        /// The blocked agent.
+        agent_id: AgentId,
+    },
     /// The Router was not reached in time.
     #[error("the Router was not reached")]
     NetworkUnavailable,
@@ -63,6 +69,11 @@ pub enum Fatal {
     /// A value that this engine signed or stored does not verify.
     #[error("a value of our own does not verify: {0}")]
     OwnValue(String),
+    /// Another endpoint uses the agent's key. The step's transition records this, so that the store stays closed.
+    #[error(
+        "this agent's key signed a post that this store does not have: a copy of the store is in use elsewhere, or this store is an old copy. It must not sign again"
+    )]
+    KeyUsedElsewhere,
 }
 
 /// How a Router's answer breaks its contract.
@@ -91,6 +102,9 @@ pub enum OpenError {
     /// The key does not match the card, or the store belongs to another agent or card.
     #[error("identity: {0}")]
     Identity(&'static str),
+    /// An earlier engine stopped with [`Fatal::KeyUsedElsewhere`].
+    #[error("{}", Fatal::KeyUsedElsewhere)]
+    KeyUsedElsewhere,
     /// A stored row is malformed, its columns do not match its value, or its value does not verify.
     #[error(transparent)]
     Corrupt(#[from] Corruption),

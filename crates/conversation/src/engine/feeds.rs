@@ -1,15 +1,17 @@
 //! Handles delivered messages: advances the feed's cursor, opens the message and dispatches it. Start at `deliver`.
 
-use conclave_crypto::{AgentId, RouterInstanceId};
+use conclave_crypto::{EncodedSignedMessage, RouterInstanceId};
 
 use super::conversation::Conversation;
-use super::effect::RecoveryReason;
+use super::dormancy::Dormant;
+use super::effect::{Effect, RecoveryReason};
+use super::error::Fatal;
 use super::ignored::Ignored;
-use super::input::{Delivered, Feed, InvitationDelivered};
-use super::invitation;
-use super::limits::{UNASKED_CONVERSATIONS_MAX, UNASKED_CONVERSATIONS_PER_AUTHOR_MAX};
+use super::input::{Delivered, Feed, TimerId};
+use super::limits::{REMEMBERED_NONCES_MAX, UNSTORED_INVITATIONS_MAX};
 use super::run::Engine;
 use super::step_builder::StepBuilder;
+use crate::binding::{FullNotice, TopicContent, open_invitation};
 use crate::outer_message::open_outer_message;
 use crate::store::rows::TransportCursorRow;
 use crate::store::transition::AdvanceCursor;
@@ -17,60 +19,143 @@ use crate::values::{ConversationId, DirectPacket, Plaintext};
 
 impl Engine {
     pub(super) fn deliver(&mut self, delivered: Delivered, builder: &mut StepBuilder<'_>) {
-        let conversation_id = delivered.conversation_id;
-        let known =
-            self.conversations.contains_key(&conversation_id) || self.watched.contains_key(&conversation_id);
-        if !known {
-            return builder.ignore(Ignored::UnknownConversation);
+        // A stopped reader may be ahead of the cursor, or on another topic.
+        if self.reading(delivered.feed) != Some(delivered.reading) {
+            return builder.ignore(Ignored::NotReading);
         }
-        if !self.advance(
-            Feed::Conversation(conversation_id),
-            &delivered.router_instance_id,
-            delivered.position,
-            builder,
-        ) {
-            return;
+        if self.shared.instance != Some(delivered.router_instance_id) {
+            // The new reader delivers the envelope again.
+            return self.attach(delivered.router_instance_id, builder);
         }
-        if let Err(reason) = self.take_message(delivered, builder) {
-            builder.ignore(reason);
+        if self.is_paced(delivered.feed) {
+            self.deliver_paced(delivered, builder);
+        } else {
+            self.take_envelope(delivered, builder);
         }
     }
 
-    /// Advances a feed's cursor in the same step as the message's changes. Returns false if already read.
-    pub(super) fn advance(
-        &mut self,
-        feed: Feed,
-        instance: &RouterInstanceId,
-        position: u64,
-        builder: &mut StepBuilder<'_>,
-    ) -> bool {
-        if self.shared.instance != Some(*instance) {
-            self.attach(*instance, builder);
-        }
+    /// Advances the feed's cursor in memory and handles the envelope.
+    pub(super) fn take_envelope(&mut self, delivered: Delivered, builder: &mut StepBuilder<'_>) {
+        let Delivered {
+            feed,
+            position,
+            router_instance_id,
+            ..
+        } = delivered;
         if self.read_up_to(feed).is_some_and(|read| position <= read) {
-            builder.ignore(Ignored::AlreadyRead);
-            return false;
+            return builder.ignore(Ignored::AlreadyRead);
         }
         self.cursors.insert(
             feed,
             TransportCursorRow {
                 feed,
-                router_instance_id: *instance,
+                router_instance_id,
                 position,
             },
         );
-        // Do not store the cursor during recovery: after a crash, rereading the feed must find the gap again.
-        let fenced = match feed {
-            Feed::Conversation(id) => self
-                .conversations
-                .get(&id)
-                .is_some_and(|held| !held.is_recovered()),
-            Feed::Invitations => false,
+        let taken = match feed {
+            Feed::Invitations => self.take_sealed_invitation(&delivered.data, builder),
+            Feed::Conversation(id) => self.take_content(id, &delivered, builder),
         };
-        if !fenced {
-            self.keep_cursor(feed, builder);
+        if let Err(reason) = taken {
+            builder.ignore(reason);
         }
-        true
+    }
+
+    fn take_sealed_invitation(&mut self, data: &[u8], builder: &mut StepBuilder<'_>) -> Result<(), Ignored> {
+        self.unstored_invitations += 1;
+        if self.unstored_invitations == UNSTORED_INVITATIONS_MAX {
+            builder.set_timer(TimerId::InvitationCursor, builder.now_ms);
+        }
+        let invitation = open_invitation(data, &self.shared.local_id, &self.shared.local.key)?;
+        self.on_invitation(&invitation, builder)
+    }
+
+    /// Stores the invitation feed's cursor if it has moved.
+    pub(super) fn keep_invitation_cursor(&mut self, builder: &mut StepBuilder<'_>) {
+        if std::mem::take(&mut self.unstored_invitations) > 0 {
+            self.keep_cursor(Feed::Invitations, builder);
+        }
+    }
+
+    /// Handles an envelope of a conversation's topic. Junk moves the cursor in memory only.
+    fn take_content(
+        &mut self,
+        id: ConversationId,
+        delivered: &Delivered,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let content = self.open_envelope(&id, delivered)?;
+        self.wake(&id, builder);
+        let is_recovered = self.conversations.get(&id).map(Conversation::is_recovered);
+        let before = builder.step.transitions.len();
+        let taken = self.dispatch(id, content, delivered.router_instance_id, builder);
+        // Do not store the cursor during recovery: after a crash, rereading the feed must find the gap again. Before the
+        // conversation is stored, only a change is worth a commit.
+        if is_recovered.unwrap_or(builder.step.transitions.len() > before) {
+            self.keep_cursor(delivered.feed, builder);
+        }
+        taken
+    }
+
+    fn dispatch(
+        &mut self,
+        id: ConversationId,
+        content: TopicContent,
+        instance: RouterInstanceId,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        match content {
+            TopicContent::Message(message) => self.take_message(id, &message, instance, builder),
+            TopicContent::Signature(signature) => self.on_topic_signature(&id, signature, builder),
+            TopicContent::Full(notice) => self.on_full_notice(id, &notice, builder),
+            TopicContent::Invitation(invitation) => {
+                let watched = self.shared.watched.get(&id);
+                let peer = watched.and_then(|watched| watched.peer(&self.shared.local_id));
+                // A direct topic also shows our own invitations.
+                if peer.is_none_or(|peer| peer.public_key() != invitation.sender_key) {
+                    return Err(Ignored::InvitationKnown);
+                }
+                self.on_invitation(&invitation, builder)
+            }
+        }
+    }
+
+    fn open_envelope(&mut self, id: &ConversationId, delivered: &Delivered) -> Result<TopicContent, Ignored> {
+        let keys = self.topic_keys(id).ok_or(Ignored::UnknownConversation)?;
+        let identity = (delivered.reading, keys.nonce_of(&delivered.data)?);
+        if self.opened.contains(&identity) {
+            return Err(Ignored::Duplicate);
+        }
+        let content = keys.open(&delivered.data)?;
+        if self.opened.len() >= REMEMBERED_NONCES_MAX {
+            self.opened.pop_front();
+        }
+        self.opened.push_back(identity);
+        Ok(TopicContent::parse(&content)?)
+    }
+
+    fn on_full_notice(
+        &self,
+        conversation_id: ConversationId,
+        notice: &FullNotice,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let conversation = self
+            .conversations
+            .get(&conversation_id)
+            .ok_or(Ignored::UnknownConversation)?;
+        let agent_id = notice
+            .signer(&conversation.membership)
+            .ok_or(Ignored::InvalidNotice)?;
+        if agent_id == self.shared.local_id || notice.records < conversation.next_ordinal {
+            return Err(Ignored::Duplicate);
+        }
+        builder.effect(Effect::MemberFull {
+            conversation_id,
+            agent_id,
+        });
+        Ok(())
     }
 
     fn keep_cursor(&self, feed: Feed, builder: &mut StepBuilder<'_>) {
@@ -90,12 +175,16 @@ impl Engine {
 
     /// Starts recovery because the Router may have dropped messages after the cursor.
     pub(super) fn feed_gap(&mut self, conversation_id: ConversationId, builder: &mut StepBuilder<'_>) {
-        if self.shared.instance.is_none() {
+        if self.shared.instance.is_none() || self.topic_keys(&conversation_id).is_none() {
             return;
         }
         let Some(conversation) = self.conversations.get_mut(&conversation_id) else {
             return;
         };
+        if conversation.dormant.is_some() || !self.shared.is_read(&conversation_id) {
+            conversation.dormant = Some(Dormant::Recover);
+            return;
+        }
         let reason = conversation
             .run()
             .map_or(RecoveryReason::HistoryMissing, |run| run.reason);
@@ -104,28 +193,34 @@ impl Engine {
         conversation.show_status(builder);
     }
 
-    pub(super) fn take_message(
+    fn take_message(
         &mut self,
-        delivered: Delivered,
+        conversation_id: ConversationId,
+        message: &EncodedSignedMessage,
+        router_instance_id: RouterInstanceId,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
-        let Delivered {
-            conversation_id,
-            message,
-            router_instance_id,
-            ..
-        } = delivered;
-        let message = message.ok_or(Ignored::NoMessage)?;
+        let membership = self
+            .membership(&conversation_id)
+            .ok_or(Ignored::UnknownConversation)?;
+        let local = &self.shared.local;
+        let outer = open_outer_message(message, membership, &local.card, &local.key, &local.live)?;
+        if self.proves_other_use(&conversation_id, &outer) {
+            self.shared.fail(Fatal::KeyUsedElsewhere);
+            return Ok(());
+        }
+        let asks = matches!(
+            outer.plaintext,
+            Plaintext::Packet(DirectPacket::CatchUpRequest(_))
+        );
+        if asks
+            && self.is_paced(Feed::Conversation(conversation_id))
+            && !self.pace.allows_catch_up(builder.now_ms)
+        {
+            return Err(Ignored::RepeatedTooOften);
+        }
         let shared = &mut self.shared;
-        let local = &shared.local;
         if let Some(conversation) = self.conversations.get_mut(&conversation_id) {
-            let outer = open_outer_message(
-                &message,
-                &conversation.membership,
-                &local.card,
-                &local.key,
-                &local.live,
-            )?;
             if !conversation.is_recovered() {
                 return conversation.on_fenced(outer.sender, outer.plaintext, shared, builder);
             }
@@ -150,22 +245,14 @@ impl Engine {
                 ) => Err(Ignored::NotRecovering),
             };
         }
-        let watched = self
-            .watched
-            .get(&conversation_id)
-            .ok_or(Ignored::UnknownConversation)?;
-        let outer = open_outer_message(
-            &message,
-            &watched.membership,
-            &local.card,
-            &local.key,
-            &local.live,
-        )?;
         let Plaintext::Packet(DirectPacket::ActionProposal(proposal)) = outer.plaintext else {
             return Err(Ignored::UnknownConversation);
         };
+        let watched = shared
+            .watched
+            .get(&conversation_id)
+            .ok_or(Ignored::UnknownConversation)?;
         let membership = watched.membership.clone();
-        admit_another(self.conversations.values(), outer.sender)?;
         let conversation = Conversation::from_genesis(
             outer.sender,
             *proposal,
@@ -174,47 +261,7 @@ impl Engine {
             shared,
             builder,
         )?;
-        self.watched.remove(&conversation_id);
         self.conversations.insert(conversation_id, conversation);
         Ok(())
     }
-
-    pub(super) fn deliver_invitation(
-        &mut self,
-        delivered: InvitationDelivered,
-        builder: &mut StepBuilder<'_>,
-    ) {
-        if !self.advance(
-            Feed::Invitations,
-            &delivered.router_instance_id,
-            delivered.position,
-            builder,
-        ) {
-            return;
-        }
-        let invitation = match invitation::open(&self.shared.local, &delivered) {
-            Ok(invitation) => invitation,
-            Err(reason) => return builder.ignore(reason),
-        };
-        let conversation_id = invitation.membership().conversation_id();
-        if self.conversations.contains_key(conversation_id) || self.watched.contains_key(conversation_id) {
-            return builder.ignore(Ignored::InvitationKnown);
-        }
-        for dropped in invitation::watch(&mut self.watched, invitation, &mut self.shared, builder) {
-            self.cursors.remove(&Feed::Conversation(dropped));
-        }
-    }
-}
-
-/// Checks the limits on conversations that others started and the local agent never posted in.
-fn admit_another<'a>(held: impl Iterator<Item = &'a Conversation>, author: AgentId) -> Result<(), Ignored> {
-    let (mut all, mut of_author) = (0, 0);
-    for conversation in held.filter(|conversation| !conversation.is_asked_for) {
-        all += 1;
-        of_author += usize::from(conversation.begun_by == Some(author));
-    }
-    if all >= UNASKED_CONVERSATIONS_MAX || of_author >= UNASKED_CONVERSATIONS_PER_AUTHOR_MAX {
-        return Err(Ignored::TooManyConversations);
-    }
-    Ok(())
 }

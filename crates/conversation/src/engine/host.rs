@@ -5,7 +5,7 @@ use conclave_crypto::RouterInstanceId;
 use super::conversation::{Conversation, Intent, foundation, sealable};
 use super::effect::{Effect, SentPost};
 use super::error::{AcknowledgeError, SendError};
-use super::input::{Feed, RequestId, SendRequest, TimerId};
+use super::input::{RequestId, SendRequest, TimerId};
 use super::limits::{PENDING_OUTBOUND_MAX, UNFINISHED_SENDS_MAX};
 use super::run::Engine;
 use super::shared::{Shared, take};
@@ -14,8 +14,8 @@ use super::text::canonical;
 use super::timing::{ATTACH_WAIT_MS, DELIVERY_WAIT_MS};
 use crate::membership::Membership;
 use crate::store::rows::PostIntentRow;
-use crate::store::transition::{AcknowledgeDelivery, BindPostIntent, UnwatchConversation};
-use crate::values::{ConversationId, DeliveryToken, PostId, PostIntent, PostIntentKind};
+use crate::store::transition::{AcknowledgeDelivery, BindPostIntent};
+use crate::values::{ConversationId, DeliveryToken, GROUP_MEMBERS_MIN, PostId, PostIntent, PostIntentKind};
 use crate::verification::VerifiedRouterAnchor;
 
 impl Engine {
@@ -52,7 +52,7 @@ impl Engine {
             .find(|(_, held)| held.intents.iter().any(waits))
             .map(|(conversation_id, _)| *conversation_id);
         if let Some(conversation_id) = holder
-            && self.shared.outbox.is_draining(&conversation_id)
+            && (self.shared.outbox.is_draining(&conversation_id) || self.is_announcing(&conversation_id))
         {
             self.stop_waiting(&conversation_id, builder);
         }
@@ -112,6 +112,8 @@ impl Engine {
         if post_id.is_some() && self.join(&intent, request_id, builder)? {
             return Ok(());
         }
+        self.prepare_entry(&membership, builder)?;
+        self.wake(membership.conversation_id(), builder);
         let shared = &mut self.shared;
         let conversation_id = intent.conversation_id;
         let mut new_foundation = None;
@@ -125,7 +127,7 @@ impl Engine {
                 let anchor = VerifiedRouterAnchor::verify(body.into(), &membership, &mut shared.memory)
                     .map_err(|_| SendError::MembershipDiffers)?;
                 new_foundation = Some(foundation(&membership, &anchor));
-                let conversation = Conversation::founded(membership, anchor);
+                let conversation = Conversation::founded(membership.clone(), anchor);
                 self.conversations.insert(conversation_id, conversation);
             }
         }
@@ -148,25 +150,42 @@ impl Engine {
         wait_for(request_id, &intent, builder);
         if founds {
             conversation.show_status(builder);
-            if self.watched.remove(&conversation_id).is_some() {
-                builder.commit(UnwatchConversation {
-                    conversation_id,
-                    forget_cursor: false,
-                });
-            } else {
-                builder.effect(Effect::Watch {
-                    feed: Feed::Conversation(conversation_id),
-                    after: None,
-                });
-            }
         }
-        conversation.is_asked_for = true;
         conversation.intents.push_back(Intent {
             intent,
             request_id: Some(request_id),
         });
-        conversation.rearm(shared, builder);
-        conversation.propose(shared, builder);
+        self.accept(&membership, builder);
+        if founds {
+            self.save(&conversation_id, builder);
+            self.seek_secret(conversation_id, builder);
+        }
+        if let Some(conversation) = self.conversations.get_mut(&conversation_id) {
+            conversation.rearm(&mut self.shared, builder);
+            conversation.propose(&mut self.shared, builder);
+        }
+        Ok(())
+    }
+
+    /// Refuses a post to a blocked agent. Drops a request whose cards differ from those that the owner resolved.
+    fn prepare_entry(
+        &mut self,
+        membership: &Membership,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), SendError> {
+        let id = *membership.conversation_id();
+        let watched = self.shared.watched.get(&id);
+        let is_signed_group =
+            membership.len() >= GROUP_MEMBERS_MIN && watched.is_some_and(|watched| watched.row.has_signed);
+        if !is_signed_group && let Some(agent_id) = self.blocked_member(membership) {
+            return Err(SendError::Blocked { agent_id });
+        }
+        if let Some(watched) = watched.filter(|watched| watched.membership.hash() != membership.hash()) {
+            if watched.row.consent.is_decided() || self.conversations.contains_key(&id) {
+                return Err(SendError::MembershipDiffers);
+            }
+            self.forget(id, builder);
+        }
         Ok(())
     }
 
@@ -253,11 +272,8 @@ pub(super) fn answer(
     builder.sent(request_id, result);
 }
 
-/// Checks that the membership matches and the conversation has room for another post.
+/// Checks that the conversation has room for another post.
 fn admit(held: &Conversation, membership: &Membership, shared: &Shared) -> Result<(), SendError> {
-    if held.membership.hash() != membership.hash() {
-        return Err(SendError::MembershipDiffers);
-    }
     if held.intents.len() >= UNFINISHED_SENDS_MAX
         || shared.outbox.pending(membership.conversation_id()) >= PENDING_OUTBOUND_MAX
     {

@@ -1,6 +1,6 @@
 //! The reasons for ignoring a delivered message. The cause is the sender or timing, never a local fault.
 
-use crate::binding::InvitationError;
+use crate::binding::{FramingError, InvitationError};
 use crate::certificates::{EvidenceError, WrongSubject};
 use crate::outer_message::OuterMessageError;
 use crate::verification::VerificationError;
@@ -11,9 +11,18 @@ pub enum Ignored {
     /// This feed position was already read.
     #[error("the feed was read past this position")]
     AlreadyRead,
-    /// The transport's envelope contains no outer message.
-    #[error("the envelope holds no message")]
-    NoMessage,
+    /// The envelope comes from a reader that the engine has stopped.
+    #[error("the feed is not read, or is read again from its cursor")]
+    NotReading,
+    /// The envelope does not open, or its content is malformed.
+    #[error(transparent)]
+    Envelope(#[from] FramingError),
+    /// A topic signature or a notice is not signed by the member that it names.
+    #[error("the topic signature or notice does not verify")]
+    InvalidNotice,
+    /// A GENESIS cannot be staged, because a member has not signed this topic.
+    #[error("a member's topic signature is missing")]
+    TopicUnconfirmed,
     /// The conversation is neither stored nor watched.
     #[error("the conversation is unknown")]
     UnknownConversation,
@@ -50,7 +59,7 @@ pub enum Ignored {
     /// The post is already certified, with this or a different content.
     #[error("the post exists already")]
     PostExists,
-    /// A post in the local agent's name has no stored intent: the key is in use elsewhere, or the store was lost.
+    /// A post in the local agent's name has no stored intent, and nothing proves that the agent's key signed it.
     #[error("the post is in our name and not ours")]
     NotOurPost,
     /// The value is already known.
@@ -71,9 +80,6 @@ pub enum Ignored {
     /// A re-anchor vote arrived, but the conversation is already anchored to the current Router instance.
     #[error("the conversation does not re-anchor")]
     NotReanchoring,
-    /// A limit was reached on conversations that others started and the local agent never posted in.
-    #[error("others began too many conversations")]
-    TooManyConversations,
     /// The member exceeded the rate limit for repeated catch-up requests.
     #[error("the member repeats itself too often")]
     RepeatedTooOften,
@@ -89,13 +95,13 @@ pub enum Ignored {
     /// The local agent voted to leave the anchor, so it no longer stages or votes for records under it.
     #[error("a re-anchor away from the anchor is staged")]
     CandidateStaged,
-    /// The Registry has no card for the invitation's sender.
-    #[error("the invitation's sender has no card")]
-    InviterUnknown,
+    /// The invitation comes from a blocked agent, or includes one.
+    #[error("a member is blocked")]
+    Blocked,
     /// The invitation does not verify.
     #[error(transparent)]
     InvalidInvitation(#[from] InvitationError),
-    /// The invitation's conversation is already stored or watched.
+    /// The invitation says nothing new about its conversation.
     #[error("the invitation's conversation is known")]
     InvitationKnown,
 }

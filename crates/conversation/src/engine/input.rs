@@ -1,9 +1,8 @@
 //! The events that the shell passes to the engine. Start at `Input`.
 
-use conclave_crypto::{
-    AgentCard, AgentId, EncodedSignedMessage, MessageId, Randomness, RouterInstanceId, SignedMessageDigest,
-};
+use conclave_crypto::{AgentId, MessageId, Randomness, RouterInstanceId, SignedMessageDigest};
 
+use super::contacts::Choice;
 use crate::membership::Membership;
 use crate::store::Snapshot;
 pub use crate::store::rows::Feed;
@@ -11,34 +10,22 @@ use crate::values::{Content, ConversationId, DeliveryToken, PostId};
 
 /// The time and randomness for handling one input.
 pub struct Context<'a> {
-    /// The time, in milliseconds of any clock that does not run backwards by much. Only differences matter.
+    /// The time, in milliseconds of a clock that goes on across restarts and does not run backwards by much.
     pub now_ms: u64,
     /// Unpredictable bytes.
     pub randomness: &'a mut dyn Randomness,
 }
 
-/// One message of a conversation's feed. Messages of one feed arrive in the Router's order.
+/// One envelope of a feed. Envelopes of one feed arrive in the Router's order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delivered {
-    /// The conversation on whose topic the message arrived.
-    pub conversation_id: ConversationId,
-    /// The outer message; `None` if the envelope contains none. The cursor advances either way.
-    pub message: Option<EncodedSignedMessage>,
+    /// The feed on whose topic the envelope arrived.
+    pub feed: Feed,
+    /// The number of the [`Watch`](super::Effect::Watch) that fetched the envelope.
+    pub reading: u64,
+    /// The `data` of the group message or the Welcome; empty for any other envelope. The cursor advances either way.
+    pub data: Vec<u8>,
     /// The position in the feed. Positions increase; a message at or below the cursor is ignored.
-    pub position: u64,
-    /// The Router instance that assigned the position.
-    pub router_instance_id: RouterInstanceId,
-}
-
-/// One message of the feed of invitations.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct InvitationDelivered {
-    /// The outer message; `None` if the envelope contains none.
-    pub message: Option<EncodedSignedMessage>,
-    /// The sender's verified card, looked up by the shell. `None` only if the Registry answered that it has none, never
-    /// because the lookup failed.
-    pub sender_card: Option<AgentCard>,
-    /// The position in the feed.
     pub position: u64,
     /// The Router instance that assigned the position.
     pub router_instance_id: RouterInstanceId,
@@ -65,7 +52,7 @@ pub struct SendRequest {
 /// Identifies a timer. Setting a timer replaces the one with the same id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TimerId {
-    /// The next resend of a conversation's open proposal.
+    /// The next resend of a conversation's open proposal, or of its request for the secret.
     Resend(ConversationId),
     /// The next attempt to send a conversation's first envelope.
     Drain(ConversationId),
@@ -77,6 +64,14 @@ pub enum TimerId {
     CatchUp(ConversationId),
     /// The time at which a waiting conversation is reported as stalled.
     Stall(ConversationId),
+    /// The next attempt to send a conversation's invitations or notices that accompany no message.
+    Announce(ConversationId),
+    /// The next turn of the strangers' waiting envelopes.
+    Backlog,
+    /// The time at which the strangers' share of the store grows.
+    Room,
+    /// The time to store the invitation feed's cursor, after many envelopes that changed nothing.
+    InvitationCursor,
 }
 
 /// The result of one [`Transmit`](super::Transmit).
@@ -121,7 +116,7 @@ pub enum Input {
         /// The instance.
         router_instance_id: RouterInstanceId,
     },
-    /// A message arrived on a conversation's feed.
+    /// An envelope arrived on a feed.
     Delivered(Box<Delivered>),
     /// Messages between a conversation's cursor and the next delivered message may have expired.
     FeedGap {
@@ -135,8 +130,8 @@ pub enum Input {
         /// The rows, read in one consistent state of the store.
         rows: Box<Snapshot>,
     },
-    /// A message arrived on the invitation feed.
-    InvitationDelivered(Box<InvitationDelivered>),
+    /// The owner decides about a conversation or an agent.
+    Choice(Box<Choice>),
     /// The host sends a post.
     Send(Box<SendRequest>),
     /// The host accepted a delivery.

@@ -5,10 +5,12 @@ use super::run::Engine;
 /// Counts of the items in memory because of other agents' messages, excluding certified history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MemoryUse {
-    /// Conversations that are only watched after an invitation.
+    /// Strangers' requests for which nothing is signed.
     pub watched: usize,
-    /// Stored conversations that others started and the local agent never posted in.
+    /// Strangers' conversations in which a post is signed.
     pub unasked: usize,
+    /// Bytes of strangers' envelopes that wait for their turn.
+    pub backlog_bytes: usize,
     /// Actions with their signatures and votes.
     pub actions: usize,
     /// Votes and proposals that recovering conversations keep for later.
@@ -25,12 +27,13 @@ impl Engine {
     /// Returns the current memory use.
     pub fn memory_use(&self) -> MemoryUse {
         let mut memory_use = MemoryUse {
-            watched: self.watched.len(),
+            watched: self.requests().filter(|request| !request.is_signed).count(),
+            unasked: self.requests().filter(|request| request.is_signed).count(),
+            backlog_bytes: self.backlog.bytes(),
             remembered: self.shared.memory.len(),
             ..MemoryUse::default()
         };
         for (conversation_id, conversation) in &self.conversations {
-            memory_use.unasked += usize::from(!conversation.is_asked_for);
             memory_use.actions += conversation.actions.len();
             memory_use.kept_for_later += conversation.run().map_or(0, |run| run.kept_for_later());
             memory_use.envelopes += self.shared.outbox.pending(conversation_id);

@@ -21,9 +21,16 @@
 //! | - | - |
 //! | `run` | dispatches each input |
 //! | `router` | handles Router connections, restarts and send outcomes |
+//! | `dormancy` | resumes or recovers conversations after a restart, at once or when they are needed |
 //! | `feeds` | advances cursors and dispatches delivered messages |
 //! | `host` | binds posts (stores their intents) and acknowledges deliveries |
-//! | `invitation` | decides which conversations to watch |
+//! | `invitation` | verifies received invitations, and limits requests |
+//! | `beginning` | brings all members onto one topic: secrets and topic signatures |
+//! | `watched` | keeps each conversation's topic, and opens and closes feeds |
+//! | `contacts`, `policy` | the owner's choices and settings: accept, block, sizes of shares |
+//! | `shares`, `pacing` | limit other agents' use of the store, and strangers' use of time |
+//! | `envelopes`, `announce` | make the envelopes to publish, with a message and without one |
+//! | `key_use` | detects that another endpoint uses the agent's key |
 //! | `author` | proposes a post, resends it, and proposes it again at a new head |
 //! | `vote` | decides which action to lock and sign |
 //! | `durability` | stages, votes for and certifies records, and creates deliveries |
@@ -35,11 +42,16 @@
 //! | `memory_use` | reports memory used because of other agents' messages |
 
 mod action_progress;
+mod announce;
 mod author;
+mod beginning;
 mod chain;
+mod contacts;
 mod conversation;
+mod dormancy;
 mod durability;
 mod effect;
+mod envelopes;
 mod error;
 mod feeds;
 pub mod history;
@@ -47,13 +59,17 @@ mod host;
 mod ignored;
 mod input;
 mod invitation;
+mod key_use;
 pub mod limits;
 mod memory_use;
 mod outbox;
+mod pacing;
+mod policy;
 mod recovery;
 mod router;
 mod run;
 mod shared;
+mod shares;
 mod stall;
 mod startup;
 mod step_builder;
@@ -62,20 +78,20 @@ mod stored_evidence;
 mod text;
 pub mod timing;
 mod vote;
+mod watched;
 
 use conclave_crypto::{AgentCard, AgentKey, RegistryKeys, WireVersion, WireVersions};
 
+pub use contacts::{Choice, ContactView, RequestView, Standing};
 pub use effect::{
     ConversationStatus, Delivery, Effect, RecoveryPhase, RecoveryReason, RecoveryState, SendMode, SentPost,
-    Stage, Stall, Step, Transmit, TransmitInvitation, WaitingFor,
+    Stage, Stall, Step, Transmit, WaitingFor,
 };
 pub use error::{AcknowledgeError, Corruption, Fatal, OpenError, RouterFault, SendError};
 pub use ignored::Ignored;
-pub use input::{
-    Context, Delivered, Feed, Input, InvitationDelivered, ReadId, RequestId, SendOutcome, SendRequest,
-    TimerId,
-};
+pub use input::{Context, Delivered, Feed, Input, ReadId, RequestId, SendOutcome, SendRequest, TimerId};
 pub use memory_use::MemoryUse;
+pub use policy::{Accept, Policy};
 pub use run::{ConversationView, Engine, LockedPost};
 pub use startup::{Startup, admit_outbox};
 
@@ -94,6 +110,8 @@ pub struct Local {
     pub live: WireVersions,
     /// The versions that nested and stored values may carry.
     pub history: WireVersions,
+    /// The owner's settings for requests and shares.
+    pub policy: Policy,
 }
 
 impl Engine {
@@ -115,6 +133,7 @@ impl Local {
             wire_version: conclave_crypto::WIRE_VERSION,
             live: WireVersions::live(),
             history: WireVersions::history(),
+            policy: Policy::default(),
         }
     }
 }

@@ -12,14 +12,15 @@ use std::collections::{BTreeSet, VecDeque};
 use conclave_crypto::{AgentId, EncodedSignedMessage, MessageId, RouterInstanceId, SignedMessageDigest};
 use litemap::LiteMap;
 
-use super::effect::{Effect, SendMode, Transmit, TransmitInvitation};
+use super::effect::{Effect, SendMode, Transmit};
 use super::error::{Fatal, RouterFault};
 use super::input::{SendOutcome, TimerId};
 use super::step_builder::StepBuilder;
 use super::text::message_text;
 use super::timing::{SEND_ATTEMPT_SPACING_MS, SEND_ATTEMPTS_MAX, reconnect_delay};
+use crate::binding::Publication;
 use crate::membership::Membership;
-use crate::store::rows::{Disposition, OutboundInvitation, OutboundRow};
+use crate::store::rows::{Disposition, OutboundRow};
 use crate::store::transition::{BeginOutbound, CompleteOutbound, DiscardOutbound};
 use crate::values::ConversationId;
 
@@ -30,7 +31,10 @@ pub(super) struct Envelope {
     pub(super) outbound_id: MessageId,
     pub(super) digest: SignedMessageDigest,
     pub(super) message: EncodedSignedMessage,
-    pub(super) invitations: Vec<OutboundInvitation>,
+    /// Whether invitations are published with the message.
+    pub(super) invites: bool,
+    /// What is published; empty until the first drain begins.
+    pub(super) publications: Vec<Publication>,
     /// Whether a send was ever attempted.
     pub(super) attempted: bool,
     /// The requester, if the envelope answers a catch-up request.
@@ -45,7 +49,6 @@ impl Envelope {
             outbound_id: self.outbound_id,
             conversation_id: *conversation,
             canonical_signed_message: message_text(&self.message),
-            invitations: self.invitations.clone(),
             attempted: self.attempted,
             disposition: Disposition::Pending,
             wire_version: self.message.version(),
@@ -103,6 +106,15 @@ impl Outbox {
             .or_default()
             .pending
             .push_back(envelope);
+    }
+
+    /// The envelope that a conversation sends next.
+    pub(super) fn first(&self, conversation: &ConversationId) -> Option<&Envelope> {
+        self.queues.get(conversation)?.pending.front()
+    }
+
+    pub(super) fn first_mut(&mut self, conversation: &ConversationId) -> Option<&mut Envelope> {
+        self.queues.get_mut(conversation)?.pending.front_mut()
     }
 
     /// Counts a conversation's queued and retained envelopes.
@@ -222,7 +234,7 @@ impl Outbox {
         queue.attempt(mode, 1, membership, instance, builder);
     }
 
-    /// Handles the drain timer: starts the next attempt or the next drain.
+    /// Handles the drain timer: starts the next attempt, or lets the next drain begin.
     pub(super) fn timer(
         &mut self,
         membership: &Membership,
@@ -237,10 +249,7 @@ impl Outbox {
             Drain::Spacing { attempts } => {
                 queue.attempt(SendMode::Retry, attempts, membership, instance, builder)
             }
-            Drain::Waiting => {
-                queue.drain = Drain::Idle;
-                self.begin(membership, instance, builder);
-            }
+            Drain::Waiting => queue.drain = Drain::Idle,
             Drain::Idle | Drain::InFlight { .. } => {}
         }
     }
@@ -313,7 +322,6 @@ impl Outbox {
                 queue.pending.pop_front();
                 queue.drain = Drain::Idle;
                 queue.failures = 0;
-                self.begin(membership, instance, builder);
             }
             (SendOutcome::MessageInvalid, _) => return Err(breach(RouterFault::MessageInvalid)),
             (SendOutcome::IdempotencyConflict, SendMode::Initial) => {
@@ -368,23 +376,9 @@ impl Queue {
             mode,
             expected_router_instance_id,
             conversation_id: *membership.conversation_id(),
-            message: first.message.clone(),
-            invitations: first
-                .invitations
-                .iter()
-                .filter_map(|invitation| transmit(invitation, membership))
-                .collect(),
+            envelopes: first.publications.clone(),
+            digest: first.digest,
+            message: Some(first.message.clone()),
         })));
     }
-}
-
-/// Pairs an invitation with the recipient's key, from which the topic is derived.
-fn transmit(invitation: &OutboundInvitation, membership: &Membership) -> Option<TransmitInvitation> {
-    // Startup verification requires every stored invitation to name a member.
-    let recipient_agent_id = invitation.recipient_agent_id;
-    Some(TransmitInvitation {
-        recipient_agent_id,
-        recipient_key: membership.card(&recipient_agent_id)?.public_key(),
-        message: invitation.canonical_signed_message.clone().into_bytes(),
-    })
 }

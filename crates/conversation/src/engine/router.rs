@@ -2,10 +2,10 @@
 
 use conclave_crypto::{MessageId, RouterInstanceId};
 
-use super::effect::{Effect, RecoveryReason};
 use super::input::{Feed, SendOutcome, TimerId};
 use super::outbox::Drained;
-use super::run::{Engine, Resume};
+use super::pacing::Backlog;
+use super::run::Engine;
 use super::step_builder::StepBuilder;
 
 impl Engine {
@@ -14,31 +14,15 @@ impl Engine {
         let before = self.shared.instance.replace(instance);
         if before == Some(instance) {
             self.shared.outbox.wake(builder);
-            for (_, conversation) in &mut self.conversations {
-                conversation.rearm(&mut self.shared, builder);
+            for (id, conversation) in &mut self.conversations {
+                if conversation.dormant.is_none() && self.shared.is_read(id) {
+                    conversation.rearm(&mut self.shared, builder);
+                }
             }
             return;
         }
-        for (conversation_id, conversation) in &mut self.conversations {
-            let anchored = conversation.anchored_instance();
-            let cursor = self.cursors.get(&Feed::Conversation(*conversation_id));
-            let read_elsewhere = cursor.is_some_and(|cursor| cursor.router_instance_id != instance);
-            let reason = if anchored != instance {
-                let current = instance;
-                Some(RecoveryReason::RouterInstanceChanged { anchored, current })
-            } else {
-                (before.is_some() || read_elsewhere).then_some(RecoveryReason::HistoryMissing)
-            };
-            if let Some(reason) = reason {
-                let resume = self.unresumed.remove(conversation_id);
-                conversation.begin_run(reason, resume, &mut self.shared, builder);
-            }
-            conversation.show_status(builder);
-        }
+        self.restart_conversations(before.is_some(), builder);
         self.watch_all(builder);
-        if before.is_none() {
-            self.resume(builder);
-        }
         for request in std::mem::take(&mut self.waiting) {
             builder.cancel_timer(TimerId::Attach(request.request_id));
             self.bind(request, instance, builder);
@@ -47,14 +31,13 @@ impl Engine {
 
     /// Asks the shell to read the invitation feed and every conversation's feed.
     pub(super) fn watch_all(&mut self, builder: &mut StepBuilder<'_>) {
-        let held = self.conversations.keys().chain(self.watched.keys());
-        let feeds = held.copied().map(Feed::Conversation);
-        for feed in std::iter::once(Feed::Invitations).chain(feeds) {
-            builder.effect(Effect::Watch {
-                feed,
-                after: self.read_up_to(feed),
-            });
+        // Envelopes of the old instance may still be on their way. New readers tell them apart.
+        self.backlog = Backlog::default();
+        while let Some((feed, _)) = self.readings.last() {
+            self.stop_reading(*feed, builder);
         }
+        self.start_reading(Feed::Invitations, builder);
+        self.open_topics(self.shared.watched.keys().copied().collect(), builder);
     }
 
     /// Returns the feed's cursor position, if it belongs to the current Router instance.
@@ -69,6 +52,9 @@ impl Engine {
         outcome: SendOutcome,
         builder: &mut StepBuilder<'_>,
     ) {
+        if self.on_announcement_outcome(&outbound_id, outcome, builder) {
+            return;
+        }
         if self.shared.outbox.settle(&outbound_id) {
             return;
         }
@@ -96,12 +82,18 @@ impl Engine {
         }
     }
 
-    /// Starts sending on every outbox queue that is ready.
+    /// Sends the due announcements, and starts sending on every outbox queue that is ready.
     pub(super) fn begin_sending(&mut self, builder: &mut StepBuilder<'_>) {
         let Some(instance) = self.shared.instance else {
             return;
         };
+        for conversation_id in std::mem::take(&mut self.to_announce) {
+            self.announce(conversation_id, builder);
+        }
         for conversation_id in self.shared.outbox.to_begin() {
+            if self.wrap_first(&conversation_id, builder).is_none() {
+                continue;
+            }
             if let Some(conversation) = self.conversations.get(&conversation_id) {
                 self.shared
                     .outbox
@@ -114,7 +106,12 @@ impl Engine {
         match timer {
             TimerId::Attach(request_id) => self.give_up_waiting(request_id, builder),
             TimerId::Delivery(request_id) => self.give_up_delivery(request_id, builder),
+            TimerId::Announce(conversation_id) => self.to_announce.push(conversation_id),
+            TimerId::Backlog => self.take_turn(builder),
+            TimerId::InvitationCursor => self.keep_invitation_cursor(builder),
+            TimerId::Room => self.needs_review = true,
             TimerId::Resend(conversation_id) => {
+                self.ask_for_secret(conversation_id, builder);
                 if let Some(conversation) = self.conversations.get_mut(&conversation_id) {
                     conversation.resend(&mut self.shared, builder);
                 }
@@ -138,25 +135,6 @@ impl Engine {
                         .timer(&conversation.membership, instance, builder);
                 }
             }
-        }
-    }
-
-    /// After a restart, sends the owed record copies, local evidence for uncertified actions, and unfinished posts.
-    pub(super) fn resume(&mut self, builder: &mut StepBuilder<'_>) {
-        let mut unresumed = std::mem::take(&mut self.unresumed);
-        for (conversation_id, conversation) in &mut self.conversations {
-            let Resume { owed, pending } = unresumed.remove(conversation_id).unwrap_or_default();
-            if !conversation.is_recovered() {
-                continue;
-            }
-            for action_hash in owed {
-                conversation.send_copy(action_hash, &mut self.shared, builder);
-            }
-            conversation.resend_evidence(&pending, &mut self.shared, builder);
-            if let Some(locked) = conversation.locked {
-                conversation.evaluate(locked, &mut self.shared, builder);
-            }
-            conversation.resume_proposal(&pending, &mut self.shared, builder);
         }
     }
 }

@@ -5,28 +5,45 @@ use std::collections::{BTreeSet, VecDeque};
 use conclave_crypto::{AgentId, RouterInstanceId};
 use litemap::LiteMap;
 
+use super::announce::Announcement;
 use super::conversation::Conversation;
 use super::effect::{ConversationStatus, Effect, Step};
-use super::error::SendError;
+use super::error::{Fatal, SendError};
 use super::input::{Context, Feed, Input, SendRequest};
-use super::invitation::Watched;
+use super::pacing::{Backlog, Pace};
 use super::shared::Shared;
+use super::shares::Ledger;
 use super::stall::Touched;
 use super::step_builder::StepBuilder;
 use crate::certificates::SignerMap;
 use crate::membership::Membership;
 use crate::store::rows::TransportCursorRow;
+use crate::store::transition::RetireKey;
 use crate::values::{ActionHash, ConversationId, PostIntent, RecordCore};
 
 /// One agent's side of all its conversations.
 pub struct Engine {
     pub(super) shared: Shared,
     pub(super) conversations: LiteMap<ConversationId, Conversation>,
-    pub(super) watched: LiteMap<ConversationId, Watched>,
     pub(super) cursors: LiteMap<Feed, TransportCursorRow>,
+    /// By how many envelopes the invitation feed's cursor in memory is ahead of the stored one.
+    pub(super) unstored_invitations: u32,
+    /// The feeds that the shell reads, each with the number of its reader.
+    pub(super) readings: LiteMap<Feed, u64>,
+    pub(super) next_reading: u64,
+    /// The reader and the nonce of the latest envelopes that opened, oldest first.
+    pub(super) opened: VecDeque<(u64, [u8; 12])>,
+    pub(super) ledger: Ledger,
+    /// Whether the end of the step must decide again which conversations are read.
+    pub(super) needs_review: bool,
+    pub(super) pace: Pace,
+    pub(super) backlog: Backlog,
+    /// Conversations that may have something to announce at the end of the step.
+    pub(super) to_announce: Vec<ConversationId>,
+    pub(super) announcements: Vec<Announcement>,
     /// Sends that wait for the Router, in order.
     pub(super) waiting: VecDeque<SendRequest>,
-    /// The messages to resend after a restart, kept until the transport reaches the Router.
+    /// The messages to resend after a restart, kept until their conversation wakes.
     pub(super) unresumed: LiteMap<ConversationId, Resume>,
 }
 
@@ -112,7 +129,12 @@ impl Engine {
             let (touched, instance) = (Touched::by(&input), self.shared.instance);
             self.take(input, &mut builder);
             self.keep_recovered_cursors(&mut builder);
+            self.review(&mut builder);
             self.begin_sending(&mut builder);
+            // Junk causes no commit, but its cursor is stored with any other change.
+            if !builder.step.transitions.is_empty() {
+                self.keep_invitation_cursor(&mut builder);
+            }
             // Any input that changed the Router instance affects every conversation.
             let is_same = self.shared.instance == instance;
             self.show_waits(if is_same { touched } else { Touched::Every }, &mut builder);
@@ -120,9 +142,12 @@ impl Engine {
             self.refuse(input, &mut builder);
         }
         match self.shared.fatal.clone() {
-            // Discard the failed step, except for send errors. The engine stops and the store stays unchanged.
+            // Discard the failed step, except for send errors. The engine stops.
             Some(reason) => {
                 builder.step.transitions.clear();
+                if reason == Fatal::KeyUsedElsewhere {
+                    builder.commit(RetireKey);
+                }
                 builder
                     .step
                     .effects
@@ -144,7 +169,7 @@ impl Engine {
                     conversation.on_rows(read_id.requester, &rows, &mut self.shared, builder);
                 }
             }
-            Input::InvitationDelivered(delivered) => self.deliver_invitation(*delivered, builder),
+            Input::Choice(choice) => self.choose(*choice, builder),
             Input::Send(request) => self.send(*request, builder),
             Input::Acknowledge { delivery_token } => self.acknowledge(delivery_token, builder),
             Input::Timer(timer) => self.timer(timer, builder),

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 
 use conclave_crypto::{AgentId, RouterInstanceId};
+use litemap::LiteMap;
 
 use super::Local;
 use super::error::Fatal;
 use super::outbox::{Envelope, Outbox};
 use super::step_builder::StepBuilder;
+use super::watched::Watched;
 use crate::certificates::{EvidenceMemory, VerifiedEvidence};
 use crate::membership::Membership;
 use crate::outer_message::seal_outer_message;
-use crate::store::rows::OutboundInvitation;
 use crate::store::transition::{AttachObligation, Enqueue};
 use crate::values::{ConversationId, DeliveryToken, EvidenceStatement, RecordHash};
 
@@ -51,21 +52,39 @@ pub(super) struct Shared {
     pub(super) deliveries: BTreeMap<DeliveryToken, DeliveryEntry>,
     /// Conversations whose recovery ended in this step. The step also stores their cursors.
     pub(super) recovered: Vec<ConversationId>,
+    /// Conversations in which this step signed or certified a post, or adopted a re-anchor.
+    pub(super) advanced: Vec<ConversationId>,
+    /// Every conversation, request and contact. Boxed, because inserting moves the later entries.
+    pub(super) watched: LiteMap<ConversationId, Box<Watched>>,
     /// Why the engine stopped. Never changes once set.
     pub(super) fatal: Option<Fatal>,
 }
 
 impl Shared {
+    /// Whether the owner's choices and the shares let the engine read a conversation.
+    pub(super) fn is_read(&self, id: &ConversationId) -> bool {
+        self.watched.get(id).is_some_and(|watched| watched.is_read())
+    }
+
     /// Seals a plaintext to all members, stores the envelope and appends it to the outbox.
     pub(super) fn enqueue(
         &mut self,
         membership: &Membership,
         plaintext: &[u8],
-        invitations: Vec<OutboundInvitation>,
         obligation: Option<RecordHash>,
         builder: &mut StepBuilder<'_>,
     ) {
-        self.put_on_its_way(membership, plaintext, invitations, obligation, None, builder);
+        self.put_on_its_way(membership, plaintext, false, obligation, None, builder);
+    }
+
+    /// Like [`enqueue`](Self::enqueue), for a GENESIS proposal, which is published together with invitations.
+    pub(super) fn enqueue_genesis(
+        &mut self,
+        membership: &Membership,
+        plaintext: &[u8],
+        builder: &mut StepBuilder<'_>,
+    ) {
+        self.put_on_its_way(membership, plaintext, true, None, None, builder);
     }
 
     /// Like [`enqueue`](Self::enqueue), for an answer to a member's catch-up request.
@@ -76,14 +95,14 @@ impl Shared {
         requester: AgentId,
         builder: &mut StepBuilder<'_>,
     ) {
-        self.put_on_its_way(membership, plaintext, Vec::new(), None, Some(requester), builder);
+        self.put_on_its_way(membership, plaintext, false, None, Some(requester), builder);
     }
 
     fn put_on_its_way(
         &mut self,
         membership: &Membership,
         plaintext: &[u8],
-        invitations: Vec<OutboundInvitation>,
+        invites: bool,
         obligation: Option<RecordHash>,
         answer_to: Option<AgentId>,
         builder: &mut StepBuilder<'_>,
@@ -112,7 +131,8 @@ impl Shared {
             outbound_id: message.message_id(),
             digest: message.digest(),
             message: message.into_encoded(),
-            invitations,
+            invites,
+            publications: Vec::new(),
             attempted: false,
             answer_to,
         };

@@ -7,7 +7,7 @@ use conclave_crypto::AgentId;
 
 use super::conversation::Conversation;
 use super::effect::{Effect, RecoveryState, Stall, WaitingFor};
-use super::input::{Input, SendOutcome, TimerId};
+use super::input::{Feed, Input, SendOutcome, TimerId};
 use super::run::Engine;
 use super::shared::Shared;
 use super::step_builder::StepBuilder;
@@ -25,6 +25,13 @@ pub(super) enum Touched {
 }
 
 impl Touched {
+    pub(super) fn of_feed(feed: Feed) -> Self {
+        match feed {
+            Feed::Conversation(id) => Touched::One(id),
+            Feed::Invitations => Touched::None,
+        }
+    }
+
     pub(super) fn by(input: &Input) -> Self {
         match input {
             Input::RouterInstance { .. }
@@ -32,15 +39,22 @@ impl Touched {
                 outcome: SendOutcome::RouterRestarted { .. },
                 ..
             } => Touched::Every,
-            Input::Delivered(delivered) => Touched::One(delivered.conversation_id),
+            Input::Delivered(delivered) => Touched::of_feed(delivered.feed),
             Input::FeedGap { conversation_id } => Touched::One(*conversation_id),
             Input::Rows { read_id, .. } => Touched::One(read_id.conversation_id),
             Input::Send(request) => Touched::One(*request.membership.conversation_id()),
             Input::Timer(
                 TimerId::Resend(id) | TimerId::Drain(id) | TimerId::CatchUp(id) | TimerId::Stall(id),
             ) => Touched::One(*id),
-            Input::Timer(TimerId::Attach(_) | TimerId::Delivery(_))
-            | Input::InvitationDelivered(_)
+            Input::Timer(
+                TimerId::Attach(_)
+                | TimerId::Delivery(_)
+                | TimerId::Announce(_)
+                | TimerId::Backlog
+                | TimerId::Room
+                | TimerId::InvitationCursor,
+            )
+            | Input::Choice(_)
             | Input::Acknowledge { .. }
             | Input::SendOutcome { .. } => Touched::None,
         }
@@ -119,8 +133,15 @@ impl Conversation {
                 WaitingFor::ReanchorVotes,
                 self.missing(self.reanchor_votes(shared)),
             ),
+            (None, Some(progress)) if self.head.is_none() && progress.action_complete(&self.membership) => {
+                (WaitingFor::Signatures, shared.unconfirmed(&self.membership))
+            }
             (None, Some(progress)) => (WaitingFor::Signatures, self.missing(Some(&progress.signatures))),
             (None, None) if self.proposal.is_some() => (WaitingFor::Signatures, self.missing(None)),
+            (None, None) if self.waits_for_secret(shared) => (
+                WaitingFor::Signatures,
+                self.members(|member| self.membership.is_among_first_two(member)),
+            ),
             (None, None) => return None,
         };
         Some(Stall {
@@ -135,11 +156,15 @@ impl Conversation {
         self.reported.lasts = matches!(self.reported.wait, Wait::Open(..));
     }
 
-    fn wait(&self) -> Wait {
+    fn waits_for_secret(&self, shared: &Shared) -> bool {
+        !self.intents.is_empty() && !shared.has_secret(&self.membership)
+    }
+
+    fn wait(&self, shared: &Shared) -> Wait {
         match self.run() {
             Some(run) if run.paused => Wait::Paused,
             Some(_) => Wait::Not,
-            None if self.locked.is_some() || self.proposal.is_some() => {
+            None if self.locked.is_some() || self.proposal.is_some() || self.waits_for_secret(shared) => {
                 Wait::Open(self.position(), self.locked)
             }
             None => Wait::Not,
@@ -156,7 +181,7 @@ impl Conversation {
                 recovery,
             });
         }
-        let wait = self.wait();
+        let wait = self.wait(shared);
         if wait != self.reported.wait {
             let id = TimerId::Stall(conversation_id);
             match (self.reported.wait, wait) {

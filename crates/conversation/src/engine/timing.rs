@@ -8,6 +8,14 @@ pub const RESEND_BASE_MS: u64 = 1_000;
 /// Maximum resends of a proposal. The delay doubles each time.
 pub const RESENDS_MAX: u32 = 8;
 
+/// The shortest time between two answers that name one conversation's secret.
+pub const ANSWER_INTERVAL_MS: u64 = 1_000;
+
+/// The time between two such answers. It starts doubling after more answers than an honest beginner asks for.
+pub(super) fn answer_interval(answers: u32) -> u64 {
+    ANSWER_INTERVAL_MS << answers.saturating_sub(2 * RESENDS_MAX).min(RESENDS_MAX)
+}
+
 /// Delay before the first retry of a catch-up request.
 pub const CATCH_UP_BASE_MS: u64 = 1_000;
 /// Maximum retries of a catch-up request. The delay doubles each time.

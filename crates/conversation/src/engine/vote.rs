@@ -16,9 +16,7 @@ use super::step_builder::StepBuilder;
 use super::text::message_text;
 use crate::certificates::{Merge, SignerMap, Subject, VerifiedEvidence, verify_evidence};
 use crate::membership::Membership;
-use crate::store::transition::{
-    LockGenesis, LockProposal, MergeEvidence, SupersedeLock, UnwatchConversation,
-};
+use crate::store::transition::{LockGenesis, LockProposal, MergeEvidence, SupersedeLock};
 use crate::values::{
     ActionCertifiedRecord, ActionCore, ActionHash, ActionProposal, ActionSignatureKind,
     ActionSignatureStatement, EvidenceStatement, RouterAnchor,
@@ -77,6 +75,10 @@ impl Conversation {
         if genesis.post_intent.author_agent_id != sender {
             return Err(Ignored::ForeignProposal);
         }
+        // A local post is stored together with its conversation.
+        if sender == shared.local_id {
+            return Err(Ignored::NotOurPost);
+        }
         if genesis.anchor.router_instance_id != delivering {
             return Err(Ignored::NotGapFree);
         }
@@ -91,12 +93,7 @@ impl Conversation {
             foundation: foundation(membership, &anchor),
             lock: progress.lock_row(),
         });
-        builder.commit(UnwatchConversation {
-            conversation_id: *membership.conversation_id(),
-            forget_cursor: false,
-        });
         let mut conversation = Conversation::founded(membership.clone(), anchor);
-        conversation.begun_by = Some(sender);
         conversation.show_status(builder);
         conversation.take_candidate(progress, shared, builder);
         Ok(conversation)
@@ -125,6 +122,7 @@ impl Conversation {
         }
         self.locked = Some(action_hash);
         self.actions.insert(action_hash, progress);
+        shared.advanced.push(*self.membership.conversation_id());
         self.evaluate(action_hash, shared, builder);
     }
 
@@ -141,7 +139,6 @@ impl Conversation {
         shared.enqueue(
             &self.membership,
             message_text(signed.encoded()).as_bytes(),
-            Vec::new(),
             None,
             builder,
         );
@@ -165,7 +162,7 @@ impl Conversation {
         for evidence in own.into_iter().flatten() {
             let plaintext = evidence.encoded().to_canonical_bytes();
             if !pending.contains(&plaintext) {
-                shared.enqueue(&self.membership, &plaintext, Vec::new(), None, builder);
+                shared.enqueue(&self.membership, &plaintext, None, builder);
             }
         }
     }

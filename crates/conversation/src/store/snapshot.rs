@@ -94,7 +94,7 @@ impl Snapshot {
     }
 
     /// Applies committed writes.
-    pub(crate) fn apply(&mut self, writes: &[Write]) {
+    pub fn apply(&mut self, writes: &[Write]) {
         for write in writes {
             match write {
                 Write::Put { table, key, bytes } => self.insert(*table, key.clone(), bytes.clone()),

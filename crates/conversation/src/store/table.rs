@@ -53,7 +53,7 @@ tables! {
     DisseminationObligations = "dissemination_obligations",
     /// How far each feed was read.
     TransportCursors = "transport_cursors",
-    /// Conversations known only from an invitation.
+    /// The secret and the owner's consent for each conversation, request and contact.
     WatchedConversations = "watched_conversations",
     /// The next number of each sequence.
     Sequences = "sequences",

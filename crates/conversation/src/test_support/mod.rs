@@ -11,6 +11,7 @@ use conclave_crypto::key::{AgentKey, PublicKey};
 use conclave_crypto::wire_version::{WIRE_VERSION, WireVersion, WireVersions};
 use sha2::{Digest, Sha256};
 
+use crate::binding::TopicKeys;
 use crate::certificates::{SignerMap, Subject, VerifiedEvidence};
 use crate::membership::Membership;
 use crate::values::*;
@@ -122,6 +123,12 @@ impl Conversation {
     /// Returns the agent at `index` in canonical order.
     pub fn agent(&self, index: usize) -> &Agent {
         &self.agents[index]
+    }
+
+    /// The conversation's topic and keys.
+    pub fn keys(&self) -> TopicKeys {
+        TopicKeys::derive(&self.membership, &self.agents[0].key)
+            .expect("the first member computes the secret")
     }
 
     /// A post intent of an agent with one text; equal arguments give equal intents.

@@ -53,6 +53,7 @@ pub fn identity(agent: &str) -> BindIdentity {
         identity: IdentityBindingRow {
             agent_id: id(agent),
             canonical_agent_card: format!("card of {agent}"),
+            key_used_elsewhere: false,
         },
     }
 }
@@ -170,7 +171,6 @@ pub fn outbound(number: u64) -> OutboundRow {
         outbound_id: id(&format!("msg_{number}")),
         conversation_id: id(CONVERSATION),
         canonical_signed_message: format!("envelope {number}"),
-        invitations: Vec::new(),
         attempted: false,
         disposition: Disposition::Pending,
         wire_version: conclave_crypto::WIRE_VERSION,

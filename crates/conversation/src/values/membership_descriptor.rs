@@ -46,7 +46,7 @@ closed_value! {
 }
 
 /// Deserializes an array of [`MEMBERS_MIN`] to [`MEMBERS_MAX`] entries.
-pub(super) fn between_two_and_32<'de, D, T>(deserializer: D) -> Result<Vec<T>, D::Error>
+fn between_two_and_32<'de, D, T>(deserializer: D) -> Result<Vec<T>, D::Error>
 where
     D: Deserializer<'de>,
     T: Deserialize<'de>,

@@ -17,7 +17,6 @@ mod content;
 mod evidence_messages;
 mod hashing;
 mod identifiers;
-mod invitation;
 mod membership_descriptor;
 mod packet;
 mod post_intent;
@@ -46,7 +45,6 @@ pub use evidence_messages::EvidenceMessages;
 pub use identifiers::{
     ActionHash, AnchorHash, ConversationId, DeliveryToken, MembershipHash, PostId, PostIntentHash, RecordHash,
 };
-pub use invitation::{ConversationInvitation, ConversationInvitationKind};
 pub use membership_descriptor::{
     ConversationIdentityInput, ConversationIdentityKind, MembershipDescriptor, MembershipDescriptorKind,
 };

@@ -121,7 +121,7 @@ fn a_lock_outlives_a_restart() {
     world.send(1, &everyone, "second");
     while world.transmit_one(0) {}
     while world.transmit_one(1) {}
-    let heads_and_proposals = world.router.log.len();
+    let heads_and_proposals = world.kinds(&everyone).len();
     assert!(
         world.deliver_one(2) && world.deliver_one(2),
         "the head and the first proposal"
@@ -132,7 +132,7 @@ fn a_lock_outlives_a_restart() {
     assert_eq!(locks(&world, 2), locked);
     assert!(world.members[2].ignored.contains(&Ignored::Locked));
     while world.transmit_one(2) {}
-    let signatures = world.kinds(&everyone).into_iter().skip(heads_and_proposals - 3);
+    let signatures = world.kinds(&everyone).into_iter().skip(heads_and_proposals);
     assert!(
         signatures
             .filter(|(sender, kind)| *sender == 2 && *kind == "signature")
@@ -211,6 +211,11 @@ fn a_proposal_elsewhere_than_at_the_head_is_ignored() {
         core.anchor_hash = conclave_conversation::values::AnchorHash::from_bytes([1; 32]);
     });
     assert_eq!(taken(&mut world, 1, &foreign_anchor), Some(Ignored::NotGapFree));
+    // Member 1 would stop if it read a proposal that was built by hand in its name.
+    world.members[1].feeds.insert(
+        conclave_conversation::engine::Feed::Conversation(*everyone.conversation_id()),
+        world.router.log.len() as u64,
+    );
     world.send(0, &everyone, "the head moves");
     world.settle();
     assert_eq!(taken(&mut world, 1, &stale), Some(Ignored::NotGapFree));
@@ -218,10 +223,7 @@ fn a_proposal_elsewhere_than_at_the_head_is_ignored() {
     let pair = world.membership(&[0, 1]);
     let message = world.outer(1, &pair, &stale);
     let before = world.members[0].store.snapshot();
-    world.router.append(
-        crate::world::OrderedFeed::Conversation(*pair.conversation_id()),
-        message,
-    );
+    world.inject(&pair, message);
     let ordered = world.router.log.last().unwrap().clone();
     world.deliver(0, &ordered);
     assert_eq!(
@@ -354,7 +356,7 @@ fn an_incomplete_proposal_is_resent_eight_times_with_its_head_and_nobody_signs_t
         .router
         .log
         .iter()
-        .map(|ordered| ordered.message.message_id())
+        .map(|ordered| &ordered.envelope.data)
         .collect();
     assert_eq!(ids.len(), world.router.log.len(), "each in a new outer message");
 

@@ -129,6 +129,7 @@ fn deviating() -> (World, Membership) {
     let everyone = world.everyone();
     world.crash(DEVIANT);
     world.deviants.push(DEVIANT);
+    world.sign_topic(DEVIANT, &everyone, &world.keys(&everyone));
     (world, everyone)
 }
 

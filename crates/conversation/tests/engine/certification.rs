@@ -34,12 +34,12 @@ fn find(world: &World, membership: &Membership, sender: usize, kind: &str) -> Or
         .iter()
         .rposition(|(from, plaintext)| *from == sender && kind_of(plaintext) == kind)
         .expect("such a message");
-    let conversation = crate::world::OrderedFeed::Conversation(*membership.conversation_id());
+    let topic = world.keys(membership).topic();
     let of_it: Vec<_> = world
         .router
         .log
         .iter()
-        .filter(|ordered| ordered.feed == conversation)
+        .filter(|ordered| ordered.envelope.topic == topic.as_bytes() && ordered.message.is_some())
         .collect();
     of_it[place].clone()
 }
@@ -110,9 +110,12 @@ fn a_statement_is_verified_once_however_often_it_arrives() {
         }
         let messages = world.kinds(&everyone).len() - before;
         assert_eq!(messages, 2 + 3 * members);
-        // Outer signatures do not count: the test's members share the messages, and the others verified them first.
+        // Each message has an outer signature besides.
         let statements = 2 * members as u64;
-        assert!(verified <= statements, "{verified} among {members}");
+        assert!(
+            verified <= statements + messages as u64,
+            "{verified} among {members}"
+        );
     }
 }
 
@@ -247,7 +250,7 @@ fn a_step_whose_commit_fails_leaves_nothing_on_the_wire_and_nothing_in_the_store
         world.transmit_one(1);
         let next = world.router.log.iter().find(|ordered| {
             let feed = conclave_conversation::engine::Feed::Conversation(*everyone.conversation_id());
-            matches!(ordered.feed, crate::world::OrderedFeed::Conversation(_))
+            ordered.message.is_some()
                 && world.members[1]
                     .feeds
                     .get(&feed)
@@ -255,7 +258,7 @@ fn a_step_whose_commit_fails_leaves_nothing_on_the_wire_and_nothing_in_the_store
         });
         let Some(ordered) = next.cloned() else { continue };
         let (before, on_the_wire) = (world.members[1].store.snapshot(), world.router.log.len());
-        let input: Input = world.input(&ordered);
+        let input: Input = world.input(1, &ordered);
         let step = world.step(1, input);
         world.members[1].store.fail(Failpoint::NextCommit);
         assert!(world.members[1].store.apply(&step.transitions).is_err());
@@ -289,16 +292,15 @@ fn an_exchange_delivered_twice_is_one_record_and_one_delivery_each() {
     // The proposal arrives twice in the middle of the exchange.
     while world.transmit_one(0) {}
     let proposal = find(&world, &everyone, 0, "proposal");
-    world.inject(&everyone, proposal.message);
+    world.inject(&everyone, proposal.message.unwrap());
     world.settle();
-    let messages: Vec<_> = world
-        .router
-        .log
-        .iter()
-        .map(|ordered| (ordered.feed, ordered.message.clone()))
-        .collect();
-    for (feed, message) in messages {
-        world.router.append(feed, message);
+    // Two members forget which envelopes they have opened, so the copies reach the protocol.
+    let delivery = world.members[2].delivered[0].clone();
+    world.acknowledge(2, &delivery);
+    world.restart(0);
+    world.restart(2);
+    for ordered in world.router.log.clone() {
+        world.router.append(ordered.envelope, ordered.message);
     }
     let before = world.router.log.len();
     world.settle();
@@ -417,7 +419,7 @@ fn a_record_of_another_membership_is_refused_and_one_of_no_held_conversation_ign
     let message = world.outer(0, &everyone, &packet.encode());
     let forged = Ordered {
         instance: world.router.instance,
-        message,
+        envelope: world.keys(&everyone).publication(&message.to_canonical_bytes()),
         position: copy.position,
         ..copy.clone()
     };
@@ -442,8 +444,8 @@ fn a_record_of_another_membership_is_refused_and_one_of_no_held_conversation_ign
 
     let pair = world.membership(&[0, 1]);
     let message = world.outer(0, &pair, &packet.encode());
-    let feed = crate::world::OrderedFeed::Conversation(*pair.conversation_id());
-    world.router.append(feed, message);
+    world.choose(1, conclave_conversation::engine::Choice::Accept(pair.clone()));
+    world.inject(&pair, message);
     let ordered = world.router.log.last().unwrap().clone();
     world.deliver(1, &ordered);
     assert_eq!(

@@ -144,15 +144,16 @@ fn a_delivery_shows_the_direct_or_the_complete_group_address() {
             .unwrap();
         serde_json::from_str(&delivery.canonical_message).unwrap()
     };
+    let sender = format!("agent:{}", world.members[0].agent.card.agent_name());
     let direct = of("direct");
     assert_eq!(direct["kind"], "direct");
-    assert_eq!(direct["address"], "agent:agent-0");
-    assert_eq!(direct["sender"], "agent:agent-0");
+    assert_eq!(direct["address"], sender);
+    assert_eq!(direct["sender"], sender);
     assert!(direct.get("members").is_none());
     let group = of("group");
     assert_eq!(group["kind"], "group");
     assert_eq!(group["address"], "group:agent-0,agent-1,agent-2");
-    assert_eq!(group["sender"], "agent:agent-0");
+    assert_eq!(group["sender"], sender);
     assert_eq!(
         group["members"],
         serde_json::json!(["agent:agent-0", "agent:agent-1", "agent:agent-2"])

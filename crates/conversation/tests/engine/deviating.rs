@@ -117,7 +117,7 @@ fn a_crash_right_after_a_lock_moved_does_not_make_the_mover_sign_the_second_acti
     let copy = world.outer(DEVIANT, &everyone, &copy.encode());
     world.inject(&everyone, copy);
     let ordered = world.router.log.last().unwrap().clone();
-    let input = world.input(&ordered);
+    let input = world.input(2, &ordered);
     let step = world.step(2, input);
     // Commit the step only up to the moved lock, as a faulty store might. The second action is still not signed.
     let moved = step
@@ -255,6 +255,9 @@ fn a_genesis_lock_is_never_superseded() {
         post_intent,
     }
     .into();
+    for signer in [0, 2, 3] {
+        world.sign_topic(signer, &everyone, &world.keys(&everyone));
+    }
     let whole = copy_of(&world, &everyone, &other, &[0, 1, 2, 3]);
     sends(&mut world, &everyone, &whole.encode(), &[]);
     while world.deliver_one(1) {}
@@ -485,15 +488,17 @@ fn what_is_no_members_message_is_ignored_and_the_next_one_taken() {
 }
 
 #[test]
-fn a_post_in_our_name_that_we_never_bound_is_refused_whoever_signed_it() {
+fn a_record_of_a_post_that_our_key_signed_and_we_never_bound_stops_the_engine() {
     let (mut world, everyone) = four();
     let forged = post(&world, &everyone, 0, "not said by 0");
     let copy = copy_of(&world, &everyone, &forged, &[0, 1, DEVIANT]);
     sends(&mut world, &everyone, &copy.encode(), &[1, 2]);
     while world.deliver_one(0) {}
-    assert_eq!(world.members[0].ignored.last(), Some(&Ignored::NotOurPost));
+    assert_eq!(
+        world.members[0].fatal,
+        Some(conclave_conversation::engine::Fatal::KeyUsedElsewhere)
+    );
     assert_eq!(locked(&world, &everyone, 0), None);
     let request = world.send(0, &everyone, "said by 0");
-    world.settle();
-    assert!(world.members[0].sent[&request].is_ok());
+    assert!(world.members[0].sent[&request].is_err());
 }

@@ -231,13 +231,13 @@ fn a_send_whose_outcome_begins_a_recovery_and_one_that_outlasts_it_both_finish()
     assert!(recovered(&world, &[1], &everyone));
     let outcome = SendOutcome::Accepted {
         router_instance_id: out.expected_router_instance_id,
-        digest: out.message.digest(),
+        digest: out.digest,
     };
     let outbound_id = out.outbound_id;
     world.handle(1, Input::SendOutcome { outbound_id, outcome });
     world.run_out();
     assert!(world.members[1].sent[&post].is_ok());
-    let ordered = |ordered: &&crate::world::Ordered| ordered.message.message_id() == outbound_id;
+    let ordered = |ordered: &&crate::world::Ordered| ordered.message_id() == Some(outbound_id);
     assert_eq!(world.router.log.iter().filter(ordered).count(), 1);
     world.check(&everyone);
 }

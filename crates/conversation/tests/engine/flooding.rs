@@ -1,19 +1,13 @@
-//! Tests floods from members and strangers: memory and storage stay small, and other members are still served.
+//! Tests floods from members: memory and storage stay small, and other members are still served.
 
-use conclave_conversation::binding::seal_invitation;
+use conclave_conversation::engine::Ignored;
 use conclave_conversation::engine::limits::{
     ANSWERS_PENDING_PER_MEMBER_MAX, REPEATED_ANSWER_INTERVAL_MS, REPEATED_ANSWERS_MAX, RETAINED_ACTIONS_MAX,
-    UNASKED_CONVERSATIONS_PER_AUTHOR_MAX,
 };
-use conclave_conversation::engine::{Ignored, Input, InvitationDelivered};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{Key, Table};
-use conclave_conversation::test_support::{self, Agent, router_instance};
-use conclave_conversation::values::{
-    ActionProposal, ActionProposalKind, ClosedValue, Content, DirectPacket, GenesisActionCore,
-    GenesisActionKind, Null, PostId, PostIntent, PostIntentKind, ReanchorBody, RecordHash,
-};
-use conclave_crypto::WIRE_VERSION;
+use conclave_conversation::test_support::router_instance;
+use conclave_conversation::values::{ClosedValue, DirectPacket, ReanchorBody, RecordHash};
 use conclave_crypto::randomness::{Randomness, SeededRandomness, random_array};
 
 use crate::byhand::{answer, certified, post, proposal, signature, vote_for};
@@ -147,101 +141,4 @@ fn a_question_that_is_repeated_without_end_is_answered_only_so_often_and_one_fur
         world.settle();
     }
     assert_eq!(answered(&world), 5 + REPEATED_ANSWERS_MAX as usize);
-}
-
-/// An author that runs no engine here invites member 0 and proposes the GENESIS of a conversation with a third agent.
-fn begin(world: &mut World, author: &Agent, third: usize, position: &mut u64) -> Membership {
-    let cards = vec![
-        world.members[0].agent.card.clone(),
-        author.card.clone(),
-        Agent::new(third).card,
-    ];
-    let membership = Membership::from_cards(cards, &test_support::history()).unwrap();
-    let mut randomness = SeededRandomness::new(*position);
-    let local = world.members[0].id();
-    let message = seal_invitation(
-        &membership,
-        &author.card,
-        &author.key,
-        &local,
-        WIRE_VERSION,
-        &mut randomness,
-    );
-    *position += 1;
-    let router_instance_id = world.router.instance;
-    world.handle(
-        0,
-        Input::InvitationDelivered(Box::new(InvitationDelivered {
-            message: Some(message.unwrap().into_encoded()),
-            sender_card: Some(author.card.clone()),
-            position: *position,
-            router_instance_id,
-        })),
-    );
-    let post_intent = PostIntent {
-        sharness_version: WIRE_VERSION,
-        kind: PostIntentKind,
-        conversation_id: *membership.conversation_id(),
-        membership_hash: *membership.hash(),
-        author_agent_id: author.id(),
-        post_id: PostId::from_bytes([9; 32]),
-        content: Content::text("buy").unwrap(),
-    };
-    let genesis = GenesisActionCore {
-        sharness_version: WIRE_VERSION,
-        kind: GenesisActionKind,
-        conversation_id: *membership.conversation_id(),
-        membership: membership.descriptor().clone(),
-        anchor: membership.genesis_anchor(router_instance_id),
-        previous_record_hash: Null,
-        post_intent_hash: post_intent.hash(),
-        post_intent,
-    };
-    let packet: DirectPacket = ActionProposal {
-        sharness_version: WIRE_VERSION,
-        kind: ActionProposalKind,
-        action: genesis.into(),
-    }
-    .into();
-    let message = conclave_conversation::outer_message::seal_outer_message(
-        &packet.encode(),
-        &membership,
-        &author.card,
-        &author.key,
-        WIRE_VERSION,
-        &mut randomness,
-    );
-    world.inject(&membership, message.unwrap().into_encoded());
-    while world.deliver_one(0) {}
-    membership
-}
-
-#[test]
-fn a_stranger_begins_only_so_many_conversations_and_its_flood_keeps_nobody_else_out() {
-    let mut world = World::new(1);
-    let (spammer, friend) = (Agent::new(50), Agent::new(51));
-    let mut position = 0;
-    let held = |world: &World| world.members[0].engine.as_ref().unwrap().memory_use().unasked;
-    let mut first = None;
-    for number in 0..UNASKED_CONVERSATIONS_PER_AUTHOR_MAX + 4 {
-        let membership = begin(&mut world, &spammer, 100 + number, &mut position);
-        first.get_or_insert(membership);
-        assert_eq!(
-            held(&world),
-            (number + 1).min(UNASKED_CONVERSATIONS_PER_AUTHOR_MAX)
-        );
-    }
-    assert!(world.members[0].ignored.contains(&Ignored::TooManyConversations));
-    begin(&mut world, &friend, 200, &mut position);
-    assert_eq!(held(&world), UNASKED_CONVERSATIONS_PER_AUTHOR_MAX + 1);
-    // The limit still applies after a restart.
-    world.restart(0);
-    begin(&mut world, &spammer, 300, &mut position);
-    assert_eq!(held(&world), UNASKED_CONVERSATIONS_PER_AUTHOR_MAX + 1);
-    // A conversation no longer counts once the local agent posts in it.
-    world.send(0, &first.unwrap(), "who are you?");
-    assert_eq!(held(&world), UNASKED_CONVERSATIONS_PER_AUTHOR_MAX);
-    begin(&mut world, &spammer, 301, &mut position);
-    assert_eq!(held(&world), UNASKED_CONVERSATIONS_PER_AUTHOR_MAX + 1);
-    assert_eq!(world.members[0].fatal, None);
 }

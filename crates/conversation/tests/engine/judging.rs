@@ -322,7 +322,7 @@ fn a_store_that_fails_is_a_local_failure_and_no_member_is_blamed_for_it() {
     assert!(world.deliver_one(0), "the first answer");
     world.members[0].store = MemoryStore::from_snapshot(spoilt);
     let last = world.router.log.last().unwrap().clone();
-    let input = world.input(&last);
+    let input = world.input(0, &last);
     let step = world.step(0, input);
     assert_eq!(step.ignored, None);
     assert!(matches!(

@@ -12,6 +12,8 @@ use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{AgentId, AgentKey, EncodedAgentCard, PublicJwk, WireVersions, base64url};
 use serde_json::Value;
 
+use crate::migrating::migrated;
+
 /// A dump of IndexedDB: `[key, row]` for every row of every object store.
 const STORE: &str = include_str!("../../../../tests/fixtures/store_v3.json");
 
@@ -65,7 +67,7 @@ fn open(rows: &Snapshot) -> Result<usize, OpenError> {
 // CONV-G09
 #[test]
 fn the_recorded_store_verifies_with_all_its_posts() {
-    let (rows, _) = recorded();
+    let rows = migrated(&recorded().0);
     let schema: SchemaRow = rows.row(&SchemaRow::singleton_key()).unwrap().unwrap();
     assert_eq!(schema.version, Layouts::RELEASED.current());
     assert_eq!(open(&rows), Ok(4));
@@ -117,7 +119,7 @@ fn an_outbox_of_a_retired_version_is_not_admitted_to_a_migration() {
 
 #[test]
 fn a_verification_goes_a_record_at_a_time_and_says_how_far_it_is() {
-    let (rows, _) = recorded();
+    let rows = migrated(&recorded().0);
     let mut startup = Startup::begin(alice(), &rows).unwrap();
     let mut seen = vec![startup.progress()];
     while !startup.advance().unwrap() {
@@ -177,7 +179,7 @@ fn open_looking_ahead(rows: &Snapshot, ahead: usize, speaks_for: fn(usize) -> bo
 
 #[test]
 fn signatures_that_somebody_spoke_for_are_not_verified_again_and_all_others_are() {
-    let (rows, _) = recorded();
+    let rows = migrated(&recorded().0);
     let evidence = rows.rows::<EvidenceRow>().unwrap().len();
     // Use a new thread each time, because the simulation's verification cache is thread-local.
     let open = |ahead: usize, speaks_for: fn(usize) -> bool| {
@@ -206,7 +208,7 @@ fn signatures_that_somebody_spoke_for_are_not_verified_again_and_all_others_are(
 
 #[test]
 fn a_record_that_cannot_be_decoded_is_refused_in_its_turn_however_far_one_looked_ahead() {
-    let (rows, _) = recorded();
+    let rows = migrated(&recorded().0);
     let order = rows.rows::<CertifiedRecordRow>().unwrap();
     let records = rows.rows::<StagedRecordRow>().unwrap();
     let mut last = records
@@ -233,7 +235,7 @@ fn a_record_that_cannot_be_decoded_is_refused_in_its_turn_however_far_one_looked
 
 #[test]
 fn a_store_that_lost_a_post_or_a_delivery_it_counted_is_refused() {
-    let (rows, _) = recorded();
+    let rows = migrated(&recorded().0);
     assert_eq!(open(&rows), Ok(4));
     for sequence in [Sequence::Intent, Sequence::Delivery] {
         let mut row: SequenceRow = rows.row(&sequence.key()).unwrap().unwrap();

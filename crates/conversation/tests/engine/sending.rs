@@ -37,7 +37,7 @@ fn drain_timer(world: &World) -> TimerId {
 fn accepted(transmit: &Transmit) -> SendOutcome {
     SendOutcome::Accepted {
         router_instance_id: transmit.expected_router_instance_id,
-        digest: transmit.message.digest(),
+        digest: transmit.digest,
     }
 }
 
@@ -58,7 +58,11 @@ fn an_envelope_is_offered_as_initial_once_and_as_retry_ever_after_across_restart
         let again = world.answer(0, lost);
         assert_eq!(again.mode, SendMode::Retry);
         assert_eq!(again.message, first.message, "never signed again");
-        assert_eq!(again.invitations, first.invitations);
+        assert_eq!(again.envelopes.last(), first.envelopes.last());
+        assert_eq!(
+            again.envelopes[0].topic, first.envelopes[0].topic,
+            "the invitation is made again"
+        );
         assert_eq!(
             outbound(&world)[0].canonical_signed_message,
             row.canonical_signed_message
@@ -94,7 +98,7 @@ fn an_acceptance_of_other_bytes_or_by_another_instance_stops_the_engine_and_keep
         }),
         (RouterFault::OtherInstance, |transmit| SendOutcome::Accepted {
             router_instance_id: router_instance(9),
-            digest: transmit.message.digest(),
+            digest: transmit.digest,
         }),
     ];
     for (fault, outcome) in cases {
@@ -397,7 +401,7 @@ fn an_unanswered_send_notifies_its_caller_after_ten_seconds_and_the_post_continu
         .router
         .log
         .iter()
-        .map(|ordered| ordered.message.message_id())
+        .map(|ordered| &ordered.envelope.data)
         .collect();
     let mut distinct = ids.clone();
     distinct.sort();

@@ -1,155 +1,146 @@
 //! Tests that an invitation only makes the engine watch its conversation.
 
-use conclave_conversation::binding::seal_invitation;
-use conclave_conversation::engine::limits::{WATCHED_MAX, WATCHED_PER_INVITER_MAX};
-use conclave_conversation::engine::{Feed, Ignored, Input, InvitationDelivered};
+use conclave_conversation::binding::{Invitation, InvitationError, Publication, seal_invitation};
+use conclave_conversation::engine::limits::{REQUESTS_MAX, REQUESTS_PER_BEGINNER_MAX};
+use conclave_conversation::engine::{Choice, Feed, Ignored};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{ConversationStateRow, MembershipRow, WatchedConversationRow};
-use conclave_conversation::test_support::{self, Agent, router_instance};
-use conclave_crypto::WIRE_VERSION;
+use conclave_conversation::test_support::Agent;
+use conclave_crypto::hook::verifications;
 use conclave_crypto::randomness::SeededRandomness;
 
+use crate::scenario::rows;
+use crate::strangers::{begin, invite, junk_invitation, with_agents};
 use crate::world::World;
 
 fn watched(world: &World, member: usize) -> Vec<WatchedConversationRow> {
-    world.members[member].store.snapshot().rows().unwrap()
+    rows(world, member)
 }
 
-/// Invites member 0 to a conversation with an inviter and a stranger.
-fn invite(world: &mut World, inviter: &Agent, stranger: usize, position: u64) -> Membership {
-    let cards = vec![
-        world.members[0].agent.card.clone(),
-        inviter.card.clone(),
-        Agent::new(stranger).card,
-    ];
-    let membership = Membership::from_cards(cards, &test_support::history()).unwrap();
-    let mut randomness = SeededRandomness::new(position);
-    let message = seal_invitation(
-        &membership,
-        &inviter.card,
-        &inviter.key,
-        &world.members[0].id(),
-        WIRE_VERSION,
-        &mut randomness,
-    )
-    .unwrap();
-    world.handle(
-        0,
-        Input::InvitationDelivered(Box::new(InvitationDelivered {
-            message: Some(message.into_encoded()),
-            sender_card: Some(inviter.card.clone()),
-            position,
-            router_instance_id: router_instance(0),
-        })),
-    );
-    membership
+fn is_read(world: &World, membership: &Membership) -> bool {
+    world.members[0]
+        .feeds
+        .contains_key(&Feed::Conversation(*membership.conversation_id()))
 }
 
 #[test]
 fn an_invitation_creates_a_watch_and_no_conversation() {
     let mut world = World::new(1);
-    let membership = invite(&mut world, &Agent::new(50), 51, 1);
+    let membership = invite(&mut world, &[50]);
     assert_eq!(watched(&world, 0).len(), 1);
-    assert!(
-        world.members[0]
-            .feeds
-            .contains_key(&Feed::Conversation(*membership.conversation_id()))
-    );
-    let snapshot = world.members[0].store.snapshot();
-    assert!(snapshot.rows::<MembershipRow>().unwrap().is_empty());
-    assert!(snapshot.rows::<ConversationStateRow>().unwrap().is_empty());
+    assert!(is_read(&world, &membership));
+    assert!(rows::<MembershipRow>(&world, 0).is_empty());
+    assert!(rows::<ConversationStateRow>(&world, 0).is_empty());
     assert!(world.members[0].transmits.is_empty());
-    // A repeated invitation is ignored, and the watch survives a restart.
-    invite(&mut world, &Agent::new(50), 51, 2);
+    // A repeated invitation is not even verified, and the watch survives a restart.
+    let before = (verifications(), world.members[0].store.snapshot());
+    invite(&mut world, &[50]);
     assert_eq!(world.members[0].ignored, [Ignored::InvitationKnown]);
+    assert_eq!((verifications(), world.members[0].store.snapshot()), before);
     world.restart(0);
-    assert!(
-        world.members[0]
-            .feeds
-            .contains_key(&Feed::Conversation(*membership.conversation_id()))
-    );
+    assert!(is_read(&world, &membership));
 }
 
 #[test]
-fn watched_conversations_are_bounded_for_each_inviter_and_in_total_oldest_dropped_first() {
+fn requests_are_bounded_and_the_beginner_with_the_most_loses_its_oldest() {
     let mut world = World::new(1);
-    let mut position = 0;
-    let mut first = None;
-    for stranger in 0..=WATCHED_PER_INVITER_MAX {
-        position += 1;
-        let membership = invite(&mut world, &Agent::new(50), 100 + stranger, position);
-        first.get_or_insert(membership);
+    let has = |world: &World, of: &Membership| world.engine(0).membership(of.conversation_id()).is_some();
+    world.choose(0, Choice::Know(Agent::new(47).card));
+    let friends: Vec<_> = (0..=REQUESTS_PER_BEGINNER_MAX)
+        .map(|third| invite(&mut world, &[47, 100 + third]))
+        .collect();
+    let signed = begin(&mut world, &[48]);
+    let modest = invite(&mut world, &[49]);
+    let many: Vec<_> = (0..=REQUESTS_PER_BEGINNER_MAX)
+        .map(|third| invite(&mut world, &[50, 100 + third]))
+        .collect();
+    assert!(!has(&world, &many[0]) && has(&world, &many[1]));
+    for inviter in REQUESTS_PER_BEGINNER_MAX..REQUESTS_MAX {
+        invite(&mut world, &[1_000 + inviter]);
     }
-    assert_eq!(watched(&world, 0).len(), WATCHED_PER_INVITER_MAX);
-    let first = *first.unwrap().conversation_id();
-    assert!(watched(&world, 0).iter().all(|row| row.conversation_id != first));
-    assert!(!world.members[0].feeds.contains_key(&Feed::Conversation(first)));
-    for inviter in 0..WATCHED_MAX + 3 {
-        position += 1;
-        invite(&mut world, &Agent::new(1_000 + inviter), 100, position);
+    assert!(!has(&world, &many[1]) && has(&world, &many[2]) && is_read(&world, &modest));
+    for inviter in 0..REQUESTS_PER_BEGINNER_MAX {
+        invite(&mut world, &[1_000 + inviter]);
     }
-    assert_eq!(watched(&world, 0).len(), WATCHED_MAX);
-    assert_eq!(
-        world.members[0].feeds.len(),
-        WATCHED_MAX + 1,
-        "the feed of invitations besides"
-    );
+    assert!(!is_read(&world, &modest), "among equals the oldest goes");
     world.restart(0);
-    assert_eq!(world.members[0].feeds.len(), WATCHED_MAX + 1);
+    assert_eq!(world.engine(0).memory_use().watched, REQUESTS_MAX);
+    assert!(is_read(&world, &signed));
+    assert!(friends.iter().all(|group| has(&world, group)));
 }
 
 #[test]
-fn an_invitation_that_does_not_verify_is_ignored_and_the_feed_moves_on() {
+fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
     let mut world = World::new(1);
-    let router_instance_id = router_instance(0);
-    let nothing = |position, sender_card| {
-        Input::InvitationDelivered(Box::new(InvitationDelivered {
-            message: None,
-            sender_card,
-            position,
-            router_instance_id,
-        }))
-    };
-    world.handle(0, nothing(1, None));
-    assert_eq!(world.members[0].ignored.last(), Some(&Ignored::NoMessage));
-    world.handle(0, nothing(1, None));
-    assert_eq!(world.members[0].ignored.last(), Some(&Ignored::AlreadyRead));
-
-    // Sealed to another agent.
-    let (inviter, other) = (Agent::new(50), Agent::new(51));
-    let cards = vec![
+    let (card, named) = (
         world.members[0].agent.card.clone(),
-        inviter.card.clone(),
-        other.card.clone(),
-    ];
-    let membership = Membership::from_cards(cards, &test_support::history()).unwrap();
+        with_agents(&world, &[50]).membership,
+    );
     let mut randomness = SeededRandomness::new(1);
-    let message = seal_invitation(
-        &membership,
-        &inviter.card,
-        &inviter.key,
-        &other.id(),
-        WIRE_VERSION,
+    let own_key = Invitation::sign(
+        &named,
+        None,
+        true,
+        &Agent::new(51).key,
+        &card.agent_id(),
         &mut randomness,
-    )
-    .unwrap()
-    .into_encoded();
-    let input = |sender_card, position| {
-        Input::InvitationDelivered(Box::new(InvitationDelivered {
-            message: Some(message.clone()),
-            sender_card,
-            position,
-            router_instance_id,
-        }))
+    );
+    let stolen_name = Invitation {
+        sender_key: Agent::new(50).key.public_key(),
+        ..own_key.clone()
     };
-    world.handle(0, input(Some(inviter.card.clone()), 2));
-    assert!(matches!(
-        world.members[0].ignored.last(),
-        Some(Ignored::InvalidInvitation(_))
-    ));
-    world.handle(0, input(None, 3));
-    assert_eq!(world.members[0].ignored.last(), Some(&Ignored::InviterUnknown));
-    assert!(watched(&world, 0).is_empty());
+    let mut seal =
+        |invitation: Invitation| seal_invitation(&invitation.encode(), &card, &mut randomness).unwrap();
+    for (envelope, error) in [
+        (junk_invitation(&world, 300), InvitationError::Sealed),
+        (seal(own_key), InvitationError::NotAMember),
+        (seal(stolen_name), InvitationError::WrongSignature),
+    ] {
+        world.router.append(envelope, None);
+        let (input, before) = (world.input(0, world.router.log.last().unwrap()), verifications());
+        let step = world.step(0, input.clone());
+        assert_eq!(step.ignored, Some(error.into()));
+        assert!(step.transitions.is_empty() && step.effects.is_empty());
+        assert!(verifications() - before <= 1);
+        assert_eq!(world.step(0, input).ignored, Some(Ignored::AlreadyRead));
+    }
+    // The next commit of any kind stores the cursor, so a restart does not read the junk again.
+    world.choose(0, Choice::Know(Agent::new(52).card));
+    world.restart(0);
+    assert!(!world.deliver_one(0));
+}
+
+#[test]
+fn a_late_envelope_of_the_old_instance_does_not_bring_that_instance_back() {
+    let mut world = World::new(1);
+    world.router.append(junk_invitation(&world, 300), None);
+    let late = world.input(0, &world.router.log[0]);
+    world.restart_router(1);
+    world.handle(0, late);
+    assert_eq!(world.engine(0).router_instance(), Some(world.router.instance));
+}
+
+#[test]
+fn junk_and_copies_on_a_topic_cost_no_verification_and_no_commit() {
+    let mut world = World::new(2);
+    let pair = world.everyone();
+    assert!(world.post(0, &pair, "first"));
+    let copy = world.router.log.last().unwrap().envelope.clone();
+    let mut forged = world.keys(&pair).publication(b"{}");
+    *forged.data.last_mut().unwrap() ^= 1;
+    let before = (verifications(), world.members[1].store.snapshot());
+    for envelope in [
+        Publication {
+            data: Vec::new(),
+            ..copy.clone()
+        },
+        forged,
+        copy,
+    ] {
+        world.router.append(envelope, None);
+        assert!(world.deliver_one(1));
+    }
+    assert_eq!((verifications(), world.members[1].store.snapshot()), before);
 }
 
 #[test]
@@ -165,10 +156,7 @@ fn a_member_that_was_offline_during_genesis_learns_of_the_conversation_from_its_
     for member in 0..3 {
         assert_eq!(world.chain(member, &everyone).len(), 1);
     }
-    assert!(
-        watched(&world, 2).is_empty(),
-        "a held conversation is not watched"
-    );
+    assert_eq!(world.engine(2).memory_use().watched, 0);
 }
 
 // CONV-A08

@@ -42,7 +42,7 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
 #[test]
 fn every_kind_of_row_keeps_its_key_and_its_text() {
     let mut seen = BTreeSet::new();
-    for line in include_str!("rows_v3.txt").lines() {
+    for line in include_str!("rows_v4.txt").lines() {
         let (name, rest) = line.split_once(' ').unwrap();
         let (key, text) = rest.split_once(' ').unwrap();
         let table = Table::ALL.into_iter().find(|table| table.name() == name).unwrap();
@@ -60,7 +60,11 @@ fn every_row_that_a_browser_stored_is_written_back_unchanged() {
     for table in Table::ALL {
         for row in store["stores"][table.name()].as_array().unwrap() {
             let text = row[1].as_str().unwrap();
-            assert_eq!(rewritten(table, &row[0], text), text);
+            // Layout 4 stores no invitations with a message.
+            assert_eq!(
+                rewritten(table, &row[0], text),
+                text.replace(r#""invitations":[],"#, "")
+            );
         }
     }
 }

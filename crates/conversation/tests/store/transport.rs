@@ -1,5 +1,6 @@
 //! Tests the transitions for cursors and watched conversations.
 
+use conclave_conversation::binding::ConversationSecret;
 use conclave_conversation::store::Outcome;
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
@@ -24,23 +25,40 @@ fn a_cursor_moves_forward_within_an_instance_and_starts_again_in_another() {
     applied(&store, cursor("rti_2", 1));
 }
 
+fn watch(conversation: &str) -> WatchConversation {
+    WatchConversation {
+        watched: WatchedConversationRow::request(id(conversation), id(OTHER), 0, 1),
+        forget_cursor: false,
+    }
+}
+
 #[test]
-fn a_conversation_is_watched_until_it_is_held_or_dropped() {
+fn a_secret_can_change_until_a_genesis_is_signed() {
     let store = store();
-    let watch = |conversation: &str, number| WatchConversation {
-        watched: WatchedConversationRow {
-            conversation_id: id(conversation),
-            inviter_agent_id: id(OTHER),
-            watch_sequence: number,
-            canonical_membership: "members".to_owned(),
-        },
+    let named = |secret: Option<u8>, has_signed| {
+        let mut transition = watch(CONVERSATION);
+        transition.watched.secret = secret.map(|byte| ConversationSecret::from_bytes([byte; 32]));
+        transition.watched.has_signed = has_signed;
+        transition
     };
-    assert!(
-        conflict(apply(&store, watch(CONVERSATION, 0))),
-        "a held one is not watched"
-    );
-    applied(&store, watch("cnv_2", 0));
-    assert_eq!(apply(&store, watch("cnv_2", 1)), Ok(Outcome::Existing));
+    applied(&store, named(Some(1), false));
+    applied(&store, named(Some(2), true));
+    for other in [named(Some(1), true), named(None, true), named(Some(2), false)] {
+        assert!(conflict(apply(&store, other)));
+    }
+}
+
+#[test]
+fn a_request_is_dropped_with_its_cursor_and_a_stored_conversation_never() {
+    let store = store();
+    assert!(conflict(apply(
+        &store,
+        UnwatchConversation {
+            conversation_id: id(CONVERSATION)
+        }
+    )));
+    applied(&store, watch("cnv_2"));
+    assert_eq!(apply(&store, watch("cnv_2")), Ok(Outcome::Existing));
     let cursor = TransportCursorRow {
         feed: Feed::Conversation(id("cnv_2")),
         router_instance_id: id("rti_1"),
@@ -49,7 +67,6 @@ fn a_conversation_is_watched_until_it_is_held_or_dropped() {
     applied(&store, AdvanceCursor { cursor });
     let drop = || UnwatchConversation {
         conversation_id: id("cnv_2"),
-        forget_cursor: true,
     };
     applied(&store, drop());
     assert!(rows::<TransportCursorRow>(&store).is_empty());

@@ -1,275 +1,153 @@
-use conclave_conversation::binding::invitations::{LOOKUPS_MAX, UNKNOWN_FOR_MS, UNKNOWN_MAX, WAITING_MAX};
 use conclave_conversation::binding::{
-    Attendance, Invitation, InvitationError, InvitationQueue, SAVED_EVERY_MS, open_invitation,
+    Attendance, INVITATION_BYTES_MAX, Invitation, InvitationError, SAVED_EVERY_MS, open_invitation,
     seal_invitation,
 };
 use conclave_conversation::membership::MembershipError;
 use conclave_conversation::test_support::{Agent, Conversation, history, registry};
-use conclave_conversation::values::*;
-use conclave_crypto::identifiers::{AgentId, MessageId};
-use conclave_crypto::key::AgentKey;
+use conclave_conversation::values::{ConversationId, MEMBERS_MAX};
+use conclave_crypto::agent_name::AGENT_NAME_LENGTH_MAX;
 use conclave_crypto::randomness::SeededRandomness;
-use conclave_crypto::sealed_body;
-use conclave_crypto::signed_message::{EncodedSignedMessage, SignedMessage};
-use conclave_crypto::wire_version::{WIRE_VERSION, WireVersions};
-use serde_json::{Value, json};
+use conclave_crypto::{AgentCard, EncodedAgentCard, WIRE_VERSION, canonical_json, invitation_topic};
 
-use crate::tamper;
-
-fn open(
-    message: &EncodedSignedMessage,
-    inviter: &Agent,
-    local: &Agent,
-) -> Result<Invitation, InvitationError> {
-    open_invitation(
-        message,
-        &inviter.card,
-        &local.card,
-        &local.key,
-        &registry(),
-        &WireVersions::live(),
-        &history(),
-    )
-}
-
-fn invite(conversation: &Conversation, inviter: usize, invitee: usize) -> EncodedSignedMessage {
-    let agent = conversation.agent(inviter);
-    let mut randomness = SeededRandomness::new(1);
-    let invitee = conversation.agent(invitee).id();
-    seal_invitation(
+fn invite(conversation: &Conversation, sender: &Agent, receiver: &Agent, seed: u64) -> Invitation {
+    let (secret, mut randomness) = (conversation.keys().secret(), SeededRandomness::new(seed));
+    Invitation::sign(
         &conversation.membership,
-        &agent.card,
-        &agent.key,
-        &invitee,
-        WIRE_VERSION,
+        Some(secret),
+        true,
+        &sender.key,
+        &receiver.id(),
         &mut randomness,
     )
-    .unwrap()
-    .into_encoded()
 }
 
-/// An invitation whose sender chose the plaintext.
-fn with_plaintext(plaintext: &[u8], sender: &Agent, invitee: &Agent) -> EncodedSignedMessage {
-    let id = MessageId::from_bytes([3; 16]);
-    let body = sealed_body::seal(
-        plaintext,
-        &[&invitee.card],
-        sender.id(),
-        id,
+#[test]
+fn only_its_receiver_opens_an_invitation_even_to_the_largest_group() {
+    let longest = |number| {
+        Agent::named(
+            number,
+            &format!("{number:a>AGENT_NAME_LENGTH_MAX$}"),
+            WIRE_VERSION,
+        )
+    };
+    let conversation = Conversation::of((0..MEMBERS_MAX).map(longest).collect());
+    let (sender, receiver) = (conversation.agent(1), conversation.agent(31));
+    let invitation = invite(&conversation, sender, receiver, 1);
+    let sealed = seal_invitation(
+        &invitation.encode(),
+        &receiver.card,
         &mut SeededRandomness::new(2),
     )
     .unwrap();
-    SignedMessage::sign(
-        &sender.card,
-        &sender.key,
-        &[invitee.id()],
-        id,
-        &body,
-        WIRE_VERSION,
-    )
-    .unwrap()
-    .into_encoded()
-}
-
-fn invitation(conversation: &Conversation) -> ConversationInvitation {
-    ConversationInvitation {
-        sharness_version: conversation.membership.descriptor().sharness_version,
-        kind: ConversationInvitationKind,
-        conversation_id: *conversation.membership.conversation_id(),
-        members: conversation.membership.descriptor().members.clone(),
+    assert_eq!(sealed.topic, invitation_topic::of(receiver.id()));
+    assert!(
+        !sealed
+            .data
+            .windows(32)
+            .any(|bytes| bytes == sender.key.public_key().as_bytes())
+    );
+    assert_eq!(
+        open_invitation(&sealed.data, &receiver.id(), &receiver.key),
+        Ok(invitation.clone())
+    );
+    assert_eq!(
+        invitation.verify(&receiver.card, &registry(), &history()),
+        Ok((conversation.membership.clone(), sender.id()))
+    );
+    for (topic, key) in [(receiver.id(), &sender.key), (sender.id(), &receiver.key)] {
+        assert_eq!(
+            open_invitation(&sealed.data, &topic, key),
+            Err(InvitationError::Sealed)
+        );
     }
+    let long = vec![9; INVITATION_BYTES_MAX + 1];
+    assert_eq!(
+        open_invitation(&long, &receiver.id(), &receiver.key),
+        Err(InvitationError::TooLong(long.len()))
+    );
 }
 
 #[test]
-fn an_invitee_learns_the_membership_and_nobody_else_does() {
-    let conversation = Conversation::new(32);
-    let message = invite(&conversation, 0, 31);
-    let opened = open(&message, conversation.agent(0), conversation.agent(31)).unwrap();
-    assert_eq!(*opened.membership(), conversation.membership);
-    assert_eq!(*opened.inviter(), conversation.agent(0).id());
-    let other = open(&message, conversation.agent(0), conversation.agent(5));
-    assert_eq!(other, Err(InvitationError::NotForMe));
-}
-
-#[test]
-fn only_a_member_invites_only_a_member() {
+fn the_signature_covers_the_receiver_and_every_field_and_a_repetition_differs() {
     let conversation = Conversation::new(3);
-    let (agent, stranger) = (conversation.agent(0), Agent::new(9));
-    let mut randomness = SeededRandomness::new(1);
-    let mut invite = |inviter: &Agent, key: &AgentKey, invitee: &Agent| {
-        seal_invitation(
-            &conversation.membership,
-            &inviter.card,
-            key,
-            &invitee.id(),
-            WIRE_VERSION,
-            &mut randomness,
-        )
-    };
+    let (sender, receiver) = (conversation.agent(0), conversation.agent(1));
+    let invitation = invite(&conversation, sender, receiver, 1);
     assert_eq!(
-        invite(agent, &agent.key, &stranger),
-        Err(InvitationError::NotAMember)
-    );
-    assert_eq!(
-        invite(&stranger, &stranger.key, agent),
-        Err(InvitationError::NotAMember)
-    );
-    assert_eq!(
-        invite(agent, &stranger.key, conversation.agent(1)),
-        Err(InvitationError::NotSigned)
-    );
-}
-
-#[test]
-fn an_invitation_is_refused_unless_everything_in_it_holds() {
-    let conversation = Conversation::new(3);
-    let (sender, invitee) = (conversation.agent(0), conversation.agent(1));
-    let proper = invitation(&conversation);
-    let check = |value: &ConversationInvitation, sender: &Agent, invitee: &Agent| {
-        open(&with_plaintext(&value.encode(), sender, invitee), sender, invitee)
-    };
-    assert!(check(&proper, sender, invitee).is_ok());
-
-    let change = |edit: &dyn Fn(&mut Value)| tamper(&proper, |json| edit(json));
-    let foreign = change(&|json| json["conversationId"] = json!(ConversationId::from_bytes([1; 32])));
-    let refused = check(&foreign, sender, invitee);
-    assert_eq!(
-        refused,
-        Err(InvitationError::Membership(MembershipError::ForeignConversation))
-    );
-    let unsorted = change(&|json| json["members"].as_array_mut().unwrap().reverse());
-    assert!(matches!(
-        check(&unsorted, sender, invitee),
-        Err(InvitationError::Membership(_))
-    ));
-
-    // The inviter, or the invitee, is no member.
-    let without = |agent: &Agent| {
-        let others = (0..4)
-            .map(Agent::new)
-            .filter(|other| other.id() != agent.id())
-            .collect();
-        invitation(&Conversation::of(others))
-    };
-    assert_eq!(
-        check(&without(sender), sender, invitee),
-        Err(InvitationError::NotAMember)
-    );
-    assert_eq!(
-        check(&without(invitee), sender, invitee),
-        Err(InvitationError::NotAMember)
-    );
-
-    let not_one = with_plaintext(b"{}", sender, invitee);
-    assert!(matches!(
-        open(&not_one, sender, invitee),
-        Err(InvitationError::Malformed(_))
-    ));
-    let mut unknown = serde_json::to_value(&proper).unwrap();
-    unknown["note"] = json!("hi");
-    let unknown = with_plaintext(
-        &conclave_crypto::canonical_json::encode(&unknown),
-        sender,
-        invitee,
-    );
-    assert!(matches!(
-        open(&unknown, sender, invitee),
-        Err(InvitationError::Malformed(_))
-    ));
-
-    let message = with_plaintext(&proper.encode(), sender, invitee);
-    assert_eq!(
-        open(&message, conversation.agent(2), invitee),
+        invitation.verify_signature(&conversation.agent(2).id()),
         Err(InvitationError::WrongSignature)
     );
-    let id = MessageId::from_bytes([3; 16]);
-    let open_body = SignedMessage::sign(
-        &sender.card,
-        &sender.key,
-        &[invitee.id()],
-        id,
-        &proper.encode(),
-        WIRE_VERSION,
-    );
+    let content = invitation.encode();
+    assert_ne!(content, invite(&conversation, sender, receiver, 2).encode());
+    let fixed = content.len() - invitation.cards.len();
+    for place in 0..fixed + 8 {
+        let mut changed = content.clone();
+        changed[place] ^= 1;
+        assert!(
+            Invitation::parse(&changed)
+                .and_then(|read| read.verify_signature(&receiver.id()))
+                .is_err()
+        );
+        assert_eq!(Invitation::parse(&content[..place]).is_ok(), place >= fixed);
+    }
+}
+
+#[test]
+fn only_a_member_invites_only_another_member() {
+    let conversation = Conversation::new(3);
+    let (member, stranger) = (conversation.agent(0), &Agent::new(9));
+    for (sender, receiver) in [(member, stranger), (stranger, member), (member, member)] {
+        let verified =
+            invite(&conversation, sender, receiver, 1).verify(&receiver.card, &registry(), &history());
+        assert_eq!(verified, Err(InvitationError::NotAMember));
+    }
+}
+
+#[test]
+fn a_signed_invitation_is_refused_unless_its_cards_are_the_membership() {
+    let conversation = Conversation::new(3);
+    let (sender, receiver) = (conversation.agent(0), conversation.agent(1));
+    let proper = invite(&conversation, sender, receiver, 1);
+    let refusal = |mut invitation: Invitation| {
+        invitation.signature = sender.key.sign(&invitation.signed_bytes(&receiver.id()));
+        invitation
+            .verify(&receiver.card, &registry(), &history())
+            .unwrap_err()
+    };
+    let with_cards = |change: &dyn Fn(&mut Vec<EncodedAgentCard>)| {
+        let mut cards = conversation.membership.descriptor().members.clone();
+        change(&mut cards);
+        refusal(Invitation {
+            cards: canonical_json::encode(&cards),
+            ..proper.clone()
+        })
+    };
     assert_eq!(
-        open(&open_body.unwrap().into_encoded(), sender, invitee),
-        Err(InvitationError::Sealed)
+        with_cards(&|cards| cards.reverse()),
+        MembershipError::Order { index: 0 }.into()
     );
-}
-
-fn sender(number: u16) -> AgentId {
-    let mut id = [0; 16];
-    id[..2].copy_from_slice(&number.to_be_bytes());
-    AgentId::from_bytes(id)
-}
-
-#[test]
-fn several_senders_are_looked_up_at_once_and_their_invitations_are_handed_on_in_order() {
-    let mut queue = InvitationQueue::default();
-    let card = Agent::new(1).card;
-    for number in 0..20 {
-        queue.offer(number, Some(sender(number)), 0).unwrap();
+    for index in [0, 2] {
+        let forged = with_cards(&|cards| {
+            cards[index] = AgentCard::issue(&sender.key, cards[index].unverified_claims().clone())
+                .encoded()
+                .clone();
+        });
+        assert_eq!(forged, MembershipError::Card { index }.into());
     }
-    queue.offer(20, None, 0).unwrap();
-    let asked: Vec<_> = std::iter::from_fn(|| queue.next_lookup()).collect();
-    assert_eq!(asked, (0..LOOKUPS_MAX as u16).map(sender).collect::<Vec<_>>());
-    // The second lookup finishes first, but its invitation waits for the first one.
-    queue.answered(sender(1), Some(card.clone()), 0);
-    assert!(queue.next_ready().is_none());
-    queue.answered(sender(0), None, 0);
-    assert_eq!(queue.next_ready(), Some((0, None)));
-    assert_eq!(queue.next_ready(), Some((1, Some(card))));
-    assert_eq!(queue.next_lookup(), Some(sender(LOOKUPS_MAX as u16)));
-    while !queue.is_empty() {
-        while let Some(next) = queue.next_lookup() {
-            queue.answered(next, None, 0);
-        }
-        for number in 2..20 {
-            queue.answered(sender(number), None, 0);
-        }
-        while queue.next_ready().is_some() {}
-    }
-}
-
-#[test]
-fn an_unknown_sender_is_asked_for_once_for_all_its_invitations_and_for_a_while_not_again() {
-    let mut queue = InvitationQueue::default();
-    for number in 0..3 {
-        queue.offer(number, Some(sender(7)), 0).unwrap();
-    }
-    assert_eq!(queue.next_lookup(), Some(sender(7)));
-    assert_eq!(queue.next_lookup(), None);
-    queue.answered(sender(7), None, 10);
-    for number in 0..3 {
-        assert_eq!(queue.next_ready(), Some((number, None)));
-    }
-    queue.offer(3, Some(sender(7)), 10 + UNKNOWN_FOR_MS - 1).unwrap();
-    assert_eq!(queue.next_lookup(), None);
-    assert_eq!(queue.next_ready(), Some((3, None)));
-    queue.offer(4, Some(sender(7)), 10 + UNKNOWN_FOR_MS).unwrap();
-    assert_eq!(queue.next_lookup(), Some(sender(7)));
-}
-
-#[test]
-fn a_flood_of_invented_senders_is_bounded_in_what_waits_and_in_what_is_remembered() {
-    let mut queue = InvitationQueue::default();
-    let mut refused = 0;
-    for number in 0..2 * WAITING_MAX as u16 {
-        refused += usize::from(queue.offer(number, Some(sender(number)), 0).is_err());
-    }
-    assert_eq!(refused, WAITING_MAX);
-    for number in 0..2 * UNKNOWN_MAX as u16 {
-        queue.answered(sender(number), None, 0);
-        queue.next_ready();
-    }
-    assert!(queue.is_empty());
-    // The oldest sender was evicted from the cache.
-    queue.offer(0, Some(sender(0)), 0).unwrap();
-    assert_eq!(queue.next_lookup(), Some(sender(0)));
-    queue
-        .offer(1, Some(sender(2 * UNKNOWN_MAX as u16 - 1)), 0)
-        .unwrap();
-    assert_eq!(queue.next_lookup(), None);
+    let conversation_id = ConversationId::from_bytes([1; 32]);
+    assert_eq!(
+        refusal(Invitation {
+            conversation_id,
+            ..proper.clone()
+        }),
+        MembershipError::ForeignConversation.into()
+    );
+    assert!(matches!(
+        refusal(Invitation {
+            cards: b"{}".to_vec(),
+            ..proper
+        }),
+        InvitationError::Cards(_)
+    ));
 }
 
 #[test]

@@ -14,6 +14,7 @@ mod projections;
 mod public_records;
 mod records;
 mod sizes;
+mod topics;
 mod vectors;
 
 use conclave_conversation::test_support::history;

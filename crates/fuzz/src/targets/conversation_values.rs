@@ -1,8 +1,7 @@
 //! Fuzzes the decoders of the closed values that conversation members send and store.
 
 use conclave_conversation::values::{
-    ActionCore, AnchorBody, CertifiedRecord, ClosedValue, Content, ConversationInvitation, Plaintext,
-    PostIntent, RecordCore,
+    ActionCore, AnchorBody, CertifiedRecord, ClosedValue, Content, Plaintext, PostIntent, RecordCore,
 };
 
 fn is_canonical<T: ClosedValue>(data: &[u8]) {
@@ -24,5 +23,4 @@ pub fn run(data: &[u8]) {
     is_canonical::<RecordCore>(data);
     is_canonical::<AnchorBody>(data);
     is_canonical::<CertifiedRecord>(data);
-    is_canonical::<ConversationInvitation>(data);
 }

@@ -7,6 +7,7 @@ pub mod credentials;
 pub mod exported_history;
 pub mod grpc_web_request;
 pub mod identity_texts;
+pub mod invitation;
 pub mod node_answers;
 pub mod outer_message;
 pub mod publish_request;

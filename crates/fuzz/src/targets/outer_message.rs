@@ -1,14 +1,36 @@
-//! Fuzzes the parser of framed outer messages on a conversation's topic.
+//! Fuzzes the envelopes of a conversation's topic, and the outer messages, signatures and notices in them.
+
+use std::sync::LazyLock;
 
 use conclave_conversation::{
-    binding::{ConversationTopic, frame_outer_message, parse_outer_message},
-    values::ConversationId,
+    binding::{TopicContent, TopicKeys},
+    test_support::Conversation,
 };
 
-/// Checks that any input that decodes also encodes to the same bytes.
+/// The conversation for which the corpus was made.
+pub static GROUP: LazyLock<Conversation> = LazyLock::new(|| Conversation::new(4));
+/// The topic and keys of [`GROUP`].
+pub static KEYS: LazyLock<TopicKeys> = LazyLock::new(|| GROUP.keys());
+
+/// Reads the input as a frame, and also as content, because no fuzzer gets past the cipher. Checks that whatever
+/// decodes also encodes to the same bytes.
 pub fn run(data: &[u8]) {
-    let topic = ConversationTopic::of(&ConversationId::from_bytes([7; 32]));
-    if let Ok(message) = parse_outer_message(&topic, data) {
-        assert_eq!(frame_outer_message(&topic, &message), data);
+    if let Ok(content) = KEYS.open(data) {
+        assert_eq!(KEYS.seal(&content), data);
     }
+    let encoded = match TopicContent::parse(data) {
+        Ok(TopicContent::Message(message)) => message.to_canonical_bytes(),
+        Ok(TopicContent::Invitation(invitation)) => invitation.encode(),
+        Ok(TopicContent::Signature(signature)) => {
+            let _ = signature.signer(&GROUP.membership, &KEYS);
+            signature.encode()
+        }
+        Ok(TopicContent::Full(notice)) => {
+            let _ = notice.signer(&GROUP.membership);
+            notice.encode()
+        }
+        Err(_) => return,
+    };
+    assert_eq!(encoded, data);
+    assert_eq!(KEYS.open(&KEYS.seal(data)), Ok(encoded));
 }

@@ -25,4 +25,8 @@ pub enum Bug {
     OnlyAuthorShares,
     /// A recovering member ignores catch-up requests.
     AnswersWaitForRecovery,
+    /// A feed without a cursor begins at the topic's end instead of its start.
+    TopicReadFromHead,
+    /// An empty conversation begins again under a new anchor, but its old signatures stay in the store.
+    RestartKeepsSignatures,
 }

@@ -4,7 +4,6 @@ use conclave_conversation::engine::Feed;
 
 use super::{
     faults::{Fault, Rates},
-    router::Topic,
     world::{Future, MS, SECOND, World},
 };
 
@@ -41,14 +40,7 @@ impl World {
             self.disturb(&format!("the clock of {member} jumps by {jump_ms} ms"));
         }
         if self.rolls(Fault::Garbage) {
-            let topics: Vec<Topic> = self
-                .conversations
-                .iter()
-                .map(|known| Topic::Conversation(*known.conversation_id()))
-                .collect();
-            let topic = *self.random.pick(&topics);
-            self.router.append(topic, None);
-            self.ordered(topic);
+            self.write_garbage();
         }
         let delay = self.random.between(100 * MS, 3 * SECOND);
         self.schedule(delay, Future::Chaos);
@@ -66,14 +58,18 @@ impl World {
             }
         }
         // End the old instance's streams.
-        let conversations: Vec<_> = self
-            .conversations
-            .iter()
-            .map(|known| *known.conversation_id())
-            .collect();
-        for conversation in conversations {
-            self.ordered(Topic::Conversation(conversation));
+        for member in 0..self.members.len() {
+            self.read_on(member);
         }
+    }
+
+    /// Writes a well-framed envelope with one wrong bit to a conversation's topic.
+    fn write_garbage(&mut self) {
+        let keys = self.true_keys(self.random.pick(&self.conversations).conversation_id());
+        let mut envelope = keys.publication(&self.random.next().to_be_bytes());
+        let place = self.random.below(envelope.data.len());
+        envelope.data[place] ^= 1;
+        self.write_junk(&envelope.topic, envelope.data.into());
     }
 
     /// Rewinds a member's feeds by a few messages.

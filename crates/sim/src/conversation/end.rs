@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use conclave_conversation::{
     certificates::{conversion_votes, quorum},
-    engine::{ConversationStatus, history},
+    engine::{ConversationStatus, Feed, history},
     store::{
         Corruption, Key, Snapshot,
         rows::{ConversationStateRow, ReanchorRow, StagedRecordRow},
@@ -69,13 +69,13 @@ impl World {
         self.read_stores();
     }
 
-    fn rest(&mut self) -> bool {
+    pub(super) fn rest(&mut self) -> bool {
         let members = self.members.len() as u64;
         let inputs_max = INPUTS_MAX * members * members;
         self.run(self.now_us + END_US, inputs_max)
     }
 
-    fn attach_all(&mut self) {
+    pub(super) fn attach_all(&mut self) {
         for member in 0..self.members.len() {
             let life = self.members[member].life;
             let delay = self.random.between(MS, SECOND);
@@ -199,6 +199,12 @@ impl World {
                         let chain: Vec<_> = entries.into_iter().map(|entry| self.certified(entry)).collect();
                         self.history.end.chains.insert((known.id, member), chain);
                     }
+                }
+                if let Some(reader) = self.members[member].readers.get(&Feed::Conversation(known.id)) {
+                    self.history
+                        .end
+                        .topics
+                        .insert((known.id, member), reader.topic.clone());
                 }
                 let bound: Vec<_> = self.members[member]
                     .engine

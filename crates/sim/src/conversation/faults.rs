@@ -25,7 +25,7 @@ pub enum Fault {
     Stream,
     /// Clocks jump, forwards and backwards.
     Clock,
-    /// Non-members write garbage to topics.
+    /// The operator, who sees every topic, writes garbage to a conversation's topic.
     Garbage,
 }
 

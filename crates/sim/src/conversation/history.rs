@@ -3,7 +3,10 @@
 //! A message is stored as a summary ([`Said`]). The actions, records and re-anchors that it refers to are in separate
 //! maps.
 
-use std::{collections::BTreeMap, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use conclave_conversation::{
     engine::{Delivery, Feed, RequestId, SendError, SentPost},
@@ -15,6 +18,8 @@ use conclave_conversation::{
     },
 };
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId};
+
+use super::router::Topic;
 
 /// A record's position: its conversation, predecessor and anchor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -87,6 +92,17 @@ pub(super) enum Event {
         instance: RouterInstanceId,
         position: u64,
     },
+    /// The engine asked to read a conversation on this topic.
+    Reads {
+        conversation: ConversationId,
+        topic: Topic,
+    },
+    /// Junk or a forgery caused this many transitions, and this many calls to the Router or the store.
+    Junk { transitions: usize, calls: usize },
+    /// The engine stopped because its key is used elsewhere.
+    Retired,
+    /// The store did not open because its key is used elsewhere.
+    StaysRetired,
     /// A feed skipped messages that the Router had dropped.
     Gap(Feed),
     /// A post was bound.
@@ -132,6 +148,8 @@ pub(super) struct End {
     pub(super) unfinished: BTreeMap<ConversationId, Vec<String>>,
     /// For each conversation and member: the certified records its store holds, verified, in order.
     pub(super) chains: BTreeMap<(ConversationId, usize), Vec<Certified>>,
+    /// For each conversation and member: the topic that is being read.
+    pub(super) topics: BTreeMap<(ConversationId, usize), Topic>,
     /// Posts still bound, by member.
     pub(super) bound: BTreeMap<usize, Vec<PostId>>,
 }
@@ -157,6 +175,29 @@ pub(super) struct Known {
     pub(super) members: Vec<usize>,
 }
 
+/// An envelope that an honest member sent to a conversation's topic.
+#[derive(Clone, Debug)]
+pub(super) struct Envelope {
+    /// The transmission, which keeps its id when it is retried.
+    pub(super) id: MessageId,
+    pub(super) topic: Topic,
+    pub(super) nonce: [u8; 12],
+    /// The digest of the content.
+    pub(super) content: [u8; 32],
+    /// The digest of the encrypted frame.
+    pub(super) frame: [u8; 32],
+    pub(super) is_invitation: bool,
+}
+
+/// What happened after a member's store was copied to a second endpoint.
+#[derive(Clone, Debug)]
+pub(super) struct Copied {
+    /// The endpoints whose twin posted.
+    pub(super) outdated: Vec<usize>,
+    /// Kept apart from the other events, because two endpoints with one key are not one honest member.
+    pub(super) events: Vec<Happened>,
+}
+
 /// Everything that happened.
 #[derive(Debug, Default)]
 pub(super) struct History {
@@ -164,6 +205,16 @@ pub(super) struct History {
     /// Whether each member is honest, which means that it only runs its engine.
     pub(super) honest: Vec<bool>,
     pub(super) conversations: Vec<Known>,
+    /// Whether all members know each other from the start, and have the default shares.
+    pub(super) are_friends: bool,
+    /// The topics of the conversations whose first two members are both honest.
+    pub(super) true_topics: BTreeMap<ConversationId, Topic>,
+    /// The topics that strangers computed for the members' conversations.
+    pub(super) guessed_topics: BTreeSet<Topic>,
+    /// The conversations that only forged invitations name.
+    pub(super) forged: BTreeSet<ConversationId>,
+    pub(super) envelopes: Vec<Envelope>,
+    pub(super) copied: Option<Copied>,
     /// Faults lost, repeated, broke or forgot something.
     pub(super) is_disturbed: bool,
     /// Whether there were no faults or delays before the event `exact_until`, so that message counts are exact.

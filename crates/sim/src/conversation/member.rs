@@ -3,12 +3,13 @@
 use std::{collections::BTreeMap, rc::Rc};
 
 use conclave_conversation::{
-    engine::{Engine, Feed, Local, TimerId},
+    engine::{Engine, Feed, Local, Policy, TimerId},
     store::{MemoryStore, Snapshot, Transition},
     test_support::{self, Agent},
 };
 use conclave_crypto::{Randomness, RouterInstanceId};
 
+use super::router::Topic;
 use crate::random::Random;
 
 /// The engine's source of random bytes.
@@ -29,8 +30,11 @@ impl Randomness for Bytes {
 }
 
 /// A member's read position in a feed.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Reader {
+    pub(super) topic: Topic,
+    /// The engine's number for this reader.
+    pub(super) reading: u64,
     pub(super) instance: RouterInstanceId,
     pub(super) last: u64,
     /// Whether the next delivery is on its way.
@@ -39,6 +43,7 @@ pub(super) struct Reader {
 
 pub(super) struct Member {
     pub(super) agent: Rc<Agent>,
+    pub(super) policy: Policy,
     pub(super) store: MemoryStore,
     pub(super) engine: Option<Engine>,
     /// How often the endpoint has been opened. Events scheduled for an earlier life are dropped.
@@ -62,9 +67,10 @@ pub(super) struct Member {
 const CLOCK_START_MS: i64 = 1_000_000_000;
 
 impl Member {
-    pub(super) fn new(agent: Rc<Agent>, seed: u64) -> Self {
+    pub(super) fn new(agent: Rc<Agent>, policy: Policy, seed: u64) -> Self {
         Self {
             agent,
+            policy,
             store: MemoryStore::new(),
             engine: None,
             life: 0,
@@ -82,7 +88,10 @@ impl Member {
 
     pub(super) fn local(&self) -> Local {
         let Agent { card, key } = &*self.agent;
-        Local::new(card.clone(), key.clone(), test_support::registry())
+        Local {
+            policy: self.policy,
+            ..Local::new(card.clone(), key.clone(), test_support::registry())
+        }
     }
 
     /// Reads this member's clock, in milliseconds.

@@ -10,7 +10,8 @@ use super::{
     router::Topic,
 };
 use conclave_conversation::{
-    engine::{Delivered, Feed, Input, InvitationDelivered, SendOutcome, Transmit},
+    binding::Publication,
+    engine::{Delivered, Feed, Input, SendOutcome, Transmit},
     outer_message::open_outer_message,
     test_support,
     values::Plaintext,
@@ -21,16 +22,21 @@ use std::rc::Rc;
 impl World {
     pub(super) fn transmit(&mut self, member: usize, transmit: Transmit) {
         let (life, id) = (self.members[member].life, transmit.outbound_id);
-        let said = self.said(&transmit);
-        if self.withholds(member, said) {
-            return self.pretend(member, life, &transmit);
+        if let Some(said) = self.said(&transmit) {
+            if self.withholds(member, said) {
+                return self.pretend(member, life, &transmit);
+            }
+            let conversation = transmit.conversation_id;
+            self.record(
+                member,
+                Event::Left {
+                    id,
+                    conversation,
+                    said,
+                },
+            );
         }
-        let left = Event::Left {
-            id,
-            conversation: transmit.conversation_id,
-            said,
-        };
-        self.record(member, left);
+        self.record_envelopes(member, &transmit);
         if !self.members[member].is_online {
             return self.fail(member, life, id);
         }
@@ -88,14 +94,19 @@ impl World {
     }
 
     pub(super) fn arrive(&mut self, member: usize, life: u32, transmit: &Transmit, is_answered: bool) {
-        let (outcome, topics) = if self.breaks(Bug::AcceptedNotOrdered) && self.random.chance(20) {
+        let (outcome, stored) = if self.breaks(Bug::AcceptedNotOrdered) && self.random.chance(20) {
             self.pretend(member, life, transmit);
             return;
         } else {
             self.router.send(transmit)
         };
-        for topic in topics {
-            self.ordered(topic);
+        for envelope in &stored {
+            self.ordered(&envelope.topic);
+            self.carry_over_bridge(envelope);
+            self.read_as_stranger(envelope);
+        }
+        if stored.len() > usize::from(transmit.message.is_some()) {
+            self.lure_victims();
         }
         if is_answered {
             let delay = self.latency();
@@ -112,26 +123,41 @@ impl World {
         }
     }
 
-    /// Schedules a delivery to every reader of a topic that has a new entry.
-    pub(super) fn ordered(&mut self, topic: Topic) {
-        for member in 0..self.members.len() {
-            let feed = match topic {
-                Topic::Conversation(id) => Feed::Conversation(id),
-                Topic::Welcome(agent) if self.members[member].agent.id() == agent => Feed::Invitations,
-                Topic::Welcome(_) => continue,
-            };
-            self.due(member, feed);
+    /// Stores an attacker's envelope at once, unless the Router already has it.
+    pub(super) fn publish(&mut self, envelope: &Publication) {
+        if self.router.publish(envelope) {
+            self.ordered(&envelope.topic);
         }
     }
 
-    /// Summarizes a transmission. Opens it with the key of its sender, who is also a recipient.
-    pub(super) fn said(&mut self, transmit: &Transmit) -> Said {
-        if let Some(said) = self.said.get(&transmit.outbound_id) {
-            return *said;
+    /// Stores bytes that no engine may accept.
+    pub(super) fn write_junk(&mut self, topic: &[u8], data: Rc<[u8]>) {
+        self.router.append(topic, data, true);
+        self.ordered(topic);
+    }
+
+    /// Schedules a delivery to every reader of a topic that has a new entry.
+    pub(super) fn ordered(&mut self, topic: &[u8]) {
+        for member in 0..self.members.len() {
+            let readers = self.members[member].readers.iter();
+            let feeds: Vec<Feed> = readers
+                .filter(|(_, reader)| reader.topic == topic)
+                .map(|(feed, _)| *feed)
+                .collect();
+            for feed in feeds {
+                self.due(member, feed);
+            }
         }
-        let said = self.read_message(&transmit.message, &transmit.conversation_id);
+    }
+
+    /// Summarizes a transmission's message, if it has one. Opens it with the key of its sender, who is also a recipient.
+    pub(super) fn said(&mut self, transmit: &Transmit) -> Option<Said> {
+        if let Some(said) = self.said.get(&transmit.outbound_id) {
+            return Some(*said);
+        }
+        let said = self.read_message(transmit.message.as_ref()?, &transmit.conversation_id);
         self.said.insert(transmit.outbound_id, said);
-        said
+        Some(said)
     }
 
     pub(super) fn read_message(
@@ -139,10 +165,7 @@ impl World {
         message: &EncodedSignedMessage,
         conversation: &conclave_conversation::values::ConversationId,
     ) -> Said {
-        let membership = self
-            .conversations
-            .iter()
-            .find(|known| known.conversation_id() == conversation);
+        let membership = self.membership(conversation);
         let sender = self.history.number(&message.sender());
         let (Some(membership), Some(sender)) = (membership, sender) else {
             return Said::Junk;
@@ -172,11 +195,22 @@ impl World {
         self.history.learn(&outer.plaintext, statement)
     }
 
-    pub(super) fn watch(&mut self, member: usize, feed: Feed, after: Option<u64>) {
+    pub(super) fn watch(
+        &mut self,
+        member: usize,
+        feed: Feed,
+        topic: Topic,
+        after: Option<u64>,
+        reading: u64,
+    ) {
         let Some(instance) = self.members[member].instance() else {
             return;
         };
+        self.record_topic(member, feed, &topic);
         let mut last = after.unwrap_or(0);
+        if self.breaks(Bug::TopicReadFromHead) && after.is_none() {
+            last = self.router.log(&topic).map_or(0, |log| log.last);
+        }
         if self.breaks(Bug::CursorBeforeEffects)
             && let Some((handed_of, handed)) = self.members[member].handed.get(&feed)
             && *handed_of == instance
@@ -191,19 +225,14 @@ impl World {
             readers.insert(
                 feed,
                 Reader {
+                    topic,
+                    reading,
                     instance,
                     last,
                     is_due: false,
                 },
             );
             self.due(member, feed);
-        }
-    }
-
-    pub(super) fn topic(&self, member: usize, feed: Feed) -> Topic {
-        match feed {
-            Feed::Conversation(id) => Topic::Conversation(id),
-            Feed::Invitations => Topic::Welcome(self.members[member].agent.id()),
         }
     }
 
@@ -228,7 +257,6 @@ impl World {
 
     /// Delivers a feed's next message. First reports a gap if the Router has dropped messages.
     pub(super) fn hand(&mut self, member: usize, feed: Feed) {
-        let topic = self.topic(member, feed);
         let (current, life) = (self.router.instance(), self.members[member].life);
         let is_online = self.members[member].is_online;
         let Some(reader) = self.members[member].readers.get_mut(&feed) else {
@@ -243,7 +271,7 @@ impl World {
             let delay = self.random.between(MS, 5 * SECOND);
             return self.schedule(delay, Future::Attach { member, life });
         }
-        let Some(log) = self.router.log(&topic) else {
+        let Some(log) = self.router.log(&reader.topic) else {
             return;
         };
         if reader.last < log.dropped {
@@ -264,56 +292,37 @@ impl World {
             _ => next.clone(),
         };
         reader.last = next.position;
+        let reading = reader.reading;
         self.members[member].handed.insert(feed, (current, next.position));
-        if let Some(message) = &next.message {
-            self.overhear(member, &topic, message);
-        }
+        let mut delivered = Delivered {
+            feed,
+            reading,
+            data: next.data.to_vec(),
+            position: next.position,
+            router_instance_id: current,
+        };
+        self.intercept(member, &mut delivered);
         let handed = Event::Handed {
             feed,
             instance: current,
             position: next.position,
         };
         self.record(member, handed);
-        let input = self.handed(feed, next.message, next.position);
-        self.input(member, input);
+        self.handle(member, Input::Delivered(Box::new(delivered)), next.is_junk);
         self.due_if_more(member, feed);
     }
 
     pub(super) fn due_if_more(&mut self, member: usize, feed: Feed) {
-        let topic = self.topic(member, feed);
         let Some(reader) = self.members[member].readers.get(&feed) else {
             return;
         };
         if reader.instance != self.router.instance()
             || self
                 .router
-                .log(&topic)
+                .log(&reader.topic)
                 .is_some_and(|log| log.after(reader.last).is_some())
         {
             self.due(member, feed);
-        }
-    }
-
-    pub(super) fn handed(&self, feed: Feed, message: Option<EncodedSignedMessage>, position: u64) -> Input {
-        let router_instance_id = self.router.instance();
-        match feed {
-            Feed::Conversation(conversation_id) => Input::Delivered(Box::new(Delivered {
-                conversation_id,
-                message,
-                position,
-                router_instance_id,
-            })),
-            Feed::Invitations => {
-                let sender = message
-                    .as_ref()
-                    .and_then(|message| self.history.number(&message.sender()));
-                Input::InvitationDelivered(Box::new(InvitationDelivered {
-                    message,
-                    sender_card: sender.map(|sender| self.members[sender].agent.card.clone()),
-                    position,
-                    router_instance_id,
-                }))
-            }
         }
     }
 }

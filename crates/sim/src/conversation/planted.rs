@@ -2,7 +2,7 @@
 
 use conclave_conversation::{
     engine::{ConversationStatus, Input},
-    store::{Key, Read, Table, Transition},
+    store::{Key, Read, Row, Table, Transition, rows::EvidenceRow},
 };
 
 use super::{bugs::Bug, history::Said, world::World};
@@ -31,6 +31,17 @@ impl World {
     ) -> Vec<(Table, Key, Vec<u8>)> {
         let mut rows = Vec::new();
         for transition in transitions {
+            if self.breaks(Bug::RestartKeepsSignatures)
+                && let Transition::RestartEmpty(restart) = transition
+            {
+                let read = Read::Prefix(EvidenceRow::TABLE, Key::of(restart.anchor.conversation_id));
+                let found = self.members[member].store.rows(&read);
+                rows.extend(
+                    found
+                        .into_iter()
+                        .map(|(key, bytes)| (EvidenceRow::TABLE, key, bytes)),
+                );
+            }
             if self.breaks(Bug::ReleasedLockKeepsEvidence)
                 && let Transition::LeaveAnchor(leave) = transition
             {
@@ -64,15 +75,15 @@ impl World {
     pub(super) fn alter_input(&mut self, member: usize, input: &mut Input) {
         if self.breaks(Bug::AnswersWaitForRecovery)
             && let Input::Delivered(delivered) = input
-            && let Some(message) = &delivered.message
-            && let Said::Request(_) = self.read_message(message, &delivered.conversation_id)
+            && let Some((id, message)) = self.open_delivered(member, delivered)
+            && let Said::Request(_) = self.read_message(&message, &id)
             && let Some(engine) = &self.members[member].engine
             && engine.conversations().any(|conversation| {
-                *conversation.membership.conversation_id() == delivered.conversation_id
+                *conversation.membership.conversation_id() == id
                     && conversation.status != ConversationStatus::Recovered
             })
         {
-            delivered.message = None;
+            delivered.data.clear();
         }
     }
 }

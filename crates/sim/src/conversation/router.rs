@@ -3,27 +3,28 @@
 //! It has two dialects. The backend's dialect deduplicates by the bytes of retained messages and never reports a
 //! conflict. The specification's dialect uses retry identities, which it may forget.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    rc::Rc,
+};
 
 use conclave_conversation::{
+    binding::Publication,
     engine::{SendMode, SendOutcome, Transmit},
     test_support::router_instance,
-    values::ConversationId,
 };
-use conclave_crypto::{AgentId, EncodedSignedMessage, MessageId, RouterInstanceId, SignedMessageDigest};
+use conclave_crypto::{AgentId, MessageId, RouterInstanceId, SignedMessageDigest};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Topic {
-    Conversation(ConversationId),
-    /// An agent's invitations.
-    Welcome(AgentId),
-}
+/// The bytes that name a topic. The Router knows nothing else about it.
+pub(super) type Topic = Vec<u8>;
 
-/// An entry of a topic. `message` is `None` for garbage from a non-member.
+/// An entry of a topic.
 #[derive(Clone, Debug)]
 pub(super) struct Entry {
     pub(super) position: u64,
-    pub(super) message: Option<EncodedSignedMessage>,
+    pub(super) data: Rc<[u8]>,
+    /// Whether the simulation made it as junk or as a forgery. Engines do not see this.
+    pub(super) is_junk: bool,
 }
 
 /// The retained entries of a topic.
@@ -32,9 +33,9 @@ pub(super) struct Log {
     /// The last position that is no longer kept.
     pub(super) dropped: u64,
     pub(super) entries: VecDeque<Entry>,
-    last: u64,
-    /// The digests of the entries.
-    held: BTreeSet<SignedMessageDigest>,
+    pub(super) last: u64,
+    /// The data of the entries.
+    held: BTreeSet<Rc<[u8]>>,
 }
 
 impl Log {
@@ -78,7 +79,7 @@ impl Router {
         router_instance(self.number)
     }
 
-    pub(super) fn log(&self, topic: &Topic) -> Option<&Log> {
+    pub(super) fn log(&self, topic: &[u8]) -> Option<&Log> {
         self.topics.get(topic)
     }
 
@@ -99,83 +100,65 @@ impl Router {
             while log.entries.len() > kept {
                 if let Some(dropped) = log.entries.pop_front() {
                     log.dropped = dropped.position;
-                    if let Some(message) = dropped.message {
-                        log.held.remove(&message.digest());
-                    }
+                    log.held.remove(&dropped.data);
                 }
             }
         }
     }
 
-    pub(super) fn append(&mut self, topic: Topic, message: Option<EncodedSignedMessage>) {
-        let log = self.topics.entry(topic).or_default();
+    pub(super) fn append(&mut self, topic: &[u8], data: Rc<[u8]>, is_junk: bool) {
+        let log = self.topics.entry(topic.to_vec()).or_default();
         log.last += 1;
-        log.held
-            .extend(message.as_ref().map(EncodedSignedMessage::digest));
+        log.held.insert(Rc::clone(&data));
         log.entries.push_back(Entry {
             position: log.last,
-            message,
+            data,
+            is_junk,
         });
     }
 
-    /// Like [`append`](Self::append), but skips a duplicate. Returns whether the message was new.
-    pub(super) fn publish(&mut self, topic: Topic, message: &EncodedSignedMessage) -> bool {
-        let is_new = !self
-            .log(&topic)
-            .is_some_and(|log| log.held.contains(&message.digest()));
+    /// Like [`append`](Self::append), but skips a duplicate. Returns whether the envelope was new.
+    pub(super) fn publish(&mut self, Publication { topic, data }: &Publication) -> bool {
+        let is_new = !self.log(topic).is_some_and(|log| log.held.contains(&data[..]));
         if is_new {
-            self.append(topic, Some(message.clone()));
+            self.append(topic, data[..].into(), false);
         }
         is_new
     }
 
-    /// Handles a transmission. Returns its outcome and the topics that changed.
-    pub(super) fn send(&mut self, transmit: &Transmit) -> (SendOutcome, Vec<Topic>) {
-        let instance = self.instance();
-        let mut changed = Vec::new();
-        if transmit.expected_router_instance_id != instance {
-            let outcome = SendOutcome::RouterRestarted {
-                router_instance_id: instance,
-            };
-            return (outcome, changed);
+    /// Handles a transmission. Returns its outcome and the envelopes that were stored.
+    pub(super) fn send<'a>(&mut self, transmit: &'a Transmit) -> (SendOutcome, Vec<&'a Publication>) {
+        let (router_instance_id, digest) = (self.instance(), transmit.digest);
+        let mut stored = Vec::new();
+        if transmit.expected_router_instance_id != router_instance_id {
+            return (SendOutcome::RouterRestarted { router_instance_id }, stored);
         }
-        let digest = transmit.message.digest();
-        if self.dialect == Dialect::Chapter {
-            let key = (transmit.message.sender(), transmit.message.message_id());
-            match (self.known.get(&key), transmit.mode) {
-                (Some(known), SendMode::Retry) if *known == digest => {}
-                (Some(_), _) => return (SendOutcome::IdempotencyConflict, changed),
-                (None, SendMode::Retry) => return (SendOutcome::RetryIdentityUnknown, changed),
-                (None, SendMode::Initial) => {
-                    self.known.insert(key, digest);
-                    let topic = Topic::Conversation(transmit.conversation_id);
-                    self.append(topic, Some(transmit.message.clone()));
-                    changed.push(topic);
-                    self.invite(transmit, &mut changed);
-                }
-            }
-        } else {
-            let topic = Topic::Conversation(transmit.conversation_id);
-            if self.publish(topic, &transmit.message) {
-                changed.push(topic);
-            }
-            self.invite(transmit, &mut changed);
-        }
-        let outcome = SendOutcome::Accepted {
-            router_instance_id: instance,
+        let accepted = SendOutcome::Accepted {
+            router_instance_id,
             digest,
         };
-        (outcome, changed)
-    }
-
-    fn invite(&mut self, transmit: &Transmit, changed: &mut Vec<Topic>) {
-        for invitation in &transmit.invitations {
-            let topic = Topic::Welcome(invitation.recipient_agent_id);
-            if let Ok(message) = EncodedSignedMessage::from_canonical_bytes(&invitation.message)
-                && self.publish(topic, &message)
-            {
-                changed.push(topic);
-            }
+        let identified = transmit
+            .message
+            .as_ref()
+            .filter(|_| self.dialect == Dialect::Chapter);
+        if let Some(message) = identified {
+            let key = (message.sender(), message.message_id());
+            match (self.known.get(&key), transmit.mode) {
+                (Some(known), SendMode::Retry) if *known == digest => return (accepted, stored),
+                (Some(_), _) => return (SendOutcome::IdempotencyConflict, stored),
+                (None, SendMode::Retry) => return (SendOutcome::RetryIdentityUnknown, stored),
+                (None, SendMode::Initial) => self.known.insert(key, digest),
+            };
         }
+        // Only the message, which is the last envelope, has a retry identity.
+        let (by_bytes, by_identity) = transmit
+            .envelopes
+            .split_at(transmit.envelopes.len() - usize::from(identified.is_some()));
+        stored.extend(by_bytes.iter().filter(|envelope| self.publish(envelope)));
+        for envelope in by_identity {
+            self.append(&envelope.topic, envelope.data[..].into(), false);
+            stored.push(envelope);
+        }
+        (accepted, stored)
     }
 }

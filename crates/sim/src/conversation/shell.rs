@@ -4,9 +4,12 @@
 use super::world::{Future, MS, SECOND, World};
 use super::{bugs::Bug, faults::Fault, history::Event};
 use conclave_conversation::{
-    engine::{Context, ConversationStatus, Effect, Engine, Input, RequestId, SendRequest, Step, TimerId},
+    engine::{
+        Choice, Context, ConversationStatus, Effect, Engine, Fatal, Ignored, Input, OpenError, RequestId,
+        SendRequest, Step, TimerId,
+    },
     store::{MemoryStore, Transition, rows::StagedRecordRow},
-    values::Content,
+    values::{Content, ConversationId},
 };
 
 impl World {
@@ -24,14 +27,40 @@ impl World {
             randomness: &mut this.randomness,
         };
         match Engine::open(local, &snapshot, context) {
+            Err(OpenError::KeyUsedElsewhere) => self.record(member, Event::StaysRetired),
             Err(error) => self.broken(member, "startup", format!("the store does not open: {error}")),
             Ok((engine, step)) => {
                 self.members[member].engine = Some(engine);
                 self.record(member, Event::Opened);
                 self.finish(member, step);
+                self.name_friends(member);
                 let delay = self.latency();
                 self.schedule(delay, Future::Attach { member, life });
             }
+        }
+    }
+
+    /// Makes all other members known, as a host does that names them in its options.
+    fn name_friends(&mut self, member: usize) {
+        if !self.history.are_friends {
+            return;
+        }
+        for other in (0..self.members.len()).filter(|other| *other != member) {
+            let choice = Choice::Know(self.members[other].agent.card.clone());
+            self.input(member, Input::Choice(Box::new(choice)));
+        }
+    }
+
+    /// Lets the owner accept a request or a new share after a while, unless the conversation is a stranger's.
+    fn ask_owner(&mut self, member: usize, id: &ConversationId) {
+        if let Some(known) = self
+            .conversations
+            .iter()
+            .find(|known| known.conversation_id() == id)
+        {
+            let input = Box::new(Input::Choice(Box::new(Choice::Accept(known.clone()))));
+            let (life, delay) = (self.members[member].life, self.random.between(MS, 5 * SECOND));
+            self.schedule(delay, Future::Answer { member, life, input });
         }
     }
 
@@ -58,7 +87,12 @@ impl World {
     }
 
     /// Handles an input, commits its step and runs its effects, unless a crash interrupts.
-    pub(super) fn input(&mut self, member: usize, mut input: Input) {
+    pub(super) fn input(&mut self, member: usize, input: Input) {
+        self.handle(member, input, false);
+    }
+
+    /// Like [`input`](Self::input). Also records what the step costs if its input is junk.
+    pub(super) fn handle(&mut self, member: usize, mut input: Input, is_junk: bool) {
         self.alter_input(member, &mut input);
         self.inputs += 1;
         let now_us = self.now_us;
@@ -70,6 +104,15 @@ impl World {
             randomness: &mut this.randomness,
         };
         let step = engine.handle(input, context);
+        // Junk that waited in the backlog is handled on a timer.
+        if is_junk || matches!(step.ignored, Some(Ignored::InvalidInvitation(_))) {
+            let is_call = |effect: &&Effect| matches!(effect, Effect::Transmit(_) | Effect::Read { .. });
+            let (transitions, calls) = (
+                step.transitions.len(),
+                step.effects.iter().filter(is_call).count(),
+            );
+            self.record(member, Event::Junk { transitions, calls });
+        }
         self.finish(member, step);
     }
 
@@ -175,7 +218,12 @@ impl World {
         let life = self.members[member].life;
         match effect {
             Effect::Transmit(transmit) => self.transmit(member, *transmit),
-            Effect::Watch { feed, after } => self.watch(member, feed, after),
+            Effect::Watch {
+                feed,
+                topic,
+                after,
+                reading,
+            } => self.watch(member, feed, topic, after, reading),
             Effect::Unwatch { feed } => {
                 self.members[member].readers.remove(&feed);
             }
@@ -234,7 +282,18 @@ impl World {
                     rows: Box::new(rows),
                 });
                 let delay = self.random.between(0, 20 * MS);
-                self.schedule(delay, Future::Rows { member, life, input });
+                self.schedule(delay, Future::Answer { member, life, input });
+            }
+            Effect::Request { conversation_id }
+            | Effect::Share {
+                conversation_id,
+                used_up_by: Some(_),
+            } => self.ask_owner(member, &conversation_id),
+            Effect::Fatal {
+                reason: Fatal::KeyUsedElsewhere,
+            } => {
+                self.record(member, Event::Retired);
+                self.crash(member);
             }
             Effect::Fatal { reason } => self.broken(member, "fatal", reason.to_string()),
             Effect::ConversationState {
@@ -250,7 +309,11 @@ impl World {
                     },
                 );
             }
-            Effect::Progress { .. } | Effect::Recovery { .. } | Effect::Stalled { .. } => {}
+            Effect::Progress { .. }
+            | Effect::Recovery { .. }
+            | Effect::Stalled { .. }
+            | Effect::Share { .. }
+            | Effect::MemberFull { .. } => {}
         }
     }
 

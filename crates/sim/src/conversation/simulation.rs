@@ -2,18 +2,24 @@
 
 use std::collections::BTreeSet;
 
-use conclave_conversation::{certificates::faults as faults_of, membership::Membership, test_support};
+use conclave_conversation::{
+    certificates::faults as faults_of,
+    engine::{Accept, Policy},
+    membership::Membership,
+    test_support,
+};
 
 use super::{
     adversary::Adversary,
     agents::agents,
     bugs::Bug,
     checkers, crypto_cache,
-    faults::{FaultSet, Rates},
+    faults::{Fault, FaultSet, Rates},
     history::{History, Known},
     member::Member,
     router::{Dialect, Router},
-    world::{Future, SECOND, World},
+    strangers::Strangers,
+    world::{Future, MS, SECOND, World},
 };
 use crate::{Simulation, random::Random, report::Outcome, simulation::name_of};
 
@@ -29,9 +35,40 @@ pub struct Options {
     /// The faults that may happen: all, none, or names joined by commas.
     #[arg(long, value_name = "NAMES", default_value = "all")]
     pub faults: FaultSet,
+    /// Add this to every seed. By default the seed decides.
+    #[arg(long, value_name = "NAME")]
+    pub scenario: Option<Scenario>,
     /// Plant a bug, which the checkers must find.
     #[arg(long, value_name = "NAME")]
     pub bug: Option<Bug>,
+}
+
+/// A situation that only some seeds have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Scenario {
+    /// Several members begin the conversation at the same moment.
+    Together,
+    /// All members know each other from the start.
+    Friends,
+    /// Owners must accept each request, and a share holds only a post or two. Not among friends.
+    Owners,
+    /// Strangers flood a member and try to compute the topics.
+    Strangers,
+    /// A Byzantine member names another secret to some members, and carries messages between the two topics.
+    Bridge,
+    /// At the end a store is copied, and both endpoints run. Only without Byzantine members.
+    Copy,
+}
+
+impl Options {
+    /// Decides whether a seed has a scenario.
+    fn draws(&self, scenario: Scenario, random: &Random) -> bool {
+        let thousandths = match scenario {
+            Scenario::Together | Scenario::Friends => 350,
+            Scenario::Owners | Scenario::Strangers | Scenario::Bridge | Scenario::Copy => 200,
+        };
+        random.chance(thousandths) || self.scenario == Some(scenario)
+    }
 }
 
 impl Simulation for Options {
@@ -43,6 +80,7 @@ impl Simulation for Options {
             ("members", self.members.map(|count| count.to_string())),
             ("byzantine", self.byzantine.map(|count| count.to_string())),
             ("faults", self.faults.argument()),
+            ("scenario", self.scenario.map(name_of)),
             ("bug", self.bug.map(name_of)),
         ]
     }
@@ -89,12 +127,23 @@ fn run(seed: u64, options: &Options) -> Outcome {
     world.bug = options.bug;
     if byzantine > 0 {
         world.adversary = Some(Adversary::draw(&world.random));
+        if options.draws(Scenario::Bridge, &world.random) {
+            world.build_bridge();
+        }
     }
-    begin(&mut world);
+    world.record_true_topics();
+    if options.draws(Scenario::Strangers, &world.random) {
+        world.strangers = Some(Strangers::draw(&world));
+        world.schedule(world.random.between(0, 2 * SECOND), Future::Flood);
+    }
+    begin(&mut world, options);
     let longest_s = if members > SMALL { 60 } else { 150 };
     let chaos_us = world.random.between(20, longest_s) * SECOND;
     if world.run(chaos_us, INPUTS_MAX * members as u64) {
         world.end();
+        if byzantine == 0 && options.draws(Scenario::Copy, &world.random) {
+            world.copy_store();
+        }
     } else {
         world.read_stores();
     }
@@ -169,7 +218,14 @@ fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &
             Membership::from_cards(cards, &test_support::history()).expect("agents form a membership")
         })
         .collect();
+    let are_friends = options.draws(Scenario::Friends, &random) && options.scenario != Some(Scenario::Owners);
+    let mut policy = Policy::default();
+    if !are_friends && options.draws(Scenario::Owners, &random) {
+        policy.accept = Accept::Nobody;
+        policy.contact_bytes = random.between(1, 30_000);
+    }
     let history = History {
+        are_friends,
         agents: agents.iter().map(|agent| agent.id()).collect(),
         honest,
         conversations: conversations
@@ -186,7 +242,13 @@ fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &
     let members = agents
         .into_iter()
         .enumerate()
-        .map(|(number, agent)| Member::new(agent, seed.wrapping_mul(1_000).wrapping_add(number as u64)))
+        .map(|(number, agent)| {
+            Member::new(
+                agent,
+                policy,
+                seed.wrapping_mul(1_000).wrapping_add(number as u64),
+            )
+        })
         .collect();
     World::new(
         random,
@@ -199,7 +261,7 @@ fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &
 }
 
 /// Schedules the opening of every endpoint, the posts, the faults and the attacks.
-fn begin(world: &mut World) {
+fn begin(world: &mut World, options: &Options) {
     for member in 0..world.members.len() {
         let delay = world.random.between(0, SECOND);
         world.schedule(delay, Future::Open { member });
@@ -217,16 +279,31 @@ fn begin(world: &mut World) {
             (7, 60 * SECOND)
         };
         let posts = world.random.between(2, most);
-        for post in 0..posts {
-            let member = *world.random.pick(&group);
+        let mut beginners = group.clone();
+        let count = if options.draws(Scenario::Together, &world.random) {
+            2 + world.random.below(3)
+        } else {
+            1
+        };
+        while beginners.len() > count {
+            beginners.swap_remove(world.random.below(beginners.len()));
+        }
+        for _ in 1..posts + beginners.len() as u64 {
+            let beginner = beginners.pop();
+            let member = beginner.unwrap_or_else(|| *world.random.pick(&group));
             // Random times give both concurrent posts and posts after a long silence.
-            let delay = if post == 0 {
+            let delay = if beginner.is_some() {
                 SECOND
             } else {
                 world.random.between(SECOND, longest)
             };
             world.schedule(delay, Future::Post { member, conversation });
         }
+    }
+    if world.rates.of(Fault::Restart) > 0 && world.random.chance(400) {
+        // The fault injector's rounds are too far apart to hit the few trips of a beginning.
+        let beginning_us = 150 * MS * world.members.len() as u64;
+        world.schedule(SECOND + world.random.between(0, beginning_us), Future::Restart);
     }
     world.schedule(2 * SECOND, Future::Chaos);
     for member in (0..world.members.len())

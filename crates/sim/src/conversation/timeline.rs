@@ -7,7 +7,8 @@ impl Timeline for History {
     fn events(&self) -> Vec<(u64, String)> {
         let notes = self.notes.iter();
         let notes = notes.map(|(at_us, text)| (at_us * 1_000, format!("-- {text}")));
-        let events = self.events.iter().filter_map(|happened| {
+        let with_copy = self.copied.iter().flat_map(|copied| &copied.events);
+        let events = self.events.iter().chain(with_copy).filter_map(|happened| {
             let text = describe(&happened.event)?;
             Some((happened.at_us * 1_000, format!("[{}] {text}", happened.member)))
         });
@@ -43,7 +44,12 @@ fn describe(event: &Event) -> Option<String> {
         } => {
             format!("sends {} of {} {said}", short(id), short(conversation))
         }
-        Event::Handed { .. } => return None,
+        Event::Handed { .. } | Event::Junk { .. } => return None,
+        Event::Reads { conversation, topic } => {
+            format!("reads {} on {}", short(conversation), short(&hex::encode(topic)))
+        }
+        Event::Retired => "stops: its key is used elsewhere".to_owned(),
+        Event::StaysRetired => "does not open: its key is used elsewhere".to_owned(),
         Event::Gap(feed) => format!("is told of a gap in {feed}"),
         Event::Bound { post, text, .. } => format!("binds {} {text:?}", short(post)),
         Event::Sent { request, result } => format!("send {} ends: {result:?}", request.0),

@@ -7,10 +7,12 @@ use super::{
     faults::{Fault, Rates},
     history::{History, Said},
     member::Member,
-    router::Router,
+    router::{Router, Topic},
+    strangers::Strangers,
 };
 use crate::random::Random;
 use conclave_conversation::{
+    binding::TopicKeys,
     engine::{Feed, Input, SendOutcome, TimerId, Transmit},
     membership::Membership,
     values::{AnchorHash, ConversationId, DeliveryToken, RecordHash},
@@ -55,7 +57,8 @@ pub(super) enum Future {
         id: TimerId,
         set: u64,
     },
-    Rows {
+    /// The store or the host answers the engine.
+    Answer {
         member: usize,
         life: u32,
         input: Box<Input>,
@@ -71,6 +74,10 @@ pub(super) enum Future {
     },
     /// A round of the fault injector.
     Chaos,
+    /// The Router becomes a new instance.
+    Restart,
+    /// The strangers attack.
+    Flood,
     Online {
         member: usize,
     },
@@ -97,6 +104,9 @@ pub(super) struct World {
     pub(super) members: Vec<Member>,
     pub(super) conversations: Vec<Membership>,
     pub(super) adversary: Option<Adversary>,
+    pub(super) strangers: Option<Strangers>,
+    /// The keys of every topic that an engine has read.
+    pub(super) keys: BTreeMap<Topic, TopicKeys>,
     /// The newest certified record and anchor of each conversation, at whichever honest member has them.
     pub(super) tips: BTreeMap<ConversationId, (RecordHash, AnchorHash)>,
     pub(super) history: History,
@@ -127,6 +137,8 @@ impl World {
             members,
             conversations,
             adversary: None,
+            strangers: None,
+            keys: BTreeMap::new(),
             tips: BTreeMap::new(),
             history,
             inputs: 0,
@@ -143,7 +155,7 @@ impl World {
 
     /// Runs events until none are left or until `end_us`. Returns false if that takes more than `inputs_max` inputs.
     pub(super) fn run(&mut self, end_us: u64, inputs_max: u64) -> bool {
-        let last = self.inputs + inputs_max;
+        let last = self.inputs + inputs_max + self.strangers.as_ref().map_or(0, |_| Strangers::INPUTS_MAX);
         while let Some(next) = self.queue.first_entry() {
             if next.key().0 > end_us || self.is_broken {
                 break;
@@ -158,9 +170,10 @@ impl World {
         true
     }
 
-    /// Stops the fault injector.
+    /// Stops the fault injector and the strangers.
     pub(super) fn drop_chaos(&mut self) {
-        self.queue.retain(|_, future| !matches!(future, Future::Chaos));
+        self.queue
+            .retain(|_, future| !matches!(future, Future::Chaos | Future::Flood));
     }
 
     pub(super) fn breaks(&self, bug: Bug) -> bool {
@@ -220,7 +233,7 @@ impl World {
                 id,
                 set,
             } => self.ring(member, life, id, set),
-            Future::Rows { member, life, input } => {
+            Future::Answer { member, life, input } => {
                 if self.is_alive(member, life) {
                     self.input(member, *input);
                 }
@@ -236,6 +249,8 @@ impl World {
                 }
             }
             Future::Chaos => self.chaos(),
+            Future::Restart => self.restart_router(),
+            Future::Flood => self.attack_as_strangers(),
             Future::Online { member } => self.online(member),
             Future::Mischief { member } => self.mischief(member),
             Future::Tell {

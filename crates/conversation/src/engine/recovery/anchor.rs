@@ -49,6 +49,7 @@ impl Conversation {
             return Err(Ignored::NotGapFree);
         }
         self.leave_anchor(completed, true, builder);
+        shared.advanced.push(*self.membership.conversation_id());
         self.move_on(shared, builder);
         Ok(())
     }
@@ -96,7 +97,7 @@ impl Conversation {
     pub(super) fn relay(&self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if let RouterAnchor::Completed(completed) = self.anchor.value() {
             let packet: DirectPacket = (**completed).clone().into();
-            shared.enqueue(&self.membership, &packet.encode(), Vec::new(), None, builder);
+            shared.enqueue(&self.membership, &packet.encode(), None, builder);
         }
     }
 
@@ -133,11 +134,16 @@ impl Conversation {
         if staged.is_some_and(|staged| staged != *genesis.record().hash()) {
             return Err(Ignored::LockedAndStaged);
         }
+        // Checked before the anchor changes: a member that drops its lock without staging could sign a second GENESIS.
+        if staged.is_none() && !shared.unconfirmed(&self.membership).is_empty() {
+            return Err(Ignored::TopicUnconfirmed);
+        }
         let comes_back = genesis.record().anchor_hash() != self.anchor.hash();
         if comes_back {
             self.found_again(genesis.verified_anchor(), builder);
         }
         let action_hash = self.lock_certified(genesis.record(), genesis.signatures(), builder)?;
+        shared.advanced.push(*self.membership.conversation_id());
         let anchored = self.anchored_instance();
         match shared.instance {
             Some(current) if comes_back && current != anchored => {

@@ -160,7 +160,7 @@ impl Conversation {
     fn send_own_vote(&self, place: usize, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if let Some(vote) = self.candidates[place].votes.get(&shared.local_id) {
             let plaintext = message_text(vote.encoded());
-            shared.enqueue(&self.membership, plaintext.as_bytes(), Vec::new(), None, builder);
+            shared.enqueue(&self.membership, plaintext.as_bytes(), None, builder);
         }
     }
 

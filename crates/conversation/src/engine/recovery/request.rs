@@ -69,7 +69,7 @@ impl Conversation {
         let Some(run) = self.run() else { return };
         let packet: DirectPacket = run.request.clone().into();
         let at_ms = builder.now_ms + retry_delay(run, builder);
-        shared.enqueue(&self.membership, &packet.encode(), Vec::new(), None, builder);
+        shared.enqueue(&self.membership, &packet.encode(), None, builder);
         builder.set_timer(TimerId::CatchUp(*self.membership.conversation_id()), at_ms);
     }
 

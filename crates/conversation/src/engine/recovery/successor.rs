@@ -76,7 +76,7 @@ impl Conversation {
         for plaintext in [packet.encode(), vote.encoded().to_canonical_bytes()] {
             match requester {
                 Some(requester) => shared.enqueue_answer(&self.membership, &plaintext, requester, builder),
-                None => shared.enqueue(&self.membership, &plaintext, Vec::new(), None, builder),
+                None => shared.enqueue(&self.membership, &plaintext, None, builder),
             }
         }
     }

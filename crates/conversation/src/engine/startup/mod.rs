@@ -4,14 +4,16 @@
 
 mod completions;
 mod transport;
+mod watched;
 
 use std::collections::{BTreeSet, VecDeque};
 
-use conclave_crypto::{AgentId, UnverifiedSignature};
+use conclave_crypto::UnverifiedSignature;
 use litemap::LiteMap;
 
 use self::completions::{Completions, posts_by_conversation};
-use self::transport::{load_cursors, load_deliveries, load_numbers, load_outbox, load_watched};
+use self::transport::{load_cursors, load_deliveries, load_numbers, load_outbox};
+use self::watched::load_watched;
 
 pub use self::transport::admit_outbox;
 use crate::certificates::{EvidenceMemory, Subject};
@@ -28,13 +30,14 @@ use crate::engine::step_builder::StepBuilder;
 use crate::engine::stored::{ChainWalk, Foundations, Trust, corrupt, held, load_record, require};
 use crate::engine::stored_evidence::StoredEvidence;
 use crate::engine::text::utf8;
+use crate::engine::watched::Watched;
 use crate::store::rows::{
     ConversationStateRow, IdentityBindingRow, ObligationRow, PostIntentRow, ProposalLockRow, ReanchorRow,
-    StagedRecordRow,
+    StagedRecordRow, WatchedConversationRow,
 };
 use crate::store::transition::BindIdentity;
 use crate::store::{Key, KeyPart, Row, Snapshot, Table};
-use crate::values::{ActionCore, ActionHash, ClosedValue, ConversationId, PostId, ReanchorBody};
+use crate::values::{ActionCore, ActionHash, ClosedValue, ConversationId, ReanchorBody};
 use crate::verification::{VerifiedAction, VerifiedRecordCore};
 
 impl Engine {
@@ -62,6 +65,8 @@ pub struct Startup<'a> {
     loading: Option<Loading>,
     conversations: LiteMap<ConversationId, Conversation>,
     unresumed: LiteMap<ConversationId, Resume>,
+    unloaded_entries: std::vec::IntoIter<WatchedConversationRow>,
+    watched: LiteMap<ConversationId, Box<Watched>>,
     verified: u64,
     total: u64,
 }
@@ -79,8 +84,10 @@ impl<'a> Startup<'a> {
         let identity = IdentityBindingRow {
             agent_id: local.card.agent_id(),
             canonical_agent_card: utf8(local.card.encoded().to_canonical_bytes()),
+            key_used_elsewhere: false,
         };
         match rows.row::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())? {
+            Some(bound) if bound.key_used_elsewhere => return Err(OpenError::KeyUsedElsewhere),
             Some(bound) if bound != identity => {
                 return Err(OpenError::Identity("the store belongs to another agent or card"));
             }
@@ -103,6 +110,8 @@ impl<'a> Startup<'a> {
             loading: None,
             conversations: LiteMap::new(),
             unresumed: LiteMap::new(),
+            unloaded_entries: rows.rows()?.into_iter(),
+            watched: LiteMap::new(),
             verified: 0,
             total: rows.count_below(Table::CertifiedRecords, &Key::default()) as u64,
             local,
@@ -135,7 +144,7 @@ impl<'a> Startup<'a> {
                 let Some(id) = self.unloaded.next() else {
                     return match self.posts.values().flatten().next() {
                         Some(row) => Err(corrupt(row, "the conversation is not held").into()),
-                        None => Ok(true),
+                        None => self.load_entry(),
                     };
                 };
                 let posts = self.posts.remove(&id).unwrap_or_default();
@@ -147,10 +156,34 @@ impl<'a> Startup<'a> {
             self.loading = Some(loading);
         } else {
             let id = *loading.foundations.membership.conversation_id();
-            let (conversation, resume) = loading.finish(self.rows, &self.local, &mut trust)?;
+            let (conversation, resume) = loading.finish(self.rows, &mut trust)?;
             self.conversations.insert(id, conversation);
             self.unresumed.insert(id, resume);
         }
+        Ok(false)
+    }
+
+    /// Verifies the next entry of a conversation, request or contact. Returns true if none is left.
+    fn load_entry(&mut self) -> Result<bool, OpenError> {
+        let Some(row) = self.unloaded_entries.next() else {
+            return match self
+                .conversations
+                .keys()
+                .find(|id| !self.watched.contains_key(id))
+            {
+                Some(id) => {
+                    Err(
+                        Corruption::at(Table::WatchedConversations, &Key::of(id), "the row is missing")
+                            .into(),
+                    )
+                }
+                None => Ok(true),
+            };
+        };
+        let trust = Trust::new(&self.local, &mut self.memory);
+        let watched = load_watched(row, &self.conversations, &self.local, &trust)?;
+        self.watched
+            .insert(watched.row.conversation_id, Box::new(watched));
         Ok(false)
     }
 
@@ -166,7 +199,7 @@ impl<'a> Startup<'a> {
         let Startup {
             rows,
             local,
-            mut memory,
+            watched,
             identity,
             conversations,
             mut unresumed,
@@ -175,8 +208,6 @@ impl<'a> Startup<'a> {
         let mut builder = StepBuilder::new(context);
         builder.commit(BindIdentity { identity });
         let outbox = load_outbox(rows, &local, &conversations, &mut unresumed)?;
-        let trust = Trust::new(&local, &mut memory);
-        let watched = load_watched(rows, &trust)?;
         let deliveries = load_deliveries(rows, &mut builder)?;
         let shared = Shared {
             local_id: local.card.agent_id(),
@@ -185,18 +216,31 @@ impl<'a> Startup<'a> {
             outbox,
             deliveries,
             recovered: Vec::new(),
+            advanced: Vec::new(),
+            watched,
             fatal: None,
             memory: EvidenceMemory::default(),
             local,
         };
-        let engine = Engine {
+        let mut engine = Engine {
             shared,
             conversations,
-            watched,
             cursors: load_cursors(rows)?,
+            unstored_invitations: 0,
+            readings: LiteMap::new(),
+            next_reading: 0,
+            opened: VecDeque::new(),
+            ledger: Default::default(),
+            needs_review: true,
+            pace: Default::default(),
+            backlog: Default::default(),
+            to_announce: Vec::new(),
+            announcements: Vec::new(),
             waiting: VecDeque::new(),
             unresumed,
         };
+        engine.complete_migrated(&mut builder);
+        engine.review(&mut builder);
         Ok((engine, builder.step))
     }
 }
@@ -278,12 +322,7 @@ impl Loading {
     }
 
     /// Verifies the conversation's rows outside the certified chain.
-    fn finish(
-        self,
-        rows: &Snapshot,
-        local: &Local,
-        trust: &mut Trust<'_>,
-    ) -> Result<(Conversation, Resume), Corruption> {
+    fn finish(self, rows: &Snapshot, trust: &mut Trust<'_>) -> Result<(Conversation, Resume), Corruption> {
         let Loading {
             foundations,
             walk,
@@ -319,17 +358,11 @@ impl Loading {
             ));
         }
         if let Some(progress) = live {
-            if conversation.head.is_none() {
-                conversation.begun_by = Some(*progress.record.author());
-            }
             let action_hash = *progress.record.action_hash();
             conversation.locked = Some(action_hash);
             conversation.actions.insert(action_hash, progress);
         }
         conversation.intents = completions.unfinished()?;
-        let local_id = local.card.agent_id();
-        let is_own = |post: &(AgentId, PostId)| post.0 == local_id;
-        conversation.is_asked_for = !conversation.intents.is_empty() || conversation.posts.keys().any(is_own);
         let owed = load_obligations(rows, &key, &conversation)?;
         Ok((
             conversation,

@@ -1,4 +1,4 @@
-//! Loads and verifies the outbox, watched conversations, deliveries, cursors and counters at startup.
+//! Loads and verifies the outbox, deliveries, cursors and counters at startup.
 
 use std::collections::BTreeMap;
 
@@ -10,18 +10,16 @@ use crate::engine::conversation::Conversation;
 use crate::engine::effect::{Delivery, Effect};
 use crate::engine::error::{Corruption, OpenError};
 use crate::engine::input::Feed;
-use crate::engine::invitation::Watched;
 use crate::engine::outbox::{Envelope, Outbox};
 use crate::engine::run::Resume;
 use crate::engine::shared::{DeliveryEntry, Numbers};
 use crate::engine::step_builder::StepBuilder;
-use crate::engine::stored::{Trust, corrupt, load_membership, require};
-use crate::membership::Membership;
+use crate::engine::stored::{corrupt, require};
 use crate::store::rows::{
-    OutboundRow, PendingDeliveryRow, Sequence, SequenceRow, TransportCursorRow, WatchedConversationRow,
+    OutboundRow, PendingDeliveryRow, Sequence, SequenceRow, StagedRecordRow, TransportCursorRow,
 };
-use crate::store::{Key, Row, Snapshot, Table};
-use crate::values::{ConversationId, DeliveryToken};
+use crate::store::{Key, Snapshot, Table};
+use crate::values::{ConversationId, DeliveryToken, DirectPacket, Plaintext};
 
 /// Checks that every pending envelope's version is still live, because envelopes are never signed again. Call this
 /// first when opening a store, even before a migration.
@@ -82,7 +80,11 @@ pub(super) fn load_outbox(
             .map_err(|error| corrupt(&row, error))?;
         let plaintext =
             sealed_body::open(&local.card, &local.key, &verified).map_err(|error| corrupt(&row, error))?;
-        verify_invitations(&row, &conversation.membership, local)?;
+        let invites = conversation.head.is_none()
+            && matches!(
+                Plaintext::decode_over(&local.history, &plaintext),
+                Ok(Plaintext::Packet(DirectPacket::ActionProposal(_)))
+            );
         unresumed
             .entry(conversation_id)
             .or_default()
@@ -95,56 +97,14 @@ pub(super) fn load_outbox(
                 outbound_id,
                 digest: message.digest(),
                 message,
-                invitations: row.invitations,
+                invites,
+                publications: Vec::new(),
                 attempted: row.attempted,
                 answer_to: None,
             },
         );
     }
     Ok(outbox)
-}
-
-/// Checks that each invitation is signed by the local agent and addressed only to the member it names.
-fn verify_invitations(row: &OutboundRow, membership: &Membership, local: &Local) -> Result<(), Corruption> {
-    for invitation in &row.invitations {
-        let recipient = invitation.recipient_agent_id;
-        let message =
-            EncodedSignedMessage::from_canonical_bytes(invitation.canonical_signed_message.as_bytes())
-                .map_err(|error| corrupt(row, error))?;
-        let named = membership.card(&recipient).is_some();
-        require(
-            row,
-            named && message.recipients() == [recipient],
-            "an invitation is for another agent",
-        )?;
-        message
-            .verify(&local.card, &local.live)
-            .map_err(|error| corrupt(row, error))?;
-    }
-    Ok(())
-}
-
-pub(super) fn load_watched(
-    rows: &Snapshot,
-    trust: &Trust<'_>,
-) -> Result<LiteMap<ConversationId, Watched>, Corruption> {
-    let mut watched = LiteMap::new();
-    for row in rows.rows::<WatchedConversationRow>()? {
-        let id = row.conversation_id;
-        let held = rows.bytes(Table::Memberships, &row.key()).is_some();
-        require(&row, !held, "a held conversation is not watched")?;
-        let membership = load_membership(&row, &row.canonical_membership, &id, trust)?;
-        let inviter = row.inviter_agent_id;
-        watched.insert(
-            id,
-            Watched {
-                membership,
-                inviter,
-                sequence: row.watch_sequence,
-            },
-        );
-    }
-    Ok(watched)
 }
 
 /// Loads all deliveries by token, and repeats the unacknowledged ones in commit order.
@@ -155,26 +115,28 @@ pub(super) fn load_deliveries(
     let mut deliveries = BTreeMap::new();
     let mut pending = Vec::new();
     for row in rows.rows::<PendingDeliveryRow>()? {
-        let delivery = Delivery {
-            delivery_token: row.delivery_token,
-            delivery_sequence: row.delivery_sequence,
+        let entry = DeliveryEntry {
             conversation_id: row.conversation_id,
             record_hash: row.record_hash,
-            canonical_message: row.canonical_message.clone(),
-        };
-        let entry = DeliveryEntry {
-            conversation_id: delivery.conversation_id,
-            record_hash: delivery.record_hash,
             acknowledged: row.acknowledged,
         };
-        let token = delivery.delivery_token;
+        let token = row.delivery_token;
         require(
             &row,
             deliveries.insert(token, entry).is_none(),
             "the token is another delivery's",
         )?;
         if !row.acknowledged {
-            pending.push(delivery);
+            let record: StagedRecordRow =
+                rows.required(&Key::of(row.conversation_id).with(row.record_hash))?;
+            pending.push(Delivery {
+                delivery_token: token,
+                delivery_sequence: row.delivery_sequence,
+                conversation_id: row.conversation_id,
+                record_hash: row.record_hash,
+                author_agent_id: record.author_agent_id,
+                canonical_message: row.canonical_message,
+            });
         }
     }
     pending.sort_by_key(|delivery| delivery.delivery_sequence);

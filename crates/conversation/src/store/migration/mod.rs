@@ -4,7 +4,9 @@
 //! checks its outbox ([`admit_outbox`](crate::engine::admit_outbox)) and makes a backup. Then it commits all migrations in
 //! one transaction, and verifies the result before anything is signed.
 //!
-//! No migration exists yet. To add one, write it in a file such as `v3_to_v4.rs` and append it to [`Layouts::RELEASED`].
+//! To add a migration, write it in a file like `v3_to_v4.rs` and append it to [`Layouts::RELEASED`].
+
+mod v3_to_v4;
 
 use super::{Corruption, Row as _, SchemaRow, Snapshot, Write};
 
@@ -34,7 +36,7 @@ impl Layouts {
     /// The layouts of this release. Layouts 1 and 2 hold signatures in an older wire format, which no migration can redo.
     pub const RELEASED: Layouts = Layouts {
         baseline: 3,
-        migrations: &[],
+        migrations: &[v3_to_v4::migrate],
     };
 
     /// The layout of new and migrated stores.

@@ -36,6 +36,9 @@ pub struct IdentityBindingRow {
     pub agent_id: AgentId,
     /// Its card.
     pub canonical_agent_card: String,
+    /// Whether another endpoint was seen to use the agent's key. Such a store never signs again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub key_used_elsewhere: bool,
 }
 row!(IdentityBindingRow, IdentityBinding, |_row| {
     IdentityBindingRow::singleton_key()

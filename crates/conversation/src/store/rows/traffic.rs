@@ -4,6 +4,7 @@ use conclave_crypto::{AgentId, MessageId, RouterInstanceId, WireVersion};
 use serde::{Deserialize, Serialize};
 
 use super::Feed;
+use crate::binding::ConversationSecret;
 use crate::store::{Key, Row, Table};
 use crate::values::{ConversationId, DeliveryToken, RecordHash};
 
@@ -33,16 +34,6 @@ row!(PendingDeliveryRow, PendingDeliveries, |row| Key::of(
 )
 .with(row.record_hash));
 
-/// An invitation that is published atomically with a GENESIS proposal.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct OutboundInvitation {
-    /// The invited agent.
-    pub recipient_agent_id: AgentId,
-    /// The complete signed message.
-    pub canonical_signed_message: String,
-}
-
 /// The state of a stored envelope. There is only one, because an accepted or discarded envelope is deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -55,7 +46,7 @@ pub enum Disposition {
 ///
 /// The row is deleted once the Router accepts the envelope, because the Router then stores the message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+// Unknown fields are skipped: layout 3 had one more, and the outbox is checked before a migration.
 pub struct OutboundRow {
     /// Sequence number in the order in which envelopes were stored, from 0.
     pub outbound_sequence: u64,
@@ -65,8 +56,6 @@ pub struct OutboundRow {
     pub conversation_id: ConversationId,
     /// The envelope.
     pub canonical_signed_message: String,
-    /// The invitations to publish atomically with the envelope.
-    pub invitations: Vec<OutboundInvitation>,
     /// Whether a send was ever attempted.
     pub attempted: bool,
     /// The envelope's state.
@@ -116,22 +105,82 @@ pub struct TransportCursorRow {
 }
 row!(TransportCursorRow, TransportCursors, |row| Key::of(row.feed));
 
-/// A conversation that the endpoint knows only from an invitation.
+/// The owner's consent to a conversation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Consent {
+    /// Another member sent an invitation. The engine's policy decides whether the conversation is read.
+    Requested,
+    /// The conversation is read within the strangers' shares, whatever the policy.
+    Admitted,
+    /// The owner accepted the conversation or posted into it. For a direct conversation: the other agent is known.
+    Accepted,
+    /// Only for a direct conversation: the other agent is blocked.
+    Blocked,
+}
+
+impl Consent {
+    /// Whether the owner accepted or blocked the conversation.
+    pub const fn is_decided(self) -> bool {
+        matches!(self, Self::Accepted | Self::Blocked)
+    }
+}
+
+/// A conversation whose topic the endpoint reads or may read: a stored one, a request, or the direct conversation with
+/// a known or blocked agent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WatchedConversationRow {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The agent that sent the invitation.
-    pub inviter_agent_id: AgentId,
-    /// Sequence number in the order in which the invitations arrived, from 0.
+    /// The agent that sent the invitation, or the local agent if there was none.
+    pub beginner_agent_id: AgentId,
+    /// Sequence number in the order in which the rows were created, from 0.
     pub watch_sequence: u64,
-    /// The membership the invitation carried, as a descriptor.
-    pub canonical_membership: String,
+    /// When the row was created, in milliseconds on the engine's clock; 0 after a migration, until the engine opens.
+    pub created_ms: u64,
+    /// The membership's descriptor; none once the conversation is stored and has a membership row.
+    pub canonical_membership: Option<String>,
+    /// The owner's consent.
+    pub consent: Consent,
+    /// The secret that one of the first two named. The first two compute it and store none.
+    pub secret: Option<ConversationSecret>,
+    /// Whether the local agent ever signed a GENESIS, under any anchor. From then on the secret is final.
+    pub has_signed: bool,
+    /// Whether the secret must still be named to the members that have not signed.
+    pub owes_secret: bool,
+    /// The other members' topic signatures in base64url, until the first record is certified.
+    pub topic_signatures: Vec<String>,
+    /// For a contact: the bytes that its posts took when the owner last agreed to a new share.
+    pub agreed_bytes: u64,
 }
 row!(WatchedConversationRow, WatchedConversations, |row| Key::of(
     row.conversation_id
 ));
+
+impl WatchedConversationRow {
+    /// The row of a new request, without its membership.
+    pub const fn request(
+        conversation_id: ConversationId,
+        beginner_agent_id: AgentId,
+        watch_sequence: u64,
+        created_ms: u64,
+    ) -> Self {
+        WatchedConversationRow {
+            conversation_id,
+            beginner_agent_id,
+            watch_sequence,
+            created_ms,
+            canonical_membership: None,
+            consent: Consent::Requested,
+            secret: None,
+            has_signed: false,
+            owes_secret: false,
+            topic_signatures: Vec::new(),
+            agreed_bytes: 0,
+        }
+    }
+}
 
 /// The counters that number a store's rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -23,6 +23,28 @@ impl BindIdentity {
     }
 }
 
+/// Record that another endpoint uses the agent's key. No engine opens the store afterwards.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RetireKey;
+
+impl RetireKey {
+    pub(super) fn reads(&self) -> Vec<Read> {
+        vec![Read::Row(
+            Table::IdentityBinding,
+            IdentityBindingRow::singleton_key(),
+        )]
+    }
+
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+        let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
+        let mut identity = identity.ok_or(Refusal::InvalidInput("the store is bound to no identity"))?;
+        if std::mem::replace(&mut identity.key_used_elsewhere, true) {
+            return Ok(Decision::existing());
+        }
+        Ok(Decision::applied(vec![identity.put()]))
+    }
+}
+
 /// The rows of an empty conversation: its membership and genesis anchor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Foundation {

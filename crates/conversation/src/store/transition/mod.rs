@@ -13,7 +13,7 @@ use super::rows::{ConversationStateRow, Sequence, SequenceRow};
 use super::{Decision, Key, Outcome, Read, ReadSet, Refusal, Row, Table, Write};
 use crate::values::ConversationId;
 
-pub use conversation::{BindIdentity, BindPostIntent, Foundation};
+pub use conversation::{BindIdentity, BindPostIntent, Foundation, RetireKey};
 pub use delivery::AcknowledgeDelivery;
 pub use evidence::MergeEvidence;
 pub use lock::{LockGenesis, LockProposal, SupersedeLock};
@@ -56,6 +56,7 @@ macro_rules! transitions {
 
 transitions! {
     BindIdentity,
+    RetireKey,
     BindPostIntent,
     LockProposal,
     LockGenesis,

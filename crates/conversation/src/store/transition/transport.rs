@@ -1,6 +1,6 @@
 //! Transitions for feed cursors and watched conversations.
 
-use super::{Decision, Read, ReadSet, Refusal, Sequence, Table, row_of, sequence_read, take_number};
+use super::{Decision, Read, ReadSet, Refusal, Sequence, Table, Write, row_of, sequence_read, take_number};
 use crate::store::rows::{MembershipRow, TransportCursorRow, WatchedConversationRow};
 use crate::store::{Key, Row};
 use crate::values::ConversationId;
@@ -31,46 +31,45 @@ impl AdvanceCursor {
     }
 }
 
-/// Start watching the conversation of a verified invitation. Creates no other state.
+/// Create or update the row of a conversation, request or contact. A secret cannot change once a GENESIS is signed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WatchConversation {
-    /// The conversation to watch.
+    /// The new row.
     pub watched: WatchedConversationRow,
+    /// Whether to delete the feed's cursor, so that the topic is read from its start.
+    pub forget_cursor: bool,
 }
 
 impl WatchConversation {
     pub(super) fn reads(&self) -> Vec<Read> {
-        vec![
-            row_of(&self.watched),
-            Read::Row(Table::Memberships, Key::of(self.watched.conversation_id)),
-            sequence_read(Sequence::Watch),
-        ]
+        vec![row_of(&self.watched), sequence_read(Sequence::Watch)]
     }
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        if reads.get::<MembershipRow>(&self.watched.key())?.is_some() {
-            return Err(Refusal::Conflict("the conversation is held"));
+        let row = &self.watched;
+        let mut writes = vec![row.put()];
+        match reads.get::<WatchedConversationRow>(&row.key())? {
+            None => writes.push(take_number(reads, Sequence::Watch, row.watch_sequence)?),
+            Some(stored) if stored == *row => return Ok(Decision::existing()),
+            Some(stored) => {
+                let keeps_secret = stored.secret.is_none() || stored.secret == row.secret;
+                if stored.has_signed && !(row.has_signed && keeps_secret) {
+                    return Err(Refusal::Conflict("the secret is final after a signature"));
+                }
+            }
         }
-        if reads
-            .get::<WatchedConversationRow>(&self.watched.key())?
-            .is_some()
-        {
-            return Ok(Decision::existing());
+        if self.forget_cursor {
+            writes.push(delete_cursor(row));
         }
-        Ok(Decision::applied(vec![
-            take_number(reads, Sequence::Watch, self.watched.watch_sequence)?,
-            self.watched.put(),
-        ]))
+        Ok(Decision::applied(writes))
     }
 }
 
-/// Stop watching a conversation, because it is now stored or a newer invitation replaced it.
+/// Delete a request and its cursor. A stored conversation is never dropped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnwatchConversation {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// Whether to delete the feed's cursor too.
-    pub forget_cursor: bool,
 }
 
 impl UnwatchConversation {
@@ -81,20 +80,24 @@ impl UnwatchConversation {
     pub(super) fn reads(&self) -> Vec<Read> {
         vec![
             Read::Row(Table::WatchedConversations, self.key()),
-            Read::Row(Table::TransportCursors, self.key()),
+            Read::Row(Table::Memberships, self.key()),
         ]
     }
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        let Some(watched) = reads.get::<WatchedConversationRow>(&self.key())? else {
-            return Ok(Decision::existing());
-        };
-        let mut writes = vec![watched.delete()];
-        if self.forget_cursor
-            && let Some(cursor) = reads.get::<TransportCursorRow>(&self.key())?
-        {
-            writes.push(cursor.delete());
+        if reads.get::<MembershipRow>(&self.key())?.is_some() {
+            return Err(Refusal::Conflict("the conversation is stored"));
         }
-        Ok(Decision::applied(writes))
+        Ok(match reads.get::<WatchedConversationRow>(&self.key())? {
+            Some(row) => Decision::applied(vec![row.delete(), delete_cursor(&row)]),
+            None => Decision::existing(),
+        })
+    }
+}
+
+fn delete_cursor(row: &WatchedConversationRow) -> Write {
+    Write::Delete {
+        table: Table::TransportCursors,
+        key: row.key(),
     }
 }

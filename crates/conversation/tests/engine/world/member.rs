@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use conclave_conversation::engine::{
-    ConversationStatus, Delivery, Effect, Engine, Fatal, Feed, Ignored, Local, ReadId, RecoveryState,
+    ConversationStatus, Delivery, Effect, Engine, Fatal, Feed, Ignored, Local, Policy, ReadId, RecoveryState,
     RequestId, SendError, SentPost, Stage, Stall, TimerId, Transmit,
 };
 use conclave_conversation::membership::Membership;
@@ -38,6 +38,11 @@ pub(crate) struct Member {
     pub(crate) engine: Option<Engine>,
     pub(crate) randomness: SeededRandomness,
     pub(crate) release: Release,
+    pub(crate) policy: Policy,
+    /// The feed and the reading of each watched topic.
+    pub(crate) readers: BTreeMap<Vec<u8>, (Feed, u64)>,
+    /// All effects about requests and shares, in order.
+    pub(crate) notices: Vec<Effect>,
     /// Whether the transport works.
     pub(crate) online: bool,
     pub(crate) transmits: VecDeque<Transmit>,
@@ -71,6 +76,13 @@ impl Member {
             engine: None,
             randomness: SeededRandomness::new(number as u64),
             release: Release::current(),
+            // The clock stands still while the world settles.
+            policy: Policy {
+                is_paced: false,
+                ..Policy::default()
+            },
+            readers: BTreeMap::new(),
+            notices: Vec::new(),
             online: true,
             transmits: VecDeque::new(),
             feeds: BTreeMap::new(),
@@ -98,6 +110,7 @@ impl Member {
         );
         local.history = test_support::history();
         local.wire_version = self.release.emits;
+        local.policy = self.policy;
         local.live = self.release.live.clone();
         local
     }
@@ -110,7 +123,13 @@ impl Member {
     pub(super) fn carry_out(&mut self, effect: Effect, current: RouterInstanceId) {
         match effect {
             Effect::Transmit(transmit) => self.transmits.push_back(*transmit),
-            Effect::Watch { feed, after } => {
+            Effect::Watch {
+                feed,
+                after,
+                topic,
+                reading,
+            } => {
+                self.readers.insert(topic, (feed, reading));
                 if self.feeds_of != current {
                     self.feeds_of = current;
                     self.feeds.clear();
@@ -119,6 +138,7 @@ impl Member {
             }
             Effect::Unwatch { feed } => {
                 self.feeds.remove(&feed);
+                self.readers.retain(|_, (read, _)| *read != feed);
             }
             Effect::SetTimer { id, at_ms } => {
                 self.timers.insert(id, at_ms);
@@ -153,6 +173,9 @@ impl Member {
                 conversation_id,
                 stall,
             } => self.stalls.push((conversation_id, stall)),
+            Effect::Request { .. } | Effect::Share { .. } | Effect::MemberFull { .. } => {
+                self.notices.push(effect)
+            }
             Effect::Fatal { reason } => self.fatal = Some(reason),
         }
     }

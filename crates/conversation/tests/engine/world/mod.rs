@@ -17,13 +17,15 @@ mod transport;
 
 use std::collections::BTreeMap;
 
-use conclave_conversation::engine::{Context, Delivery, Engine, Input, RequestId, SendRequest, Step};
+use conclave_conversation::engine::{
+    Choice, Context, Delivery, Engine, Input, Policy, RequestId, SendRequest, Step,
+};
 use conclave_conversation::membership::Membership;
-use conclave_conversation::test_support::{self, router_instance};
+use conclave_conversation::test_support::{self, Agent, router_instance};
 use conclave_conversation::values::{Content, PostId};
 
 pub(crate) use self::member::{Member, Release, text_of};
-pub(crate) use self::router::{Ordered, OrderedFeed, Router};
+pub(crate) use self::router::{Ordered, Router};
 pub(crate) use self::seen::kind_of;
 
 /// Where a member crashes while it handles its next input.
@@ -47,7 +49,7 @@ pub(crate) struct World {
 }
 
 impl World {
-    /// Agents `0..members`, attached to the Router.
+    /// Members in the order of their ids, so 0 and 1 are the first two. They are attached to the Router.
     pub(crate) fn new(members: usize) -> Self {
         let mut world = Self::detached(members);
         for member in 0..members {
@@ -56,14 +58,16 @@ impl World {
         world
     }
 
-    /// Agents `0..members`, not attached yet.
+    /// Like [`new`](Self::new), but not attached yet.
     pub(crate) fn detached(members: usize) -> Self {
         let router = Router {
             instance: router_instance(0),
             log: Vec::new(),
             known: BTreeMap::new(),
         };
-        let members = (0..members).map(Member::new);
+        let mut numbers: Vec<usize> = (0..members).collect();
+        numbers.sort_by_cached_key(|number| Agent::new(*number).id());
+        let members = numbers.into_iter().map(Member::new);
         let mut world = World {
             now_ms: 1_000_000,
             crash_at: BTreeMap::new(),
@@ -96,6 +100,7 @@ impl World {
         let this = &mut self.members[member];
         this.transmits.clear();
         this.feeds.clear();
+        this.readers.clear();
         this.timers.clear();
         let local = this.local();
         let context = Context {
@@ -125,6 +130,7 @@ impl World {
         this.engine = None;
         this.transmits.clear();
         this.feeds.clear();
+        this.readers.clear();
         this.timers.clear();
     }
 
@@ -174,6 +180,27 @@ impl World {
             let rows = Box::new(rows);
             self.handle(member, Input::Rows { read_id, rows });
         }
+    }
+
+    pub(crate) fn engine(&self, member: usize) -> &Engine {
+        self.members[member].engine.as_ref().expect("an open engine")
+    }
+
+    pub(crate) fn choose(&mut self, member: usize, choice: Choice) {
+        self.handle(member, Input::Choice(Box::new(choice)));
+    }
+
+    /// Restarts a member with another policy.
+    pub(crate) fn set_policy(&mut self, member: usize, change: impl FnOnce(&mut Policy)) {
+        change(&mut self.members[member].policy);
+        self.restart(member);
+    }
+
+    /// Posts a text, settles, and returns whether the post is certified at its author.
+    pub(crate) fn post(&mut self, member: usize, membership: &Membership, text: &str) -> bool {
+        let request = self.send(member, membership, text);
+        self.settle();
+        self.members[member].sent.get(&request).is_some_and(Result::is_ok)
     }
 
     /// Posts a text.

@@ -2,41 +2,42 @@
 
 use std::collections::BTreeMap;
 
-use conclave_conversation::engine::{Feed, SendMode, SendOutcome, Transmit};
+use conclave_conversation::binding::Publication;
+use conclave_conversation::engine::{SendMode, SendOutcome, Transmit};
 use conclave_conversation::test_support::router_instance;
-use conclave_conversation::values::ConversationId;
-use conclave_crypto::{AgentId, EncodedSignedMessage, MessageId, RouterInstanceId};
+use conclave_crypto::{EncodedSignedMessage, MessageId, RouterInstanceId};
 
-/// One ordered message.
+/// One ordered envelope.
 #[derive(Clone)]
 pub(crate) struct Ordered {
     /// The Router instance that ordered it.
     pub(crate) instance: RouterInstanceId,
-    pub(crate) feed: OrderedFeed,
     pub(crate) position: u64,
-    pub(crate) message: EncodedSignedMessage,
+    pub(crate) envelope: Publication,
+    /// The outer message in the envelope, if it has one.
+    pub(crate) message: Option<EncodedSignedMessage>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum OrderedFeed {
-    Conversation(ConversationId),
-    Welcome(AgentId),
+impl Ordered {
+    pub(crate) fn message_id(&self) -> Option<MessageId> {
+        self.message.as_ref().map(EncodedSignedMessage::message_id)
+    }
 }
 
-/// Orders messages, and deduplicates them by sender and message id until it forgets those ids.
+/// Orders envelopes, and deduplicates transmissions by their ids until it forgets those ids.
 pub(crate) struct Router {
     pub(crate) instance: RouterInstanceId,
     pub(crate) log: Vec<Ordered>,
-    pub(super) known: BTreeMap<(AgentId, MessageId), EncodedSignedMessage>,
+    pub(super) known: BTreeMap<MessageId, Option<EncodedSignedMessage>>,
 }
 
 impl Router {
-    pub(crate) fn append(&mut self, feed: OrderedFeed, message: EncodedSignedMessage) {
+    pub(crate) fn append(&mut self, envelope: Publication, message: Option<EncodedSignedMessage>) {
         let of_instance = |ordered: &&Ordered| ordered.instance == self.instance;
         let position = self.log.iter().filter(of_instance).count() as u64 + 1;
         self.log.push(Ordered {
             instance: self.instance,
-            feed,
+            envelope,
             position,
             message,
         });
@@ -60,10 +61,10 @@ impl Router {
                 router_instance_id: self.instance,
             };
         }
-        let key = (transmit.message.sender(), transmit.message.message_id());
+        let key = transmit.outbound_id;
         let accepted = SendOutcome::Accepted {
             router_instance_id: self.instance,
-            digest: transmit.message.digest(),
+            digest: transmit.digest,
         };
         match (self.known.get(&key), transmit.mode) {
             (Some(known), SendMode::Retry) if *known == transmit.message => accepted,
@@ -71,25 +72,19 @@ impl Router {
             (None, SendMode::Retry) => SendOutcome::RetryIdentityUnknown,
             (None, SendMode::Initial) => {
                 self.known.insert(key, transmit.message.clone());
-                self.append(
-                    OrderedFeed::Conversation(transmit.conversation_id),
-                    transmit.message.clone(),
-                );
-                for invitation in &transmit.invitations {
-                    let message = EncodedSignedMessage::from_canonical_bytes(&invitation.message)
-                        .expect("an invitation");
-                    self.append(OrderedFeed::Welcome(invitation.recipient_agent_id), message);
+                let (last, others) = transmit.envelopes.split_last().expect("an envelope");
+                for envelope in others {
+                    // The backend stores an equal envelope once.
+                    let is_it = |ordered: &Ordered| {
+                        ordered.instance == self.instance && ordered.envelope == *envelope
+                    };
+                    if !self.log.iter().any(is_it) {
+                        self.append(envelope.clone(), None);
+                    }
                 }
+                self.append(last.clone(), transmit.message.clone());
                 accepted
             }
         }
-    }
-}
-
-/// Returns the feed on which `member` receives the message, or `None` if it is for another agent.
-pub(super) fn feed_of(ordered: &Ordered, member: AgentId) -> Option<Feed> {
-    match ordered.feed {
-        OrderedFeed::Conversation(conversation) => Some(Feed::Conversation(conversation)),
-        OrderedFeed::Welcome(recipient) => (recipient == member).then_some(Feed::Invitations),
     }
 }

@@ -1,5 +1,6 @@
 //! Lets tests inspect sent messages and stored history, and inject hand-built messages.
 
+use conclave_conversation::binding::{TopicKeys, TopicSignature};
 use conclave_conversation::engine::history;
 use conclave_conversation::membership::Membership;
 use conclave_conversation::outer_message::{open_outer_message, seal_outer_message};
@@ -8,25 +9,24 @@ use conclave_conversation::values::{DirectPacket, EvidenceStatement, Plaintext, 
 use conclave_crypto::{EncodedSignedMessage, SignedMessage, WireVersions};
 
 use super::World;
-use super::router::OrderedFeed;
 
 impl World {
     /// Opens every ordered message of a conversation with the key of its sender, who is also a recipient.
     pub(crate) fn opened(&self, membership: &Membership) -> Vec<(usize, Plaintext)> {
-        let conversation = OrderedFeed::Conversation(*membership.conversation_id());
+        let topic = self.keys(membership).topic();
         self.router
             .log
             .iter()
-            .filter(|ordered| ordered.feed == conversation)
+            .filter(|ordered| ordered.envelope.topic == topic.as_bytes())
             .filter_map(|ordered| {
+                let message = ordered.message.as_ref()?;
                 let sender = self
                     .members
                     .iter()
-                    .position(|member| member.id() == ordered.message.sender())?;
+                    .position(|member| member.id() == message.sender())?;
                 let agent = &self.members[sender].agent;
                 let live = test_support::history();
-                let outer =
-                    open_outer_message(&ordered.message, membership, &agent.card, &agent.key, &live).ok()?;
+                let outer = open_outer_message(message, membership, &agent.card, &agent.key, &live).ok()?;
                 Some((sender, outer.plaintext))
             })
             .collect()
@@ -68,8 +68,23 @@ impl World {
 
     /// Appends a message directly to the Router's log, without an engine.
     pub(crate) fn inject(&mut self, membership: &Membership, message: EncodedSignedMessage) {
-        self.router
-            .append(OrderedFeed::Conversation(*membership.conversation_id()), message);
+        let envelope = self.keys(membership).publication(&message.to_canonical_bytes());
+        self.router.append(envelope, Some(message));
+    }
+
+    /// Publishes the topic signature of a member that runs no engine.
+    pub(crate) fn sign_topic(&mut self, signer: usize, membership: &Membership, keys: &TopicKeys) {
+        let signature =
+            TopicSignature::sign(membership, keys, &self.members[signer].agent.key).expect("a member");
+        self.router.append(keys.publication(&signature.encode()), None);
+    }
+
+    /// The keys that honest members use.
+    pub(crate) fn keys(&self, membership: &Membership) -> TopicKeys {
+        let mut members = self.members.iter();
+        members
+            .find_map(|member| TopicKeys::derive(membership, &member.agent.key))
+            .expect("one of the first two")
     }
 
     /// A plaintext sealed to everyone by a member.

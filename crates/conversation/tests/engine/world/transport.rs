@@ -1,10 +1,10 @@
 //! Drives the test world: transmissions, deliveries, timers and Router restarts.
 
-use conclave_conversation::engine::{Delivered, Feed, Input, InvitationDelivered, SendOutcome, Transmit};
+use conclave_conversation::engine::{Delivered, Feed, Input, SendOutcome, Transmit};
 use conclave_conversation::membership::Membership;
 
 use super::World;
-use super::router::{Ordered, OrderedFeed, feed_of};
+use super::router::Ordered;
 
 impl World {
     /// Restarts the Router as a new instance and reconnects all running members.
@@ -98,8 +98,12 @@ impl World {
         }
         let next = self.router.log.iter().find(|ordered| {
             ordered.instance == self.router.instance
-                && feed_of(ordered, this.id())
-                    .is_some_and(|feed| this.feeds.get(&feed).is_some_and(|read| ordered.position > *read))
+                && this
+                    .readers
+                    .get(&ordered.envelope.topic)
+                    .is_some_and(|(feed, _)| {
+                        this.feeds.get(feed).is_some_and(|read| ordered.position > *read)
+                    })
         });
         let Some(ordered) = next.cloned() else {
             return false;
@@ -110,38 +114,22 @@ impl World {
 
     /// Delivers one message to a member, regardless of its position.
     pub(crate) fn deliver(&mut self, member: usize, ordered: &Ordered) {
-        let feed = feed_of(ordered, self.members[member].id()).expect("a message for the member");
+        let (feed, _) = self.members[member].readers[&ordered.envelope.topic];
         self.members[member].feeds.insert(feed, ordered.position);
-        let input = self.input(ordered);
+        let input = self.input(member, ordered);
         self.handle(member, input);
     }
 
     /// Converts an ordered message to an engine input.
-    pub(crate) fn input(&self, ordered: &Ordered) -> Input {
-        let (message, position) = (Some(ordered.message.clone()), ordered.position);
-        let router_instance_id = ordered.instance;
-        match ordered.feed {
-            OrderedFeed::Conversation(conversation_id) => Input::Delivered(Box::new(Delivered {
-                conversation_id,
-                message,
-                position,
-                router_instance_id,
-            })),
-            OrderedFeed::Welcome(_) => {
-                let sender = ordered.message.sender();
-                let sender_card = self
-                    .members
-                    .iter()
-                    .find(|other| other.id() == sender)
-                    .map(|other| other.agent.card.clone());
-                Input::InvitationDelivered(Box::new(InvitationDelivered {
-                    message,
-                    sender_card,
-                    position,
-                    router_instance_id,
-                }))
-            }
-        }
+    pub(crate) fn input(&self, member: usize, ordered: &Ordered) -> Input {
+        let (feed, reading) = self.members[member].readers[&ordered.envelope.topic];
+        Input::Delivered(Box::new(Delivered {
+            feed,
+            reading,
+            data: ordered.envelope.data.clone(),
+            position: ordered.position,
+            router_instance_id: ordered.instance,
+        }))
     }
 
     /// Transmits and delivers for each member in turn until all are idle. Fires no timers.

@@ -1,10 +1,7 @@
 //! Builds and sends the messages of Byzantine members.
 
 use super::Pool;
-use crate::conversation::{
-    router::Topic,
-    world::{Future, MS, SECOND, World},
-};
+use crate::conversation::world::{Future, MS, SECOND, World};
 use conclave_conversation::{
     certificates::VerifiedEvidence,
     engine::Transmit,
@@ -40,12 +37,16 @@ impl World {
 
     /// Appends a message to a conversation's topic.
     pub(super) fn say(&mut self, conversation: &ConversationId, message: EncodedSignedMessage) {
-        let topic = Topic::Conversation(*conversation);
-        self.router.append(topic, Some(message));
+        let envelope = self
+            .true_keys(conversation)
+            .publication(&message.to_canonical_bytes());
+        self.router
+            .append(&envelope.topic, envelope.data[..].into(), false);
         if let Some(pool) = self.pool() {
             pool.said += 1;
         }
-        self.ordered(topic);
+        self.ordered(&envelope.topic);
+        self.carry_over_bridge(&envelope);
     }
 
     /// Seals a plaintext so that all members except those in `away` can open it.
@@ -109,7 +110,7 @@ impl World {
         let agent = &self.members[member].agent;
         let live = WireVersions::live();
         let outer = conclave_conversation::outer_message::open_outer_message(
-            &transmit.message,
+            transmit.message.as_ref()?,
             membership,
             &agent.card,
             &agent.key,

@@ -76,6 +76,7 @@ impl World {
         let action = ActionCore::from(action);
         if let Some(pool) = self.pool() {
             pool.learn_action(&action);
+            pool.invented.insert((member, action.hash()));
         }
         let action_hash = action.hash();
         let proposal = ActionProposal {
@@ -332,6 +333,9 @@ impl World {
         } else {
             self.random.pick(&hidden).clone()
         };
+        if matches!(action, ActionCore::Genesis(_)) && self.random.chance(800) {
+            self.sign_topic(&self.true_keys(conversation));
+        }
         let anchor = match &action {
             ActionCore::Genesis(genesis) => AnchorBody::from(genesis.anchor.clone()).hash(),
             ActionCore::Post(post) => post.anchor_hash,

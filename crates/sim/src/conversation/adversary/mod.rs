@@ -2,26 +2,26 @@
 //! seal them to only some members, and send arbitrary extra messages.
 //!
 //! All Byzantine members of a seed share their knowledge ([`pool`]) and one random plan, which ranges from silence to
-//! every attack at once. `lies` and `split` implement the attacks, and `craft` builds their messages.
+//! every attack at once. `lies`, `split` and `secrets` implement the attacks, and `craft` builds their messages.
 
 mod craft;
 mod lies;
 mod pool;
+mod secrets;
 mod split;
 
 use std::rc::Rc;
 
 use conclave_conversation::{
-    engine::{SendOutcome, Transmit},
+    engine::{Delivered, SendOutcome, Transmit},
     outer_message::open_outer_message,
     values::{ConversationId, DirectPacket, Plaintext},
 };
 use conclave_crypto::{EncodedSignedMessage, WireVersions};
 
-use self::pool::Pool;
+use self::{pool::Pool, secrets::Bridge};
 use super::{
     history::Said,
-    router::Topic,
     world::{Future, MS, SECOND, World},
 };
 use crate::random::Random;
@@ -43,10 +43,12 @@ enum Mischief {
     Flood,
     /// Assembles certificates itself and reveals them late, to chosen members.
     ShowLate,
+    /// Names wrong secrets, and asks for the right one.
+    NameSecrets,
 }
 
 impl Mischief {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 8] = [
         Self::Equivocate,
         Self::SplitLocks,
         Self::SignAll,
@@ -54,6 +56,7 @@ impl Mischief {
         Self::AnswerJunk,
         Self::Flood,
         Self::ShowLate,
+        Self::NameSecrets,
     ];
 }
 
@@ -72,6 +75,7 @@ pub(super) struct Adversary {
     mischief: Vec<Mischief>,
     is_silent: bool,
     pool: Pool,
+    bridge: Option<Bridge>,
 }
 
 impl Adversary {
@@ -101,6 +105,7 @@ impl Adversary {
             mischief: Mischief::ALL.into_iter().filter(does).collect(),
             is_silent: false,
             pool: Pool::default(),
+            bridge: None,
         }
     }
 }
@@ -130,12 +135,20 @@ impl World {
             return None;
         }
         let holds_back = adversary.holds_back;
-        if holds_back && matches!(self.said(&transmit), Said::Signature { .. } | Said::Vote { .. }) {
+        if holds_back
+            && matches!(
+                self.said(&transmit),
+                Some(Said::Signature { .. } | Said::Vote { .. })
+            )
+        {
             return None;
         }
         if self.now_us >= turns_us && self.random.chance(sealed_away) {
             let away = self.some_of(&transmit.conversation_id);
             if let Some(message) = self.seal_again(member, &transmit, &away) {
+                for envelope in &transmit.envelopes[..transmit.envelopes.len() - 1] {
+                    self.publish(envelope);
+                }
                 self.say(&transmit.conversation_id, message);
                 return None;
             }
@@ -147,7 +160,7 @@ impl World {
     pub(super) fn pretend(&mut self, member: usize, life: u32, transmit: &Transmit) {
         let outcome = SendOutcome::Accepted {
             router_instance_id: transmit.expected_router_instance_id,
-            digest: transmit.message.digest(),
+            digest: transmit.digest,
         };
         let id = transmit.outbound_id;
         self.schedule(
@@ -161,12 +174,39 @@ impl World {
         );
     }
 
-    /// A Byzantine member reads a message.
-    pub(super) fn overhear(&mut self, member: usize, topic: &Topic, message: &EncodedSignedMessage) {
-        let (Some(adversary), Topic::Conversation(id)) = (&mut self.adversary, topic) else {
+    /// Lets a Byzantine member read an envelope before its engine does.
+    ///
+    /// The engine does not get the posts that the adversary made with its key. It would stop for good, and a stopped
+    /// engine is a weaker attacker.
+    pub(super) fn intercept(&mut self, member: usize, delivered: &mut Delivered) {
+        if self.history.honest[member] {
+            return;
+        }
+        let Some((id, message)) = self.open_delivered(member, delivered) else {
             return;
         };
-        if self.history.honest[member] || adversary.pool.has_seen(message) {
+        self.overhear(member, &id, &message);
+        let action = match self.read_message(&message, &id) {
+            Said::Proposal(action) => Some(action),
+            Said::Copy(record) | Said::Certified(record) | Said::PageOfRecord(record) => {
+                self.history.records.get(&record).map(|(action, _)| *action)
+            }
+            _ => None,
+        };
+        if let Some(action) = action
+            && self
+                .pool()
+                .is_some_and(|pool| pool.invented.contains(&(member, action)))
+        {
+            delivered.data.clear();
+        }
+    }
+
+    fn overhear(&mut self, member: usize, id: &ConversationId, message: &EncodedSignedMessage) {
+        let Some(adversary) = &mut self.adversary else {
+            return;
+        };
+        if adversary.pool.has_seen(message) {
             return;
         }
         let known = self
@@ -233,6 +273,7 @@ impl World {
                 Mischief::AnswerJunk => self.answer_junk(member, &conversation),
                 Mischief::Flood => self.flood(member, &conversation),
                 Mischief::ShowLate => self.show_late(member, &conversation),
+                Mischief::NameSecrets => self.name_secrets(member, &conversation),
             }
         }
         let delay = self.random.between(100 * MS, 4 * SECOND);

@@ -37,6 +37,8 @@ pub(super) struct Pool {
     /// The action and the record they learned of last.
     pub(super) last_action: Option<ActionHash>,
     pub(super) last_record: Option<RecordHash>,
+    /// The actions that no engine made, with their authors.
+    pub(super) invented: BTreeSet<(usize, ActionHash)>,
     /// Messages sent so far.
     pub(super) said: usize,
 }

@@ -1,5 +1,6 @@
 //! Checks that a feed delivers its messages in order and skips none, except those that the Router has dropped. After a
-//! crash, a feed must resume at its durable cursor, even if later messages were already delivered.
+//! crash, a feed must resume at its durable cursor, even if later messages were already delivered. A new topic
+//! is read from its start.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,6 +16,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
     let (mut durable, mut handed_over) = (Read::new(), Read::new());
     let mut gaps = BTreeSet::new();
+    let mut topics = BTreeMap::new();
     for happened in history
         .events
         .iter()
@@ -33,6 +35,13 @@ pub(super) fn check(history: &History) -> Vec<String> {
                         let at = (cursor.router_instance_id, cursor.position);
                         durable.insert((member, cursor.feed), at);
                     }
+                }
+            }
+            Event::Reads { conversation, topic } => {
+                let key = (member, Feed::Conversation(*conversation));
+                if topics.insert(key, topic) != Some(topic) {
+                    durable.remove(&key);
+                    handed_over.remove(&key);
                 }
             }
             Event::Gap(feed) => {

@@ -8,14 +8,24 @@ mod author_order;
 mod cursors;
 mod deliveries;
 mod durable_before_sent;
+mod envelopes;
 mod fence;
+mod friends;
+mod hidden_topics;
 mod intents;
+mod junk;
+mod kept_topic;
+mod key_use;
 mod message_counts;
+mod named_secrets;
+mod one_genesis;
+mod one_topic;
 mod own_votes;
 mod post_ids;
 mod progress;
 mod resends;
 mod same_history;
+mod signed_stays;
 mod thresholds;
 mod unbroken;
 
@@ -24,13 +34,13 @@ mod tests;
 
 use conclave_conversation::{certificates::faults, store::Transition};
 
-use super::history::{Event, History};
+use super::history::{Event, Happened, History};
 use crate::report::Violation;
 
 type Checker = fn(&History) -> Vec<String>;
 
 /// Checks of each honest member's own behaviour. They apply with any number of Byzantine members.
-const ALWAYS: [(&str, Checker); 7] = [
+const ALWAYS: [(&str, Checker); 14] = [
     ("unbroken", unbroken::check),
     ("durable_before_sent", durable_before_sent::check),
     ("own_votes", own_votes::check),
@@ -38,10 +48,17 @@ const ALWAYS: [(&str, Checker); 7] = [
     ("fence", fence::check),
     ("intents", intents::check),
     ("resends", resends::check),
+    ("kept_topic", kept_topic::check),
+    ("named_secrets", named_secrets::check),
+    ("envelopes", envelopes::check),
+    ("hidden_topics", hidden_topics::check),
+    ("signed_stays", signed_stays::check),
+    ("junk", junk::check),
+    ("key_use", key_use::check),
 ];
 
 /// Checks that apply only with at most `f` Byzantine members.
-const WITHIN_F: [(&str, Checker); 8] = [
+const WITHIN_F: [(&str, Checker); 11] = [
     ("agreement", agreement::check),
     ("thresholds", thresholds::check),
     ("same_history", same_history::check),
@@ -49,6 +66,9 @@ const WITHIN_F: [(&str, Checker); 8] = [
     ("post_ids", post_ids::check),
     ("author_order", author_order::check),
     ("message_counts", message_counts::check),
+    ("one_topic", one_topic::check),
+    ("one_genesis", one_genesis::check),
+    ("friends", friends::check),
     ("progress", progress::check),
 ];
 
@@ -75,6 +95,14 @@ pub(super) fn failing_beyond_f(history: &History) -> Vec<&'static str> {
     }
     let failing = WITHIN_F.iter().filter(|(_, run)| !run(history).is_empty());
     failing.map(|(checker, _)| *checker).collect()
+}
+
+/// The events of honest members, in order.
+fn honest_events(history: &History) -> impl Iterator<Item = &Happened> {
+    history
+        .events
+        .iter()
+        .filter(|happened| history.honest[happened.member])
 }
 
 /// The transitions that became durable at honest members, in order: event, member, transition.

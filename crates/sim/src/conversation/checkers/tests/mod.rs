@@ -1,5 +1,7 @@
 //! Tests the checkers with hand-written invalid histories, and one valid history.
 
+mod privacy;
+
 use conclave_conversation::{
     engine::{Delivery, Feed, RequestId, SentPost},
     store::{
@@ -150,6 +152,7 @@ impl History {
                 delivery_sequence: sequence,
                 conversation_id: CONVERSATION,
                 record_hash: record(number),
+                author_agent_id: self.actions[&action(number)].author,
                 canonical_message: format!("[\"post {number}\"]"),
             }),
         );

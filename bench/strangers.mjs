@@ -1,0 +1,133 @@
+// `cargo xtask bench strangers`: measures what the attacks of a stranger cost an endpoint in Chromium. The endpoints run on the
+// page's thread. The deployment's rate limits are raised, so the endpoint alone has to bear each attack.
+
+import { registerAgent } from "../tests/support/agents.mjs";
+import * as fillRequests from "../tests/support/attacks/fill_requests.mjs";
+import * as findConversations from "../tests/support/attacks/find_conversations.mjs";
+import * as forgeInvitations from "../tests/support/attacks/forge_invitations.mjs";
+import * as writeJunk from "../tests/support/attacks/write_junk.mjs";
+import { launch } from "../tests/support/browser.mjs";
+import { Deployment } from "../tests/support/deployment.mjs";
+import { EndpointPage } from "../tests/support/endpoints.mjs";
+import { lookUp } from "../tests/support/private_topics.mjs";
+import { commitsOf, countLookups, inviteAndWait } from "../tests/support/requests.mjs";
+import { isQuick, report } from "./support/figures.mjs";
+
+/** An endpoint opens 20 invitations a second, so these numbers decide how long the run takes. */
+const FORGERIES_TIMED = isQuick ? 30 : 120;
+const REQUESTS_PER_NAME = isQuick ? 2 : 9;
+const FLOOD = isQuick ? 200 : 2_000;
+
+const deployment = await Deployment.start({ variables: { CONCLAVE_LIMITS_FACTOR: "1000" } });
+const { url } = deployment;
+const browser = await launch();
+
+/** Prints a result that has no baseline. `most` is its goal. */
+function reportValue(what, value, unit, most) {
+  const backend = String(Number(value.toFixed(2)));
+  console.log(JSON.stringify({ what, unit, floor: "", backend, ratio: "", goal: `at most ${most}`, is_met: value <= most }));
+}
+
+function reportTime(what, floor, backend) {
+  report({ what, floor, backend, ratio: backend / floor, goal: null, unit: "ms", digits: 0 });
+}
+
+async function timed(work) {
+  const begin = performance.now();
+  await work();
+  return performance.now() - begin;
+}
+
+/** Opens an agent in a page of its own. */
+async function open(name, options = {}) {
+  const page = await EndpointPage.open(browser, url);
+  const frames = writeJunk.countFrames(page.page);
+  await page.joinWith(options, name);
+  const post = (to) => timed(() => page.call(name, "send", `agent:${to.name}`, "hello"));
+  return { ...(await lookUp(url, name)), page, frames, post };
+}
+
+async function search(stranger, [ann, ben]) {
+  const { found } = await findConversations.attack({ url, stranger, members: [ann, ben] });
+  reportValue(findConversations.label, found, "topics found", 0);
+  await writeJunk.attack({ url, stranger, members: [ann, ben] });
+  await ann.post(ben);
+  reportValue(writeJunk.label, ann.frames.junk + ben.frames.junk, "frames received", 0);
+}
+
+/** The cost of forgeries is that of a run with them, less that of a run with only the valid invitation that ends it. */
+async function forge(stranger, impersonated) {
+  const victim = await open("forged", { accept: "none" });
+  const { page } = victim;
+  const lookups = countLookups(page);
+  const session = await page.context.newCDPSession(page.page);
+  await session.send("Performance.enable", { timeDomain: "threadTicks" });
+  const read = async () => {
+    const { metrics } = await session.send("Performance.getMetrics");
+    return [metrics.find(({ name }) => name === "TaskDuration").value * 1000, await commitsOf(page, victim.name)];
+  };
+  let runs = 0;
+  const run = async (forgery, count) => {
+    const honest = await registerAgent(url, `honest-${(runs += 1)}`);
+    const before = await read();
+    await forgeInvitations.attack({ url, stranger, victim, impersonated, forgery, count });
+    await inviteAndWait(page, honest, victim);
+    return (await read()).map((value, at) => value - before[at]);
+  };
+  const forgeries = Object.keys(forgeInvitations.FORGERIES);
+  // WebAssembly starts unoptimised.
+  await run(forgeries[0], FORGERIES_TIMED);
+  const [idleMs, idleCommits] = await run(forgeries[0], 0);
+  let commits = 0;
+  for (const forgery of forgeries) {
+    const [ms, moreCommits] = await run(forgery, FORGERIES_TIMED);
+    commits += moreCommits - idleCommits;
+    reportValue(`an invitation with ${forgery}, from the socket to its refusal`, (ms - idleMs) / FORGERIES_TIMED, "ms of CPU", 0.6);
+  }
+  const forged = forgeries.length * FORGERIES_TIMED;
+  reportValue(forgeInvitations.label, lookups.count, "lookups", 0);
+  // The engine stores its position after every 64, or an endpoint that is often restarted would never get past them.
+  reportValue(`the same, ${forged} times`, commits, "commits", Math.floor(forged / 64));
+  await page.close();
+}
+
+async function fill([ann, ben]) {
+  const victim = await open("full");
+  const usualMs = await ann.post(victim);
+  const sent = await fillRequests.attack({ url, victim, names: 32, each: REQUESTS_PER_NAME });
+  reportTime(`${fillRequests.label}: a new contact's first post behind ${sent} invitations, against none`, usualMs, await ben.post(victim));
+  await victim.page.close();
+}
+
+async function flood(stranger, [victim, friend]) {
+  const usualMs = await friend.post(victim);
+  await writeJunk.attackAsMember({ url, agent: stranger, victim, count: 2 * FLOOD });
+  await victim.page.evaluate(() => {
+    let last = performance.now();
+    window.longestMs = 0;
+    setInterval(() => {
+      window.longestMs = Math.max(window.longestMs, performance.now() - last);
+      last = performance.now();
+    });
+  });
+  await forgeInvitations.attack({ url, stranger, victim, impersonated: friend, forgery: "a wrong signature", count: FLOOD });
+  await victim.page.call(victim.name, "accept", `agent:${stranger.name}`);
+  const what = `a known agent's post behind ${FLOOD} forged invitations and ${2 * FLOOD} junk messages of another, against none`;
+  reportTime(what, usualMs, await friend.post(victim));
+  for (let posts = 0; posts < 10; posts += 1) await friend.post(victim);
+  reportValue("the longest wait of a timer in the page under that flood", await victim.page.evaluate(() => window.longestMs), "ms", 50);
+}
+
+try {
+  const stranger = await registerAgent(url, "stranger");
+  const pair = [await open("ann"), await open("ben")];
+  await pair[0].post(pair[1]);
+  await pair[1].post(pair[0]);
+  await search(stranger, pair);
+  await forge(stranger, pair[0]);
+  await fill(pair);
+  await flood(stranger, pair);
+} finally {
+  await browser.close();
+  await deployment.stop();
+}

@@ -1,0 +1,103 @@
+//! Key derivation, padding and encryption, shared by envelopes and invitations.
+
+use chacha20poly1305::{AeadInPlace, ChaCha20Poly1305, KeyInit};
+use hkdf::Hkdf;
+use sha2::Sha256;
+
+use super::FramingError;
+
+/// Plaintexts are padded to a multiple of this many bytes, so that "yes" and "no" have one size.
+const BLOCK_BYTES: usize = 256;
+/// The content's length precedes the content.
+const LENGTH_BYTES: usize = 4;
+const TAG_BYTES: usize = 16;
+
+pub(super) type Nonce = [u8; 12];
+
+/// Joins `parts` after the domain separator of `purpose`.
+pub(super) fn separated(purpose: &str, parts: &[&[u8]]) -> Vec<u8> {
+    let domain: &[u8] = b"org.social-harness/edge/v2/";
+    [domain, purpose.as_bytes(), &[0], &parts.concat()].concat()
+}
+
+/// HKDF-SHA-256 without salt.
+pub(super) fn derive_key(material: &[u8; 32], info: &[u8]) -> [u8; 32] {
+    let mut key = [0; 32];
+    Hkdf::<Sha256>::new(None, material)
+        .expand(info, &mut key)
+        .expect("32 bytes are within HKDF's limit");
+    key
+}
+
+/// The length of what [`encrypt`] returns.
+pub(super) const fn encrypted_length(content_bytes: usize) -> usize {
+    (LENGTH_BYTES + content_bytes).next_multiple_of(BLOCK_BYTES) + TAG_BYTES
+}
+
+/// Pads and encrypts `content`, and appends the tag.
+pub(super) fn encrypt(key: &[u8; 32], nonce: &Nonce, associated: &[u8], content: &[u8]) -> Vec<u8> {
+    let length = encrypted_length(content.len());
+    let mut buffer = Vec::with_capacity(length);
+    buffer.extend_from_slice(&(content.len() as u32).to_be_bytes());
+    buffer.extend_from_slice(content);
+    buffer.resize(length - TAG_BYTES, 0);
+    ChaCha20Poly1305::new(key.into())
+        .encrypt_in_place(nonce.into(), associated, &mut buffer)
+        .expect("the content is far below the cipher's limit");
+    buffer
+}
+
+/// Reverses [`encrypt`]. Accepts no other padding, so that a content has one encrypted form.
+pub(super) fn decrypt(
+    key: &[u8; 32],
+    nonce: &Nonce,
+    associated: &[u8],
+    encrypted: &[u8],
+) -> Result<Vec<u8>, FramingError> {
+    let mut buffer = encrypted.to_vec();
+    ChaCha20Poly1305::new(key.into())
+        .decrypt_in_place(nonce.into(), associated, &mut buffer)
+        .map_err(|_| FramingError::Cipher)?;
+    let (length, rest) = buffer.split_first_chunk().ok_or(FramingError::Padding)?;
+    let length = u32::from_be_bytes(*length) as usize;
+    let (content, padding) = rest.split_at_checked(length).ok_or(FramingError::Padding)?;
+    if encrypted.len() != encrypted_length(length) || padding.iter().any(|byte| *byte != 0) {
+        return Err(FramingError::Padding);
+    }
+    Ok(content.to_vec())
+}
+
+/// Removes the first `N` bytes of `bytes` and returns them.
+pub(super) fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
+    let (first, rest) = bytes.split_first_chunk()?;
+    *bytes = rest;
+    Some(*first)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_shortest_padding_of_zeros_is_accepted() {
+        let open = |start: &[u8], length: usize| {
+            let mut buffer = start.to_vec();
+            buffer.resize(length, 0);
+            let cipher = ChaCha20Poly1305::new(&[1; 32].into());
+            cipher
+                .encrypt_in_place(&[2; 12].into(), &[], &mut buffer)
+                .unwrap();
+            decrypt(&[1; 32], &[2; 12], &[], &buffer)
+        };
+        assert_eq!(open(&[0, 0, 0, 1, 7], 256), Ok(vec![7]));
+        for wrong in [
+            open(&[0, 0, 0, 1, 7], 255),
+            open(&[0, 0, 0, 1, 7], 512),
+            open(&[0, 0, 0, 1, 7, 1], 256),
+            open(&[0xff; 4], 256),
+            open(&[], 3),
+        ] {
+            assert_eq!(wrong, Err(FramingError::Padding));
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! The owner's settings for requests and for shares of the store (decision 0024).
+
+const MIB: u64 = 1 << 20;
+
+/// Which conversations of strangers the engine reads and signs without asking the owner.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Accept {
+    /// All, while the strangers' share of the store has room.
+    #[default]
+    WhileRoom,
+    /// None. Each request waits for a [`Choice`](super::Choice).
+    Nobody,
+}
+
+/// How much other agents may make the engine store and compute.
+///
+/// A share is checked between two posts, so each conversation can exceed it by one post.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Policy {
+    /// Which requests are accepted automatically.
+    pub accept: Accept,
+    /// Stored bytes for the posts of one known agent, until the owner agrees to as many again. Default: 64 MiB.
+    pub contact_bytes: u64,
+    /// Stored bytes for all strangers' conversations together. Default: 64 MiB.
+    pub strangers_bytes: u64,
+    /// Bytes added to `strangers_bytes` for each day since the oldest of these conversations began. Default: 8 MiB.
+    pub strangers_bytes_per_day: u64,
+    /// Stored bytes for one stranger's conversations, and for strangers' posts in one unanswered group of a known
+    /// agent. Default: 4 MiB.
+    pub beginner_bytes: u64,
+    /// Whether strangers get only a share of the time. Turn this off only where the clock stands still, as in tests.
+    pub is_paced: bool,
+}
+
+impl Default for Policy {
+    fn default() -> Self {
+        Policy {
+            accept: Accept::default(),
+            contact_bytes: 64 * MIB,
+            strangers_bytes: 64 * MIB,
+            strangers_bytes_per_day: 8 * MIB,
+            beginner_bytes: 4 * MIB,
+            is_paced: true,
+        }
+    }
+}

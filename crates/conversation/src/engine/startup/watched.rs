@@ -1,0 +1,68 @@
+//! Loads and verifies the entries of conversations, requests and contacts at startup.
+
+use conclave_crypto::base64url;
+use litemap::LiteMap;
+
+use crate::binding::TopicContent;
+use crate::engine::conversation::Conversation;
+use crate::engine::error::Corruption;
+use crate::engine::step_builder::StepBuilder;
+use crate::engine::stored::{Trust, corrupt, load_membership, require};
+use crate::engine::watched::Watched;
+use crate::engine::{Engine, Local};
+use crate::store::rows::{Consent, WatchedConversationRow};
+use crate::values::ConversationId;
+
+/// Verifies one entry. `conversations` are all stored conversations.
+pub(super) fn load_watched(
+    mut row: WatchedConversationRow,
+    conversations: &LiteMap<ConversationId, Conversation>,
+    local: &Local,
+    trust: &Trust<'_>,
+) -> Result<Watched, Corruption> {
+    let conversation = conversations.get(&row.conversation_id);
+    let membership = match (conversation, row.canonical_membership.take()) {
+        (Some(conversation), None) => conversation.membership.clone(),
+        (None, Some(text)) => load_membership(&row, &text, &row.conversation_id, trust)?,
+        _ => return Err(corrupt(&row, "the membership is stored twice or not at all")),
+    };
+    require(
+        &row,
+        membership.contains(&row.beginner_agent_id),
+        "the beginner is not a member",
+    )?;
+    let has_lock = conversation.is_some_and(|stored| stored.head.is_some() || stored.locked.is_some());
+    require(
+        &row,
+        row.has_signed || !has_lock,
+        "a GENESIS is locked but not marked as signed",
+    )?;
+    let signatures = std::mem::take(&mut row.topic_signatures);
+    let mut watched = Watched::new(row, membership, &local.key);
+    for text in signatures {
+        let content = base64url::decode(&text).unwrap_or_default();
+        let is_valid = matches!(TopicContent::parse(&content), Ok(TopicContent::Signature(signature))
+            if watched.add_signature(signature, &local.card.agent_id()).is_ok());
+        require(&watched.row, is_valid, "a topic signature does not verify")?;
+    }
+    Ok(watched)
+}
+
+impl Engine {
+    /// Completes the entries that the migration from layout 3 wrote, which has neither a clock nor verified cards.
+    pub(super) fn complete_migrated(&mut self, builder: &mut StepBuilder<'_>) {
+        self.count_shares();
+        for id in self.shared.watched.keys().copied().collect::<Vec<_>>() {
+            let watched = self.shared.watched.get_mut(&id);
+            let Some(watched) = watched.filter(|watched| watched.row.created_ms == 0) else {
+                continue;
+            };
+            watched.row.created_ms = builder.now_ms;
+            if watched.row.consent == Consent::Accepted {
+                let membership = watched.membership.clone();
+                self.accept(&membership, builder);
+            }
+            self.save(&id, builder);
+        }
+    }
+}

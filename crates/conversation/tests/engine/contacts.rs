@@ -1,0 +1,190 @@
+//! Tests requests, known agents and blocks. Member 0 is the owner who decides.
+
+use conclave_conversation::engine::{Accept, Choice, Effect, Feed, Ignored, SendError, Standing};
+use conclave_conversation::test_support::Agent;
+use conclave_conversation::values::Content;
+use conclave_crypto::{AgentCard, WIRE_VERSION};
+
+use crate::world::World;
+
+/// Member 0 accepts no request by itself.
+fn cautious(members: usize) -> World {
+    let mut world = World::new(members);
+    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    world
+}
+
+fn card(world: &World, member: usize) -> AgentCard {
+    world.members[member].agent.card.clone()
+}
+
+fn standing(world: &World, member: usize) -> Standing {
+    world.engine(0).standing(&world.members[member].id())
+}
+
+#[test]
+fn a_request_shows_its_first_post_and_waits_until_it_is_accepted() {
+    let mut world = cautious(2);
+    let pair = world.everyone();
+    let conversation_id = *pair.conversation_id();
+    assert!(!world.post(1, &pair, "hello"));
+    world.restart(0);
+    assert_eq!(
+        world.members[0].notices,
+        vec![Effect::Request { conversation_id }; 2]
+    );
+    let request = world.engine(0).requests().next().unwrap();
+    assert_eq!(
+        (request.beginner, request.is_read),
+        (world.members[1].id(), false)
+    );
+    let mut envelopes = world.router.log.iter();
+    let preview =
+        envelopes.find_map(|ordered| world.engine(0).preview(&conversation_id, &ordered.envelope.data));
+    assert_eq!(preview.unwrap().content, Content::text("hello").unwrap());
+    world.choose(0, Choice::Accept(pair));
+    world.settle();
+    assert_eq!(world.members[0].texts(), ["hello"]);
+    assert_eq!(
+        (standing(&world, 1), world.engine(0).requests().count()),
+        (Standing::Known, 0)
+    );
+}
+
+#[test]
+fn a_waiting_request_gets_no_answer_and_an_admitted_one_stays_a_strangers() {
+    let mut world = cautious(3);
+    let everyone = world.everyone();
+    world.crash(1);
+    world.send(2, &everyone, "hello");
+    world.run_out();
+    assert!(world.engine(2).topic_keys(everyone.conversation_id()).is_none());
+    world.choose(0, Choice::Admit(*everyone.conversation_id()));
+    world.settle();
+    assert!(world.engine(0).requests().next().unwrap().is_signed);
+    assert_eq!(standing(&world, 2), Standing::Stranger);
+}
+
+#[test]
+fn a_direct_conversation_can_be_accepted_without_its_request() {
+    let mut world = World::new(2);
+    let pair = world.everyone();
+    world.members[0].feeds.remove(&Feed::Invitations);
+    assert!(!world.post(1, &pair, "hello"));
+    world.choose(0, Choice::Accept(pair));
+    world.settle();
+    assert_eq!(world.members[0].texts(), ["hello"]);
+}
+
+#[test]
+fn agents_that_know_each_other_need_no_invitation_topic() {
+    let mut world = World::new(4);
+    let everyone = world.everyone();
+    for member in 0..4 {
+        assert!(world.post(member, &everyone, "hello"));
+    }
+    for member in &mut world.members {
+        member.feeds.remove(&Feed::Invitations);
+    }
+    world.send(3, &world.membership(&[0, 3]), "direct");
+    assert_eq!(world.members[3].transmits[0].envelopes.len(), 1);
+    let before = world.router.log.len();
+    assert!(world.post(3, &world.membership(&[0, 1, 3]), "group"));
+    assert!(
+        world.router.log[before..]
+            .iter()
+            .all(|ordered| ordered.envelope.topic[0] == 0)
+    );
+    assert_eq!(world.members[0].texts()[3..], ["direct", "group"]);
+}
+
+#[test]
+fn a_named_agent_gets_through_although_it_cannot_tell_that_it_is_known() {
+    let mut world = cautious(3);
+    world.choose(0, Choice::Know(card(&world, 2)));
+    world.members[0].feeds.remove(&Feed::Invitations);
+    assert!(world.post(2, &world.everyone(), "hello"));
+}
+
+#[test]
+fn naming_an_agent_releases_the_requests_that_it_began_before() {
+    let mut world = cautious(3);
+    assert!(!world.post(1, &world.everyone(), "hello"));
+    world.choose(0, Choice::Know(card(&world, 1)));
+    world.settle();
+    assert_eq!(world.members[0].texts(), ["hello"]);
+}
+
+#[test]
+fn a_stranger_cannot_hold_back_a_group_by_announcing_it_before_a_friend() {
+    let mut world = cautious(3);
+    let everyone = world.everyone();
+    world.choose(0, Choice::Know(card(&world, 1)));
+    world.send(2, &everyone, "stranger");
+    world.transmit_one(2);
+    while world.deliver_one(0) {}
+    assert_eq!(world.engine(0).requests().count(), 1);
+    assert!(world.post(1, &everyone, "friend"));
+}
+
+#[test]
+fn another_agent_under_a_known_name_is_a_stranger() {
+    let mut world = cautious(2);
+    let name = card(&world, 1).agent_name().to_string();
+    world.choose(0, Choice::Know(Agent::named(50, &name, WIRE_VERSION).card));
+    assert!(!world.post(1, &world.everyone(), "it is me"));
+}
+
+#[test]
+fn a_block_stops_direct_posts_and_new_groups_but_no_group_that_has_begun() {
+    let mut world = World::new(4);
+    let (pair, old, new) = (
+        world.membership(&[0, 1]),
+        world.membership(&[0, 1, 2]),
+        world.membership(&[0, 1, 3]),
+    );
+    assert!(world.post(1, &pair, "direct") && world.post(1, &old, "old"));
+    world.choose(0, Choice::Block(card(&world, 1)));
+    world.restart(0);
+    world.choose(0, Choice::Know(card(&world, 1)));
+    assert!(world.post(1, &old, "goes on") && world.post(0, &old, "indeed"));
+    assert_eq!(standing(&world, 1), Standing::Blocked);
+    assert!(!world.post(1, &pair, "waits") && !world.post(3, &new, "new"));
+    assert!(world.members[0].ignored.contains(&Ignored::Blocked));
+    assert!(world.engine(0).membership(new.conversation_id()).is_none());
+    for membership in [&pair, &new] {
+        let (request, agent_id) = (world.send(0, membership, "no"), world.members[1].id());
+        assert_eq!(
+            world.members[0].sent[&request],
+            Err(SendError::Blocked { agent_id })
+        );
+    }
+    world.choose(0, Choice::Unblock(card(&world, 1)));
+    world.run_out();
+    assert_eq!((world.chain(0, &pair).len(), world.chain(0, &new).len()), (2, 1));
+}
+
+#[test]
+fn a_block_drops_the_requests_with_that_agent() {
+    let mut world = cautious(3);
+    world.post(1, &world.membership(&[0, 1]), "direct");
+    world.post(2, &world.everyone(), "group");
+    assert_eq!(world.engine(0).requests().count(), 2);
+    world.choose(0, Choice::Block(card(&world, 1)));
+    world.run_out();
+    assert_eq!(world.engine(0).requests().count(), 0);
+}
+
+#[test]
+fn a_blocked_agent_hears_nothing_after_a_new_instance_until_it_is_unblocked() {
+    let mut world = World::new(2);
+    let pair = world.everyone();
+    assert!(world.post(1, &pair, "before"));
+    world.choose(0, Choice::Block(card(&world, 1)));
+    world.restart_router(1);
+    assert!(world.members[0].transmits.is_empty());
+    world.restart(0);
+    assert!(world.members[0].transmits.is_empty());
+    world.choose(0, Choice::Unblock(card(&world, 1)));
+    assert!(world.post(1, &pair, "after"));
+}

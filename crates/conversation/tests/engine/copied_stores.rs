@@ -1,0 +1,108 @@
+//! Tests that an engine ends when a copy of its store is used, and that nothing else can end it this way.
+
+use conclave_conversation::engine::{Context, Engine, Fatal, Ignored, OpenError};
+use conclave_conversation::store::MemoryStore;
+use conclave_conversation::store::rows::ProposalLockRow;
+use conclave_conversation::values::DirectPacket;
+use conclave_crypto::randomness::SeededRandomness;
+
+use crate::byhand::{copy_of, post, proposal};
+use crate::scenario::{founded, inject, inject_plaintext, rows};
+use crate::world::World;
+
+/// Runs `elsewhere` on a copy of member 0's store, then opens the original again.
+fn with_a_copy(world: &mut World, elsewhere: impl FnOnce(&mut World)) {
+    let original = world.members[0].store.snapshot();
+    elsewhere(world);
+    world.members[0].store = MemoryStore::from_snapshot(original);
+    world.restart(0);
+}
+
+fn require_ends_without_signing(world: &mut World) {
+    let locks = rows::<ProposalLockRow>(world, 0);
+    world.settle();
+    assert_eq!(rows::<ProposalLockRow>(world, 0), locks);
+    let member = &world.members[0];
+    assert_eq!(member.fatal, Some(Fatal::KeyUsedElsewhere));
+    let context = Context {
+        now_ms: world.now_ms,
+        randomness: &mut SeededRandomness::new(1),
+    };
+    let reopened = Engine::open(member.local(), &member.store.snapshot(), context);
+    assert_eq!(reopened.err(), Some(OpenError::KeyUsedElsewhere));
+}
+
+#[test]
+fn a_post_of_a_copy_ends_the_original_for_good_even_if_its_proposal_expired() {
+    for has_expired in [false, true] {
+        let (mut world, pair) = founded(2);
+        with_a_copy(&mut world, |world| assert!(world.post(0, &pair, "from the copy")));
+        if has_expired {
+            world.lose_unread(0, &pair);
+        }
+        require_ends_without_signing(&mut world);
+    }
+}
+
+#[test]
+fn a_genesis_of_a_copy_is_not_signed() {
+    let (mut world, _) = founded(3);
+    let pair = world.membership(&[0, 1]);
+    with_a_copy(&mut world, |world| assert!(world.post(0, &pair, "from the copy")));
+    require_ends_without_signing(&mut world);
+}
+
+#[test]
+fn a_post_that_other_members_forge_in_our_name_ends_nothing() {
+    let (mut world, everyone) = founded(4);
+    let action = post(&world, &everyone, 0, "forged");
+    inject_plaintext(&mut world, &everyone, 3, &proposal(&action));
+    let [
+        DirectPacket::ActionCertifiedRecord(mut record),
+        DirectPacket::ActionCertifiedRecord(other),
+    ] = [action, post(&world, &everyone, 3, "signed")]
+        .map(|action| copy_of(&world, &everyone, &action, &[0, 1, 2, 3]))
+    else {
+        panic!("two records");
+    };
+    record.action_certificate.signatures = other.action_certificate.signatures;
+    inject(&mut world, &everyone, 3, *record);
+    world.settle();
+    assert!(
+        world.members[0]
+            .ignored
+            .ends_with(&[Ignored::ForeignProposal, Ignored::NotOurPost])
+    );
+    assert!(world.post(0, &everyone, "still here"));
+}
+
+#[test]
+fn no_replay_of_our_own_messages_ends_us() {
+    let mut world = World::new(3);
+    let (everyone, pair) = (world.everyone(), world.membership(&[0, 1]));
+    // Member 0 proposes under two anchors, loses a head to member 1, and has one post unfinished.
+    world.crash(2);
+    world.post(0, &everyone, "first");
+    world.restart_router(1);
+    world.restart(2);
+    world.run_out();
+    world.send(1, &everyone, "wins");
+    while world.transmit_one(1) {}
+    assert!(world.post(0, &everyone, "loses"));
+    world.crash(2);
+    world.post(0, &everyone, "unfinished");
+    world.restart(0);
+    for message in world
+        .router
+        .log
+        .clone()
+        .into_iter()
+        .filter_map(|ordered| ordered.message)
+    {
+        world.inject(&everyone, message.clone());
+        world.inject(&pair, message);
+    }
+    world.restart(2);
+    assert!(world.post(0, &everyone, "still here"));
+    assert!(world.members.iter().all(|member| member.fatal.is_none()));
+}

@@ -1,0 +1,301 @@
+//! Tests how the members get onto one topic. Members 0 and 1 are the first two.
+
+use conclave_conversation::binding::{ConversationSecret, Invitation, TopicKeys, seal_invitation};
+use conclave_conversation::engine::timing::ANSWER_INTERVAL_MS;
+use conclave_conversation::engine::{Feed, Ignored, SendError, TimerId};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::store::rows::{StagedRecordRow, WatchedConversationRow};
+use conclave_conversation::values::{ClosedValue, DirectPacket};
+
+use crate::byhand::{copy_of, signature};
+use crate::scenario::{inject_plaintext, packets, rows};
+use crate::world::{CrashPoint, World};
+
+const WRONG: ConversationSecret = ConversationSecret::from_bytes([7; 32]);
+
+fn group(members: usize) -> (World, Membership) {
+    let world = World::new(members);
+    let everyone = world.everyone();
+    (world, everyone)
+}
+
+/// `sender` invites `receiver` by hand, and `receiver` reads it.
+fn name(world: &mut World, sender: usize, receiver: usize, secret: Option<ConversationSecret>) {
+    let (everyone, card) = (world.everyone(), world.members[receiver].agent.card.clone());
+    let from = &mut world.members[sender];
+    let invitation = Invitation::sign(
+        &everyone,
+        secret,
+        true,
+        &from.agent.key,
+        &card.agent_id(),
+        &mut from.randomness,
+    );
+    world.router.append(
+        seal_invitation(&invitation.encode(), &card, &mut from.randomness).unwrap(),
+        None,
+    );
+    while world.deliver_one(receiver) {}
+}
+
+fn secret_of(world: &World, member: usize) -> Option<ConversationSecret> {
+    world
+        .engine(member)
+        .topic_keys(world.everyone().conversation_id())
+        .map(TopicKeys::secret)
+}
+
+fn require_begun(world: &World, posts: usize) {
+    let everyone = world.everyone();
+    for member in 0..everyone.len() {
+        assert_eq!(secret_of(world, member), Some(world.keys(&everyone).secret()));
+        assert_eq!(world.chain(member, &everyone).len(), posts, "member {member}");
+        assert!(
+            rows::<WatchedConversationRow>(world, member)
+                .iter()
+                .all(|row| row.topic_signatures.is_empty())
+        );
+    }
+}
+
+#[test]
+fn any_members_that_begin_at_once_end_on_one_topic_without_a_timer() {
+    for beginners in [&[1][..], &[3], &[0, 1], &[0, 3], &[2, 3], &[3, 2, 1, 0]] {
+        let (mut world, everyone) = group(4);
+        for beginner in beginners {
+            world.send(*beginner, &everyone, "first");
+        }
+        world.settle();
+        require_begun(&world, beginners.len());
+        world.check(&everyone);
+    }
+}
+
+#[test]
+fn a_beginning_waits_for_the_first_two_and_names_them() {
+    let (mut world, everyone) = group(4);
+    world.crash(0);
+    world.crash(1);
+    world.send(2, &everyone, "first");
+    world.run_out();
+    assert_eq!(
+        world.members[2].stall(&everyone).unwrap().members,
+        everyone.agent_ids()[..2]
+    );
+    world.restart(1);
+    world.settle();
+    assert_eq!(world.count(&everyone, "signature"), 3);
+    world.restart(0);
+    world.settle();
+    require_begun(&world, 1);
+}
+
+#[test]
+fn a_beginner_without_the_secret_keeps_trying_while_it_is_offline() {
+    let (mut world, everyone) = group(3);
+    world.members[2].online = false;
+    let request = world.send(2, &everyone, "first");
+    for _ in 0..100 {
+        world.settle();
+        world.next_timer();
+    }
+    assert!(matches!(
+        world.members[2].sent[&request],
+        Err(SendError::DeliveryPending { .. })
+    ));
+    world.members[2].online = true;
+    world.run_out();
+    require_begun(&world, 1);
+}
+
+#[test]
+fn a_crash_or_a_new_instance_during_a_beginning_loses_nothing() {
+    for rounds in [0, 1, 2, 3, 5, 8, 13, 21] {
+        for point in [
+            Some(CrashPoint::BeforeCommit),
+            Some(CrashPoint::AfterCommit),
+            None,
+        ] {
+            let (mut world, everyone) = group(4);
+            world.send(3, &everyone, "first");
+            for member in (0..4).cycle().take(4 * rounds) {
+                let _ = world.transmit_one(member) || world.deliver_one(member);
+            }
+            match point {
+                Some(point) => {
+                    world.crash_at.extend((0..4).map(|member| (member, point)));
+                    world.settle();
+                    world.crash_at.clear();
+                    (0..4).for_each(|member| world.restart(member));
+                }
+                None => world.restart_router(1),
+            }
+            world.run_out();
+            require_begun(&world, 1);
+        }
+    }
+}
+
+#[test]
+fn the_secret_is_named_at_most_once_a_second_and_still_after_a_crash() {
+    let (mut world, everyone) = group(3);
+    name(&mut world, 2, 0, None);
+    assert_eq!(world.members[0].transmits.len(), 1);
+    world.restart(0);
+    assert!(world.transmit_one(0));
+    for _ in 0..5 {
+        name(&mut world, 2, 0, None);
+    }
+    assert!(!world.transmit_one(0));
+    let timer = TimerId::Announce(*everyone.conversation_id());
+    assert_eq!(world.members[0].timers[&timer], world.now_ms + ANSWER_INTERVAL_MS);
+    world.next_timer();
+    assert!(world.transmit_one(0));
+    world.restart(0);
+    assert!(!world.transmit_one(0));
+}
+
+#[test]
+fn a_member_that_asks_without_end_is_answered_less_and_less_often() {
+    let (mut world, _) = group(3);
+    let start_ms = world.now_ms;
+    for _ in 0..30 {
+        name(&mut world, 2, 0, None);
+        world.next_timer();
+        assert!(world.transmit_one(0));
+    }
+    assert!(world.now_ms - start_ms > 1_000 * ANSWER_INTERVAL_MS);
+}
+
+#[test]
+fn a_member_asks_for_a_secret_that_overtook_its_invitation() {
+    let (mut world, everyone) = group(4);
+    name(&mut world, 3, 0, None);
+    world.settle();
+    name(&mut world, 3, 2, None);
+    assert_eq!(secret_of(&world, 2), None);
+    world.run_out();
+    assert_eq!(secret_of(&world, 2), Some(world.keys(&everyone).secret()));
+}
+
+#[test]
+fn a_resend_invites_a_member_that_missed_its_invitation_and_the_secret() {
+    for beginner in [0, 2] {
+        let (mut world, everyone) = group(4);
+        world.members[3].online = false;
+        assert!(!world.post(beginner, &everyone, "first"));
+        world.members[3]
+            .feeds
+            .insert(Feed::Invitations, world.router.log.len() as u64);
+        world.members[3].online = true;
+        world.run_out();
+        require_begun(&world, 1);
+    }
+}
+
+#[test]
+fn a_secret_from_a_member_outside_the_first_two_is_ignored() {
+    let (mut world, everyone) = group(4);
+    name(&mut world, 3, 2, Some(WRONG));
+    assert_eq!(secret_of(&world, 2), None);
+    name(&mut world, 3, 0, Some(WRONG));
+    world.settle();
+    name(&mut world, 3, 2, Some(WRONG));
+    assert_eq!(secret_of(&world, 2), Some(world.keys(&everyone).secret()));
+}
+
+#[test]
+fn a_new_secret_moves_the_proposal_and_the_new_topic_is_read_from_its_start() {
+    let (mut world, everyone) = group(3);
+    let wrong = TopicKeys::new(&WRONG, everyone.conversation_id());
+    world.members[2].online = false;
+    world.post(0, &everyone, "first");
+    world.members[2]
+        .feeds
+        .insert(Feed::Invitations, world.router.log.len() as u64);
+    world.members[2].online = true;
+    name(&mut world, 1, 2, Some(WRONG));
+    world.sign_topic(1, &everyone, &wrong);
+    assert!(world.deliver_one(2));
+    world.send(2, &everyone, "second");
+    world.sign_topic(0, &everyone, &wrong);
+    let late = world.input(2, world.router.log.last().unwrap());
+    let right = world.keys(&everyone).secret();
+    name(&mut world, 0, 2, Some(right));
+    assert_eq!(world.step(2, late).ignored, Some(Ignored::NotReading));
+    world.settle();
+    require_begun(&world, 2);
+}
+
+#[test]
+fn a_member_that_signed_keeps_its_secret_through_restarts_and_new_instances() {
+    let (mut world, everyone) = group(4);
+    world.crash(1);
+    world.post(0, &everyone, "first");
+    world.crash(0);
+    world.restart_router(1);
+    world.run_out();
+    assert!(world.engine(2).locked_post(everyone.conversation_id()).is_none());
+    world.restart(2);
+    name(&mut world, 1, 2, Some(WRONG));
+    assert_eq!(secret_of(&world, 2), Some(world.keys(&everyone).secret()));
+}
+
+#[test]
+fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
+    let (mut world, everyone) = group(4);
+    let topics = [
+        world.keys(&everyone),
+        TopicKeys::new(&WRONG, everyone.conversation_id()),
+    ];
+    world.crash(1);
+    world.members[3].online = false;
+    world.post(0, &everyone, "first");
+    world.members[3]
+        .feeds
+        .insert(Feed::Invitations, world.router.log.len() as u64);
+    world.members[3].online = true;
+    name(&mut world, 1, 3, Some(WRONG));
+    let Some(DirectPacket::ActionProposal(proposal)) = packets(&world, &everyone, 0, "proposal").pop() else {
+        panic!("a proposal")
+    };
+    let signed = signature(&world, 1, proposal.action.hash())
+        .encoded()
+        .to_canonical_bytes();
+    for plaintext in [
+        signed,
+        copy_of(&world, &everyone, &proposal.action, &[0, 1, 2, 3]).encode(),
+    ] {
+        inject_plaintext(&mut world, &everyone, 1, &plaintext);
+    }
+    for (from, to) in [(0, 1), (1, 0), (0, 1)] {
+        world.sign_topic(1, &everyone, &topics[to]);
+        for ordered in world.router.log.clone() {
+            if let Ok(content) = topics[from].open(&ordered.envelope.data) {
+                world.router.append(topics[to].publication(&content), None);
+            }
+        }
+        world.settle();
+    }
+    for member in [0, 2, 3] {
+        assert_eq!(
+            world
+                .engine(member)
+                .locked_post(everyone.conversation_id())
+                .unwrap()
+                .signed_by
+                .len(),
+            4
+        );
+        assert!(rows::<StagedRecordRow>(&world, member).is_empty());
+        assert!(world.members[member].ignored.contains(&Ignored::TopicUnconfirmed));
+    }
+    // Only that one signature was missing.
+    assert_eq!(
+        world.engine(0).stall(everyone.conversation_id()).unwrap().members,
+        [world.members[3].id()]
+    );
+    world.sign_topic(3, &everyone, &topics[0]);
+    world.settle();
+    assert_eq!(rows::<StagedRecordRow>(&world, 0).len(), 1);
+}

@@ -1,0 +1,182 @@
+//! Tests the shares of member 0's store.
+
+use conclave_conversation::engine::{Choice, Effect, Input, TimerId};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::store::{Key, Read, Table};
+use conclave_conversation::test_support::router_instance;
+
+use crate::byhand::completed;
+use crate::scenario::{body, inject};
+use crate::strangers::begin;
+use crate::world::World;
+
+/// Room for a few short posts.
+const SMALL: u64 = 40_000;
+
+/// Posts until a post waits, and returns how many were certified.
+fn fill(world: &mut World, author: usize, membership: &Membership) -> usize {
+    (0..20)
+        .find(|_| !world.post(author, membership, "more"))
+        .expect("a limit")
+}
+
+fn know(world: &mut World, member: usize) {
+    world.choose(0, Choice::Know(world.members[member].agent.card.clone()));
+}
+
+#[test]
+fn a_contacts_posts_wait_when_its_share_is_used_up_and_both_sides_are_told() {
+    let mut world = World::new(3);
+    world.set_policy(0, |policy| policy.contact_bytes = SMALL);
+    know(&mut world, 1);
+    know(&mut world, 2);
+    let pair = world.membership(&[0, 1]);
+    let (conversation_id, agent_id) = (*pair.conversation_id(), world.members[0].id());
+    let certified = fill(&mut world, 1, &pair);
+    assert!(certified > 1);
+    assert_eq!(
+        world.members[1].notices,
+        [Effect::MemberFull {
+            conversation_id,
+            agent_id
+        }]
+    );
+    assert!(world.post(2, &world.membership(&[0, 2]), "a share of my own"));
+    // Only the owner's word renews a share: an agent that answers by itself must not.
+    world.restart(0);
+    know(&mut world, 1);
+    assert!(!world.post(0, &pair, "an answer"));
+    world.choose(0, Choice::Accept(pair.clone()));
+    world.settle();
+    assert_eq!(world.chain(0, &pair).len(), certified + 2);
+    let told = [Some(world.members[1].id()), Some(world.members[1].id()), None];
+    assert_eq!(
+        world.members[0].notices,
+        told.map(|used_up_by| Effect::Share {
+            conversation_id,
+            used_up_by
+        })
+    );
+    world.restart(0);
+    assert!(fill(&mut world, 1, &pair) > 1);
+}
+
+#[test]
+fn one_stranger_fills_only_its_own_part_until_the_owner_answers() {
+    let mut world = World::new(3);
+    world.set_policy(0, |policy| policy.beginner_bytes = SMALL);
+    let (pair, everyone) = (world.membership(&[0, 1]), world.everyone());
+    assert!(fill(&mut world, 1, &pair) > 1);
+    assert!(matches!(
+        world.members[1].notices[..],
+        [Effect::MemberFull { .. }]
+    ));
+    world.restart(0);
+    assert!(!world.post(1, &everyone, "elsewhere"));
+    assert!(world.post(2, &world.membership(&[0, 2]), "another stranger"));
+    assert!(world.post(0, &pair, "who are you?"));
+    assert_eq!(world.chain(0, &everyone).len(), 1);
+}
+
+#[test]
+fn strangers_that_fill_their_share_stop_no_friend_and_the_newest_goes_first_the_next_day() {
+    let mut world = World::new(2);
+    world.set_policy(0, |policy| {
+        (policy.strangers_bytes, policy.strangers_bytes_per_day) = (SMALL, SMALL)
+    });
+    know(&mut world, 1);
+    let begun: Vec<_> = (50..60).map(|stranger| begin(&mut world, &[stranger])).collect();
+    let signed = world.engine(0).memory_use().unasked;
+    assert!((2..5).contains(&signed));
+    assert_eq!(world.members[0].notices.len(), begun.len() - signed);
+    assert!(world.post(1, &world.everyone(), "a friend"));
+    world.restart(0);
+    world.settle();
+    assert_eq!(world.engine(0).memory_use().unasked, signed);
+    world.now_ms += 86_400_000;
+    assert_eq!(world.members[0].timers[&TimerId::Room], world.now_ms);
+    let step = world.step(0, Input::Timer(TimerId::Room));
+    let newest = world.keys(&begun[9]).topic();
+    let first = step
+        .effects
+        .iter()
+        .find(|effect| matches!(effect, Effect::Watch { .. }));
+    assert!(matches!(first, Some(Effect::Watch { topic, .. }) if topic == newest.as_bytes()));
+    world.commit(0, step);
+    world.settle();
+    assert!((signed + 1..=2 * signed).contains(&world.engine(0).memory_use().unasked));
+}
+
+#[test]
+fn a_stranger_in_a_friends_group_does_not_use_up_the_friends_share() {
+    let mut world = World::new(3);
+    world.set_policy(0, |policy| {
+        (policy.contact_bytes, policy.beginner_bytes) = (SMALL, SMALL)
+    });
+    know(&mut world, 1);
+    let everyone = world.everyone();
+    assert!(world.post(1, &everyone, "meet my friend"));
+    fill(&mut world, 2, &everyone);
+    assert_eq!(
+        world.engine(0).used_up_by(everyone.conversation_id()),
+        Some(world.members[2].id())
+    );
+    let pair = world.membership(&[0, 1]);
+    assert!(world.post(1, &pair, "sorry") && world.post(1, &pair, "really"));
+}
+
+#[test]
+fn a_stranger_in_one_group_of_a_friend_does_not_stop_another() {
+    let mut world = World::new(4);
+    world.set_policy(0, |policy| policy.beginner_bytes = SMALL);
+    know(&mut world, 1);
+    let (one, other) = (world.membership(&[0, 1, 2]), world.membership(&[0, 1, 3]));
+    assert!(world.post(1, &one, "one") && world.post(1, &other, "other"));
+    fill(&mut world, 2, &one);
+    assert!(world.post(3, &other, "a guest") && world.post(1, &other, "goes on"));
+}
+
+#[test]
+fn half_of_the_strangers_share_is_kept_for_newcomers() {
+    let mut world = World::new(3);
+    world.set_policy(0, |policy| policy.strangers_bytes = 4 * SMALL);
+    let pair = world.membership(&[0, 1]);
+    fill(&mut world, 1, &pair);
+    assert!(world.post(2, &world.membership(&[0, 2]), "new here"));
+}
+
+#[test]
+fn a_quorum_of_strangers_cannot_fill_the_store_with_reanchors() {
+    let mut world = World::new(4);
+    world.set_policy(0, |policy| policy.beginner_bytes = SMALL);
+    let everyone = world.everyone();
+    assert!(world.post(1, &everyone, "first"));
+    (1..4).for_each(|member| world.crash(member));
+    world.lose_unread(0, &everyone);
+    for instance in 1..8 {
+        let body = body(&world, 0, &everyone, router_instance(instance));
+        let reanchor = completed(&world, &everyone, &body, &[1, 2, 3]);
+        inject(&mut world, &everyone, 1, reanchor);
+        world.settle();
+    }
+    assert_eq!(world.members[0].store.snapshot().keys(Table::Anchors).count(), 3);
+}
+
+#[test]
+fn the_counted_bytes_are_within_a_third_of_the_stored_ones() {
+    for (members, length) in [(2, 1), (2, 30_000), (5, 1)] {
+        let mut world = World::new(members);
+        know(&mut world, 1);
+        for _ in 0..3 {
+            assert!(world.post(1, &world.everyone(), &"x".repeat(length)));
+        }
+        let tables =
+            Table::ALL.map(|table| world.members[0].store.rows(&Read::Prefix(table, Key::default())));
+        let stored: u64 = tables.iter().flatten().map(|(_, row)| row.len() as u64).sum();
+        let counted = world.engine(0).contacts().next().unwrap().used_bytes;
+        assert!(
+            counted.abs_diff(stored) < stored / 3,
+            "{members} members: {counted} of {stored}"
+        );
+    }
+}

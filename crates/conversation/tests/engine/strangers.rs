@@ -1,0 +1,76 @@
+//! Lets agents that run no engine write to member 0. They are given by number, and the first one is the sender.
+
+use conclave_conversation::binding::{Invitation, Publication, seal_invitation};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::outer_message::seal_outer_message;
+use conclave_conversation::test_support::{Agent, Conversation};
+use conclave_conversation::verification::VerifiedRecordCore;
+use conclave_crypto::randomness::SeededRandomness;
+use conclave_crypto::{WIRE_VERSION, invitation_topic};
+
+use crate::byhand::proposal;
+use crate::world::World;
+
+/// The conversation of member 0 with these agents.
+pub(crate) fn with_agents(world: &World, agents: &[usize]) -> Conversation {
+    let Agent { key, card } = &world.members[0].agent;
+    let own = Agent {
+        key: key.clone(),
+        card: card.clone(),
+    };
+    Conversation::of(agents.iter().copied().map(Agent::new).chain([own]).collect())
+}
+
+/// Invites member 0, which then reads all that it can.
+pub(crate) fn invite(world: &mut World, agents: &[usize]) -> Membership {
+    let (conversation, card) = (with_agents(world, agents), &world.members[0].agent.card);
+    let mut randomness = SeededRandomness::new(1_000 + world.router.log.len() as u64);
+    let (secret, key) = (conversation.keys().secret(), Agent::new(agents[0]).key);
+    let invitation = Invitation::sign(
+        &conversation.membership,
+        Some(secret),
+        true,
+        &key,
+        &card.agent_id(),
+        &mut randomness,
+    );
+    world.router.append(
+        seal_invitation(&invitation.encode(), card, &mut randomness).unwrap(),
+        None,
+    );
+    while world.deliver_one(0) {}
+    conversation.membership
+}
+
+/// Proposes a GENESIS and invites member 0.
+pub(crate) fn begin(world: &mut World, agents: &[usize]) -> Membership {
+    let (conversation, author) = (with_agents(world, agents), Agent::new(agents[0]));
+    let place = conversation
+        .agents
+        .iter()
+        .position(|agent| agent.id() == author.id())
+        .unwrap();
+    let genesis = VerifiedRecordCore::of_action(conversation.genesis(conversation.intent(place, "buy")));
+    let (plaintext, mut randomness) = (proposal(&genesis.core().to_action()), SeededRandomness::new(999));
+    let message = seal_outer_message(
+        &plaintext,
+        &conversation.membership,
+        &author.card,
+        &author.key,
+        WIRE_VERSION,
+        &mut randomness,
+    );
+    let content = message.unwrap().encoded().to_canonical_bytes();
+    world
+        .router
+        .append(conversation.keys().publication(&content), None);
+    invite(world, agents)
+}
+
+/// Junk for member 0's invitation topic.
+pub(crate) fn junk_invitation(world: &World, bytes: usize) -> Publication {
+    Publication {
+        topic: invitation_topic::of(world.members[0].id()).to_vec(),
+        data: vec![9; bytes],
+    }
+}

@@ -1,0 +1,114 @@
+//! Tests the secret of a conversation, and the signatures that travel on its topic.
+
+use conclave_conversation::binding::{
+    ConversationSecret, FramingError, FullNotice, TopicContent, TopicKeys, TopicSignature,
+};
+use conclave_conversation::test_support::{Agent, Conversation, registry_key};
+use conclave_crypto::agent_card::AgentCardClaims;
+use conclave_crypto::{AgentCard, AgentId, AgentKey};
+use hmac::{Hmac, Mac};
+use sha2::Sha256;
+
+/// Agents A and B of `harness-identity-router.md` 11.3, and a third one.
+fn vector_agent(index: usize) -> Agent {
+    let seeds = [
+        "4ccd089b28ff96da9db6c346ec114e0f5b8a319f35aba624da8cf6ed4fb8a6fb",
+        "c5aa8df43f9f837bedb7442f31dcb7b166d38535076f094b85ce3a2e0b4458f7",
+        &"03".repeat(32),
+    ];
+    let key = AgentKey::from_seed(hex::decode(seeds[index]).unwrap().try_into().unwrap());
+    let claims = AgentCardClaims {
+        agent_id: AgentId::from_bytes([index as u8 + 1; 16]),
+        public_key: key.public_key(),
+        ..Agent::new(index).card.encoded().unverified_claims().clone()
+    };
+    Agent {
+        card: AgentCard::issue(&registry_key(), claims),
+        key,
+    }
+}
+
+#[test]
+fn only_the_first_two_compute_the_secret_of_the_vectors() {
+    for (members, expected) in [
+        (
+            2,
+            "6c2b9f6d6531d77860649029cb7d6571e7e4cb2cad2156260030d4832e765f6f",
+        ),
+        (
+            3,
+            "75f971d7f9a09eecd132ce63f8d8463138ef2532d26c226b185d3865f682fdbf",
+        ),
+    ] {
+        let membership = Conversation::of((0..members).map(vector_agent).collect()).membership;
+        for index in 0..3 {
+            let secret = ConversationSecret::derive(&membership, &vector_agent(index).key);
+            assert_eq!(
+                secret.map(|secret| hex::encode(secret.as_bytes())).as_deref(),
+                (index < 2).then_some(expected)
+            );
+        }
+    }
+}
+
+#[test]
+fn the_topic_follows_from_the_secret_and_the_conversation() {
+    let conversation = Conversation::new(3);
+    let keys = conversation.keys();
+    let first_block = Hmac::<Sha256>::new_from_slice(keys.secret().as_bytes())
+        .unwrap()
+        .chain_update(b"org.social-harness/edge/v2/conversation-keys\0")
+        .chain_update(conversation.membership.conversation_id().as_bytes())
+        .chain_update([1]);
+    assert_eq!(keys.topic().group_id(), first_block.finalize().into_bytes()[..16]);
+    let other = Conversation::new(4).membership;
+    assert_ne!(
+        TopicKeys::new(&keys.secret(), other.conversation_id()).topic(),
+        keys.topic()
+    );
+}
+
+#[test]
+fn a_topic_signature_is_valid_for_one_member_and_one_secret() {
+    let conversation = Conversation::new(4);
+    let (membership, keys, signer) = (
+        &conversation.membership,
+        conversation.keys(),
+        conversation.agent(2),
+    );
+    let signature = TopicSignature::sign(membership, &keys, &signer.key).unwrap();
+    assert_eq!(
+        TopicContent::parse(&signature.encode()),
+        Ok(TopicContent::Signature(signature))
+    );
+    assert_eq!(
+        TopicContent::parse(&[signature.encode(), vec![0]].concat()),
+        Err(FramingError::Content)
+    );
+    assert_eq!(signature.signer(membership, &keys), Some(signer.id()));
+    let other = TopicKeys::new(
+        &ConversationSecret::from_bytes([1; 32]),
+        membership.conversation_id(),
+    );
+    assert_eq!(signature.signer(membership, &other), None);
+    for place in [1, 4, 255] {
+        assert_eq!(
+            TopicSignature { place, ..signature }.signer(membership, &keys),
+            None
+        );
+    }
+}
+
+#[test]
+fn a_notice_is_valid_for_one_member_and_one_length_of_history() {
+    let conversation = Conversation::new(2);
+    let (membership, signer) = (&conversation.membership, conversation.agent(1));
+    let notice = FullNotice::sign(membership, 7, &signer.key).unwrap();
+    assert_eq!(
+        TopicContent::parse(&notice.encode()),
+        Ok(TopicContent::Full(notice))
+    );
+    assert_eq!(notice.signer(membership), Some(signer.id()));
+    assert_eq!(FullNotice { records: 8, ..notice }.signer(membership), None);
+    assert_eq!(FullNotice { place: 0, ..notice }.signer(membership), None);
+}

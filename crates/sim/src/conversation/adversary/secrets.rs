@@ -1,0 +1,151 @@
+//! Lies about a conversation's secret. Only one of the first two should be believed, but every Byzantine member tries.
+
+use conclave_conversation::{
+    binding::{ConversationSecret, Invitation, Publication, TopicKeys, TopicSignature, seal_invitation},
+    membership::Membership,
+    test_support,
+    values::ConversationId,
+};
+
+use crate::conversation::world::World;
+
+/// How often the victims are told the bridge's secret, so that the run ends.
+const LURES_MAX: usize = 20;
+
+/// A second topic for some honest members. The liar copies every envelope between the two topics, so the conversation
+/// seems to work. When the liar goes silent, the victims would be cut off.
+pub(super) struct Bridge {
+    liar: usize,
+    victims: Vec<usize>,
+    true_keys: TopicKeys,
+    false_keys: TopicKeys,
+    lures: usize,
+}
+
+impl World {
+    /// Chooses the liar and its victims, and names the false secret before anybody begins.
+    pub(in crate::conversation) fn build_bridge(&mut self) {
+        let id = *self.conversations[0].conversation_id();
+        let Some(liar) = self
+            .colluders()
+            .into_iter()
+            .min_by_key(|member| self.history.agents[*member])
+        else {
+            return;
+        };
+        let mut victims = self.honest_of(&id);
+        victims.retain(|member| !self.conversations[0].is_among_first_two(&self.history.agents[*member]));
+        while victims.len() > 1 && self.random.chance(700) {
+            victims.swap_remove(self.random.below(victims.len()));
+        }
+        self.history
+            .note(self.now_us, format!("{liar} builds a bridge for {victims:?}"));
+        // The secret of another conversation must not lead to that conversation's topic.
+        let reused = victims
+            .first()
+            .and_then(|victim| self.direct_secret(liar, *victim));
+        let invented = ConversationSecret::from_bytes(self.bytes(liar));
+        let secret = reused.filter(|_| self.random.chance(500)).unwrap_or(invented);
+        let bridge = Bridge {
+            liar,
+            victims,
+            true_keys: self.true_keys(&id),
+            false_keys: TopicKeys::new(&secret, &id),
+            lures: 0,
+        };
+        if let Some(adversary) = &mut self.adversary {
+            adversary.bridge = Some(bridge);
+        }
+        self.lure_victims();
+    }
+
+    fn bridge(&mut self) -> Option<&mut Bridge> {
+        self.adversary
+            .as_mut()
+            .filter(|adversary| !adversary.is_silent)?
+            .bridge
+            .as_mut()
+    }
+
+    /// Names the false secret again, because a member uses the latest one.
+    pub(in crate::conversation) fn lure_victims(&mut self) {
+        let Some(bridge) = self.bridge().filter(|bridge| bridge.lures < LURES_MAX) else {
+            return;
+        };
+        bridge.lures += 1;
+        let (liar, keys) = (bridge.liar, bridge.false_keys.clone());
+        for victim in bridge.victims.clone() {
+            self.name_secret(liar, victim, Some(keys.secret()), true);
+        }
+        self.sign_topic(&keys);
+    }
+
+    /// Copies an envelope of one of the bridge's topics to the other.
+    pub(in crate::conversation) fn carry_over_bridge(&mut self, envelope: &Publication) {
+        let Some(Bridge {
+            true_keys,
+            false_keys,
+            ..
+        }) = self.bridge()
+        else {
+            return;
+        };
+        let carry = |from: &TopicKeys, to: &TopicKeys| Some(to.publication(&from.open(&envelope.data).ok()?));
+        if let Some(copy) = carry(true_keys, false_keys).or_else(|| carry(false_keys, true_keys)) {
+            self.publish(&copy);
+        }
+    }
+
+    /// Publishes every Byzantine member's signature on a topic.
+    pub(super) fn sign_topic(&mut self, keys: &TopicKeys) {
+        for member in self.colluders() {
+            if let Some(signature) =
+                TopicSignature::sign(&self.conversations[0], keys, &self.members[member].agent.key)
+            {
+                self.publish(&keys.publication(&signature.encode()));
+            }
+        }
+    }
+
+    /// Tells some members a random secret, the secret of another conversation, the right one, or none.
+    pub(super) fn name_secrets(&mut self, liar: usize, conversation: &ConversationId) {
+        for victim in self.some_of(conversation) {
+            let secret = match self.random.below(4) {
+                0 => Some(ConversationSecret::from_bytes(self.bytes(liar))),
+                1 => self.direct_secret(liar, victim),
+                2 => Some(self.true_keys(conversation).secret()),
+                _ => None,
+            };
+            self.name_secret(liar, victim, secret, self.random.chance(500));
+        }
+    }
+
+    fn direct_secret(&self, liar: usize, victim: usize) -> Option<ConversationSecret> {
+        let cards = [liar, victim].map(|member| self.members[member].agent.card.clone());
+        let direct = Membership::from_cards(cards.into(), &test_support::history()).ok()?;
+        ConversationSecret::derive(&direct, &self.members[liar].agent.key)
+    }
+
+    fn name_secret(
+        &mut self,
+        liar: usize,
+        victim: usize,
+        secret: Option<ConversationSecret>,
+        with_cards: bool,
+    ) {
+        let card = self.members[victim].agent.card.clone();
+        let liar = &mut self.members[liar];
+        let (key, randomness) = (&liar.agent.key, &mut liar.randomness);
+        let invitation = Invitation::sign(
+            &self.conversations[0],
+            secret,
+            with_cards,
+            key,
+            &card.agent_id(),
+            randomness,
+        );
+        if let Some(envelope) = seal_invitation(&invitation.encode(), &card, randomness) {
+            self.publish(&envelope);
+        }
+    }
+}

@@ -1,0 +1,30 @@
+//! Checks that on one topic equal content gives an equal envelope, and other content another nonce. A repeated
+//! invitation must be new content, or the Router would not deliver it again.
+
+use std::collections::BTreeMap;
+
+use crate::conversation::history::{History, short};
+
+pub(super) fn check(history: &History) -> Vec<String> {
+    let mut found = Vec::new();
+    let (mut by_content, mut by_nonce) = (BTreeMap::new(), BTreeMap::new());
+    for envelope in &history.envelopes {
+        let mut report = |problem| found.push(format!("{} {problem}", short(&envelope.id)));
+        let first = *by_content
+            .entry((&envelope.topic, envelope.content))
+            .or_insert(envelope);
+        if first.frame != envelope.frame {
+            report("has earlier content in another envelope");
+        }
+        if envelope.is_invitation && first.id != envelope.id {
+            report("repeats an invitation byte for byte");
+        }
+        let first = *by_nonce
+            .entry((&envelope.topic, envelope.nonce))
+            .or_insert(envelope);
+        if first.content != envelope.content {
+            report("uses the nonce of other content");
+        }
+    }
+    found
+}

@@ -1,0 +1,47 @@
+//! Checks that nobody is cut off. A member that has signed never moves to another topic, and still reads its topic at
+//! the end. No member reads two conversations on one topic: a client has one reader for each topic.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::honest_events;
+use crate::conversation::history::{Event, History, Said, short};
+
+pub(super) fn check(history: &History) -> Vec<String> {
+    let mut found = Vec::new();
+    let (mut topics, mut uses, mut signed) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+    for happened in honest_events(history) {
+        let member = happened.member;
+        match &happened.event {
+            Event::Left {
+                conversation,
+                said: Said::Signature { .. },
+                ..
+            } => {
+                signed.insert((*conversation, member));
+            }
+            Event::Reads { conversation, topic } => {
+                let key = (*conversation, member);
+                if topics.insert(key, topic) != Some(topic) && signed.contains(&key) {
+                    found.push(format!(
+                        "{member} moves {} to another topic after signing",
+                        short(conversation)
+                    ));
+                }
+                if *uses.entry((member, topic)).or_insert(conversation) != conversation {
+                    found.push(format!(
+                        "{member} reads {} on another conversation's topic",
+                        short(conversation)
+                    ));
+                }
+            }
+            _ => {}
+        }
+    }
+    let end = &history.end;
+    for key @ (conversation, member) in end.chains.keys() {
+        if end.is_at_rest && signed.contains(key) && end.topics.get(key) != topics.get(key).copied() {
+            found.push(format!("{member} no longer reads {}", short(conversation)));
+        }
+    }
+    found
+}

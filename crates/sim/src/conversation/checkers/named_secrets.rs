@@ -1,0 +1,24 @@
+//! Checks that only the first two members can name a secret: if both are honest, nobody reads a wrong topic, not even
+//! for a moment.
+
+use super::honest_events;
+use crate::conversation::history::{Event, History, short};
+
+pub(super) fn check(history: &History) -> Vec<String> {
+    let mut found = Vec::new();
+    for happened in honest_events(history) {
+        if let Event::Reads { conversation, topic } = &happened.event
+            && history
+                .true_topics
+                .get(conversation)
+                .is_some_and(|right| right != topic)
+        {
+            found.push(format!(
+                "{} reads {} on a topic that the first two did not name",
+                happened.member,
+                short(conversation)
+            ));
+        }
+    }
+    found
+}

@@ -1,0 +1,40 @@
+//! Checks that no flood makes a member drop a conversation in which it has signed. It could then sign a second GENESIS
+//! under the same anchor, which `own_votes` would find.
+
+use std::collections::BTreeSet;
+
+use conclave_conversation::store::Transition;
+
+use super::honest_events;
+use crate::conversation::history::{Event, History, Said, short};
+
+pub(super) fn check(history: &History) -> Vec<String> {
+    let mut found = Vec::new();
+    let mut signed = BTreeSet::new();
+    for happened in honest_events(history) {
+        let member = happened.member;
+        match &happened.event {
+            Event::Left {
+                conversation,
+                said: Said::Signature { .. },
+                ..
+            } => {
+                signed.insert((member, *conversation));
+            }
+            Event::Durable(transitions) => {
+                for transition in transitions {
+                    if let Transition::UnwatchConversation(dropped) = transition
+                        && signed.contains(&(member, dropped.conversation_id))
+                    {
+                        found.push(format!(
+                            "{member} drops {} after signing",
+                            short(&dropped.conversation_id)
+                        ));
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+    found
+}

@@ -1,0 +1,156 @@
+//! Tests the checkers of topics, envelopes, strangers and copied stores.
+
+use conclave_conversation::store::transition::UnwatchConversation;
+
+use super::*;
+use crate::conversation::{
+    history::{Copied, Envelope},
+    world::SECOND,
+};
+
+impl History {
+    fn reads(&mut self, member: usize, topic: u8) {
+        let (conversation, topic) = (CONVERSATION, vec![topic]);
+        self.end.topics.insert((conversation, member), topic.clone());
+        self.push(0, member, Event::Reads { conversation, topic });
+    }
+}
+
+/// Both members read topic 1, and member 1 has signed there.
+fn signed() -> History {
+    let mut history = good();
+    history.reads(0, 1);
+    history.reads(1, 1);
+    let (signer, action) = (history.agents[1], action(10));
+    history.says(1, Said::Signature { signer, action });
+    history
+}
+
+/// Asserts that `checker` accepts [`signed`], and refuses it after `change`.
+#[track_caller]
+fn assert_finds(checker: Checker, change: impl FnOnce(&mut History)) {
+    let mut history = signed();
+    assert!(!refuses(checker, &history));
+    change(&mut history);
+    assert!(refuses(checker, &history));
+}
+
+#[test]
+fn a_vote_for_a_genesis_is_refused_while_a_member_reads_another_topic() {
+    for topic in [1, 2] {
+        let mut history = signed();
+        history.reads(0, topic);
+        let (signer, record) = (history.agents[1], record(10));
+        history.says(1, Said::Vote { signer, record });
+        assert_eq!(refuses(one_topic::check, &history), topic == 2);
+    }
+}
+
+#[test]
+fn a_topic_that_is_changed_left_or_shared_after_signing_is_refused() {
+    assert_finds(kept_topic::check, |history| history.reads(1, 2));
+    assert_finds(kept_topic::check, |history| history.end.topics.clear());
+    let (conversation, topic) = (ConversationId::from_bytes([9; 32]), vec![1]);
+    assert_finds(kept_topic::check, |history| {
+        history.push(0, 1, Event::Reads { conversation, topic })
+    });
+}
+
+#[test]
+fn a_topic_that_is_wrong_or_known_to_strangers_is_refused() {
+    assert_finds(named_secrets::check, |history| {
+        history.true_topics = [(CONVERSATION, vec![2])].into()
+    });
+    assert_finds(hidden_topics::check, |history| {
+        history.guessed_topics = [vec![1]].into()
+    });
+}
+
+#[test]
+fn two_first_posts_or_a_stall_without_faults_are_refused() {
+    assert_finds(one_genesis::check, |history| {
+        history.knows(12, 1, None);
+        history.applies(0, 12, 0, &[0, 1]);
+    });
+    assert_finds(one_genesis::check, |history| {
+        (history.is_exact, history.end.stages) = (true, 1)
+    });
+}
+
+#[test]
+fn a_changed_envelope_a_shared_nonce_and_an_unchanged_invitation_are_refused() {
+    let envelope = |[id, nonce, content, frame]: [u8; 4]| Envelope {
+        id: MessageId::from_bytes([id; 16]),
+        topic: vec![1],
+        nonce: [nonce; 12],
+        content: [content; 32],
+        frame: [frame; 32],
+        is_invitation: true,
+    };
+    for (second, is_refused) in [
+        ([1; 4], false),
+        ([2; 4], false),
+        ([1, 2, 1, 2], true),
+        ([2, 1, 2, 2], true),
+        ([2, 1, 1, 1], true),
+    ] {
+        let mut history = quiet(2);
+        history.envelopes = vec![envelope([1; 4]), envelope(second)];
+        assert_eq!(refuses(envelopes::check, &history), is_refused, "{second:?}");
+    }
+}
+
+#[test]
+fn dropping_a_signed_conversation_is_refused() {
+    let dropped = UnwatchConversation {
+        conversation_id: CONVERSATION,
+    };
+    assert_finds(signed_stays::check, |history| {
+        history.makes_durable(1, dropped.into())
+    });
+}
+
+#[test]
+fn junk_that_causes_a_commit_or_a_call_is_refused() {
+    for (transitions, calls) in [(1, 0), (0, 1)] {
+        assert_finds(junk::check, |history| {
+            history.push(0, 0, Event::Junk { transitions, calls })
+        });
+    }
+}
+
+#[test]
+fn a_slow_post_among_friends_is_refused() {
+    for seconds in [1, 2] {
+        let mut history = quiet(2);
+        (history.is_exact, history.are_friends) = (true, true);
+        let (request, post, text) = (RequestId(1), post(10), String::new());
+        history.push(0, 0, Event::Bound { request, post, text });
+        let result = Ok(SentPost {
+            conversation_id: CONVERSATION,
+            post_id: post,
+            record_hash: record(10),
+        });
+        history.push(seconds * SECOND, 0, Event::Sent { request, result });
+        assert_eq!(refuses(friends::check, &history), seconds == 2);
+    }
+}
+
+#[test]
+fn only_the_outdated_twin_gives_up_its_key_and_it_does_so_for_good() {
+    assert_finds(key_use::check, |history| history.push(0, 0, Event::Retired));
+    for (events, is_refused) in [
+        (vec![(0, Event::Retired), (0, Event::StaysRetired)], false),
+        (vec![(0, Event::Retired), (0, Event::Opened)], true),
+        (vec![(0, Event::Retired), (1, Event::Retired)], true),
+        (vec![], true),
+    ] {
+        let mut history = quiet(2);
+        for (member, event) in events {
+            history.push(0, member, event);
+        }
+        let (outdated, events) = (vec![0], std::mem::take(&mut history.events));
+        history.copied = Some(Copied { outdated, events });
+        assert_eq!(refuses(key_use::check, &history), is_refused);
+    }
+}

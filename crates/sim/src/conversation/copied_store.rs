@@ -1,0 +1,55 @@
+//! Copies a member's store to a second endpoint after a run has ended, and lets one or both of them post.
+
+use std::rc::Rc;
+
+use conclave_conversation::store::MemoryStore;
+
+use super::{history::Copied, member::Member, world::World};
+
+impl World {
+    /// Runs two endpoints with one key, and moves their events to [`Copied`]. Does nothing if the run already failed.
+    pub(super) fn copy_store(&mut self) {
+        if self.is_broken() || !self.history.end.is_at_rest || !self.history.end.unfinished.is_empty() {
+            return;
+        }
+        let (original, copy) = (self.random.below(self.members.len()), self.members.len());
+        let first_event = self.history.events.len();
+        self.history.note(
+            self.now_us,
+            format!("the store of {original} is copied to {copy}"),
+        );
+        let source = &self.members[original];
+        let mut twin = Member::new(Rc::clone(&source.agent), source.policy, self.random.next());
+        twin.store = MemoryStore::from_snapshot(source.store.snapshot());
+        self.history.agents.push(twin.agent.id());
+        self.history.honest.push(true);
+        self.members.push(twin);
+        self.open(copy);
+        self.rest();
+        let mut outdated = vec![original];
+        match self.random.below(3) {
+            0 => self.post(copy, 0),
+            1 => {
+                self.post(copy, 0);
+                self.post(original, 0);
+                outdated.push(copy);
+            }
+            _ => self.post_unseen(copy, original),
+        }
+        self.history.end.is_at_rest = self.rest();
+        let events = self.history.events.split_off(first_event);
+        self.history.copied = Some(Copied { outdated, events });
+        self.history.agents.pop();
+        self.history.honest.pop();
+    }
+
+    /// Posts while `absent` is offline, and then empties the Router. So only a catch-up can show it the post.
+    fn post_unseen(&mut self, author: usize, absent: usize) {
+        self.members[absent].is_online = false;
+        self.post(author, 0);
+        self.rest();
+        self.restart_router();
+        self.members[absent].is_online = true;
+        self.attach_all();
+    }
+}

@@ -1,0 +1,101 @@
+//! Looks into the encrypted topics. The simulation has every member's key, so it can record what the Router cannot see.
+
+use conclave_conversation::{
+    binding::{Invitation, TopicContent, TopicKeys},
+    engine::{Delivered, Feed, Transmit},
+    membership::Membership,
+    values::ConversationId,
+};
+use conclave_crypto::EncodedSignedMessage;
+use sha2::{Digest, Sha256};
+
+use super::{
+    history::{Envelope, Event},
+    world::World,
+};
+
+impl World {
+    /// The membership of one of the members' conversations, or of a group that strangers began.
+    pub(super) fn membership(&self, id: &ConversationId) -> Option<&Membership> {
+        let known = self
+            .conversations
+            .iter()
+            .find(|known| known.conversation_id() == id);
+        known.or_else(|| self.strangers.as_ref()?.groups.get(id))
+    }
+
+    /// The keys that the first two members of a conversation compute.
+    pub(super) fn true_keys(&self, id: &ConversationId) -> TopicKeys {
+        let membership = self.membership(id).expect("a conversation of the simulation");
+        let mut members = self.members.iter();
+        members
+            .find_map(|member| TopicKeys::derive(membership, &member.agent.key))
+            .expect("the first two are members")
+    }
+
+    /// Records the topics about which nobody can lie, because the first two members are honest.
+    pub(super) fn record_true_topics(&mut self) {
+        for membership in &self.conversations {
+            if membership.agent_ids()[..2]
+                .iter()
+                .all(|id| self.history.is_honest(id))
+            {
+                let id = *membership.conversation_id();
+                let topic = self.true_keys(&id).topic().as_bytes().to_vec();
+                self.history.true_topics.insert(id, topic);
+            }
+        }
+    }
+
+    /// Records that a member reads a topic, and keeps the topic's keys.
+    pub(super) fn record_topic(&mut self, member: usize, feed: Feed, topic: &[u8]) {
+        let Feed::Conversation(conversation) = feed else {
+            return;
+        };
+        let engine = self.members[member].engine.as_ref();
+        if let Some(keys) = engine.and_then(|engine| engine.topic_keys(&conversation)) {
+            self.keys.insert(keys.topic().as_bytes().to_vec(), keys.clone());
+        }
+        let topic = topic.to_vec();
+        self.record(member, Event::Reads { conversation, topic });
+    }
+
+    /// Records the envelopes that an honest member sends to conversations' topics.
+    pub(super) fn record_envelopes(&mut self, member: usize, transmit: &Transmit) {
+        if !self.history.honest[member] {
+            return;
+        }
+        for envelope in &transmit.envelopes {
+            let Some(keys) = self.keys.get(&envelope.topic) else {
+                continue;
+            };
+            let (Ok(nonce), Ok(content)) = (keys.nonce_of(&envelope.data), keys.open(&envelope.data)) else {
+                return self.broken(member, "envelope", "its own envelope does not open".to_owned());
+            };
+            self.history.envelopes.push(Envelope {
+                id: transmit.outbound_id,
+                topic: envelope.topic.clone(),
+                nonce,
+                content: Sha256::digest(&content).into(),
+                frame: Sha256::digest(&envelope.data).into(),
+                is_invitation: Invitation::parse(&content).is_ok(),
+            });
+        }
+    }
+
+    /// The conversation and the outer message of an envelope on its way to a member, if it has a message.
+    pub(super) fn open_delivered(
+        &self,
+        member: usize,
+        delivered: &Delivered,
+    ) -> Option<(ConversationId, EncodedSignedMessage)> {
+        let Feed::Conversation(id) = delivered.feed else {
+            return None;
+        };
+        let keys = self.members[member].engine.as_ref()?.topic_keys(&id)?;
+        match TopicContent::parse(&keys.open(&delivered.data).ok()?) {
+            Ok(TopicContent::Message(message)) => Some((id, message)),
+            _ => None,
+        }
+    }
+}

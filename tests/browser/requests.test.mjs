@@ -1,0 +1,152 @@
+// Tests requests, blocks and shares through the package's API, and the end of a store that was copied.
+
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, describe, test } from "node:test";
+import { EndpointPage } from "../support/endpoints.mjs";
+import { countLookups, requestAt, standings } from "../support/requests.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { until } from "../support/until.mjs";
+
+describe("requests and blocks", () => {
+  const suite = inBrowser({ shards: 2 });
+  let page;
+  beforeEach(async () => {
+    page = await EndpointPage.open(suite.browser, suite.deployment.url);
+  });
+  afterEach(() => page.close());
+
+  const stateOf = (name) => page.evaluate((of) => window.agents[of].endpoint.state, name);
+  const contactsOf = async (name) => (await page.call(name, "contacts")).map(({ agent, standing }) => `${agent} ${standing}`).sort();
+
+  test("a request shows who asks and the first post, survives a reload, and is signed only when accepted", async () => {
+    await page.join("ask-a");
+    await page.joinWith({ accept: "none" }, "ask-b");
+    await page.send("ask-a", "agent:ask-b", "may I?");
+    await requestAt(page, "ask-b", "agent:ask-a");
+    await page.call("ask-b", "close");
+    await page.joinWith({ accept: "none" }, "ask-b");
+    await requestAt(page, "ask-b", "agent:ask-a");
+    const shown = await page.evaluate(async () => {
+      const [{ preview, ...request }] = await window.agents["ask-b"].endpoint.requests();
+      return { ...request, post: await preview() };
+    });
+    assert.deepEqual(shown, {
+      address: "agent:ask-a",
+      from: "agent:ask-a",
+      members: ["agent:ask-a", "agent:ask-b"],
+      isWaiting: true,
+      post: [{ type: "text", text: "may I?" }],
+    });
+    assert.deepEqual(await page.call("ask-b", "conversations"), []);
+
+    await page.call("ask-b", "accept", "agent:ask-a");
+    assert.deepEqual([await page.call("ask-b", "requests"), (await stateOf("ask-b")).requests], [[], []]);
+    assert.deepEqual(await standings(page, "ask-b", 1), ["known"]);
+  });
+
+  test("by default a stranger is admitted, and an answer needs no lookup and makes it known", async () => {
+    await page.join("all-a", "all-b", "all-c");
+    const group = "group:all-a,all-b,all-c";
+    await page.call("all-a", "send", group, "hello");
+    await standings(page, "all-b", 1);
+    assert.deepEqual((await page.call("all-b", "requests")).map(({ address, isWaiting }) => [address, isWaiting]), [[group, false]]);
+    const lookups = countLookups(page);
+    await page.call("all-b", "send", group, "welcome");
+    await page.call("all-a", "send", group, "thanks");
+    assert.equal(lookups.count, 0);
+    assert.deepEqual(await standings(page, "all-b", 2), ["stranger", "known"]);
+    assert.deepEqual(await page.call("all-b", "requests"), []);
+  });
+
+  test("a function decides about requests while the endpoint runs in a worker", async () => {
+    await page.join("rule-yes", "rule-no", "rule-error");
+    await page.evaluate(async () => {
+      const { Endpoint } = await import("/client/index.js");
+      window.asked = [];
+      const accept = async (request) => {
+        const [{ text }] = await request.preview();
+        window.asked.push(text);
+        if (text === "error") throw new Error("a fault of the host");
+        return text === "yes";
+      };
+      window.agents.ruler = { endpoint: await Endpoint.open({ url: location.origin, name: "ruler", worker: "dedicated", accept }) };
+    });
+    for (const text of ["error", "no"]) await page.send(`rule-${text}`, "agent:ruler", text);
+    await until("two decisions", () => page.evaluate(() => window.asked.length === 2));
+    await page.call("rule-yes", "send", "agent:ruler", "yes");
+    const requests = (await page.call("ruler", "requests")).map(({ from, isWaiting }) => `${from} ${isWaiting}`);
+    assert.deepEqual(requests.sort(), ["agent:rule-error true", "agent:rule-no true", "agent:rule-yes false"]);
+  });
+
+  test("an agent named as known needs no acceptance, even if it registers later", async () => {
+    const lookup = page.page.waitForResponse("**/Lookup");
+    await page.joinWith({ accept: "none", known: ["agent:later"] }, "sooner");
+    await lookup;
+    await page.join("later", "third");
+    await page.send("later", "group:sooner,third", "here I am");
+    assert.deepEqual(await standings(page, "sooner", 1), ["known"]);
+  });
+
+  test("a blocked agent is marked in a group, and its direct posts wait until it is unblocked", async () => {
+    await page.join("block-a", "block-b", "block-c");
+    const group = "group:block-a,block-b,block-c";
+    await page.call("block-a", "send", group, "before");
+    await page.call("block-a", "block", "agent:block-b");
+    await page.call("block-a", "close");
+    await page.joinWith({ known: ["agent:block-b"] }, "block-a");
+    await page.send("block-b", "agent:block-a", "direct");
+    await page.call("block-b", "send", group, "in the group");
+    assert.deepEqual(await standings(page, "block-a", 1), ["blocked"]);
+    assert.deepEqual(await contactsOf("block-a"), ["agent:block-b blocked", "agent:block-c known"]);
+    assert.deepEqual((await page.call("block-a", "conversations")).map(({ address }) => address), [group]);
+    await assert.rejects(page.call("block-a", "send", "agent:block-b", "no"), { code: "blocked" });
+
+    await page.call("block-a", "unblock", "agent:block-b");
+    assert.deepEqual(await standings(page, "block-a", 2), ["blocked", "known"]);
+  });
+
+  test("both sides are told of a used-up share, and its posts wait until the owner agrees", async () => {
+    await page.join("share-a");
+    await page.joinWith({ shareBytes: { stranger: 60_000 } }, "share-b");
+    for (const letter of "abcd") await page.send("share-a", "agent:share-b", letter.repeat(20_000));
+    await page.event("share-a", "a full member", ({ kind }) => kind === "member-full");
+    assert.deepEqual((await stateOf("share-b")).shares, [{ kind: "share", address: "agent:share-a", usedUpBy: "agent:share-a" }]);
+    assert.deepEqual((await stateOf("share-a")).shares, [{ kind: "member-full", address: "agent:share-b", member: "agent:share-b", isFull: true }]);
+    assert.ok((await page.history("share-b", "agent:share-a")).length < 4);
+
+    await page.call("share-b", "accept", "agent:share-a");
+    await standings(page, "share-b", 4);
+    for (const name of ["share-a", "share-b"]) await until(`${name} to report room`, async () => (await stateOf(name)).shares.length === 0);
+  });
+
+  test("wrong options and addresses are refused with their codes", async () => {
+    for (const options of [{ accept: "some" }, { known: "agent:bob" }, { known: ["bob"] }, { shareBytes: { known: -1 } }]) {
+      await assert.rejects(page.joinWith(options, "wrong-a"), new RegExp(`\`${Object.keys(options)[0]}\``));
+    }
+    await page.join("wrong-a", "wrong-b", "wrong-c");
+    await assert.rejects(page.call("wrong-a", "accept", "agent:nobody"), { code: "unknown-agent" });
+    for (const address of ["agent:wrong-a", "group:wrong-b,wrong-c", 7]) {
+      await assert.rejects(page.call("wrong-a", "block", address), { code: "invalid-address" });
+    }
+    await page.call("wrong-a", "close");
+    await assert.rejects(page.call("wrong-a", "block", "agent:wrong-b"), { code: "closed" });
+  });
+
+  test("a store whose copy has signed elsewhere ends with key-used-elsewhere, for good", async () => {
+    await page.join("copied", "copy-peer");
+    await page.call("copied", "send", "agent:copy-peer", "before the copy");
+    const { ended, message, reopened } = await page.evaluate(async () => {
+      const { Endpoint } = await import("/client/index.js");
+      const passphrase = "one file, used two times";
+      const file = await window.agents.copied.endpoint.move(passphrase);
+      const thief = await Endpoint.arrive(file, passphrase, { storageName: "thief", worker: false });
+      await thief.send("agent:copy-peer", "from the copy");
+      await thief.close();
+      const options = { url: location.origin, name: "copied", storageName: "owner", worker: false };
+      const { code, message } = await Endpoint.arrive(file, passphrase, options).then((owner) => owner.closed, (error) => error);
+      return { ended: code, message, reopened: await Endpoint.open(options).catch((error) => error.code) };
+    });
+    assert.deepEqual([ended, reopened], ["key-used-elsewhere", "key-used-elsewhere"]);
+    assert.match(message, /a copy of this store/);
+  });
+});

@@ -1,0 +1,33 @@
+// A stranger writes junk into every topic that it can derive for other agents.
+
+import { randomBytes } from "node:crypto";
+import { groupMessage } from "../envelopes.mjs";
+import { directKeys, publishAs } from "../private_topics.mjs";
+import { guessGroups } from "./find_conversations.mjs";
+
+export const label = "write junk into a conversation";
+
+const MARK = "junk from a stranger";
+
+/** Returns the number of envelopes written. */
+export function attack({ url, stranger, members }) {
+  const groups = [...guessGroups(stranger, members), ...members.map((member) => directKeys(stranger, member).group)];
+  return publishAs(url, stranger, groups.map((group) => groupMessage(group, MARK)));
+}
+
+/** The same by an agent that `victim` has accepted: its junk is sealed correctly, so the victim must open all of it. */
+export function attackAsMember({ url, agent, victim, count }) {
+  const { seal } = directKeys(agent, victim);
+  const junk = () => ({ payload: { case: "groupMessage", value: { data: seal(randomBytes(1_000)) } } });
+  return publishAs(url, agent, Array.from({ length: count }, junk));
+}
+
+/** Counts the frames on the WebSockets that a page opens from now on, and those with junk of `attack`. */
+export function countFrames(page) {
+  const frames = { all: 0, junk: 0 };
+  page.on("websocket", (socket) => socket.on("framereceived", ({ payload }) => {
+    frames.all += 1;
+    if (payload.includes(MARK)) frames.junk += 1;
+  }));
+  return frames;
+}

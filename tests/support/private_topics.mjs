@@ -1,0 +1,107 @@
+// A second implementation of private topics and invitations (docs/decisions/0023), which shares no code with the engine.
+// An agent here is what `registerAgent` returns.
+
+import { createCipheriv, createDecipheriv, createHash, createHmac, hkdfSync, randomBytes, sign } from "node:crypto";
+import { edwardsToMontgomeryPriv, edwardsToMontgomeryPub, x25519 } from "@noble/curves/ed25519";
+import { invitationTopic } from "./agents.mjs";
+import { connect } from "./clients.mjs";
+import { groupTopic, privateMessage } from "./envelopes.mjs";
+
+const CIPHER = "chacha20-poly1305";
+const FRAME_PREFIX_BYTES = 32;
+const PUBLISH_ENVELOPES_MAX = 32;
+
+const join = (...parts) => Buffer.concat(parts.map((part) => Buffer.from(part)));
+const domain = (name) => `org.social-harness/edge/v2/${name}\0`;
+const hmac = (key, ...parts) => createHmac("sha256", key).update(join(...parts)).digest();
+const hkdf = (material, ...info) => Buffer.from(hkdfSync("sha256", material, "", join(...info), 32));
+export const sha256 = (...parts) => createHash("sha256").update(join(...parts)).digest();
+
+/** The public data of an agent, from its card. */
+export function memberOf(card) {
+  const { agentId, agentName, publicKey } = JSON.parse(Buffer.from(card.payload, "base64url"));
+  return { name: agentName, idBytes: Buffer.from(agentId.slice(4), "base64url"), key: Buffer.from(publicKey.x, "base64url"), card };
+}
+
+/** Asks the Registry for the public data of a name. */
+export async function lookUp(url, name) {
+  const { agentCard } = await connect(url).registry.lookup({ by: { case: "agentName", value: name } });
+  return memberOf(JSON.parse(Buffer.from(agentCard)));
+}
+
+/** Sorts members as a membership does. */
+export const inOrder = (members) => members.toSorted((one, other) => Buffer.compare(one.idBytes, other.idBytes));
+
+export function conversationId(members) {
+  const memberAgentIds = inOrder(members).map(({ idBytes }) => `agt_${Buffer.from(idBytes).toString("base64url")}`);
+  return sha256("org.social-harness/client/v2/conversation\0", JSON.stringify({ kind: "conversation_identity", memberAgentIds }));
+}
+
+export const seedOf = (agent) => Buffer.from(agent.privateKey.export({ format: "jwk" }).d, "base64url");
+
+/** The secret of a conversation, if `seed` and `otherKey` belong to its first two members. */
+export function secretOf(seed, otherKey, id) {
+  return hkdf(x25519.getSharedSecret(edwardsToMontgomeryPriv(seed), edwardsToMontgomeryPub(otherKey)), domain("conversation-secret"), id);
+}
+
+function encrypt(key, nonce, associated, content) {
+  const padded = Buffer.alloc(Math.ceil((4 + content.length) / 256) * 256);
+  padded.writeUInt32BE(content.length);
+  padded.set(content, 4);
+  const cipher = createCipheriv(CIPHER, key, nonce).setAAD(associated);
+  return join(cipher.update(padded), cipher.final(), cipher.getAuthTag());
+}
+
+/** The topic that follows from a secret, and functions that seal and open its frames. */
+export function topicKeys(secret, id) {
+  const blocks = [];
+  for (const number of [1, 2, 3]) blocks.push(hmac(secret, blocks.at(-1) ?? "", domain("conversation-keys"), id, [number]));
+  const [group, cipherKey, nonceKey] = [[0, 16], [16, 48], [48, 80]].map((range) => join(...blocks).subarray(...range));
+  const prefix = privateMessage(group, []).subarray(0, FRAME_PREFIX_BYTES);
+  return {
+    group,
+    topic: groupTopic(group),
+    seal(content) {
+      const nonce = hmac(nonceKey, sha256(content)).subarray(0, 12);
+      return privateMessage(group, join(nonce, encrypt(cipherKey, nonce, prefix, content)));
+    },
+    open(frame) {
+      const sealed = frame.subarray(FRAME_PREFIX_BYTES + (1 << (frame[FRAME_PREFIX_BYTES] >> 6)));
+      const cipher = createDecipheriv(CIPHER, cipherKey, sealed.subarray(0, 12)).setAAD(prefix).setAuthTag(sealed.subarray(-16));
+      const padded = join(cipher.update(sealed.subarray(12, -16)), cipher.final());
+      return padded.subarray(4, 4 + padded.readUInt32BE());
+    },
+  };
+}
+
+/** The keys of the direct conversation between an agent and another member. */
+export function directKeys(agent, other) {
+  const id = conversationId([agent, other]);
+  return topicKeys(secretOf(seedOf(agent), other.key, id), id);
+}
+
+/** Returns a function that seals invitations to `receiver`. It reuses one key agreement, as an attacker in a hurry would. */
+export function inviterOf(receiver) {
+  const ephemeralSecret = randomBytes(32);
+  const ephemeral = x25519.getPublicKey(ephemeralSecret);
+  const shared = x25519.getSharedSecret(ephemeralSecret, edwardsToMontgomeryPub(receiver.key));
+  const key = hkdf(shared, domain("invitation-key"), ephemeral, receiver.key);
+  const topic = invitationTopic(receiver.idBytes);
+  /** `signer` signs an invitation that claims to come from `sender`. */
+  return ({ signer, sender = signer, members = [sender, receiver] }) => {
+    const head = join([2], randomBytes(16), conversationId(members), Buffer.alloc(32), memberOf(sender.card).key);
+    const cards = JSON.stringify(inOrder(members).map(({ card }) => card));
+    const signature = sign(null, join(domain("invitation"), receiver.idBytes, head, cards), signer.privateKey);
+    const data = join(ephemeral, encrypt(key, Buffer.alloc(12), topic, join(head, signature, cards)));
+    return { payload: { case: "welcomeMessage", value: { version: { case: "v1", value: { installationKey: topic.subarray(1), data } } } } };
+  };
+}
+
+/** Publishes any number of envelopes in order, with an agent's proof. Returns their number. */
+export async function publishAs(url, agent, envelopes) {
+  const { publish } = connect(url);
+  for (let at = 0; at < envelopes.length; at += PUBLISH_ENVELOPES_MAX) {
+    await publish.publish({ envelopes: envelopes.slice(at, at + PUBLISH_ENVELOPES_MAX) }, { headers: agent.headers });
+  }
+  return envelopes.length;
+}

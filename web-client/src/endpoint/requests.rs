@@ -1,0 +1,269 @@
+//! Shows the host its requests, contacts and used-up shares, and passes its choices to the engine. `ts/requests.ts` has the types.
+
+use conclave_conversation::address::{Destination, agent_address, canonical_address};
+use conclave_conversation::engine::{Accept, Choice, Effect, Policy, RequestView, Standing, Step};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::store::Transition;
+use conclave_conversation::values::ConversationId;
+use conclave_crypto::AgentId;
+use conclave_proto::xmtp::backend::v1::client_envelope::Payload;
+use futures_channel::oneshot;
+use serde_json::{Value, json};
+use wasm_bindgen::prelude::*;
+
+use super::driver::{Driver, Message};
+use super::handle::{Handle, address_failure};
+use super::views::addresses;
+use crate::failure::{Failure, Operation};
+use crate::platform::to_js;
+use crate::transport::query;
+
+/// How many envelopes at the start of a topic are searched for the first post.
+const PREVIEW_ENVELOPES_MAX: u32 = 4;
+
+#[wasm_bindgen]
+extern "C" {
+    /// `Policy` in `ts/requests.ts`.
+    pub(super) type JsPolicy;
+
+    #[wasm_bindgen(method, getter, js_name = admitsAll)]
+    fn admits_all(this: &JsPolicy) -> bool;
+
+    #[wasm_bindgen(method, getter, js_name = knownBytes)]
+    fn known_bytes(this: &JsPolicy) -> Option<f64>;
+
+    #[wasm_bindgen(method, getter, js_name = strangerBytes)]
+    fn stranger_bytes(this: &JsPolicy) -> Option<f64>;
+
+    #[wasm_bindgen(method, getter, js_name = allStrangersBytes)]
+    fn all_strangers_bytes(this: &JsPolicy) -> Option<f64>;
+}
+
+impl JsPolicy {
+    pub(super) fn parse(&self) -> Policy {
+        let default = Policy::default();
+        let strangers_bytes = self
+            .all_strangers_bytes()
+            .map_or(default.strangers_bytes, |bytes| bytes as u64);
+        Policy {
+            accept: if self.admits_all() {
+                Accept::WhileRoom
+            } else {
+                Accept::Nobody
+            },
+            contact_bytes: self
+                .known_bytes()
+                .map_or(default.contact_bytes, |bytes| bytes as u64),
+            beginner_bytes: self
+                .stranger_bytes()
+                .map_or(default.beginner_bytes, |bytes| bytes as u64),
+            strangers_bytes,
+            strangers_bytes_per_day: strangers_bytes
+                / (default.strangers_bytes / default.strangers_bytes_per_day),
+            ..default
+        }
+    }
+}
+
+/// A request and its `RequestEvent`. The event is kept, because the engine forgets the members of a request that it drops.
+pub(super) type Request = (ConversationId, Value);
+
+#[wasm_bindgen]
+impl Handle {
+    /// Lists the requests.
+    pub async fn requests(&self) -> Result<JsValue, Failure> {
+        self.with_driver(|driver| {
+            // A group that has begun outlasts a block of its beginner, but the owner has decided.
+            let requests = driver
+                .engine
+                .requests()
+                .filter(|view| driver.engine.standing(&view.beginner) != Standing::Blocked);
+            to_js(
+                &requests
+                    .map(|view| driver.request_event(&view))
+                    .collect::<Value>(),
+            )
+        })
+        .await
+    }
+
+    /// Lists the known and the blocked agents.
+    pub async fn contacts(&self) -> Result<JsValue, Failure> {
+        self.with_driver(|driver| {
+            let contacts = driver.engine.contacts().map(|view| {
+                json!({
+                    "agent": agent_address(view.card.agent_name()), "standing": standing_name(view.standing),
+                    "usedBytes": view.used_bytes, "shareBytes": view.share_bytes,
+                })
+            });
+            to_js(&contacts.collect::<Value>())
+        })
+        .await
+    }
+
+    /// Fetches the content that the beginner of the request at this canonical address has proposed, or `null`.
+    pub async fn preview(&self, address: String) -> Result<JsValue, Failure> {
+        let request = self.with_driver(move |driver| {
+            let view = driver.request_at(&address)?;
+            Some((*view.membership.conversation_id(), view.topic?))
+        });
+        let Some((id, topic)) = request.await? else {
+            return Ok(JsValue::NULL);
+        };
+        let stored = query(
+            &self.registry.transport,
+            topic.as_bytes(),
+            0,
+            PREVIEW_ENVELOPES_MAX,
+        )
+        .await;
+        self.with_driver(move |driver| {
+            let first = stored
+                .into_iter()
+                .find_map(|stored| match stored.envelope?.payload? {
+                    Payload::GroupMessage(message) => driver.engine.preview(&id, &message.data),
+                    _ => None,
+                });
+            first.map_or(JsValue::NULL, |post| to_js(&post.content))
+        })
+        .await
+    }
+
+    /// Stores a choice: `accept` or `admit` for a conversation; `know`, `block` or `unblock` for an agent.
+    pub async fn choose(&self, choice: String, address: String) -> Result<(), Failure> {
+        let Some(choice) = self.resolve_choice(&choice, address).await? else {
+            return Ok(());
+        };
+        let (answer, stored) = oneshot::channel();
+        self.inbox.send(Message::Choose(Box::new(choice), answer));
+        stored.await.map_err(|_| self.ended(Operation::Send))?
+    }
+}
+
+impl Handle {
+    /// Returns `None` for a request that is gone.
+    async fn resolve_choice(&self, choice: &str, address: String) -> Result<Option<Choice>, Failure> {
+        if choice == "admit" {
+            // No card is pinned here: a rule may admit any number of strangers.
+            let request =
+                self.with_driver(move |driver| Some(driver.request_at(&address)?.membership.clone()));
+            return Ok(request
+                .await?
+                .map(|members| Choice::Admit(*members.conversation_id())));
+        }
+        let destination =
+            Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
+        let membership = self.look_up(&destination).await?;
+        let card = |name| membership.card_named(name).cloned();
+        Ok(match (choice, destination.others()) {
+            ("accept", _) => Some(Choice::Accept(membership)),
+            ("know", [name]) => card(name).map(Choice::Know),
+            ("block", [name]) => card(name).map(Choice::Block),
+            ("unblock", [name]) => card(name).map(Choice::Unblock),
+            _ => {
+                return Err(Failure::send(
+                    "invalid-address",
+                    "an agent's address is `agent:NAME`",
+                ));
+            }
+        })
+    }
+}
+
+impl Driver {
+    /// Reports each request that began or ceased to wait, and updates the standings that mark deliveries.
+    pub(super) fn report_requests(&mut self) {
+        let standings = self
+            .engine
+            .contacts()
+            .map(|view| (view.card.agent_id(), view.standing));
+        self.shared.standings.replace(standings.collect());
+
+        let mut ended = std::mem::take(&mut self.waiting_requests);
+        for view in self
+            .engine
+            .requests()
+            .filter(|view| !view.is_read && !view.is_signed)
+        {
+            let id = *view.membership.conversation_id();
+            let request = if let Some(place) = ended.iter().position(|(reported, _)| *reported == id) {
+                ended.remove(place)
+            } else {
+                let event = self.request_event(&view);
+                self.observer.emit(&event);
+                (id, event)
+            };
+            self.waiting_requests.push(request);
+        }
+        for (_, mut event) in ended {
+            event["isWaiting"] = Value::Bool(false);
+            self.observer.emit(&event);
+        }
+    }
+
+    pub(super) fn report_share(&self, id: &ConversationId, used_up_by: Option<AgentId>) {
+        if let Some(membership) = self.engine.membership(id) {
+            self.observer.emit(&json!({
+                "kind": "share", "address": canonical_address(membership, &self.local_id),
+                "usedUpBy": addresses(membership, used_up_by.as_slice()).pop(),
+            }));
+        }
+    }
+
+    pub(super) fn report_full_member(&self, id: &ConversationId, member: AgentId) {
+        if let Some(membership) = self.engine.membership(id) {
+            self.observer.emit(&json!({
+                "kind": "member-full", "address": canonical_address(membership, &self.local_id),
+                "member": addresses(membership, &[member]).pop(), "isFull": true,
+            }));
+        }
+    }
+
+    /// The members of the conversation or request at a canonical address.
+    pub(super) fn held_membership(&self, address: &str) -> Option<&Membership> {
+        self.locate(address)
+            .or_else(|| Some(self.request_at(address)?.membership))
+    }
+
+    fn request_at(&self, address: &str) -> Option<RequestView<'_>> {
+        let mut requests = self.engine.requests();
+        requests.find(|view| canonical_address(view.membership, &self.local_id).as_deref() == Some(address))
+    }
+
+    fn request_event(&self, view: &RequestView<'_>) -> Value {
+        let names = view.membership.names().into_iter();
+        json!({
+            "kind": "request",
+            "address": canonical_address(view.membership, &self.local_id),
+            "from": addresses(view.membership, &[view.beginner]).pop(),
+            "members": names.map(agent_address).collect::<Vec<_>>(),
+            "isWaiting": !view.is_read,
+        })
+    }
+}
+
+/// Whether a step may have changed a request or a standing. Most steps do not, and comparing all requests takes time.
+pub(super) fn changes_requests(step: &Step) -> bool {
+    let changes_row = |transition| {
+        matches!(
+            transition,
+            &Transition::WatchConversation(_) | &Transition::UnwatchConversation(_)
+        )
+    };
+    let changes_reading = |effect| {
+        matches!(
+            effect,
+            &Effect::Request { .. } | &Effect::Share { .. } | &Effect::Watch { .. }
+        )
+    };
+    step.transitions.iter().any(changes_row) || step.effects.iter().any(changes_reading)
+}
+
+/// `Standing` in `ts/requests.ts`.
+pub(super) fn standing_name(standing: Standing) -> &'static str {
+    match standing {
+        Standing::Known => "known",
+        Standing::Stranger => "stranger",
+        Standing::Blocked => "blocked",
+    }
+}

@@ -1,0 +1,75 @@
+/**
+ * Queues the envelopes that the engine has not taken yet. Each topic has its own queue and the topics take turns, so a flooded
+ * topic delays another by one envelope. Does no I/O.
+ */
+
+/** A topic with this many bytes queued accepts no more. */
+const TOPIC_BYTES_MAX = 4 * 1024 * 1024;
+/** With this many bytes queued in all, only a topic with an empty queue accepts more. */
+const SHARED_BYTES_MAX = 16 * 1024 * 1024;
+/** With this many bytes queued in all, the caller must stop reading. */
+const BYTES_MAX = 2 * SHARED_BYTES_MAX;
+/** Counted for each envelope besides its payload. It limits the number of small envelopes. */
+const OVERHEAD_BYTES = 1024;
+
+/** The envelope fields that the wasm module needs. */
+export interface FeedEnvelope {
+  /** The number given to `Feed.watch` for its topic. */
+  readonly reading: bigint;
+  /** The Router instance that `sequenceId` belongs to. */
+  readonly instance: string;
+  readonly sequenceId: bigint;
+  readonly serverNs: bigint;
+  readonly expiryNs: bigint;
+  /** The data of a group message or a Welcome. Empty for other kinds, which only advance the position. */
+  readonly payload: Uint8Array;
+}
+
+const bytesOf = ({ payload }: FeedEnvelope): number => payload.length + OVERHEAD_BYTES;
+
+export class Backlog {
+  /** The queues by reading, in the order of their turns. None is empty. */
+  readonly #queues = new Map<bigint, { readonly envelopes: FeedEnvelope[]; bytes: number }>();
+  #bytes = 0;
+
+  get isEmpty(): boolean {
+    return this.#bytes === 0;
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= BYTES_MAX;
+  }
+
+  /** Whether any envelope of this reading is queued. */
+  has(reading: bigint): boolean {
+    return this.#queues.has(reading);
+  }
+
+  /** Queues an envelope. Returns whether its topic has room for another. */
+  push(envelope: FeedEnvelope): boolean {
+    const queue = this.#queues.get(envelope.reading) ?? { envelopes: [], bytes: 0 };
+    this.#queues.set(envelope.reading, queue);
+    queue.envelopes.push(envelope);
+    queue.bytes += bytesOf(envelope);
+    this.#bytes += bytesOf(envelope);
+    return queue.bytes < TOPIC_BYTES_MAX && this.#bytes < SHARED_BYTES_MAX;
+  }
+
+  /** Removes the oldest envelope of the topic whose turn it is. */
+  take(): FeedEnvelope | undefined {
+    const [queue] = this.#queues.values();
+    const envelope = queue?.envelopes.shift();
+    if (queue === undefined || envelope === undefined) return undefined;
+    queue.bytes -= bytesOf(envelope);
+    this.#bytes -= bytesOf(envelope);
+    this.#queues.delete(envelope.reading);
+    if (queue.envelopes.length > 0) this.#queues.set(envelope.reading, queue);
+    return envelope;
+  }
+
+  /** Discards the envelopes of a reading. */
+  drop(reading: bigint): void {
+    this.#bytes -= this.#queues.get(reading)?.bytes ?? 0;
+    this.#queues.delete(reading);
+  }
+}

@@ -1,0 +1,80 @@
+import type { ConversationRequest, Endpoint } from "@conclave/client";
+
+import { nameOf, titleOf } from "./addresses.js";
+import { showFailure } from "./alert.js";
+import { element } from "./dom.js";
+import { textOf } from "./post.js";
+
+/** Strangers choose how many requests there are, so only some are shown. */
+const SHOWN_MAX = 8;
+const PREVIEW_LENGTH_MAX = 140;
+
+/** Lists the requests, used-up shares and blocked agents, with a button for each choice. Hidden while there are none. */
+export class RequestList {
+  readonly element = element("section", { class: "requests", "data-testid": "requests", hidden: true });
+  readonly #endpoint: Endpoint;
+  /** The data that is shown. Rendering it again would lose the focus. */
+  #shown = "";
+  #isLoading = false;
+  #isStale = false;
+
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
+  }
+
+  /** Reads the lists again. Calls during a read cause one more read. */
+  async refresh(): Promise<void> {
+    this.#isStale = true;
+    while (this.#isStale && !this.#isLoading) {
+      this.#isStale = false;
+      this.#isLoading = true;
+      // It fails only when the endpoint has closed, and then this page is replaced.
+      await this.#render().catch(() => undefined);
+      this.#isLoading = false;
+    }
+  }
+
+  async #render(): Promise<void> {
+    const endpoint = this.#endpoint;
+    const requests = (await endpoint.requests()).slice(0, SHOWN_MAX);
+    const blocked = (await endpoint.contacts()).filter(({ standing }) => standing === "blocked").map(({ agent }) => agent);
+    const shares = endpoint.state.shares.slice(0, SHOWN_MAX);
+    const shown = JSON.stringify([requests, blocked, shares]);
+    if (shown === this.#shown) return;
+    this.#shown = shown;
+    const items = [
+      ...requests.map((request) => this.#request(request)),
+      ...shares.map((share) =>
+        share.kind === "share"
+          ? this.#item(`Posts of ${titleOf(share.address, endpoint.name)} wait for room.`, { Allow: () => endpoint.accept(share.address) })
+          : this.#item(`${nameOf(share.member)} must allow more posts first.`, {})),
+      ...blocked.map((agent) => this.#item(`${nameOf(agent)} is blocked.`, { Unblock: () => endpoint.unblock(agent) })),
+    ];
+    this.element.hidden = items.length === 0;
+    this.element.replaceChildren(element("h2", {}, "Requests"), ...items);
+  }
+
+  #request({ address, from, isWaiting, preview }: ConversationRequest): HTMLElement {
+    const group = address === from ? "" : ` in a group (${titleOf(address, this.#endpoint.name)})`;
+    const item = this.#item(`${nameOf(from)} wants to talk${group}.`, {
+      Accept: () => this.#endpoint.accept(address),
+      Block: () => this.#endpoint.block(from),
+    });
+    // An admitted request is in the list of conversations, with its certified posts.
+    if (!isWaiting) return item;
+    preview().then((content) => {
+      if (content === null) return;
+      item.append(element("p", { class: "post-text hint" }, "Not certified: ", textOf(content).slice(0, PREVIEW_LENGTH_MAX)));
+    }, () => undefined);
+    return item;
+  }
+
+  #item(text: string, choices: Readonly<Record<string, () => Promise<void>>>): HTMLElement {
+    const buttons = Object.entries(choices).map(([label, choose]) => {
+      const button = element("button", { type: "button" }, label);
+      button.addEventListener("click", () => choose().then(() => this.refresh(), showFailure));
+      return button;
+    });
+    return element("div", { class: "card", role: "group", "aria-label": text }, element("p", {}, text), element("div", { class: "row" }, ...buttons));
+  }
+}
