@@ -81,7 +81,7 @@ describe("the keys of agents", () => {
     const refusal = await page.evaluate(async () => {
       await window.stores.load("copy", await window.stores.dump("original"));
       let key;
-      await window.stores.change("original key", ["key"], async (table, { answered }) => (key = await answered(table("key").get("key"))));
+      await window.stores.change("original key", ["key"], async (table, { answered }) => (key = await answered(table("key").get(["key"]))));
       return crypto.subtle.exportKey("raw", key).catch((error) => error.name);
     });
     assert.equal(refusal, "InvalidAccessError");

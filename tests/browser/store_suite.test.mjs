@@ -10,6 +10,8 @@ import { launch } from "../support/browser.mjs";
 const ROOT = path.resolve(import.meta.dirname, "../..");
 /** The module with the cases; `cargo xtask build store-suite` makes it. */
 const MODULE = path.join(ROOT, "target/store-suite");
+/** The package provides the IndexedDB host. */
+const PACKAGE = path.join(ROOT, "target/client-package");
 /** No server runs here; the tests intercept its requests. */
 const ORIGIN = "http://localhost";
 const TYPES = { ".js": "text/javascript", ".wasm": "application/wasm" };
@@ -39,7 +41,7 @@ describe("every case of the store suite over IndexedDB", () => {
       if (!name) return route.fulfill({ contentType: "text/html", body: "<!doctype html><title>store suite</title>" });
       const type = TYPES[path.extname(name)];
       if (!type) return route.fulfill({ status: 404 });
-      return route.fulfill({ contentType: type, body: await fs.readFile(path.join(MODULE, path.basename(name))) });
+      return route.fulfill({ contentType: type, body: await fs.readFile(path.join(name.startsWith("dist/") ? PACKAGE : MODULE, name)) });
     });
     const page = await context.newPage();
     const said = [];
@@ -62,6 +64,7 @@ describe("every case of the store suite over IndexedDB", () => {
       };
       globalThis.suite = await import("/index.js");
       await globalThis.suite.default({ module_or_path: fetch("/index_bg.wasm") });
+      globalThis.suite.use_databases((await import("/dist/host/browser.js")).browser);
     });
     return { context, page, panicked };
   }

@@ -70,9 +70,9 @@ describe("the npm package", () => {
     assert.equal(stdout, `${"00".repeat(17)}\ntrue unavailable true\n`);
   });
 
-  test("opening an endpoint outside a browser is a typed error", () => {
+  test("opening an endpoint of the browser build outside a browser is a typed error", () => {
     const { stdout, stderr, status } = runNode(`
-      const { Endpoint } = await import("@conclave/client");
+      const { Endpoint } = await import("./node_modules/@conclave/client/dist/index.js");
       await Endpoint.open({ url: "http://127.0.0.1:1", name: "alice" }).catch((error) => console.log(error.code));
     `);
     assert.equal(status, 0, stderr);

@@ -23,6 +23,9 @@ extern "C" {
     pub(crate) fn key(this: &Observer, address: &str, thumbprint: &str);
 
     #[wasm_bindgen(method)]
+    pub(crate) fn delivered(this: &Observer);
+
+    #[wasm_bindgen(method)]
     fn opening(this: &Observer, progress: JsValue);
 
     #[wasm_bindgen(method)]

@@ -7,6 +7,7 @@ import type { CoreTransport } from "./core_transport.js";
 import type { RawDelivery } from "./endpoint_client.js";
 import type { EndpointEvent } from "./events.js";
 import type { SeedVault } from "./keys/seed_vault.js";
+import type { Databases } from "./host/host.js";
 import type { EndpointSettings } from "./local_endpoint.js";
 import type { Contact, RawRequest } from "./requests.js";
 import type { AgentAddress, Content, Conversation, Ed25519Jwk, OpeningProgress } from "./types.js";
@@ -20,6 +21,8 @@ export default function init(options?: {
 export interface Observer {
   /** An event. `local_endpoint.ts` adds the times to a connection event. */
   progress(event: EndpointEvent): void;
+  /** Reports a new delivery. */
+  delivered(): void;
   /** Reports how many transitions were just stored. */
   stored(transitions: number): void;
   /** Reports that an agent has shown the key with this thumbprint URI. */
@@ -36,6 +39,9 @@ export interface Observer {
   closed(failure: unknown): void;
 }
 
+/** Tells the module how to open databases. Call it before `open`, `inspect` and `restore`. */
+export function use_databases(databases: Databases): void;
+
 /** Opens the store, registers the agent if necessary, verifies the stored data and starts the endpoint. */
 export function open(settings: EndpointSettings & { vault: SeedVault }, transport: CoreTransport, observer: Observer, aborted: Promise<unknown>): Promise<Handle>;
 
@@ -51,6 +57,8 @@ export class Handle {
   send(to: string, content_json: string, post_id: string, signal: AbortSignal | undefined): Promise<void>;
   subscribe(): number;
   next_delivery(subscription: number): Promise<RawDelivery | undefined>;
+  peek(from: number): RawDelivery | undefined;
+  unsent(): Promise<number>;
   unsubscribe(subscription: number): void;
   acknowledge(token: string): Promise<void>;
   history(address: string, query_json: string): Promise<string>;

@@ -7,7 +7,7 @@ import { callOnce } from "./backend/calls.js";
 import { GET_CONFIGURATION } from "./backend/rpcs.js";
 import type { EndpointClient } from "./endpoint_client.js";
 import { OpenError } from "./errors.js";
-import { recallIdentifier } from "./known_addresses.js";
+import type { Host } from "./host/host.js";
 import { baseAddress } from "./transport/address.js";
 import { type CallOptions, Connection } from "./transport/connection.js";
 import type { Credential } from "./transport/credential.js";
@@ -37,8 +37,8 @@ export function connectTo(url: string | URL, credential: Credential | undefined,
  *
  * @throws {@link OpenError}, {@link StoreError}, or the signal's reason.
  */
-export async function identify(connection: Connection, signal?: AbortSignal): Promise<string> {
-  const known = await abortable(recallIdentifier(connection.url), signal);
+export async function identify(host: Host, connection: Connection, signal?: AbortSignal): Promise<string> {
+  const known = await abortable(host.recallIdentifier(connection.url), signal);
   if (known === undefined) return fetchIdentifier(connection, { signal });
   return fetchIdentifier(connection, { signal, timeoutMs: OFFLINE_AFTER_MS }).catch(() => {
     signal?.throwIfAborted();

@@ -1,18 +1,21 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { abortable } from "./abort.js";
+import { ask, type AskOptions, type AskOutcome } from "./ask/ask.js";
 import type { AsyncReader } from "./async_reader.js";
 import { toBase64url } from "./base64url.js";
 import { Broadcast } from "./broadcast.js";
 import { encodeContent } from "./content.js";
 import { loadCore } from "./core.js";
 import { checkDeployment, connectTo, identify } from "./deployment.js";
+import type { AgentPage } from "./directory.js";
 import type { EndpointClient } from "./endpoint_client.js";
-import { requireStorage } from "./environment.js";
 import { type ConclaveError, OpenError, SendError, StoreError } from "./errors.js";
 import type { EndpointEvent, EndpointState } from "./events.js";
 import { exportHistory, History, type HistoryOptions, Snapshots } from "./history.js";
+import { browser } from "./host/browser.js";
+import { hostOf, selectHost } from "./host/select.js";
+import { type InboxOptions, readInbox } from "./inbox.js";
 import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "./keys/move.js";
-import { rememberIdentifier } from "./known_addresses.js";
 import { LiveState } from "./live_state.js";
 import { type EndpointSettings, tabOptions } from "./local_endpoint.js";
 import { Messages } from "./messages.js";
@@ -28,7 +31,6 @@ import {
   restoreStore,
   type StoreInspection,
   type StoreOptions,
-  storeName,
 } from "./store.js";
 import { TabClient } from "./tabs/tab_client.js";
 import { Connection, CONNECTION } from "./transport/connection.js";
@@ -47,6 +49,9 @@ import type {
 } from "./types.js";
 import { watchForWaking } from "./waking.js";
 import { workerStarter } from "./worker_choice.js";
+
+/** How long `close` waits for the outbox. */
+const DRAIN_MS = 3_000;
 
 /**
  * One agent, its store and its connection.
@@ -102,7 +107,7 @@ export class Endpoint {
   }
 
   /**
-   * Opens the agent's store in this browser, registers the name if this store has not done so, and connects.
+   * Opens the agent's store, registers the name if this store has not done so, and connects.
    *
    * The store belongs to the deployment's identifier, so every address of a deployment opens the same agent. At an address that was
    * used before, the endpoint also opens offline and connects when it can.
@@ -122,17 +127,18 @@ export class Endpoint {
       }
     }
     signal?.throwIfAborted();
-    requireStorage();
+    const [host, named] = selectHost(options);
+    if (host !== browser && options.worker) throw new OpenError("invalid-options", "`worker` is for browsers: here, open the endpoint in a worker thread of your own");
     // Not awaited, because some browsers prompt the user.
     void requestPersistence();
-    const startWorker = workerStarter(options);
+    const startWorker = host === browser ? workerStarter(options) : undefined;
     // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
     if (startWorker === undefined) loadCore(wasm).catch(() => undefined);
     let identifier: string | undefined;
-    let store = storageName;
+    let store = named;
     if (store === undefined) {
-      identifier = await identify(connection, signal);
-      store = await abortable(storeName(identifier, url, name), signal);
+      identifier = await identify(host, connection, signal);
+      store = await abortable(host.defaultStore(identifier, url, name), signal);
     }
     const settings: EndpointSettings = { url, name, registryKey, thumbprint: await thumbprint(registryKey), admissionToken, store, isShared: share !== false, policy, wasm };
     onOpening?.({ phase: "waiting-for-store" });
@@ -146,7 +152,7 @@ export class Endpoint {
       await client.close();
       throw thrown;
     }
-    if (identifier !== undefined) await rememberIdentifier(url, identifier);
+    if (identifier !== undefined) await host.rememberIdentifier(url, identifier);
     applyRequestOptions(client, options);
     return endpoint;
   }
@@ -161,8 +167,8 @@ export class Endpoint {
    * @throws {@link MoveError}, {@link OpenError}, {@link StoreError}, or the signal's reason.
    */
   static async arrive(file: Blob | BufferSource, passphrase: string, options: ArriveOptions = {}): Promise<Endpoint> {
-    requireStorage();
-    const { backend, url, signal, storageName, credential, headers, fetch } = options;
+    const [host, named] = selectHost(options);
+    const { backend, url, signal, credential, headers, fetch } = options;
     // A stranger's file could name any server.
     if ((backend ?? url) === undefined && (credential ?? headers ?? fetch) !== undefined) {
       throw new OpenError("invalid-options", "pass `url` too: credentials are not sent to an address from a file");
@@ -171,7 +177,7 @@ export class Endpoint {
     const name = moved.agent.agent_name;
     const opening = { ...options, name, url: backend === undefined ? (url ?? moved.url) : url } as OpenOptions;
     const connection = connectionOf(opening);
-    await unpackStore(storageName ?? (await storeName(await identify(connection, signal), connection.url, name)), moved);
+    await unpackStore(named ?? (await host.defaultStore(await identify(host, connection, signal), connection.url, name)), moved);
     return Endpoint.open(opening);
   }
 
@@ -182,7 +188,6 @@ export class Endpoint {
    * @throws {@link MoveError} or {@link StoreError}
    */
   static async moveFile(options: StoreOptions, passphrase: string): Promise<Blob> {
-    requireStorage();
     checkPassphrase(passphrase);
     return packStore(await nameOf(options), passphrase);
   }
@@ -194,7 +199,6 @@ export class Endpoint {
    * @throws {@link StoreError}
    */
   static async inspect(options: StoreOptions): Promise<StoreInspection> {
-    requireStorage();
     return inspectStore(options);
   }
 
@@ -206,7 +210,6 @@ export class Endpoint {
    * @throws {@link StoreError}
    */
   static async restore(options: StoreOptions): Promise<void> {
-    requireStorage();
     return restoreStore(options);
   }
 
@@ -217,7 +220,6 @@ export class Endpoint {
    * @throws {@link StoreError}, or {@link OpenError} if the store is selected by `url` and the deployment does not answer.
    */
   static async reset(options: StoreOptions): Promise<void> {
-    requireStorage();
     return resetStore(options);
   }
 
@@ -253,6 +255,47 @@ export class Endpoint {
    */
   messages(options: { readonly signal?: AbortSignal } = {}): AsyncReader<Delivery> {
     return new Messages(this.#client, options.signal);
+  }
+
+  /**
+   * Iterates over the unacknowledged messages, oldest first. Unlike {@link messages}, any number of readers can do so at once, also
+   * in other tabs or processes, and each sees every message. Use it to count messages, or to wake whoever handles them.
+   *
+   * Iterating throws {@link HistoryError}, also when the endpoint is closed.
+   */
+  inbox(options: InboxOptions = {}): AsyncIterableIterator<Delivery> {
+    return readInbox(this.#client, options);
+  }
+
+  /**
+   * Asks up to 256 agents one question, each in its direct conversation. Resolves with an outcome for each, in the same order,
+   * when all have responded or the time is up. The agents respond with the help of {@link readQuestion}.
+   *
+   * Questions and responses are ordinary certified posts. So responses are also delivered as messages, even late ones.
+   *
+   * @example
+   * ```ts
+   * const outcomes = await alice.ask(["agent:bob", "agent:carol"], "Ship it?", { answers: { type: "boolean" }, within: 10_000 });
+   * const approvals = outcomes.filter((outcome) => outcome.kind === "answer" && outcome.value === true);
+   * ```
+   *
+   * @throws {@link SendError} for invalid arguments, {@link HistoryError} if the endpoint closes, or the signal's reason.
+   */
+  ask(agents: readonly AgentAddress[], question: string, options: AskOptions = {}): Promise<AskOutcome[]> {
+    return ask(this, agents, question, options);
+  }
+
+  /**
+   * Iterates over the names that the Registry lists, in no useful order.
+   *
+   * Iterating throws the {@link SendError} `network-unavailable`, or the signal's reason.
+   */
+  async *agents(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<AgentAddress> {
+    for (let after: string | undefined = ""; after !== undefined; ) {
+      const page: AgentPage = await this.#client.request("agents", [after], options.signal);
+      yield* page.agents;
+      after = page.next;
+    }
   }
 
   /**
@@ -456,8 +499,16 @@ export class Endpoint {
     return packStore(this.#settings.store, passphrase);
   }
 
-  /** Disconnects and releases the store. Recorded posts are kept, and resume when the agent is opened again. */
+  /**
+   * Disconnects and releases the store. Recorded posts are kept, and resume when the agent is opened again.
+   *
+   * Outside a browser, an open endpoint keeps the process alive, and closing first sends what is queued, for up to 3 seconds.
+   */
   async close(): Promise<void> {
+    // A script closes as soon as its post is certified here. The other members may still lack its vote.
+    if (hostOf(this.#settings.store) !== browser && this.state.role === "owner") {
+      await this.#client.request("drain", [], AbortSignal.timeout(DRAIN_MS)).catch(() => undefined);
+    }
     await this.#client.close();
   }
 

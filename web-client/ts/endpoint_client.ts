@@ -2,6 +2,7 @@
  * The interface between `Endpoint` and the engine, which may run in another tab. Arguments, results and events are plain values
  * that `postMessage` can copy.
  */
+import type { AgentPage } from "./directory.js";
 import type { ConclaveError } from "./errors.js";
 import type { EndpointEvent } from "./events.js";
 import type { BEGIN } from "./live_state.js";
@@ -10,11 +11,14 @@ import type { Statistics } from "./transport/statistics.js";
 import type { Content, Conversation, Ed25519Jwk } from "./types.js";
 
 /** A delivery as the store has it. Only the tab that reads the message parses it. */
-export type RawDelivery = readonly [token: string, messageJson: string, standing: Standing];
+export type RawDelivery = readonly [token: string, messageJson: string, standing: Standing, sequence: string];
 
 /** Every request that a tab can make. `local_endpoint.ts` runs them. */
 export interface Operations {
   send(to: string, contentJson: string, postId: string): void;
+  peek(from: number, waits: boolean): RawDelivery | undefined;
+  agents(after: string): AgentPage;
+  drain(): void;
   subscribe(): number;
   next(subscription: number): RawDelivery | undefined;
   unsubscribe(subscription: number): void;

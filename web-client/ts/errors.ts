@@ -132,7 +132,7 @@ export type OpenErrorCode =
    * workers. The error is final if WebAssembly is missing or forbidden, or if the module does not compile.
    */
   | "module-unavailable"
-  /** The tab that owns the store runs another release of this package. Final: reload the tabs of the older release. */
+  /** The tab or process that owns the store runs another release of this package. Final: reload or restart those of the older release. */
   | "incompatible-owner"
   /**
    * Another tab has this store open with a different name or Registry key. Final: use that tab's options, close the
@@ -147,12 +147,16 @@ export type StoreErrorCode =
    * site to store data. With server-side rendering, open the endpoint only in the browser.
    */
   | "indexeddb-unavailable"
+  /** The runtime has no `node:sqlite`. Final: use Node 22.13 or later, Bun or Deno. */
+  | "sqlite-unavailable"
+  /** The store's file or folder cannot be written. Final: change their permissions, or choose another `store`. */
+  | "store-unwritable"
   /** Web Locks are not available (they need a secure context). Final: serve the page over https. */
   | "locks-unavailable"
-  /** Another page, tab or worker has locked this agent's store. Retryable: close the other page, or wait for it. */
+  /** Another page, worker or process has locked this agent's store. Retryable: close it, or wait for it. */
   | "store-locked"
   /**
-   * The browser's quota is used up; the change was not stored. Retryable: ask the user to free site storage or disk
+   * The browser's quota or the disk is used up; the change was not stored. Retryable: ask the user to free site storage or disk
    * space.
    */
   | "quota-exceeded"
@@ -208,7 +212,7 @@ export type StoreErrorCode =
    * Meanwhile, open with another `storageName` and name.
    */
   | "corrupt"
-  /** The store was closed by the browser or by another page that upgrades or deletes it. Retryable: open the endpoint again. */
+  /** The store was closed by the browser, or another page or process changed or deleted it. Retryable: open the endpoint again. */
   | "closed"
   /**
    * A write found an unexpected row or a failed precondition. Final: reopen the endpoint, and report the bug if it

@@ -4,6 +4,9 @@
  *
  * @packageDocumentation
  */
+export type { AskOptions, AskOutcome } from "./ask/ask.js";
+export { type Question, type QuestionResponse, readQuestion } from "./ask/question.js";
+export type { AnswerSchema } from "./ask/schema.js";
 export * from "./backend/index.js";
 export { Endpoint } from "./endpoint.js";
 export {
@@ -29,6 +32,7 @@ export type {
 } from "./errors.js";
 export { HISTORY_PAGE_DEFAULT, HISTORY_PAGE_MAX, HISTORY_SNAPSHOTS_MAX } from "./history.js";
 export type { History, HistoryOptions, HistoryPage } from "./history.js";
+export type { InboxOptions } from "./inbox.js";
 export type { GeneralJws } from "./certified.js";
 export type {
   ActionSignatureStatement,

@@ -1,22 +1,27 @@
 /** Runs an endpoint in this page or worker: opens the wasm module, passes requests to it and publishes its events. */
 import { abortable, whenAborted } from "./abort.js";
+import { Broadcast } from "./broadcast.js";
 import type { Handle, Observer } from "./conclave_web_client.js";
-import { loadCore } from "./core.js";
 import { CoreTransport } from "./core_transport.js";
 import { Deferred } from "./deferred.js";
-import type { Operation, ResultOf, Watcher } from "./endpoint_client.js";
+import { listAgents } from "./directory.js";
+import type { Operation, RawDelivery, ResultOf, Watcher } from "./endpoint_client.js";
 import { ConclaveError, fromCore, OpenError, throwFromCore } from "./errors.js";
 import type { ConnectionEvent, EndpointEvent } from "./events.js";
+import { hostOf } from "./host/select.js";
 import { KnownKeys } from "./keys/known_keys.js";
-import { seedVault } from "./keys/seed_vault.js";
 import { BEGIN, LiveState } from "./live_state.js";
 import { nextTask, pause } from "./pause.js";
 import type { Policy } from "./requests.js";
 import { platformVerifier } from "./signatures.js";
 import { StorageUse } from "./storage_use.js";
+import { loadStoreCore } from "./store.js";
 import type { TabOptions } from "./tabs/tab_client.js";
 import type { Connection } from "./transport/connection.js";
 import type { AgentAddress, OpenOptions } from "./types.js";
+
+/** How often a closing endpoint looks whether its outbox is empty. */
+const DRAIN_POLL_MS = 10;
 
 /** The checked options of an endpoint. They can be posted to a worker. */
 export interface EndpointSettings {
@@ -37,10 +42,10 @@ export interface EndpointSettings {
 export function tabOptions(settings: EndpointSettings, connection: Connection, onOpening: OpenOptions["onOpening"]): TabOptions {
   const { name, thumbprint, store, isShared, wasm } = settings;
   const run = async (signal: AbortSignal): Promise<LocalEndpoint> => {
-    const module = await abortable(loadCore(wasm), signal);
-    const events = new EventHub(onOpening);
+    const module = await abortable(loadStoreCore(wasm), signal);
+    const events = new EventHub(store, onOpening);
     // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
-    const opening = module.open({ ...settings, vault: seedVault(store) }, new CoreTransport(connection), events, whenAborted(signal));
+    const opening = module.open({ ...settings, vault: hostOf(store).vault(store) }, new CoreTransport(connection), events, whenAborted(signal));
     return new LocalEndpoint(await opening.catch(throwFromCore), events, connection);
   };
   return { store, agent: { name, registryKey: thumbprint }, isShared, run };
@@ -93,6 +98,22 @@ export class LocalEndpoint {
     await this.closed;
   }
 
+  /** Returns `undefined` if the signal aborts or the endpoint ends first. */
+  async #awaitDelivery(from: number, signal: AbortSignal | undefined): Promise<RawDelivery | undefined> {
+    for await (const _ of this.#events.deliveries.subscribe([true], signal)) {
+      const delivery = this.#handle.peek(from);
+      if (delivery !== undefined) return delivery;
+    }
+    return undefined;
+  }
+
+  /** Resolves when the outbox is empty, or cannot be sent. */
+  async #drain(signal: AbortSignal | undefined): Promise<void> {
+    while (signal?.aborted !== true && this.#events.live.state().connection.state !== "offline" && (await this.#handle.unsent()) > 0) {
+      await new Promise((resolve) => setTimeout(resolve, DRAIN_POLL_MS));
+    }
+  }
+
   async #dispatch(operation: string, args: readonly unknown[], signal: AbortSignal | undefined): Promise<unknown> {
     const handle = this.#handle;
     const { counters } = this.#connection;
@@ -100,6 +121,9 @@ export class LocalEndpoint {
     const text = (index: number): string => String(args[index]);
     const handlers: { [O in Operation]: () => ResultOf<O> | Promise<ResultOf<O>> } = {
       send: () => handle.send(text(0), text(1), text(2), signal),
+      peek: () => (args[1] === true ? this.#awaitDelivery(Number(args[0]), signal) : handle.peek(Number(args[0]))),
+      agents: () => listAgents(this.#connection, text(0), signal),
+      drain: () => this.#drain(signal),
       subscribe: () => handle.subscribe(),
       next: () => handle.next_delivery(Number(args[0])),
       unsubscribe: () => handle.unsubscribe(Number(args[0])),
@@ -136,14 +160,17 @@ class EventHub implements Observer {
   readonly watchers = new Set<Watcher>();
   readonly ended = new Deferred<ConclaveError | undefined>();
   readonly live = new LiveState();
-  readonly storage = new StorageUse((event) => this.#emit(event));
+  readonly storage: StorageUse;
+  /** Wakes the requests that wait for a delivery. */
+  readonly deliveries = new Broadcast<true>();
   readonly keys = new KnownKeys();
   readonly pause = pause;
   readonly nextTask = nextTask;
   readonly verify = platformVerifier();
   readonly opening: Observer["opening"];
 
-  constructor(onOpening: OpenOptions["onOpening"]) {
+  constructor(store: string, onOpening: OpenOptions["onOpening"]) {
+    this.storage = new StorageUse(store, (event) => this.#emit(event));
     this.opening = (progress) => onOpening?.(progress);
     this.#emitConnection({ state: "connecting" }, undefined);
     void this.storage.refresh();
@@ -156,6 +183,10 @@ class EventHub implements Observer {
     for (const full of this.live.current()) {
       if (full.kind === "member-full" && full.address === event.address) this.#emit({ ...full, isFull: false });
     }
+  }
+
+  delivered(): void {
+    this.deliveries.publish(true);
   }
 
   stored(transitions: number): void {
@@ -171,6 +202,7 @@ class EventHub implements Observer {
     const error = fromCore(failure) as ConclaveError | undefined;
     if (error !== undefined) this.storage.failed(error);
     this.ended.resolve(error);
+    this.deliveries.end();
   }
 
   #emitConnection({ state, detail = null, retryInMs }: ConnectionChange, before: ConnectionEvent | undefined): void {

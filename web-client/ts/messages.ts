@@ -42,7 +42,7 @@ export class Messages implements AsyncReader<Delivery> {
         this.#end();
         return { done: true, value: undefined };
       }
-      return { done: false, value: this.#delivery(raw) };
+      return { done: false, value: toDelivery(this.#client, raw) };
     } catch (thrown) {
       this.#end();
       // Free the subscription, so that a new iterator can continue after the failure.
@@ -65,8 +65,9 @@ export class Messages implements AsyncReader<Delivery> {
     this.#ended = true;
     this.#removeAbortListener();
   }
+}
 
-  #delivery([token, messageJson, standing]: RawDelivery): Delivery {
-    return { message: JSON.parse(messageJson) as Message, standing, acknowledge: () => this.#client.request("acknowledge", [token]) };
-  }
+export function toDelivery(client: EndpointClient, [id, messageJson, standing, sequence]: RawDelivery): Delivery {
+  const acknowledge = (): Promise<void> => client.request("acknowledge", [id]);
+  return { id, sequence: Number(sequence), message: JSON.parse(messageJson) as Message, standing, acknowledge };
 }

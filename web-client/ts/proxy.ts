@@ -12,7 +12,9 @@ export function bindMembers(instance: object): void {
     if (key === "constructor") continue;
     const member = { ...Object.getOwnPropertyDescriptor(prototype, key) };
     for (const kind of ["value", "get", "set"] as const) {
-      if (typeof member[kind] === "function") member[kind] = member[kind].bind(instance);
+      const method: unknown = member[kind];
+      // Not `bind`: in Node 24, `await using` refuses a bound function.
+      if (typeof method === "function") member[kind] = (...args: unknown[]): unknown => method.apply(instance, args);
     }
     Object.defineProperty(instance, key, member);
   }

@@ -1,6 +1,7 @@
 /** Tracks how much of the storage quota is used. Checks on opening, then after a fixed number of writes. */
 import type { ConclaveError } from "./errors.js";
 import type { StorageUseEvent } from "./events.js";
+import { hostOf } from "./host/select.js";
 
 /** The fraction of the quota at which the pressure becomes `high`. */
 const PRESSURE_HIGH = 0.8;
@@ -9,12 +10,14 @@ const PRESSURE_HIGH = 0.8;
 const TRANSITIONS_BETWEEN = 2_048;
 
 export class StorageUse {
+  readonly #store: string;
   readonly #emit: (event: StorageUseEvent) => void;
   #latest: StorageUseEvent = { kind: "storage", persisted: null, usage: null, quota: null, pressure: "none" };
   #transitions = 0;
   #isRefreshing = false;
 
-  constructor(emit: (event: StorageUseEvent) => void) {
+  constructor(store: string, emit: (event: StorageUseEvent) => void) {
+    this.#store = store;
     this.#emit = emit;
   }
 
@@ -24,17 +27,15 @@ export class StorageUse {
     if (this.#transitions >= TRANSITIONS_BETWEEN) void this.refresh();
   }
 
-  /** Emits the browser's storage estimate, if it gives one. Does nothing while another refresh is running. */
+  /** Emits the host's storage estimate, if it gives one. Does nothing while another refresh is running. */
   async refresh(): Promise<void> {
     if (this.#isRefreshing) return;
     this.#isRefreshing = true;
     this.#transitions = 0;
     try {
-      const storage = globalThis.navigator.storage as StorageManager | undefined;
-      const [estimate, persisted] = await Promise.all([storage?.estimate?.(), storage?.persisted?.()]);
-      const [usage, quota] = [estimate?.usage ?? null, estimate?.quota ?? null];
+      const { persisted, usage, quota } = await hostOf(this.#store).usage(this.#store);
       const isHigh = usage !== null && quota !== null && usage >= PRESSURE_HIGH * quota;
-      this.#update({ kind: "storage", persisted: persisted ?? null, usage, quota, pressure: isHigh ? "high" : "none" });
+      this.#update({ kind: "storage", persisted, usage, quota, pressure: isHigh ? "high" : "none" });
     } catch {
       // An origin without its own storage has no estimate.
     } finally {

@@ -1,18 +1,16 @@
 import { loadCore } from "./core.js";
-import { deleteDatabase, hasDatabase } from "./database.js";
 import { connectTo, fetchIdentifier, identify } from "./deployment.js";
 import { OpenError, throwFromCore } from "./errors.js";
-import { seedVault } from "./keys/seed_vault.js";
-import { withStoreLock } from "./tabs/lock.js";
-import type { Connection } from "./transport/connection.js";
+import { databases, hostOf, selectHost } from "./host/select.js";
 import type { HttpOptions } from "./transport/http_options.js";
 import type { EndpointOptions } from "./types.js";
 
-/** Selects a store, either by deployment URL and agent name or by `storageName`. */
+/** Selects a store, by deployment URL and agent name, by `storageName`, or by its file. */
 export type StoreOptions = Pick<EndpointOptions, "wasm"> &
   (
     | (HttpOptions & { readonly url: string | URL; readonly name: string; readonly storageName?: undefined })
     | { readonly storageName: string }
+    | { readonly store: string | URL }
   );
 
 /** What opening a store would do. */
@@ -31,45 +29,46 @@ export type StoreInspection =
   | "store-evicted"
   | "store-rolled-back";
 
-/** The default name of an agent's database at the deployment with this identifier. */
-export async function storeName(identifier: string, url: string, name: string): Promise<string> {
-  const current = `conclave ${identifier} ${name}`;
-  // Older releases named a store after the address. Ignoring such a store would silently create a second agent.
-  const older = `conclave ${url} ${name}`;
-  return !(await hasDatabase(current)) && (await hasDatabase(older)) ? older : current;
+/** Loads the wasm module for a function that opens a store. */
+export async function loadStoreCore(wasm: EndpointOptions["wasm"]): ReturnType<typeof loadCore> {
+  const module = await loadCore(wasm);
+  module.use_databases(databases);
+  return module;
 }
 
 /** The name of the selected store. */
-export async function nameOf(options: StoreOptions, identifierOf: (connection: Connection) => Promise<string> = identify): Promise<string> {
-  if (typeof options.storageName === "string") return options.storageName;
+export async function nameOf(options: StoreOptions, identifierOf = identify): Promise<string> {
+  const [host, named] = selectHost(options);
+  if (named !== undefined) return named;
   const { url, name, ...http } = options as HttpOptions & { url: string | URL; name: string };
   if (typeof name !== "string") throw new OpenError("invalid-options", "there is neither a `storageName` nor a `name`");
   const connection = connectTo(url, undefined, http);
-  return storeName(await identifierOf(connection), connection.url, name);
+  return host.defaultStore(await identifierOf(host, connection), connection.url, name);
 }
 
 /** See `Endpoint.inspect`. */
 export async function inspectStore(options: StoreOptions): Promise<StoreInspection> {
   const name = await nameOf(options);
-  const module = await loadCore(options.wasm);
+  const module = await loadStoreCore(options.wasm);
   return (await module.inspect(name).catch(throwFromCore)) as StoreInspection;
 }
 
 /** See `Endpoint.restore`. */
 export async function restoreStore(options: StoreOptions): Promise<void> {
   const name = await nameOf(options);
-  const module = await loadCore(options.wasm);
-  await withStoreLock(name, () => module.restore(name).catch(throwFromCore));
+  const module = await loadStoreCore(options.wasm);
+  await hostOf(name).withLock(name, () => module.restore(name).catch(throwFromCore));
 }
 
 /** See `Endpoint.reset`. */
 export async function resetStore(options: StoreOptions): Promise<void> {
   // A remembered identifier may be that of an earlier deployment at this address, and deleting its key cannot be undone.
-  const name = await nameOf(options, fetchIdentifier);
-  await withStoreLock(name, async () => {
-    await deleteDatabase(name);
-    await deleteDatabase(`${name} backup`);
-    await seedVault(name).destroy();
+  const name = await nameOf(options, (_, connection) => fetchIdentifier(connection));
+  const host = hostOf(name);
+  await host.withLock(name, async () => {
+    await host.remove(name);
+    await host.remove(`${name} backup`);
+    await host.vault(name).destroy();
   });
 }
 

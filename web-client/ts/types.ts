@@ -58,6 +58,10 @@ export type Message =
 
 /** A received message. It is delivered again, also after a reload, until you acknowledge it. */
 export interface Delivery {
+  /** The same each time this message is delivered. Use it to recognize a repetition. */
+  readonly id: string;
+  /** Rises with each message that this agent receives, across all conversations. */
+  readonly sequence: number;
   readonly message: Message;
   /** How this agent regards the sender now. A `blocked` agent's posts still arrive in groups that had begun; you may hide them. */
   readonly standing: Standing;
@@ -191,10 +195,12 @@ export interface EndpointOptions extends RequestOptions {
   readonly registryKey?: string | Ed25519Jwk;
   /** The one-time token for this name, or the deployment's shared admission token, if the operator requires one. */
   readonly admissionToken?: string;
-  /** The IndexedDB database's name. The default is built from the deployment's identifier and the agent's name. */
+  /** In Node, Bun and Deno: the store's file. By default it is in the user's state folder. Never use a copy of the file. */
+  readonly store?: string | URL;
+  /** The store's name, in IndexedDB or in the state folder. The default is built from the deployment's identifier and the agent's name. */
   readonly storageName?: string;
   /**
-   * Whether this origin's tabs and workers that open the same store share one endpoint. The default is `true`. With
+   * Whether the tabs, workers or processes that open the same store share one endpoint. The default is `true`. With
    * `false`, opening a store that is open elsewhere fails with `store-locked`.
    */
   readonly share?: boolean;

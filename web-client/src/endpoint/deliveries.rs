@@ -65,10 +65,7 @@ impl Deliveries {
         let Some(reader) = self.reader.as_mut().filter(|reader| reader.id == id) else {
             return Poll::Ready(None);
         };
-        let next = self
-            .unacknowledged
-            .partition_point(|delivery| delivery.delivery_sequence < reader.next);
-        if let Some(delivery) = self.unacknowledged.get(next) {
+        if let Some(delivery) = first_from(&self.unacknowledged, reader.next) {
             reader.next = delivery.delivery_sequence + 1;
             return Poll::Ready(Some(delivery.clone()));
         }
@@ -77,6 +74,11 @@ impl Deliveries {
         }
         reader.waker = Some(waker.clone());
         Poll::Pending
+    }
+
+    /// The oldest delivery with at least this sequence. The subscriber is not affected.
+    pub(crate) fn peek(&self, from: u64) -> Option<Delivery> {
+        first_from(&self.unacknowledged, from).cloned()
     }
 
     /// Queues another member's post and wakes the reader.
@@ -110,6 +112,10 @@ impl Deliveries {
             waker.wake();
         }
     }
+}
+
+fn first_from(deliveries: &VecDeque<Delivery>, sequence: u64) -> Option<&Delivery> {
+    deliveries.get(deliveries.partition_point(|delivery| delivery.delivery_sequence < sequence))
 }
 
 #[cfg(test)]

@@ -288,7 +288,10 @@ impl Driver {
                         .send(result.map(drop).map_err(|error| send_failure(&error)));
                 }
             }
-            Effect::Deliver(delivery) => self.shared.deliveries.borrow_mut().add(delivery),
+            Effect::Deliver(delivery) => {
+                self.shared.deliveries.borrow_mut().add(delivery);
+                self.observer.delivered();
+            }
             Effect::Acknowledged {
                 delivery_token,
                 result,

@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::rc::Rc;
 
 use conclave_conversation::address::{AddressError, Destination};
-use conclave_conversation::engine::{RequestId, SendRequest, Standing};
+use conclave_conversation::engine::{Delivery, RequestId, SendRequest, Standing};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{Content, ContentPart, PostId};
 use conclave_crypto::{AgentCard, AgentId, AgentName, WireVersions, base64url, canonical_json};
@@ -33,6 +33,22 @@ pub(super) struct Shared {
     pub(super) standings: RefCell<Vec<(AgentId, Standing)>>,
     /// The failure that ended the endpoint.
     pub(super) failure: RefCell<Option<Failure>>,
+}
+
+impl Shared {
+    /// `RawDelivery` in `ts/endpoint_client.ts`.
+    fn raw(&self, delivery: Delivery) -> Vec<String> {
+        let standings = self.standings.borrow();
+        let contact = standings
+            .iter()
+            .find(|(agent, _)| *agent == delivery.author_agent_id);
+        vec![
+            delivery.delivery_token.to_string(),
+            delivery.canonical_message,
+            standing_name(contact.map_or(Standing::Stranger, |(_, standing)| *standing)).to_owned(),
+            delivery.delivery_sequence.to_string(),
+        ]
+    }
 }
 
 /// A send that waits for its members' cards.
@@ -102,19 +118,23 @@ impl Handle {
         }
     }
 
-    /// Waits for the next delivery: its token, its message as stored, in JSON, and its author's standing.
-    /// `None` when the subscription has ended.
+    /// Waits for the next delivery. `None` when the subscription has ended.
     pub async fn next_delivery(&self, subscription: u32) -> Option<Vec<String>> {
         let (deliveries, id) = (&self.shared.deliveries, SubscriptionId(subscription));
         let next = poll_fn(|context| deliveries.borrow_mut().poll_next(id, context.waker())).await?;
-        let standings = self.shared.standings.borrow();
-        let contact = standings.iter().find(|(agent, _)| *agent == next.author_agent_id);
-        let standing = standing_name(contact.map_or(Standing::Stranger, |(_, standing)| *standing));
-        Some(vec![
-            next.delivery_token.to_string(),
-            next.canonical_message,
-            standing.to_owned(),
-        ])
+        Some(self.shared.raw(next))
+    }
+
+    /// The oldest unacknowledged delivery with at least this sequence.
+    pub fn peek(&self, from: f64) -> Option<Vec<String>> {
+        let delivery = self.shared.deliveries.borrow().peek(from as u64)?;
+        Some(self.shared.raw(delivery))
+    }
+
+    /// The number of envelopes in the outbox.
+    pub async fn unsent(&self) -> Result<JsValue, Failure> {
+        self.with_driver(|driver| driver.engine.memory_use().envelopes.into())
+            .await
     }
 
     /// Ends the subscription with this id.

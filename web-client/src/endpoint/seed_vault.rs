@@ -4,7 +4,7 @@ use js_sys::Promise;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
 
-use crate::store::{StoreFailure, StoreFault};
+use crate::store::{StoreFailure, StoreFault, host_failure};
 
 #[wasm_bindgen]
 extern "C" {
@@ -31,16 +31,7 @@ impl SeedVault {
 }
 
 async fn text(promise: Promise) -> Result<String, StoreFailure> {
-    let value = JsFuture::from(promise).await.map_err(|thrown| {
-        let name = thrown
-            .dyn_ref::<js_sys::Error>()
-            .map(|error| String::from(error.name()))
-            .unwrap_or_default();
-        StoreFailure::new(
-            StoreFault::of_exception(Some(&name)),
-            format!("the agent's key database failed: {name}"),
-        )
-    })?;
+    let value = JsFuture::from(promise).await.map_err(host_failure)?;
     value.as_string().ok_or_else(|| {
         StoreFailure::new(
             StoreFault::KeyLost,

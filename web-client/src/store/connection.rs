@@ -1,37 +1,55 @@
-//! A connection to one IndexedDB database, and transactions on it.
-//!
-//! Written by hand instead of with `indexed_db_futures`, which continues a transaction in a later microtask after every read.
-//! Here one callback reads the results, decides and writes, so nothing runs in between and a transaction cannot end early.
-//! It is also a quarter of the code size.
+//! A connection to one database, and transactions on it. The host provides the database: see `ts/host/host.ts`.
 
-use std::pin::pin;
-use std::time::Duration;
+use std::cell::RefCell;
 
 use conclave_conversation::store::Key;
 use futures_channel::{mpsc, oneshot};
-use futures_util::future::{Either, FutureExt as _, select};
-use gloo_timers::future::sleep;
 use js_sys::{Array, Promise, Reflect};
 use wasm_bindgen::prelude::*;
-use wasm_bindgen_futures::JsFuture;
-use web_sys::{Event, IdbDatabase, IdbFactory, IdbOpenDbRequest, IdbTransaction};
+use wasm_bindgen_futures::{JsFuture, spawn_local};
 
 use super::failure::{StoreFailure, StoreFault};
-use super::requests::{Change, Lookup, PendingLookup, Rows, write};
+use super::requests::{Change, Lookup, Rows, rows_from_js};
 
 #[wasm_bindgen]
 extern "C" {
-    /// `IDBDatabase`, bound again because `web-sys` offers `transaction` only without options.
-    #[wasm_bindgen(extends = IdbDatabase)]
-    type DatabaseWithOptions;
+    /// `Databases` in `ts/host/host.ts`.
+    #[derive(Clone)]
+    pub type Databases;
 
-    #[wasm_bindgen(method, catch, js_name = transaction)]
-    fn transaction_with_options(
-        this: &DatabaseWithOptions,
-        stores: &Array,
-        mode: &str,
-        options: &JsValue,
-    ) -> Result<IdbTransaction, JsValue>;
+    #[wasm_bindgen(method)]
+    fn existing(this: &Databases, name: &str) -> Promise;
+
+    #[wasm_bindgen(method)]
+    fn upgrade(this: &Databases, name: &str, version: u32, tables: Array, decide: JsValue) -> Promise;
+
+    type Database;
+
+    #[wasm_bindgen(method, getter)]
+    fn version(this: &Database) -> u32;
+
+    #[wasm_bindgen(method, getter)]
+    fn tables(this: &Database) -> Vec<String>;
+
+    #[wasm_bindgen(method, setter, js_name = onLost)]
+    fn set_on_lost(this: &Database, callback: &JsValue);
+
+    #[wasm_bindgen(method)]
+    fn transact(this: &Database, is_write: bool, tables: Array, lookups: Array, decide: JsValue) -> Promise;
+
+    #[wasm_bindgen(method)]
+    fn close(this: &Database);
+}
+
+thread_local! {
+    static DATABASES: RefCell<Option<Databases>> = const { RefCell::new(None) };
+}
+
+/// Tells the module how to open databases. Call it before any function that names a store.
+#[wasm_bindgen]
+#[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
+pub fn use_databases(databases: Databases) {
+    DATABASES.set(Some(databases));
 }
 
 /// Whether a transaction may write.
@@ -44,8 +62,8 @@ pub(super) enum Mode {
 
 /// An open database.
 pub(super) struct Connection {
-    database: IdbDatabase,
-    _on_lost: Closure<dyn FnMut(Event)>,
+    database: Database,
+    _on_lost: Closure<dyn FnMut(String)>,
 }
 
 /// A connection, and a receiver that is notified once if the browser or another page closes the database.
@@ -54,41 +72,33 @@ pub(super) type Watched = (Connection, mpsc::UnboundedReceiver<StoreFailure>);
 impl Connection {
     /// Opens an existing database. Returns `None`, and creates nothing, if there is none.
     pub(super) async fn existing(name: &str) -> Result<Option<Watched>, StoreFailure> {
-        let request = factory()?.open(name).map_err(failure)?;
-        opened(request, None).await
+        opened(databases()?.existing(name)).await
     }
 
-    /// Upgrades the database to `version`, creating it if necessary. Adds the missing object stores and applies
-    /// `changes`, atomically.
+    /// Upgrades the database to `version`, creating it if necessary. Adds the missing tables and applies `changes`,
+    /// atomically.
     pub(super) async fn upgrade(
         name: &str,
         version: u32,
         stores: Vec<&'static str>,
         changes: Vec<Change>,
     ) -> Result<Watched, StoreFailure> {
-        let request = factory()?.open_with_u32(name, version).map_err(failure)?;
-        let opened = opened(request, Some(Upgrade { stores, changes })).await?;
+        let (decide, _decision) = decider(move |_| Ok(((), changes)));
+        let opened = opened(databases()?.upgrade(name, version, names(&stores), decide)).await?;
         opened.ok_or_else(|| StoreFailure::new(StoreFault::Closed, "the database is gone again"))
     }
 
     /// The version for the next upgrade. It only counts upgrades; the layout is in the schema row.
     pub(super) fn next_version(&self) -> u32 {
-        self.database.version() as u32 + 1
+        self.database.version() + 1
     }
 
-    fn watch(database: IdbDatabase) -> Watched {
+    fn watch(database: Database) -> Watched {
         let (lost, receiver) = mpsc::unbounded();
-        let closing = database.clone();
-        let on_lost = Closure::<dyn FnMut(Event)>::new(move |event: Event| {
-            closing.close();
-            let message = match event.type_().as_str() {
-                "versionchange" => "another page upgrades or deletes the database",
-                _ => "the browser closed the database",
-            };
-            let _ = lost.unbounded_send(StoreFailure::new(StoreFault::Closed, message));
+        let on_lost = Closure::<dyn FnMut(String)>::new(move |reason: String| {
+            let _ = lost.unbounded_send(StoreFailure::new(StoreFault::Closed, reason));
         });
-        database.set_onversionchange(Some(on_lost.as_ref().unchecked_ref()));
-        database.set_onclose(Some(on_lost.as_ref().unchecked_ref()));
+        database.set_on_lost(on_lost.as_ref());
         let connection = Connection {
             database,
             _on_lost: on_lost,
@@ -96,9 +106,9 @@ impl Connection {
         (connection, receiver)
     }
 
-    /// Returns the sorted names of the existing object stores.
+    /// Returns the names of the existing tables.
     pub(super) fn store_names(&self) -> Vec<String> {
-        names(&self.database)
+        self.database.tables()
     }
 
     /// Reads, decides and writes in one transaction, and waits for it to complete.
@@ -112,60 +122,12 @@ impl Connection {
         lookups: Vec<Lookup>,
         decide: impl FnOnce(Vec<Rows>) -> Result<(T, Vec<Change>), StoreFailure> + 'static,
     ) -> Result<T, StoreFailure> {
-        let transaction = self.begin(mode, stores)?;
-        let requests: Vec<_> = lookups
-            .into_iter()
-            .map(|lookup| PendingLookup::issue(&transaction, lookup))
-            .collect::<Result<_, _>>()
-            .map_err(failure)?;
-        let last = requests.last().map(|pending| pending.last_request().clone());
-        let completion = Promise::new(&mut |resolve, reject| {
-            transaction.set_oncomplete(Some(&resolve));
-            transaction.set_onabort(Some(&reject));
-        });
-        let (decided, mut decision) = oneshot::channel();
-        let active = transaction.clone();
-        let decide_and_write = move || {
-            if decided.is_canceled() {
-                return;
-            }
-            let answers: Result<_, _> = requests.into_iter().map(PendingLookup::answer).collect();
-            let outcome = answers
-                .and_then(decide)
-                .and_then(|(value, changes)| write(&active, changes).map(|()| value));
-            if outcome.is_err() {
-                // This fails only if the transaction has already aborted.
-                let _ = active.abort();
-            }
-            let _ = decided.send(outcome);
-        };
-        // A transaction's requests finish in order, so all results are there after the last.
-        match last {
-            Some(last) => last.set_onsuccess(Some(Closure::once_into_js(decide_and_write).unchecked_ref())),
-            None => decide_and_write(),
-        }
-        let is_complete = JsFuture::from(completion).await.is_ok();
-        match decision.try_recv() {
-            Ok(Some(Ok(value))) if is_complete => Ok(value),
-            Ok(Some(Err(failure))) => Err(failure),
-            _ => Err(transaction_failure(&transaction)),
-        }
-    }
-
-    fn begin(&self, mode: Mode, stores: &[&'static str]) -> Result<IdbTransaction, StoreFailure> {
-        let names: Array = stores.iter().map(|name| JsValue::from_str(name)).collect();
-        let options = js_sys::Object::new();
-        let mode = match mode {
-            Mode::Read => "readonly",
-            Mode::WriteDurably => {
-                Reflect::set(&options, &"durability".into(), &"strict".into()).map_err(failure)?;
-                "readwrite"
-            }
-        };
-        self.database
-            .unchecked_ref::<DatabaseWithOptions>()
-            .transaction_with_options(&names, mode, &options)
-            .map_err(failure)
+        let (decide, decision) = decider(decide);
+        let lookups = lookups.iter().map(Lookup::to_js).collect();
+        let is_write = mode == Mode::WriteDurably;
+        let completion = self.database.transact(is_write, names(stores), lookups, decide);
+        JsFuture::from(completion).await.map_err(host_failure)?;
+        decision.await.map_err(unanswered)?
     }
 
     /// Runs `lookups` in one read-only transaction.
@@ -196,8 +158,7 @@ impl Connection {
 
     /// Closes the connection after its running transactions finish.
     pub(super) fn close(&self) {
-        self.database.set_onversionchange(None);
-        self.database.set_onclose(None);
+        self.database.set_on_lost(&JsValue::UNDEFINED);
         self.database.close();
     }
 }
@@ -208,117 +169,54 @@ impl Drop for Connection {
     }
 }
 
-/// The object stores to create and the changes to write in an upgrade transaction.
-struct Upgrade {
-    stores: Vec<&'static str>,
-    changes: Vec<Change>,
-}
-
-impl Upgrade {
-    fn run(self, request: &IdbOpenDbRequest) -> Result<(), StoreFailure> {
-        let database: IdbDatabase = request.result().map_err(failure)?.unchecked_into();
-        let held = names(&database);
-        for store in self
-            .stores
-            .iter()
-            .filter(|store| !held.iter().any(|name| name == *store))
-        {
-            database.create_object_store(store).map_err(failure)?;
-        }
-        match request.transaction() {
-            Some(transaction) => write(&transaction, self.changes),
-            None => Ok(()),
-        }
-    }
-}
-
-/// How long an upgrade waits for other pages to close the database. This package closes it immediately.
-const BLOCKED_WAIT: Duration = Duration::from_secs(5);
-
-/// Waits for an open request. Without an `upgrade`, a missing database is not created and the result is `None`.
-///
-/// IndexedDB cannot cancel the request. If the caller has gone, the upgrade is aborted and the connection is closed.
-async fn opened(
-    request: IdbOpenDbRequest,
-    upgrade: Option<Upgrade>,
-) -> Result<Option<Watched>, StoreFailure> {
-    let (upgraded, mut upgrade_outcome) = oneshot::channel();
-    let upgrading = request.clone();
-    let on_upgrade = Closure::once_into_js(move || {
-        let wanted = upgrade.filter(|_| !upgraded.is_canceled());
-        let outcome = wanted.map(|upgrade| upgrade.run(&upgrading));
-        if outcome != Some(Ok(()))
-            && let Some(transaction) = upgrading.transaction()
-        {
-            // This fails only if the transaction has already aborted.
-            let _ = transaction.abort();
-        }
-        let _ = upgraded.send(outcome);
+/// Turns `decide` into the host's `Decide` callback, and a receiver for its result. Dropping the receiver cancels it.
+fn decider<T: 'static>(
+    decide: impl FnOnce(Vec<Rows>) -> Result<(T, Vec<Change>), StoreFailure> + 'static,
+) -> (JsValue, oneshot::Receiver<Result<T, StoreFailure>>) {
+    let (decided, decision) = oneshot::channel();
+    let callback = Closure::once_into_js(move |answers: Array| -> Option<Array> {
+        let answers: Result<_, _> = answers.iter().map(rows_from_js).collect();
+        let (outcome, changes) = match answers.and_then(decide) {
+            Ok((value, changes)) => (Ok(value), Some(changes)),
+            Err(failure) => (Err(failure), None),
+        };
+        decided.send(outcome).ok()?;
+        Some(changes?.into_iter().map(Change::into_js).collect())
     });
-    let (done, connection) = oneshot::channel();
-    let finished = request.clone();
-    let on_done = Closure::once_into_js(move |event: Event| {
-        // Otherwise Firefox reports a failed opening as an uncaught error.
-        event.prevent_default();
-        let database = finished.result().ok().filter(|_| event.type_() == "success");
-        // If the caller has gone, the connection is dropped here, which closes it.
-        let _ = done.send(database.map(|database| Connection::watch(database.unchecked_into())));
+    (callback, decision)
+}
+
+/// Waits for a database to open. An opening cannot be cancelled, so a task closes the database if the caller has gone.
+async fn opened(opening: Promise) -> Result<Option<Watched>, StoreFailure> {
+    let (done, outcome) = oneshot::channel();
+    let opening = JsFuture::from(opening);
+    spawn_local(async move {
+        let watch = |found: JsValue| {
+            found
+                .is_object()
+                .then(|| Connection::watch(found.unchecked_into()))
+        };
+        let _ = done.send(opening.await.map(watch).map_err(host_failure));
     });
-    request.set_onupgradeneeded(Some(on_upgrade.unchecked_ref()));
-    request.set_onsuccess(Some(on_done.unchecked_ref()));
-    request.set_onerror(Some(on_done.unchecked_ref()));
-    let blocked = Promise::new(&mut |resolve, _| request.set_onblocked(Some(&resolve)));
-    let blocked_for_long = pin!(JsFuture::from(blocked).then(|_| sleep(BLOCKED_WAIT)));
-    match select(connection, blocked_for_long).await {
-        Either::Left((Ok(Some(watched)), _)) => Ok(Some(watched)),
-        Either::Left(_) => match (upgrade_outcome.try_recv().ok().flatten(), request.error()) {
-            // The database needed an upgrade and got none: it does not exist.
-            (Some(None), _) => Ok(None),
-            (Some(Some(Err(failure))), _) => Err(failure),
-            (_, Ok(Some(exception))) => Err(failure(exception.into())),
-            _ => Err(StoreFailure::new(
-                StoreFault::Persistence,
-                "the database did not open",
-            )),
-        },
-        Either::Right(_) => Err(StoreFailure::new(
-            StoreFault::UpgradeBlocked,
-            "another page keeps this store open in an older release: close it and try again",
-        )),
-    }
+    outcome.await.map_err(unanswered)?
 }
 
-/// `globalThis.indexedDB`, in a window or a worker.
-fn factory() -> Result<IdbFactory, StoreFailure> {
-    match Reflect::get(&js_sys::global(), &"indexedDB".into()) {
-        Ok(factory) if factory.is_object() => Ok(factory.unchecked_into()),
-        _ => Err(StoreFailure::new(
-            StoreFault::IndexedDbUnavailable,
-            "this browser offers no IndexedDB here",
-        )),
-    }
+fn databases() -> Result<Databases, StoreFailure> {
+    let missing = || StoreFailure::new(StoreFault::Persistence, "`use_databases` was not called");
+    DATABASES.with_borrow(Option::clone).ok_or_else(missing)
 }
 
-fn names(database: &IdbDatabase) -> Vec<String> {
-    let names = database.object_store_names();
-    (0..names.length()).filter_map(|index| names.get(index)).collect()
+fn names(tables: &[&'static str]) -> Array {
+    tables.iter().map(|name| JsValue::from_str(name)).collect()
 }
 
-fn transaction_failure(transaction: &IdbTransaction) -> StoreFailure {
-    match transaction.error() {
-        Some(exception) => failure(exception.into()),
-        None => StoreFailure::new(
-            StoreFault::Closed,
-            "the transaction was aborted: the database is closing",
-        ),
-    }
+fn unanswered(_: oneshot::Canceled) -> StoreFailure {
+    StoreFailure::new(StoreFault::Closed, "the database did not answer")
 }
 
-/// Converts a value that IndexedDB threw. A `DOMException` is an `Error` too.
-pub(super) fn failure(thrown: JsValue) -> StoreFailure {
-    let error = thrown.dyn_ref::<js_sys::Error>();
-    let name = error.map(|error| String::from(error.name()));
-    let message = error.map_or_else(|| thrown.as_string(), |error| error.to_string().as_string());
-    let message = message.unwrap_or_else(|| "IndexedDB threw a value that is not an error".to_owned());
-    StoreFailure::new(StoreFault::of_exception(name.as_deref()), message)
+/// Converts the host's `StoreError`.
+pub(crate) fn host_failure(thrown: JsValue) -> StoreFailure {
+    let text = |name: &str| Reflect::get(&thrown, &name.into()).ok()?.as_string();
+    let fault = StoreFault::of_host(&text("code").unwrap_or_default());
+    StoreFailure::new(fault, text("message").unwrap_or_default())
 }

@@ -9,8 +9,10 @@ use conclave_conversation::store::opening::{OpeningRefusal, RestoreRefusal};
 pub(crate) enum StoreFault {
     /// The browser has no IndexedDB, or refuses it to this page.
     IndexedDbUnavailable,
-    /// The browser's quota is used up.
+    /// The browser's quota or the disk is used up.
     QuotaExceeded,
+    /// The store's file or folder cannot be written.
+    Unwritable,
     /// A newer release wrote this store.
     NewerSchema,
     /// A release from before the migration baseline wrote it.
@@ -49,6 +51,7 @@ impl StoreFault {
         match self {
             StoreFault::IndexedDbUnavailable => "indexeddb-unavailable",
             StoreFault::QuotaExceeded => "quota-exceeded",
+            StoreFault::Unwritable => "store-unwritable",
             StoreFault::NewerSchema => "newer-schema",
             StoreFault::PreReset => "pre-reset",
             StoreFault::Incompatible => "incompatible",
@@ -75,16 +78,18 @@ impl StoreFault {
         )
     }
 
-    /// Maps the name of an IndexedDB exception to a fault.
-    pub(crate) fn of_exception(name: Option<&str>) -> Self {
-        match name {
-            Some("QuotaExceededError") => StoreFault::QuotaExceeded,
-            // Thrown in private windows and when storage is blocked.
-            Some("SecurityError" | "NotAllowedError") => StoreFault::IndexedDbUnavailable,
-            // The connection was closed, or the database upgraded, between two of our steps.
-            Some("InvalidStateError" | "VersionError") => StoreFault::Closed,
-            _ => StoreFault::Persistence,
-        }
+    /// The fault with this code, if a host can report it. Otherwise `Persistence`.
+    pub(crate) fn of_host(code: &str) -> Self {
+        let faults = [
+            StoreFault::IndexedDbUnavailable,
+            StoreFault::QuotaExceeded,
+            StoreFault::Unwritable,
+            StoreFault::Corrupt,
+            StoreFault::UpgradeBlocked,
+            StoreFault::Closed,
+        ];
+        let found = faults.into_iter().find(|fault| fault.code() == code);
+        found.unwrap_or(StoreFault::Persistence)
     }
 }
 
@@ -164,27 +169,5 @@ impl From<&OpenError> for StoreFailure {
             }
         };
         StoreFailure::new(fault, error.to_string())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_exhausted_quota_and_refused_storage_differ_from_other_failures() {
-        assert_eq!(
-            StoreFault::of_exception(Some("QuotaExceededError")),
-            StoreFault::QuotaExceeded
-        );
-        assert_eq!(
-            StoreFault::of_exception(Some("SecurityError")),
-            StoreFault::IndexedDbUnavailable
-        );
-        assert_eq!(
-            StoreFault::of_exception(Some("AbortError")),
-            StoreFault::Persistence
-        );
-        assert_eq!(StoreFault::of_exception(None), StoreFault::Persistence);
     }
 }

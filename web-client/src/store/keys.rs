@@ -1,4 +1,4 @@
-//! Converts keys and values for IndexedDB: a key is an array of its parts, and a value is a `Uint8Array`.
+//! Converts keys and values for JavaScript: a key is an array of its parts, and a value is a `Uint8Array`.
 //!
 //! IndexedDB sorts numbers before strings before arrays, strings by UTF-16 code unit, and a prefix before a longer
 //! array. [`Key`] sorts in the same way.
@@ -6,7 +6,6 @@
 use conclave_conversation::store::{Key, KeyPart};
 use js_sys::{Array, Uint8Array};
 use wasm_bindgen::{JsCast as _, JsValue};
-use web_sys::IdbKeyRange;
 
 use super::failure::{StoreFailure, StoreFault};
 
@@ -19,23 +18,6 @@ pub(super) fn to_js(key: &Key) -> Array {
             KeyPart::Text(text) => JsValue::from_str(text),
         })
         .collect()
-}
-
-/// The range of every key that begins with the parts of `prefix`.
-pub(super) fn range_below(prefix: &Key) -> Result<IdbKeyRange, JsValue> {
-    let lower = to_js(prefix);
-    let upper = to_js(prefix);
-    // An array sorts after every number and string, so this is an upper bound for the prefix.
-    upper.push(&Array::new());
-    IdbKeyRange::bound_with_lower_open_and_upper_open(&lower, &upper, false, true)
-}
-
-/// The range of all keys after `key`, or of all keys if it is `None`.
-pub(super) fn range_after(key: Option<&Key>) -> Result<IdbKeyRange, JsValue> {
-    let lower = key.map_or_else(Array::new, to_js);
-    // An array that begins with an array comes after every key of ours.
-    let upper = Array::of1(&Array::new());
-    IdbKeyRange::bound_with_lower_open_and_upper_open(&lower, &upper, key.is_some(), true)
 }
 
 pub(super) fn from_js(value: &JsValue) -> Result<Key, StoreFailure> {

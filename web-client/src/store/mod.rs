@@ -1,10 +1,10 @@
-//! An endpoint's store: one IndexedDB database, with an object store for each engine table and one for local values.
+//! An endpoint's store: one database of the host, with the engine's tables and one more for local values.
 //!
 //! Start at `IndexedDbStore::apply`. Each batch of transitions is one transaction with strict durability, so the engine
 //! only sends messages about data that is on disk. The rules are in the engine (`Transition::reads` and `decide`). The
-//! caller must have exclusive access until the store is closed; `ts/tabs` holds a Web Lock for that.
+//! caller must have exclusive access until the store is closed; `ts/tabs` holds a lock for that.
 //!
-//! A missing browser feature causes a typed failure. There is no in-memory fallback, because an endpoint that forgets
+//! A missing feature of the host causes a typed failure. There is no in-memory fallback, because an endpoint that forgets
 //! what it signed must not sign again.
 
 mod connection;
@@ -22,6 +22,7 @@ use conclave_conversation::store::transition::decide_batch;
 use conclave_conversation::store::{Key, Outcome, Read, ReadSet, Snapshot, Table, Transition, Write};
 use futures_channel::mpsc::UnboundedReceiver;
 
+pub(crate) use connection::host_failure;
 use connection::{Connection, Mode};
 pub(crate) use failure::{StoreFailure, StoreFault};
 use opening::{MOVED, Opened, STARTED, read_all, snapshot_of};

@@ -1,18 +1,16 @@
-//! The reads and writes inside a transaction, and the IndexedDB requests that run them.
+//! The reads and writes inside a transaction, and their form in `ts/host/host.ts`.
 
 use conclave_conversation::store::Key;
 use js_sys::{Array, Uint8Array};
-use wasm_bindgen::JsValue;
-use web_sys::{IdbRequest, IdbTransaction};
+use wasm_bindgen::{JsCast as _, JsValue};
 
-use super::connection::failure;
 use super::failure::StoreFailure;
 use super::keys;
 
 /// The maximum number of rows per page: few enough to read without a noticeable pause.
 pub(super) const PAGE_ROWS: u32 = 512;
 
-/// One read inside a transaction, by the name of an object store.
+/// One read inside a transaction, by the name of a table.
 pub(super) enum Lookup {
     /// The row at this key.
     Row(&'static str, Key),
@@ -35,61 +33,38 @@ pub(super) enum Change {
 /// The rows one lookup found.
 pub(super) type Rows = Vec<(Key, Vec<u8>)>;
 
-/// The IndexedDB requests of one lookup.
-pub(super) enum PendingLookup {
-    Row(Key, IdbRequest),
-    Range { values: IdbRequest, keys: IdbRequest },
-}
-
-impl PendingLookup {
-    pub(super) fn issue(transaction: &IdbTransaction, lookup: Lookup) -> Result<Self, JsValue> {
-        let (store, range, limit) = match lookup {
-            Lookup::Row(store, key) => {
-                let value = transaction.object_store(store)?.get(&keys::to_js(&key))?;
-                return Ok(PendingLookup::Row(key, value));
-            }
-            Lookup::Below(store, prefix) => (store, keys::range_below(&prefix)?, u32::MAX),
-            Lookup::Page(store, after) => (store, keys::range_after(after.as_ref())?, PAGE_ROWS),
+impl Lookup {
+    pub(super) fn to_js(&self) -> Array {
+        let (table, kind, key, limit) = match self {
+            Lookup::Row(table, key) => (*table, "at", Some(key), 1),
+            Lookup::Below(table, prefix) => (*table, "below", Some(prefix), u32::MAX),
+            Lookup::Page(table, None) => (*table, "below", None, PAGE_ROWS),
+            Lookup::Page(table, Some(key)) => (*table, "after", Some(key), PAGE_ROWS),
         };
-        let store = transaction.object_store(store)?;
-        Ok(PendingLookup::Range {
-            values: store.get_all_with_key_and_limit(&range, limit)?,
-            keys: store.get_all_keys_with_key_and_limit(&range, limit)?,
-        })
+        let key = key.map_or_else(Array::new, keys::to_js);
+        Array::of4(&table.into(), &kind.into(), &key, &limit.into())
     }
+}
 
-    pub(super) fn last_request(&self) -> &IdbRequest {
-        let (PendingLookup::Row(_, last) | PendingLookup::Range { keys: last, .. }) = self;
-        last
-    }
-
-    pub(super) fn answer(self) -> Result<Rows, StoreFailure> {
+impl Change {
+    pub(super) fn into_js(self) -> Array {
         match self {
-            PendingLookup::Row(key, value) => match value.result().map_err(failure)? {
-                value if value.is_undefined() => Ok(Vec::new()),
-                value => Ok(vec![(key, keys::bytes_from_js(&value)?)]),
-            },
-            PendingLookup::Range { values, keys } => Array::from(&keys.result().map_err(failure)?)
-                .iter()
-                .zip(Array::from(&values.result().map_err(failure)?).iter())
-                .map(|(key, value)| Ok((keys::from_js(&key)?, keys::bytes_from_js(&value)?)))
-                .collect(),
+            Change::Put(table, key, bytes) => Array::of3(
+                &table.into(),
+                &keys::to_js(&key),
+                &Uint8Array::from(bytes.as_slice()),
+            ),
+            Change::Delete(table, key) => Array::of2(&table.into(), &keys::to_js(&key)),
+            Change::Clear(table) => Array::of1(&table.into()),
         }
     }
 }
 
-pub(super) fn write(transaction: &IdbTransaction, changes: Vec<Change>) -> Result<(), StoreFailure> {
-    for change in changes {
-        match change {
-            Change::Put(store, key, bytes) => transaction.object_store(store).and_then(|store| {
-                store.put_with_key(&Uint8Array::from(bytes.as_slice()), &keys::to_js(&key))
-            }),
-            Change::Delete(store, key) => transaction
-                .object_store(store)
-                .and_then(|store| store.delete(&keys::to_js(&key))),
-            Change::Clear(store) => transaction.object_store(store).and_then(|store| store.clear()),
-        }
-        .map_err(failure)?;
-    }
-    Ok(())
+/// Parses the answer to one lookup.
+pub(super) fn rows_from_js(rows: JsValue) -> Result<Rows, StoreFailure> {
+    let parse = |row: JsValue| {
+        let row: Array = row.unchecked_into();
+        Ok((keys::from_js(&row.get(0))?, keys::bytes_from_js(&row.get(1))?))
+    };
+    rows.unchecked_into::<Array>().iter().map(parse).collect()
 }

@@ -1,4 +1,4 @@
-//! Runs the `store_suite` cases against IndexedDB in a page. Built only with the feature `store-suite`, never for the
+//! Runs the `store_suite` cases against a host's databases. Built only with the feature `store-suite`, never for the
 //! package.
 //!
 //! A failing case panics, which ends this instance of the module. The message goes to the page's console.

@@ -4,11 +4,9 @@
  * The running endpoint first marks its store as moved, and a marked store never opens again. Only a marked store is packed,
  * and packing changes nothing. So a file always has the agent's last signature, and a lost file can be made again.
  */
-import { deleteDatabase } from "../database.js";
-import { ConclaveError, MoveError, StoreError } from "../errors.js";
-import { hold, locked, storeLockName } from "../tabs/lock.js";
+import { MoveError, StoreError } from "../errors.js";
+import { hostOf } from "../host/select.js";
 import { openFile, sealFile } from "./move_file.js";
-import { seedVault } from "./seed_vault.js";
 import { createDatabase, type Page, readPages, readValues } from "./tables.js";
 
 /** A thief of the file can test passphrases offline, so short ones are refused. */
@@ -61,7 +59,7 @@ export function packStore(store: string, passphrase: string): Promise<Blob> {
   };
   return whileLocked(store, checkMoved, async () => {
     const agent = parseAgent((await findLocals(store)) ?? {});
-    const seed = agent && (await seedVault(store).unwrap(agent.seed));
+    const seed = agent && (await hostOf(store).vault(store).unwrap(agent.seed));
     if (seed === undefined) throw new StoreError("key-lost", "the agent's key cannot be decrypted");
     return sealFile(passphrase, async (write) => {
       await write(localPage({ agent: JSON.stringify({ ...agent, seed }) }));
@@ -87,10 +85,10 @@ export async function readMovedAgent(file: Blob | BufferSource, passphrase: stri
 /** Creates the store of an arriving agent. After a failure or a crash, the store is complete or the call can be repeated. */
 export function unpackStore(store: string, moved: MovedAgent): Promise<void> {
   return whileLocked(store, (existing) => existing && checkReplaceable(existing, moved), async () => {
-    const agent = JSON.stringify({ ...moved.agent, seed: await seedVault(store).wrap(moved.agent.seed) });
+    const agent = JSON.stringify({ ...moved.agent, seed: await hostOf(store).vault(store).wrap(moved.agent.seed) });
     const pages = moved.pages.map((page) => withoutLocal(page, "agent", "moved", "arrivals"));
-    await deleteDatabase(`${store} backup`);
-    await deleteDatabase(store);
+    await hostOf(store).remove(`${store} backup`);
+    await hostOf(store).remove(store);
     await createDatabase(store, [...pages, localPage({ agent, arrivals: String(arrivals(moved.locals) + 1) })]);
   });
 }
@@ -111,23 +109,9 @@ function checkReplaceable(existing: Locals, { locals, agent }: MovedAgent): void
 
 /** Runs `action` with the store's lock held, unless `check` throws. `check` gets `undefined` if there is no store. */
 async function whileLocked<T>(store: string, check: (existing: Locals | undefined) => void, action: () => Promise<T>): Promise<T> {
-  const deadline = new AbortController();
-  const timer = setTimeout(() => deadline.abort(locked()), LOCK_WAIT_MS);
-  let release: (() => void) | undefined;
-  try {
-    // Also check before waiting: an open endpoint keeps the lock, and `store-locked` would hide the real problem.
-    check(await findLocals(store));
-    release = await hold(storeLockName(store), deadline.signal);
-    check(await findLocals(store));
-    return await action();
-  } catch (cause) {
-    if (cause instanceof ConclaveError) throw cause;
-    const retryable = (cause as Error | null)?.name === "QuotaExceededError";
-    throw new StoreError(retryable ? "quota-exceeded" : "persistence", `the store failed: ${String(cause)}`, { cause, retryable });
-  } finally {
-    clearTimeout(timer);
-    release?.();
-  }
+  // Also check before waiting: an open endpoint keeps the lock, and `store-locked` would hide the real problem.
+  check(await findLocals(store));
+  return hostOf(store).withLock(store, () => findLocals(store).then(check).then(action), LOCK_WAIT_MS);
 }
 
 async function findLocals(store: string): Promise<Locals | undefined> {

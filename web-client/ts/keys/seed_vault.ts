@@ -1,7 +1,7 @@
 /** Encrypts the seed of an agent's key before it is stored. `docs/keys.md` explains what this protects against, and what not. */
 import { fromBase64url, toBase64url } from "../base64url.js";
-import { deleteDatabase } from "../database.js";
-import { completed, resultOf, withDatabase } from "./tables.js";
+import type { Host } from "../host/host.js";
+import { singleRow } from "../host/rows.js";
 
 /**
  * Converts a seed to the form in which one store keeps it. Both forms are base64url. A host that protects the whole store in
@@ -23,20 +23,15 @@ const NONCE_BYTES = 12;
 const KEY = "key";
 
 /** Returns a store's vault: an AES-GCM key that scripts cannot export. It has its own database, because a store has only bytes. */
-export function seedVault(store: string): SeedVault {
+export function seedVault(host: Host, store: string): SeedVault {
   const name = `${store} key`;
-  const transact = (mode: IDBTransactionMode, request: (table: IDBObjectStore) => IDBRequest<unknown>) =>
-    withDatabase(name, (created) => created.result.createObjectStore(KEY), async (database) => {
-      const transaction = database.transaction(KEY, mode, { durability: "strict" });
-      const [result] = await Promise.all([resultOf(request(transaction.objectStore(KEY))), completed(transaction)]);
-      return result;
-    });
-  const readKey = () => transact("readonly", (table) => table.get(KEY)) as Promise<CryptoKey | undefined>;
+  const row = singleRow(host, name, KEY, [KEY]);
+  const readKey = () => row.read() as Promise<CryptoKey | undefined>;
   return {
     async wrap(seed) {
       if (!(await readKey())) {
         const key = await crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, false, ["encrypt", "decrypt"]);
-        await transact("readwrite", (table) => table.put(key, KEY) as IDBRequest);
+        await row.write(key);
       }
       const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
       // Use the stored copy: a browser that cannot read the key back must fail now, before the seed depends on it.
@@ -53,6 +48,6 @@ export function seedVault(store: string): SeedVault {
         () => undefined,
       );
     },
-    destroy: () => deleteDatabase(name),
+    destroy: () => host.remove(name),
   };
 }

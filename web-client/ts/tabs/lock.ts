@@ -19,24 +19,22 @@ export function onReleased(name: string, signal: AbortSignal, callback: () => vo
   hold(name, signal).then(granted, () => undefined);
 }
 
-/** Runs an action with the store's lock held. Throws `store-locked` if another context holds it. */
-export async function withStoreLock(store: string, action: () => Promise<void>): Promise<void> {
+/** See `Host.withLock`. */
+export async function withStoreLock<T>(store: string, action: () => Promise<T>, waitMs = 0): Promise<T> {
   let isAnswered = false;
+  const deadline = new AbortController();
+  const timer = setTimeout(() => deadline.abort(locked()), waitMs);
   try {
-    await navigator.locks.request(storeLockName(store), { ifAvailable: true }, async (lock) => {
+    return await navigator.locks.request(storeLockName(store), waitMs > 0 ? { signal: deadline.signal } : { ifAvailable: true }, (lock) => {
       isAnswered = true;
+      clearTimeout(timer);
       if (lock === null) throw locked();
-      await action();
+      return action();
     });
   } catch (cause) {
     // A sandboxed frame has the API, but the browser refuses every request.
-    throw isAnswered ? cause : unavailable(cause);
+    throw isAnswered || cause instanceof StoreError ? cause : unavailable(cause);
   }
-}
-
-/** Resolves when all earlier lock releases have taken effect. */
-export function flushLocks(): Promise<unknown> {
-  return navigator.locks.query();
 }
 
 /** The name of a store's lock and channel. */
@@ -46,7 +44,7 @@ export const storeLockName = (store: string): string => `conclave/${store}`;
 export const workerLockName = (page: string): string => `${page}/worker`;
 
 /** Creates the error for a store that another context has locked. */
-export function locked(how = "another page or worker has this agent's store open"): StoreError {
+export function locked(how = "another page, worker or process has this agent's store open"): StoreError {
   return new StoreError("store-locked", how, { retryable: true });
 }
 

@@ -1,7 +1,7 @@
 /**
  * Connects this tab to the owner of a store, and runs the endpoint when this tab becomes the owner. Start at `#enter`.
  *
- * The owner is the tab that holds the store's lock. Every tab queues for the lock, so the browser picks the next owner
+ * The owner is the tab that holds the store's lock. Every tab queues for the lock, so the host picks the next owner
  * as soon as the current one closes or crashes. Tabs then resend their unanswered requests. That is safe: posts carry
  * their id, acknowledgments are idempotent, and the subscription skips repeated deliveries.
  */
@@ -10,8 +10,10 @@ import { Deferred } from "../deferred.js";
 import type { EndpointClient, Operation, Operations, ResultOf, Subscription, Watcher } from "../endpoint_client.js";
 import { type ConclaveError, ListenError, OpenError } from "../errors.js";
 import type { RoleEvent } from "../events.js";
+import type { Channel, Peers } from "../host/host.js";
+import { hostOf } from "../host/select.js";
 import type { LocalEndpoint } from "../local_endpoint.js";
-import { flushLocks, hold, locked, onReleased, storeLockName } from "./lock.js";
+import { locked } from "./lock.js";
 import { type OwnerState, parse, withVersion, type TabMessage, TABS_MAX } from "./protocol.js";
 import { Ended } from "./request_errors.js";
 import { RequestQueue } from "./request_queue.js";
@@ -59,7 +61,8 @@ export class TabClient implements EndpointClient {
   readonly closed = this.#closed.promise;
   #ended: Ended | undefined;
   readonly #options: TabOptions;
-  readonly #channel: BroadcastChannel;
+  readonly #peers: Peers;
+  readonly #channel: Channel;
   #rpc: RpcClient | undefined;
   #connected = new Deferred<RpcClient>();
   readonly #requests = new RequestQueue();
@@ -83,8 +86,8 @@ export class TabClient implements EndpointClient {
 
   private constructor(options: TabOptions) {
     this.#options = options;
-    this.#channel = new BroadcastChannel(storeLockName(options.store));
-    this.#channel.onmessage = ({ data }) => this.#onStoreMessage(parse(data));
+    this.#peers = hostOf(options.store).peers(options.store);
+    this.#channel = this.#peers.channel(undefined, (data) => this.#onStoreMessage(parse(data)));
   }
 
   /**
@@ -183,13 +186,11 @@ export class TabClient implements EndpointClient {
 
   /** Opens this tab's own channel and looks for the owner. */
   async #attach(starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
-    const { store, isShared } = this.#options;
+    const { isShared } = this.#options;
     const tab = crypto.randomUUID();
-    const name = tabLockName(store, tab);
-    // Lock before contacting the owner, which waits for this lock to detect that the tab is gone.
-    const release = await hold(name, signal);
-    const channel = new BroadcastChannel(name);
-    channel.onmessage = ({ data }) => this.#onOwnerMessage(channel, parse(data));
+    // Enter before contacting the owner, which would otherwise take this tab for gone.
+    const release = await this.#peers.enter(tab, signal);
+    const channel = this.#peers.channel(tab, (data) => this.#onOwnerMessage(channel, parse(data)));
     // A worker has its own timeout. Until it starts, the store may have no owner.
     const stopped = new Deferred();
     this.#stopOwnerTimer = stopped.resolve;
@@ -225,7 +226,7 @@ export class TabClient implements EndpointClient {
       });
       void worker.close();
     }
-    const release = await hold(storeLockName(this.#options.store), signal);
+    const release = await this.#peers.own(signal, () => this.#disconnect());
     try {
       await this.#runAsOwner(signal);
     } finally {
@@ -244,7 +245,7 @@ export class TabClient implements EndpointClient {
     const endpoint = await this.#options.run(signal);
     // The tab left while the endpoint was still opening.
     if (signal.aborted) return endpoint.close();
-    const server = new RpcServer(endpoint, epoch, flushLocks);
+    const server = new RpcServer(endpoint, epoch, () => this.#peers.flush());
     const { promise: givenUp, reject: giveUp } = new Deferred<never>();
     this.#ownership = { endpoint, server, giveUp };
     const own = server.accept((message) => rpc.receive(message));
@@ -276,7 +277,6 @@ export class TabClient implements EndpointClient {
     this.#disconnect();
     this.#connected.reject(this.#ended);
     this.#requests.end(this.#ended);
-    // Node has no `removeEventListener`. There, opening fails before any listener is added.
     for (const event of PRESENCE_EVENTS) globalThis.removeEventListener?.(event, this, true);
     this.#closed.resolve(failure);
   }
@@ -325,7 +325,7 @@ export class TabClient implements EndpointClient {
   }
 
   /** Handles a message from the owner on this tab's own channel. */
-  #onOwnerMessage(channel: BroadcastChannel, message: TabMessage | "foreign" | undefined): void {
+  #onOwnerMessage(channel: Channel, message: TabMessage | "foreign" | undefined): void {
     if (this.#epoch !== undefined || message === undefined) return;
     if (message === "foreign") return this.#end(incompatible());
     if (message.kind !== "welcome") {
@@ -352,7 +352,7 @@ export class TabClient implements EndpointClient {
     }
     const { name, registryKey } = this.#options.agent;
     if (theirs?.name === name && (registryKey ?? theirs.registryKey) === theirs.registryKey) return undefined;
-    return new OpenError("options-differ", "another tab has this store open for another name or Registry key");
+    return new OpenError("options-differ", "another tab or process has this store open for another name or Registry key");
   }
 
   /** Starts a session for a tab that sent `hello`. */
@@ -360,9 +360,13 @@ export class TabClient implements EndpointClient {
     this.#attached.get(tab)?.();
     const epoch = this.#epoch;
     if (epoch === undefined) return;
-    const { store, agent, isShared } = this.#options;
-    const name = tabLockName(store, tab);
-    const channel = new BroadcastChannel(name);
+    const { agent, isShared } = this.#options;
+    const channel = this.#peers.channel(tab, (data) => {
+      const message = parse(data);
+      if (typeof message !== "object" || !("epoch" in message) || message.epoch !== epoch) return;
+      if (message.kind === "bye") release();
+      else session.receive(message);
+    });
     if (this.#attached.size >= TABS_MAX) {
       channel.postMessage(withVersion({ kind: "welcome", epoch, agent: TOO_MANY_TABS }));
       return channel.close();
@@ -376,13 +380,7 @@ export class TabClient implements EndpointClient {
       channel.close();
     };
     this.#attached.set(tab, release);
-    channel.onmessage = ({ data }) => {
-      const message = parse(data);
-      if (typeof message !== "object" || !("epoch" in message) || message.epoch !== epoch) return;
-      if (message.kind === "bye") release();
-      else session.receive(message);
-    };
-    onReleased(name, gone.signal, release);
+    this.#peers.onLeft(tab, gone.signal, release);
     channel.postMessage(withVersion({ kind: "welcome", epoch, agent: isShared ? JSON.stringify(agent) : "" }));
   }
 }
@@ -393,11 +391,8 @@ const PRESENCE_EVENTS = ["pagehide", "freeze", "pageshow", "resume"] as const;
 /** Sent instead of the agent when the owner already serves `TABS_MAX` tabs. */
 const TOO_MANY_TABS = "too-many-tabs";
 
-/** The name of a tab's lock, and of its channel to the owner. */
-const tabLockName = (store: string, tab: string): string => `conclave-tab/${store}/${tab}`;
-
 function nothing(): void {}
 
 function incompatible(): OpenError {
-  return new OpenError("incompatible-owner", "the tab that owns this store runs another release; reload the tabs of the older one");
+  return new OpenError("incompatible-owner", "the tab or process that owns this store runs another release; reload or restart those of the older one");
 }

@@ -1,5 +1,5 @@
 /** Checks that an agent can be stored here, before a missing API shows as a `TypeError` somewhere deeper. */
-import { StoreError } from "./errors.js";
+import { StoreError } from "../errors.js";
 
 /** @throws {@link StoreError} `indexeddb-unavailable` or `locks-unavailable`. Both are final. */
 export function requireStorage(): void {
@@ -12,7 +12,7 @@ export function requireStorage(): void {
   if (!hasIndexedDb) {
     throw new StoreError(
       "indexeddb-unavailable",
-      "there is no IndexedDB here to store the agent: use `Endpoint` in a browser, not in Node or in a server-side render",
+      "there is no IndexedDB here to store the agent: use `Endpoint` in a browser, or bundle it with the `node` condition for Node, Bun or Deno",
     );
   }
   if (!globalThis.navigator?.locks) {

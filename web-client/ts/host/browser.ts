@@ -1,0 +1,61 @@
+/** The host in a page or a worker: IndexedDB, Web Locks and broadcast channels. */
+import { seedVault } from "../keys/seed_vault.js";
+import { hold, onReleased, storeLockName, withStoreLock } from "../tabs/lock.js";
+import { requireStorage } from "./environment.js";
+import type { Host } from "./host.js";
+import { open, remove } from "./indexed_db.js";
+import { singleRow, withDatabase } from "./rows.js";
+
+/** In IndexedDB, because workers have no `localStorage`. */
+const identifierAt = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
+
+const exists = (name: string) => withDatabase(open(name), async () => true);
+
+export const browser: Host = {
+  require: requireStorage,
+  existing: open,
+  upgrade: open,
+  remove,
+  withLock: withStoreLock,
+  vault: (store) => seedVault(browser, store),
+  namedStore: (storageName) => storageName,
+
+  async defaultStore(identifier, url, name) {
+    const current = `conclave ${identifier} ${name}`;
+    // Older releases named a store after the address. Ignoring such a store would silently create a second agent.
+    const older = `conclave ${url} ${name}`;
+    return !(await exists(current)) && (await exists(older)) ? older : current;
+  },
+
+  async recallIdentifier(url) {
+    const identifier = await identifierAt(url).read().catch(() => undefined);
+    return typeof identifier === "string" ? identifier : undefined;
+  },
+
+  async rememberIdentifier(url, identifier) {
+    if ((await browser.recallIdentifier(url)) !== identifier) await identifierAt(url).write(identifier).catch(() => undefined);
+  },
+
+  peers(store) {
+    // The store and each tab have a lock and a channel of the same name.
+    const nameOf = (tab?: string): string => (tab === undefined ? storeLockName(store) : `conclave-tab/${store}/${tab}`);
+    return {
+      channel(tab, onMessage) {
+        const channel = new BroadcastChannel(nameOf(tab));
+        channel.onmessage = ({ data }) => onMessage(data);
+        return channel;
+      },
+      own: (signal) => hold(nameOf(), signal),
+      enter: (tab, signal) => hold(nameOf(tab), signal),
+      onLeft: (tab, signal, callback) => onReleased(nameOf(tab), signal, callback),
+      // A query is answered after all earlier releases have taken effect.
+      flush: () => navigator.locks.query(),
+    };
+  },
+
+  async usage() {
+    const storage = navigator.storage as StorageManager | undefined;
+    const [estimate, persisted] = await Promise.all([storage?.estimate?.(), storage?.persisted?.()]);
+    return { persisted: persisted ?? null, usage: estimate?.usage ?? null, quota: estimate?.quota ?? null };
+  },
+};

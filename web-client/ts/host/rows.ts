@@ -1,0 +1,23 @@
+/** Reads and writes rows without the wasm module. */
+import type { Database, Databases, Key, Lookup, Row } from "./host.js";
+
+export async function readRows(database: Database, lookup: Lookup): Promise<readonly Row[]> {
+  let rows: readonly Row[] = [];
+  await database.transact(false, [lookup[0]], [lookup], ([found = []]) => void (rows = found));
+  return rows;
+}
+
+/** Runs `use` while a database is open. Returns `undefined` if the database does not exist. */
+export async function withDatabase<T>(opening: Promise<Database | undefined>, use: (database: Database) => Promise<T>): Promise<T | undefined> {
+  const database = await opening;
+  return database && use(database).finally(() => database.close());
+}
+
+/** One row in a database of one table. The first write creates the database. */
+export function singleRow(databases: Databases, name: string, table: string, key: Key) {
+  return {
+    read: () => withDatabase(databases.existing(name), async (database) => (await readRows(database, [table, "at", key, 1]))[0]?.[1]),
+    write: (value: unknown) =>
+      withDatabase(databases.upgrade(name, 1, [table], () => []), (database) => database.transact(true, [table], [], () => [[table, key, value]])),
+  };
+}
