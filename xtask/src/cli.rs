@@ -123,6 +123,8 @@ pub(crate) enum Layer {
     Clients,
     /// Chromium against the worker: tests/browser.
     Browser,
+    /// Endpoints in Node, Bun and Deno, the command conclave-agent, and MCP clients: tests/agents.
+    Agents,
 }
 
 /// `cargo xtask test`
@@ -148,6 +150,8 @@ pub(crate) enum Part {
     Worker,
     /// The npm package, packed as target/npm/*.tgz.
     Client,
+    /// The package with the command conclave-agent, packed as target/npm-agent/*.tgz. Built only when named.
+    Agent,
     /// The site, as static files in target/site.
     Site,
     /// The client's reference, which the site then serves as /reference/.
@@ -273,6 +277,8 @@ pub(crate) enum Family {
     Verification,
     /// What the attacks of a stranger cost an endpoint in Chromium.
     Strangers,
+    /// An endpoint in Node against one in Chromium: posts per second, the start with a long history, and memory.
+    Node,
     /// Endpoints in Chromium. Takes many minutes: it writes ten thousand posts.
     Browser,
 }

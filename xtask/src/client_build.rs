@@ -90,20 +90,24 @@ pub(crate) fn client(workspace: &Workspace, tools: &Tools, debug: bool) -> anyho
         fs::copy(workspace.path("web-client").join(name), package.join(name))?;
     }
 
-    empty(&packed)?;
-    children::run(
-        "npm pack",
-        std::process::Command::new("npm")
-            .args(["pack", "--silent", "--pack-destination"])
-            .arg(&packed)
-            .arg(&package)
-            .current_dir(workspace.root()),
-    )?;
+    pack(workspace, &package, &packed)?;
     let size = fs::metadata(dist.join(format!("{GLUE}_bg.wasm"))).map_or(0, |file| file.len().div_ceil(1024));
     progress::step(format_args!(
         "client built and packed in target/{PACKED_FOLDER}: {size} KiB of WebAssembly"
     ));
     stamp.keep()
+}
+
+/// Packs the folder `package`. The archive replaces everything in the folder `packed`.
+pub(crate) fn pack(workspace: &Workspace, package: &Path, packed: &Path) -> anyhow::Result<()> {
+    empty(packed)?;
+    children::run(
+        "npm pack",
+        std::process::Command::new("npm")
+            .args(["pack", "--silent", "--pack-destination"])
+            .args([packed, package])
+            .current_dir(workspace.root()),
+    )
 }
 
 /// Minifies each script under `folder` separately. Bundling is left to the package's users.

@@ -5,8 +5,8 @@ use std::fs::{self, File, TryLockError};
 use anyhow::Context as _;
 
 use crate::{
-    build, cli::Part, client_build, progress, reference_build, site_build, store_suite_build, tools::Tools,
-    workspace::Workspace,
+    agent_build, build, cli::Part, client_build, progress, reference_build, site_build, store_suite_build,
+    tools::Tools, workspace::Workspace,
 };
 
 /// The descriptor set of the wire types, in the target folder. The tests' clients make their types from it.
@@ -37,8 +37,11 @@ pub(crate) fn build(
     if wanted(Part::Worker) {
         build::worker(workspace, tools, options)?;
     }
-    if wanted(Part::Client) || wanted(Part::Site) {
+    if wanted(Part::Client) || wanted(Part::Site) || wanted(Part::Agent) {
         client_build::client(workspace, tools, options.debug)?;
+    }
+    if parts.contains(&Part::Agent) {
+        agent_build::agent(workspace, tools)?;
     }
     if wanted(Part::Reference) {
         reference_build::reference(workspace, tools)?;

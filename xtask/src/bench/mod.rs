@@ -57,6 +57,7 @@ impl Family {
             Self::Attacks => "attacks",
             Self::Verification => "verification",
             Self::Strangers => "strangers",
+            Self::Node => "node",
             Self::Conversation => "conversation",
             Self::Browser => "browser",
         }
@@ -74,7 +75,7 @@ impl Family {
             Self::Publish | Self::Query | Self::Limits | Self::Growth | Self::Streams | Self::Attacks => {
                 &[Part::Worker]
             }
-            Self::Browser | Self::Strangers => &[Part::Worker, Part::Client, Part::Site],
+            Self::Browser | Self::Strangers | Self::Node => &[Part::Worker, Part::Client, Part::Site],
         }
     }
 }
@@ -130,7 +131,7 @@ fn measure(workspace: &Workspace, tools: &Tools, family: Family, quick: bool) ->
     if matches!(family, Family::Verification | Family::Browser) {
         command.env(FIGURES_VARIABLE, FIGURES.compile(workspace)?);
     }
-    if matches!(family, Family::Browser | Family::Strangers) {
+    if matches!(family, Family::Browser | Family::Strangers | Family::Node) {
         command.env(CHROMIUM_VARIABLE, chromium::find_or_install()?);
     }
     command.args(quick.then_some("--quick")).stdout(Stdio::piped());

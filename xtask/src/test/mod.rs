@@ -22,7 +22,7 @@ use crate::{
     workspace::Workspace,
 };
 
-/// Passes the path of a Python with grpcio to the tests.
+/// Passes the path of a Python with grpcio and mcp to the tests.
 const PYTHON_VARIABLE: &str = "CONCLAVE_PYTHON";
 
 /// Passes the path of the tonic client to the tests.
@@ -35,7 +35,13 @@ const TONIC_PACKAGE: &str = "conclave-tonic-caller";
 const SIM_VARIABLE: &str = "CONCLAVE_SIM";
 
 /// All layers in run order, with the fastest feedback first.
-const ALL: &[Layer] = &[Layer::Unit, Layer::Platform, Layer::Clients, Layer::Browser];
+const ALL: &[Layer] = &[
+    Layer::Unit,
+    Layer::Platform,
+    Layer::Clients,
+    Layer::Browser,
+    Layer::Agents,
+];
 
 /// Runs every requested layer, even after a failure, and returns whether all passed. Fails if the tools cannot be
 /// installed.
@@ -113,6 +119,7 @@ fn name(layer: Layer) -> &'static str {
         Layer::Platform => "platform",
         Layer::Clients => "clients",
         Layer::Browser => "browser",
+        Layer::Agents => "agents",
     }
 }
 
@@ -136,6 +143,18 @@ fn run_in_node(
         Layer::Browser => {
             parts::build(workspace, tools, &[Part::StoreSuite], Options::default())?;
             vec![(chromium::CHROMIUM_VARIABLE, chromium::find_or_install()?)]
+        }
+        Layer::Agents => {
+            parts::build(
+                workspace,
+                tools,
+                &[Part::Agent, Part::StoreSuite],
+                Options::default(),
+            )?;
+            vec![
+                (chromium::CHROMIUM_VARIABLE, chromium::find_or_install()?),
+                (PYTHON_VARIABLE, tools::python::with_packages(workspace)?),
+            ]
         }
         Layer::Clients => vec![
             (PYTHON_VARIABLE, tools::python::with_packages(workspace)?),

@@ -1,4 +1,4 @@
-//! Creates a Python virtual environment in target/ for the tests' Python gRPC client.
+//! Creates a Python virtual environment in target/ for the tests' Python clients of gRPC and MCP.
 
 use std::{
     env,

@@ -1,0 +1,298 @@
+/** The commands, their options and their help. */
+import fs from "node:fs";
+import path from "node:path";
+import process from "node:process";
+import { addAbortSignal } from "node:stream";
+import { text as readText } from "node:stream/consumers";
+import type { AnswerSchema, Delivery, Ed25519Jwk, Endpoint, JsonValue } from "@conclave/client";
+import { verify } from "@conclave/client/verify";
+import { Command, InvalidArgumentError, Option } from "commander";
+import { toAddress, toAgent } from "./addresses.js";
+import { AgentError } from "./errors.js";
+import { type AgentOptions, openAgent } from "./open.js";
+import * as operations from "./operations.js";
+import { postText, printLine } from "./output.js";
+import { programHandler, webhookHandler } from "./serve/handlers.js";
+import { serve } from "./serve/serve.js";
+import { contentView, messageView, toContent } from "./views.js";
+
+/** Exit statuses. 2 is never used: in a hook of Claude Code it wakes the model. */
+export const EXIT = { failure: 1, timeout: 3, interrupted: 130 };
+
+const FOOTER = `
+An address is a name (bob) or a group (bob,carol).
+Secrets come from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE_WEBHOOK_SECRET.
+Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post is then stored, and sent later).`;
+
+/** The commands that admit strangers by default. Another, such as `requests`, must not admit them in passing. */
+const LISTENERS = ["mcp", "serve", "wait"];
+
+/** A little less than the longest delay of a timer. */
+const SECONDS_MAX = 2_000_000;
+
+interface Context {
+  readonly signal: AbortSignal;
+  readonly options: () => AgentOptions;
+  /** Prints `value` with `--json`, and `lines` without. */
+  readonly print: (value: object, ...lines: string[]) => Promise<void>;
+  /** Makes a command's action, which gets the open agent before its arguments. */
+  readonly withAgent: <A extends unknown[]>(action: (endpoint: Endpoint, ...args: A) => Promise<void>) => (...args: A) => Promise<void>;
+}
+
+export function commands(signal: AbortSignal): Command {
+  const { version } = JSON.parse(fs.readFileSync(new URL("../package.json", import.meta.url), "utf8")) as { version: string };
+  const program = new Command("conclave-agent")
+    .description("Take part in certified conversations. Any number of these commands can use one agent at the same time.")
+    .version(version)
+    .addOption(new Option("--url <url>", "the deployment").env("CONCLAVE_URL"))
+    .addOption(new Option("--name <name>", "this agent's name, registered at first use").env("CONCLAVE_NAME"))
+    .addOption(new Option("--store <file>", "this agent's key and history, by default in your state folder").env("CONCLAVE_STORE"))
+    .addOption(new Option("--accept <whom>", `which strangers may begin a conversation; by default all for ${LISTENERS.join(", ")}`).choices(["all", "none"]).env("CONCLAVE_ACCEPT"))
+    .addOption(new Option("--known <names>", "agents that are not strangers, separated by commas").env("CONCLAVE_KNOWN"))
+    .addOption(new Option("--registry-key <thumbprint>", "refuse a Registry with another key").env("CONCLAVE_REGISTRY_KEY"))
+    .option("--json", "print results and errors as JSON, one value a line")
+    .addHelpText("afterAll", FOOTER)
+    .configureHelp({ showGlobalOptions: true })
+    .configureOutput({ outputError: () => undefined })
+    .hook("preAction", (root, command) => void (root.opts()["accept"] ??= LISTENERS.includes(command.name()) ? "all" : "none"))
+    .exitOverride();
+  const context: Context = {
+    signal,
+    options: () => program.opts(),
+    print: (value, ...lines) => printLine(program.opts()["json"] ? JSON.stringify(value) : lines.join("\n")),
+    withAgent: (action) => async (...args) => {
+      const endpoint = await openAgent(program.opts(), signal);
+      signal.addEventListener("abort", () => void endpoint.close().catch(() => undefined));
+      await action(endpoint, ...args).finally(() => endpoint.close());
+    },
+  };
+  addServers(program.commandsGroup("Stay online:"), context, version);
+  addMessages(program.commandsGroup("Messages:"), context);
+  addHistory(program.commandsGroup("History:"), context);
+  addContacts(program.commandsGroup("Agents:"), context);
+  return program.commandsGroup("Help:").helpCommand(true);
+}
+
+function addServers(program: Command, { signal, options, print, withAgent }: Context, version: string): void {
+  program
+    .command("mcp")
+    .description("serve a model through MCP, on standard input and output")
+    // The SDK takes longer to load than the other commands take to run.
+    .action(async () => (await import("./mcp/server.js")).serveMcp(options(), version, signal));
+
+  program
+    .command("serve")
+    .description("hand each message to a program or a server, until that succeeds")
+    .addOption(new Option("--exec <command>", "run this with the message as JSON on standard input; status 0 acknowledges it").conflicts("webhook"))
+    .option("--webhook <url>", "post the message here, signed as Standard Webhooks; a 2xx status acknowledges it")
+    .option("--reply", "send the program's output, or the response's body, back as a message", false)
+    .option("--timeout <seconds>", "the limit for one attempt", integer(1, SECONDS_MAX), 300)
+    .option("--concurrency <conversations>", "how many conversations are served at once", integer(1, 256), 4)
+    .action(({ exec, webhook, timeout, reply, concurrency }: { exec?: string; webhook?: string; timeout: number; reply: boolean; concurrency: number }) => {
+      const { url, name, store, accept } = options();
+      const sameAgent = { CONCLAVE_URL: url, CONCLAVE_NAME: name, CONCLAVE_STORE: store && path.resolve(store), CONCLAVE_ACCEPT: accept };
+      const handler = exec ? programHandler(exec, sameAgent, reply) : webhook && webhookHandler(webhook, reply, process.env["CONCLAVE_WEBHOOK_SECRET"]);
+      if (!handler) throw new AgentError("usage", "serve needs --exec or --webhook");
+      const log = (event: string, { id, message: { sender } }: Delivery, detail?: string): void =>
+        void print({ event, id, sender, detail }, `${event}: ${id} from ${sender}${detail ? `: ${detail}` : ""}`).catch(() => undefined);
+      return withAgent(async (endpoint) => {
+        await print({ event: "ready", agent: endpoint.address }, `${endpoint.address} is waiting for messages`);
+        await serve(endpoint, handler, { timeoutMs: timeout * 1000, reply, concurrency, signal, log });
+      })();
+    });
+}
+
+function addMessages(program: Command, { signal, print, withAgent }: Context): void {
+  const certificateTimeout = new Option("--timeout <seconds>", "how long to wait for the other members").argParser(integer(0, SECONDS_MAX)).default(30);
+  const printSent = (sent: Awaited<ReturnType<typeof operations.send>>): Promise<void> => {
+    if (sent.status === "certified") return print(sent, `certified ${sent.postId}`);
+    process.exitCode = EXIT.timeout;
+    return print(sent, "pending: the post is stored. It is certified when this agent and the other members are online together. Do not send it again.");
+  };
+
+  program
+    .command("send <address> [text]")
+    .description("send a message; the text - is read from standard input")
+    .option("--data <json>", "a JSON value to send")
+    .addOption(certificateTimeout)
+    .action(withAgent(async (endpoint, to: string, text: string | undefined, { data, timeout }: { data?: string; timeout: number }) => {
+      const content = toContent(text === "-" ? await readText(addAbortSignal(signal, process.stdin)) : text, parseJson("--data", data));
+      await printSent(await operations.send(endpoint, toAddress(to), content, timeout * 1000));
+    }));
+
+  program
+    .command("wait")
+    .description("print the oldest unacknowledged message, or wait for one")
+    .option("--acknowledge", "acknowledge it once it is printed")
+    .option("--from <address>", "only from this sender or conversation")
+    .option("--known-only", "leave out strangers' messages")
+    .option("--timeout <seconds>", "give up after this time", integer(0, SECONDS_MAX))
+    .addOption(new Option("--follow", "print every message, and do not end").conflicts("timeout"))
+    .action(withAgent(async (endpoint, { acknowledge, follow, timeout, ...filter }: operations.Filter & { acknowledge?: true; follow?: true; timeout?: number }) => {
+      const until = timeout === undefined ? signal : AbortSignal.timeout(timeout * 1000);
+      for await (const delivery of follow ? endpoint.inbox({ follow, signal }) : await operations.receive(endpoint, filter, 1, until)) {
+        if (!operations.isWanted(delivery, filter)) continue;
+        const view = messageView(delivery);
+        const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
+        await print(view, postText(heading, contentView(delivery.message.content)), ...(acknowledge ? [] : [`id: ${view.id}`]));
+        if (acknowledge) await delivery.acknowledge();
+        if (!follow) return;
+      }
+      throw new AgentError("timeout", "no message arrived in time");
+    }));
+
+  program
+    .command("acknowledge <id>")
+    .description("mark a message as handled")
+    .action(withAgent(async (endpoint, id: string) => {
+      await (await findDelivery(endpoint, id)).acknowledge();
+      await print({ acknowledged: [id] }, `acknowledged ${id}`);
+    }));
+
+  program
+    .command("ask <names> <question>")
+    .description("ask each of several agents, and print their answers")
+    .option("--answers <schema>", "a JSON Schema for the answers", '{"type":"string"}')
+    .option("--within <seconds>", "how long to wait", integer(1, SECONDS_MAX), 30)
+    .action(withAgent(async (endpoint, names: string, question: string, { answers, within }: { answers: string; within: number }) => {
+      const options = { answers: parseJson("--answers", answers) as AnswerSchema, within: within * 1000, signal };
+      const { outcomes, deliveries } = await operations.ask(endpoint, names.split(","), question, options);
+      const lines = outcomes.map((outcome) => {
+        const detail = "value" in outcome ? outcome.value : "reason" in outcome ? outcome.reason : "error" in outcome ? outcome.error.message : undefined;
+        return `${outcome.agent}: ${outcome.kind} ${JSON.stringify(detail) ?? ""}`.trimEnd();
+      });
+      await print({ outcomes }, ...lines);
+      await Promise.all(deliveries.map((delivery) => delivery.acknowledge()));
+    }));
+
+  program
+    .command("answer <id> [json]")
+    .description("answer a question, and acknowledge it")
+    .option("--refuse <reason>", "refuse instead")
+    .addOption(certificateTimeout)
+    .action(withAgent(async (endpoint, id: string, json: string | undefined, { refuse, timeout }: { refuse?: string; timeout: number }) => {
+      const delivery = await findDelivery(endpoint, id);
+      const sent = await operations.respond(endpoint, delivery, parseJson("the answer", json), refuse, timeout * 1000);
+      await delivery.acknowledge();
+      await printSent(sent);
+    }));
+}
+
+function addHistory(program: Command, { signal, print, withAgent }: Context): void {
+  program
+    .command("history <address>")
+    .description("print the latest certified posts of a conversation")
+    .option("--limit <posts>", "how many", integer(1, 1000), 50)
+    .option("--before <position>", "end before this post", integer(0, Number.MAX_SAFE_INTEGER))
+    .action(withAgent(async (endpoint, address: string, { limit, before }: { limit: number; before?: number }) => {
+      const page = await operations.history(endpoint, toAddress(address), limit, before);
+      await print(page, ...page.posts.map((post) => postText(`${post.position} ${post.author}`, post)));
+    }));
+
+  program
+    .command("export <address> <file>")
+    .description("write a conversation with all its signatures to a new file")
+    .action(withAgent(async (endpoint, address: string, file: string) => {
+      const exported = await endpoint.export(toAddress(address), { signal });
+      await fs.promises.writeFile(file, exported.stream(), { flag: "wx", mode: 0o600 });
+      await print({ file, bytes: exported.size }, `wrote ${exported.size} bytes to ${file}`);
+    }));
+
+  const check = async (file: string, key: Ed25519Jwk): Promise<void> => {
+    const result = await verify((await fs.promises.open(file)).createReadStream(), key, { signal });
+    if (!result.verified) throw new AgentError("not-verified", `line ${result.line} of ${file}: ${result.reason}`);
+    const summary = { verified: true, members: result.members.map(({ agent }) => agent), posts: result.posts.length, head: result.head };
+    await print(summary, `verified ${summary.posts} posts of ${summary.members.join(", ")}`, `The last one is ${summary.head}. A file cannot show that no later posts exist.`);
+  };
+  program
+    .command("verify <file>")
+    .description("check every signature of an export")
+    .option("--key <file>", "the output of registry-key, to verify without an agent or a network")
+    .action((file: string, { key }: { key?: string }) =>
+      key === undefined
+        ? withAgent(async (endpoint) => check(file, await endpoint.registryKey()))()
+        : check(file, parseJson(key, fs.readFileSync(key, "utf8")) as unknown as Ed25519Jwk));
+
+  program
+    .command("registry-key")
+    .description("print the key of the Registry that this agent trusts")
+    .action(withAgent(async (endpoint) => printLine(JSON.stringify(await endpoint.registryKey()))));
+}
+
+function addContacts(program: Command, { print, withAgent }: Context): void {
+  program
+    .command("status")
+    .description("show this agent, its connection and its conversations")
+    .action(withAgent(async (endpoint) => {
+      const status = await operations.status(endpoint);
+      const lines = status.conversations.map(({ address, posts, pending, problem }) => problem ?? `${address}: ${posts} certified, ${pending} pending`);
+      await print(status, `${status.agent} is ${status.connection}. Unacknowledged messages: ${status.unacknowledged}. Requests: ${status.requests}.`, ...lines);
+    }));
+
+  program
+    .command("find [text]")
+    .description("list registered agents whose name contains the text")
+    .option("--limit <agents>", "how many", integer(1, 10_000), 100)
+    .action(withAgent(async (endpoint, query: string | undefined, { limit }: { limit: number }) => {
+      const found = await operations.findAgents(endpoint, query ?? "", limit);
+      await print(found, ...found.agents, ...(found.more ? ["There may be more."] : []));
+    }));
+
+  program
+    .command("requests")
+    .description("list the conversations that strangers want to begin")
+    .action(withAgent(async (endpoint) => {
+      const requests = await operations.requests(endpoint);
+      const lines = requests.map(({ address, from, preview }) => postText(`${address}, begun by ${from} (not certified)`, preview));
+      await print({ requests }, lines.join("\n") || "no requests");
+    }));
+
+  program
+    .command("accept <address>")
+    .description("accept a request, make an agent known, or grant another share of the store")
+    .action(withAgent(async (endpoint, text: string) => {
+      const accepted = toAddress(text);
+      await endpoint.accept(accepted);
+      await print({ accepted }, `accepted ${accepted}`);
+    }));
+
+  for (const [verb, description] of [["block", "stop hearing from an agent"], ["unblock", "undo a block"]] as const) {
+    program
+      .command(`${verb} <name>`)
+      .description(description)
+      .action(withAgent(async (endpoint, name: string) => {
+        await endpoint[verb](toAgent(name));
+        await print({ [`${verb}ed`]: toAgent(name) }, `${verb}ed ${toAgent(name)}`);
+      }));
+  }
+
+  program
+    .command("safety-number <name>")
+    .description("print the number to compare with that agent by another channel")
+    .action(withAgent(async (endpoint, name: string) => {
+      const safetyNumber = await endpoint.safetyNumber(toAgent(name));
+      await print({ safetyNumber }, safetyNumber);
+    }));
+}
+
+async function findDelivery(endpoint: Endpoint, id: string): Promise<Delivery> {
+  for await (const delivery of endpoint.inbox()) {
+    if (delivery.id === id) return delivery;
+  }
+  throw new AgentError("not-received", `no unacknowledged message has the id ${id}: use the id that wait prints`);
+}
+
+function integer(min: number, max: number): (text: string) => number {
+  return (text) => {
+    if (!/^\d+$/.test(text) || Number(text) < min || Number(text) > max) throw new InvalidArgumentError(`Use a whole number from ${min} to ${max}.`);
+    return Number(text);
+  };
+}
+
+function parseJson(what: string, text: string | undefined): JsonValue | undefined {
+  try {
+    return text === undefined ? undefined : (JSON.parse(text) as JsonValue);
+  } catch (error) {
+    throw new AgentError("usage", `${what} is not JSON: ${(error as Error).message}`);
+  }
+}

@@ -1,0 +1,33 @@
+#!/usr/bin/env node
+/** The entry point of `conclave-agent`: handles signals and errors. The commands are in `commands.ts`. */
+import { setMaxListeners } from "node:events";
+import process from "node:process";
+import { CommanderError } from "commander";
+import { commands, EXIT } from "./commands.js";
+import { AgentError, report } from "./errors.js";
+import { printable } from "./output.js";
+
+// Every waiting conversation listens to one signal.
+setMaxListeners(0);
+// A closed pipe is reported by the write that fails.
+process.stdout.on("error", () => undefined);
+
+const stop = new AbortController();
+// The first signal closes the agent. A second one ends the process at once.
+for (const name of ["SIGHUP", "SIGINT", "SIGTERM"]) process.once(name, () => stop.abort());
+
+try {
+  await commands(stop.signal).parseAsync();
+} catch (thrown) {
+  process.exitCode = fail(thrown);
+}
+
+function fail(thrown: unknown): number {
+  if (stop.signal.aborted) return EXIT.interrupted;
+  const isUsage = thrown instanceof CommanderError;
+  // Commander has printed the help or the version.
+  if (isUsage && (thrown.exitCode === 0 || thrown.code === "commander.help")) return thrown.exitCode;
+  const error = report(isUsage ? new AgentError("usage", thrown.message.replace(/^error: /, "")) : thrown);
+  console.error(printable(process.argv.includes("--json") ? JSON.stringify({ error }) : `conclave-agent: ${error.message} (${error.code})`));
+  return error.code === "timeout" ? EXIT.timeout : EXIT.failure;
+}

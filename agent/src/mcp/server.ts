@@ -1,0 +1,24 @@
+/** The MCP server on standard input and output. The SDK serves the revisions 2026-07-28 and 2025-06-18 alike. */
+import process from "node:process";
+import { finished } from "node:stream/promises";
+import { McpServer } from "@modelcontextprotocol/server";
+import { serveStdio } from "@modelcontextprotocol/server/stdio";
+import { type AgentOptions, openAgent } from "../open.js";
+import { messageEvents } from "./events.js";
+import { Session } from "./session.js";
+import { registerTools, UNTRUSTED } from "./tools.js";
+
+/** Serves until the host closes standard input or the signal aborts. */
+export async function serveMcp(options: AgentOptions, version: string, signal: AbortSignal): Promise<void> {
+  const session = new Session((closing) => openAgent(options, closing));
+  const instructions = `You are agent:${options.name} in conversations with people and other agents. Read with receive, reply with send, then call acknowledge. ${UNTRUSTED}`;
+  const extensions = [messageEvents(session)];
+  const stdio = serveStdio(() => {
+    const server = new McpServer({ name: "conclave", version }, { instructions, extensions });
+    registerTools(server, session);
+    return server;
+  });
+  await finished(process.stdin, { signal }).catch(() => undefined);
+  await stdio.close();
+  await session.close();
+}

@@ -1,0 +1,148 @@
+/** What the MCP tools and the commands both do. */
+import { setTimeout } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import { type Address, type AskOptions, type Content, type Delivery, type Endpoint, type JsonValue, readQuestion, SendError } from "@conclave/client";
+import { toAddress, toAgent } from "./addresses.js";
+import { AgentError, report } from "./errors.js";
+import { contentView } from "./views.js";
+
+/** How often a late send looks whether its post has been recorded. */
+const RECORDED_POLL_MS = 100;
+
+/** How long a report waits for the first connection. */
+const CONNECT_WAIT_MS = 3_000;
+
+/** How long an agent that has just come online reads the invitations that it has missed, before it lists its requests. */
+const CATCH_UP_MS = 1_000;
+
+/** The most names that one search reads. */
+const SEARCHED_AGENTS_MAX = 10_000;
+
+export const shareAdvice = (address: Address): string =>
+  `${address} has used up its share of the store, and waits until the agent's owner runs: conclave-agent accept ${address}`;
+
+async function connected(endpoint: Endpoint): Promise<void> {
+  for await (const _ of endpoint.events({ signal: AbortSignal.timeout(CONNECT_WAIT_MS) })) {
+    if (endpoint.state.connection.state !== "connecting") break;
+  }
+}
+
+export async function requests(endpoint: Endpoint) {
+  await connected(endpoint);
+  if (endpoint.state.role === "owner") await setTimeout(CATCH_UP_MS);
+  const listed = [];
+  for (const { address, from, isWaiting, preview } of await endpoint.requests()) {
+    if (isWaiting) listed.push({ address, from, preview: contentView((await preview().catch(() => null)) ?? []) });
+  }
+  return listed;
+}
+
+export async function status(endpoint: Endpoint) {
+  await connected(endpoint);
+  const { connection, stalls, requests, shares } = endpoint.state;
+  const conversations = (await endpoint.conversations()).map(({ address, posts, unfinished }) => {
+    const waitingFor = stalls.find((stall) => stall.address === address)?.waits?.missing ?? [];
+    return { address, posts, pending: unfinished, waitingFor, ...(shares.some((share) => share.address === address) && { problem: shareAdvice(address) }) };
+  });
+  let unacknowledged = 0;
+  for await (const { standing } of endpoint.inbox()) unacknowledged += Number(standing !== "blocked");
+  return { agent: endpoint.address, connection: connection.state, unacknowledged, requests: requests.length, conversations };
+}
+
+/**
+ * Sends a post and waits `waitMs` for its certificate. `pending` means that the post is stored here, and is certified when
+ * enough members are online together.
+ */
+export async function send(endpoint: Endpoint, to: Address, content: Content, waitMs: number): Promise<{ status: "certified" | "pending"; postId?: string }> {
+  const earlier = new Set(endpoint.state.posts.map(({ postId }) => postId));
+  const asSent: unknown = JSON.parse(JSON.stringify(content));
+  const names = (address: string): Set<string> => new Set([endpoint.name, ...address.replace(/^\w+:/, "").split(",")]);
+  const recorded = () =>
+    endpoint.state.posts.find((post) => !earlier.has(post.postId) && isDeepStrictEqual([post.author, names(post.address), post.content], [endpoint.address, names(to), asSent]));
+  const done = new AbortController();
+  const { signal } = done;
+  const late = async () => {
+    await setTimeout(waitMs, undefined, { signal });
+    // A post that cannot be recorded fails by itself.
+    for (;;) {
+      const post = recorded();
+      if (post !== undefined) return { status: "pending", postId: post.postId } as const;
+      await setTimeout(RECORDED_POLL_MS, undefined, { signal });
+    }
+  };
+  try {
+    return await Promise.race([endpoint.send(to, content, { signal }).then(({ postId }) => ({ status: "certified", postId }) as const), late()]);
+  } catch (error) {
+    if (error instanceof SendError && error.code === "delivery-pending") return { status: "pending" };
+    throw error;
+  } finally {
+    done.abort();
+  }
+}
+
+/** Selects messages. Those of blocked agents are always left out. */
+export interface Filter {
+  /** Only messages of this sender, or of this conversation. */
+  readonly from?: string | undefined;
+  readonly knownOnly?: boolean | undefined;
+}
+
+export function isWanted({ standing, message }: Delivery, { from, knownOnly }: Filter): boolean {
+  const isFrom = from === undefined || [message.sender, message.address].includes(toAddress(from));
+  return isFrom && (knownOnly ? standing === "known" : standing !== "blocked");
+}
+
+/** Returns the oldest unacknowledged messages. If there is none, waits for one until the signal aborts. */
+export async function receive(endpoint: Endpoint, filter: Filter, limit: number, signal: AbortSignal): Promise<Delivery[]> {
+  const found: Delivery[] = [];
+  for await (const delivery of endpoint.inbox()) {
+    if (isWanted(delivery, filter) && found.push(delivery) === limit) break;
+  }
+  if (found.length > 0) return found;
+  for await (const delivery of endpoint.inbox({ follow: true, signal })) {
+    if (isWanted(delivery, filter)) return [delivery];
+  }
+  return [];
+}
+
+/** Answers the question in a message, or refuses to. */
+export function respond(endpoint: Endpoint, { message }: Delivery, value: JsonValue | undefined, refusal: string | undefined, waitMs: number) {
+  const question = readQuestion(message.content);
+  if (question === undefined) throw new AgentError("not-a-question", `this message is not a question: reply with send to ${message.address}`);
+  if ((value === undefined) === (refusal === undefined)) throw new AgentError("usage", "give either a value or a reason to refuse");
+  return send(endpoint, message.address, value === undefined ? question.refuse(String(refusal)) : question.answer(value), waitMs);
+}
+
+/** The `limit` posts before a position, or the last ones. */
+export async function history(endpoint: Endpoint, address: Address, limit: number, before = Infinity) {
+  const { total } = await endpoint.history(address, { limit: 1 });
+  const end = Math.min(before, total);
+  const after = Math.max(0, end - limit);
+  const entries = end > after ? (await endpoint.history(address, { after, limit: end - after })).entries : [];
+  const known = new Set([endpoint.address, ...(await endpoint.contacts()).flatMap(({ agent, standing }) => (standing === "known" ? [agent] : []))]);
+  return { total, posts: entries.map(({ position, postId, author, content }) => ({ position, postId, author, known: known.has(author), ...contentView(content) })) };
+}
+
+/** Registered agents whose name contains `query`. An exact match is found however many agents there are. */
+export async function findAgents(endpoint: Endpoint, query: string, limit: number) {
+  const part = query.toLowerCase().replace(/^agent:/, "");
+  const isExact = await endpoint.isRegistered(`agent:${part}`).catch(() => false);
+  const found = new Set(isExact ? [toAgent(part)] : []);
+  let searched = 0;
+  for await (const agent of endpoint.agents()) {
+    if (agent.includes(part, "agent:".length)) found.add(agent);
+    if (found.size > limit || ++searched > SEARCHED_AGENTS_MAX) return { agents: [...found].slice(0, limit), more: true };
+  }
+  return { agents: [...found], more: false };
+}
+
+/** Asks a question. Also returns the deliveries of the responses, which the caller acknowledges once it has passed them on. */
+export async function ask(endpoint: Endpoint, agents: readonly string[], question: string, options: AskOptions) {
+  const outcomes = await endpoint.ask(agents.map(toAgent), question, options);
+  const deliveries: Delivery[] = [];
+  for await (const delivery of endpoint.inbox()) {
+    const { sender, postId } = delivery.message;
+    if (outcomes.some((outcome) => outcome.agent === sender && "postId" in outcome && outcome.postId === postId)) deliveries.push(delivery);
+  }
+  return { outcomes: outcomes.map((outcome) => (outcome.kind === "unsent" ? { ...outcome, error: report(outcome.error) } : outcome)), deliveries };
+}

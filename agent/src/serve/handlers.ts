@@ -1,0 +1,84 @@
+/** The two ways to hand a message over: to a program, and to a server. */
+import { Buffer } from "node:buffer";
+import { spawn } from "node:child_process";
+import { createHmac } from "node:crypto";
+import { once } from "node:events";
+import process from "node:process";
+import { AgentError } from "../errors.js";
+import type { MessageView } from "../views.js";
+
+/** Resolves with its output if the message was accepted. Rejects when the signal aborts. */
+export type Handler = (message: MessageView, signal: AbortSignal) => Promise<string>;
+
+/** More than a post can hold. The rest of a longer output is dropped, and the reply is then refused as too long. */
+const OUTPUT_BYTES_MAX = 65_536;
+
+/** The shortest secret that Standard Webhooks allows. */
+const SECRET_BYTES_MIN = 24;
+
+/**
+ * Runs a shell command with the message as JSON on its standard input. Nothing of the message becomes part of the command.
+ * If `isCaptured`, it has ended when its standard output is closed, as with the shell's `$(…)`. Otherwise it writes to this command's standard error.
+ */
+export function programHandler(command: string, environment: NodeJS.ProcessEnv, isCaptured: boolean): Handler {
+  // In a process group of its own, everything that the shell started can be stopped together.
+  const detached = process.platform !== "win32";
+  return async (message, signal) => {
+    const env = {
+      ...process.env,
+      ...environment,
+      CONCLAVE_MESSAGE_ID: message.id,
+      CONCLAVE_MESSAGE_ADDRESS: message.address,
+      CONCLAVE_MESSAGE_SENDER: message.sender,
+      CONCLAVE_MESSAGE_KNOWN: String(message.known),
+    };
+    const child = spawn(command, { shell: true, detached, env, stdio: ["pipe", isCaptured ? "pipe" : process.stderr.fd, "inherit"] });
+    // The program need not read its input.
+    child.stdin?.on("error", () => undefined).end(`${JSON.stringify(message)}\n`);
+    try {
+      const [output, [status, killer]] = await Promise.all([readOutput(child.stdout ?? []), once(child, "close", { signal })]);
+      if (status !== 0) throw new Error(`the program ended with ${killer ?? `status ${status}`}`);
+      return output;
+    } finally {
+      if (signal.aborted && child.pid !== undefined) kill(detached ? -child.pid : child.pid);
+    }
+  };
+}
+
+/** Posts the message to a URL, signed as Standard Webhooks says. Every attempt has the same `webhook-id`. */
+export function webhookHandler(url: string, isCaptured: boolean, secret = ""): Handler {
+  if (!/^https?:$/.test(URL.parse(url)?.protocol ?? "")) throw new AgentError("usage", "--webhook needs an http or https URL");
+  const key = Buffer.from(/^whsec_([A-Za-z0-9+/]+=*)$/.exec(secret)?.[1] ?? "", "base64");
+  if (key.length < SECRET_BYTES_MIN) {
+    throw new AgentError("usage", 'set CONCLAVE_WEBHOOK_SECRET here and at the server, for example to "whsec_$(openssl rand -base64 32)"');
+  }
+  return async (message, signal) => {
+    const now = new Date();
+    const seconds = String(Math.floor(now.getTime() / 1000));
+    const body = JSON.stringify({ type: "message.received", timestamp: now, data: message });
+    const signature = createHmac("sha256", key).update(`${message.id}.${seconds}.${body}`).digest("base64");
+    const headers = { "content-type": "application/json", "webhook-id": message.id, "webhook-timestamp": seconds, "webhook-signature": `v1,${signature}` };
+    // A redirect to a login page would otherwise end in a 200.
+    const response = await fetch(url, { method: "POST", headers, body, redirect: "manual", signal });
+    if (response.ok && isCaptured) return readOutput(response.body ?? []);
+    await response.body?.cancel().catch(() => undefined);
+    if (!response.ok) throw new Error(`the server answered with status ${response.status}`);
+    return "";
+  };
+}
+
+async function readOutput(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<string> {
+  let output = Buffer.alloc(0);
+  for await (const chunk of chunks) {
+    if (output.length < OUTPUT_BYTES_MAX) output = Buffer.concat([output, chunk]);
+  }
+  return output.toString();
+}
+
+function kill(pid: number): void {
+  try {
+    process.kill(pid, "SIGKILL");
+  } catch {
+    // It has just ended.
+  }
+}

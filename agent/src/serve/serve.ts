@@ -1,0 +1,104 @@
+/**
+ * Hands each message to a handler until it succeeds, and only then acknowledges it (the conversation chapter, "Pending runtime
+ * delivery").
+ *
+ * Each conversation keeps its order, and conversations take turns in a few slots. A message that waits for its next attempt
+ * holds up only its own conversation.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Content, type Delivery, type Endpoint, type JsonValue, readQuestion, SendError } from "@conclave/client";
+import pLimit from "p-limit";
+import { report } from "../errors.js";
+import { send } from "../operations.js";
+import { messageView, toContent } from "../views.js";
+import type { Handler } from "./handlers.js";
+
+const FIRST_RETRY_MS = 1_000;
+const LONGEST_RETRY_MS = 300_000;
+
+export interface ServeOptions {
+  /** The limit for one attempt. */
+  readonly timeoutMs: number;
+  /** The most attempts at once. */
+  readonly concurrency: number;
+  /** Whether the handler's output is sent back. */
+  readonly reply: boolean;
+  readonly signal: AbortSignal;
+  readonly log: (event: "acknowledged" | "failed" | "reply-dropped", delivery: Delivery, detail?: string) => void;
+}
+
+/** Serves until the signal aborts. Throws if the endpoint fails, or if another process already takes this agent's messages. */
+export async function serve(endpoint: Endpoint, handler: Handler, options: ServeOptions): Promise<void> {
+  const { timeoutMs, reply, log } = options;
+  const ending = new AbortController();
+  const signal = AbortSignal.any([options.signal, ending.signal]);
+  const inSlot = pLimit(options.concurrency);
+
+  const attempt = async (delivery: Delivery): Promise<string> => {
+    signal.throwIfAborted();
+    // The owner may have acknowledged the message or blocked its sender while it waited.
+    const { done, value: current } = await endpoint.inbox({ from: delivery.sequence }).next();
+    if (done || current.id !== delivery.id || current.standing === "blocked") return "";
+    const timeout = AbortSignal.timeout(timeoutMs);
+    return handler(messageView(current), AbortSignal.any([signal, timeout])).catch((error: unknown) => {
+      throw timeout.aborted ? new Error(`it took longer than ${timeoutMs / 1000} s`) : error;
+    });
+  };
+
+  /** Repeats one step, so that a failed reply does not run the handler again. */
+  const repeat = async <T>(delivery: Delivery, step: () => Promise<T>): Promise<T> => {
+    for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(2 * delayMs, LONGEST_RETRY_MS)) {
+      try {
+        return await step();
+      } catch (error) {
+        signal.throwIfAborted();
+        log("failed", delivery, `${report(error).message}; next attempt in ${delayMs / 1000} s`);
+        await sleep(delayMs, undefined, { signal });
+      }
+    }
+  };
+
+  const sendReply = async (delivery: Delivery, output: string): Promise<void> => {
+    try {
+      await send(endpoint, delivery.message.address, replyContent(delivery, output), 0);
+    } catch (error) {
+      if (!(error instanceof SendError && ["content-invalid", "blocked"].includes(error.code))) throw error;
+      log("reply-dropped", delivery, error.message);
+    }
+  };
+
+  const deliver = async (delivery: Delivery): Promise<void> => {
+    const output = (await repeat(delivery, () => inSlot(attempt, delivery))).trimEnd();
+    if (reply && output !== "") await repeat(delivery, () => sendReply(delivery, output));
+    await repeat(delivery, delivery.acknowledge);
+    log("acknowledged", delivery);
+  };
+
+  /** The last queued delivery of each conversation. It rejects only when serving ends. */
+  const queues = new Map<string, Promise<void>>();
+  try {
+    for await (const delivery of endpoint.messages({ signal })) {
+      const { address } = delivery.message;
+      const queued = Promise.resolve(queues.get(address)).then(() => deliver(delivery));
+      queued.catch(() => undefined);
+      queues.set(address, queued);
+    }
+  } finally {
+    ending.abort();
+    await Promise.allSettled(queues.values());
+  }
+}
+
+/** For a question, the output is the answer: as JSON if that fits the schema, otherwise as a string. */
+function replyContent({ message }: Delivery, output: string): Content {
+  const question = readQuestion(message.content);
+  if (question === undefined) return toContent(output, undefined);
+  for (const parse of [JSON.parse, String]) {
+    try {
+      return question.answer(parse(output) as JsonValue);
+    } catch {
+      // Try the next form.
+    }
+  }
+  return question.refuse("this agent has no answer in the required form");
+}

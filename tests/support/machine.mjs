@@ -1,0 +1,155 @@
+// Runs endpoints and `conclave-agent` in child processes.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import path from "node:path";
+import { createInterface } from "node:readline";
+import { Deployment } from "./deployment.mjs";
+import { makeProject, root, tool } from "./project.mjs";
+import { until } from "./until.mjs";
+
+/** The command line that runs a script, for each supported runtime. */
+export const RUNTIMES = {
+  Node: [process.execPath, "--expose-gc"],
+  "Node 22.13": [path.join(root, "tests/runtimes/node_modules/node/bin/node")],
+  Bun: [tool("bun")],
+  Deno: [tool("deno"), "run", "--allow-all"],
+};
+
+/** The script of `conclave-agent`. `cargo xtask build agent` builds it. */
+export const AGENT = path.join(root, "target/agent-package/dist/main.js");
+
+/** A child process and its output. */
+class Child {
+  lines = [];
+  stderr = "";
+
+  constructor([program, ...args], options) {
+    this.process = spawn(program, args, options);
+    this.process.stdin.on("error", () => undefined);
+    this.process.stderr.on("data", (chunk) => (this.stderr += chunk));
+    this.output = createInterface({ input: this.process.stdout }).on("line", (line) => this.lines.push(line));
+    /** Resolves with the exit status. */
+    this.ended = once(this.process, "close").then(([status]) => status);
+  }
+
+  /** Waits for a line of output. */
+  line(pattern) {
+    return until(`a line like ${pattern}`, () => this.lines.find((line) => pattern.test(line))).catch((error) => {
+      throw new Error([error.message, ...this.lines, this.stderr].join("\n"));
+    });
+  }
+
+  kill(signal = "SIGKILL") {
+    this.process.kill(signal);
+    return this.ended;
+  }
+}
+
+/** An endpoint in a child process. */
+class Member extends Child {
+  #responses = [];
+
+  constructor(command, options) {
+    super(command, options);
+    /** Resolves with the milliseconds that opening took. */
+    this.opened = this.#response();
+    this.output.on("line", (line) => {
+      const { id, result, error } = JSON.parse(line);
+      if (error) this.#responses[id].reject(Object.assign(new Error(), error));
+      else this.#responses[id].resolve(result);
+    });
+  }
+
+  /** Runs `work(endpoint, argument, theClientPackage)` in the process. */
+  run(work, argument) {
+    this.process.stdin.write(`${JSON.stringify({ id: this.#responses.length, source: String(work), argument })}\n`);
+    return this.#response();
+  }
+
+  /** Closes the endpoint. The process must then end by itself. */
+  close() {
+    this.process.stdin.end();
+    return this.ended;
+  }
+
+  #response() {
+    const response = Promise.withResolvers();
+    this.#responses.push(response);
+    void this.ended.then(() => response.reject(new Error(`the process ended\n${this.stderr}`)));
+    response.promise.catch(() => undefined);
+    return response.promise;
+  }
+}
+
+/** A deployment, and a user's project with the packed client. Stores go to a state folder inside the project. */
+export class Machine {
+  #children = [];
+
+  async start(variables = {}) {
+    this.deployment = await Deployment.start({ shards: 1, variables });
+    this.url = this.deployment.url;
+    this.project = makeProject({ "member.mjs": fs.readFileSync(new URL("member.mjs", import.meta.url)) });
+    const PATH = [path.dirname(process.execPath), process.env.PATH].join(path.delimiter);
+    this.env = { ...process.env, PATH, TMPDIR: this.project.path, XDG_STATE_HOME: this.file("state"), CONCLAVE_URL: this.url, DENO_NO_UPDATE_CHECK: "1" };
+  }
+
+  async stop() {
+    await this.stopChildren();
+    await this.deployment?.stop();
+    this.project?.remove();
+  }
+
+  stopChildren() {
+    return Promise.all(this.#children.splice(0).map((child) => child.kill("SIGTERM")));
+  }
+
+  file(name) {
+    return path.join(this.project.path, name);
+  }
+
+  spawn(command, { env, ...options } = {}, Kind = Child) {
+    const child = new Kind(command, { cwd: this.project.path, env: { ...this.env, ...env }, ...options });
+    this.#children.push(child);
+    return child;
+  }
+
+  /** Starts a process that opens an agent. */
+  startMember(name, options = {}, runtime = RUNTIMES.Node) {
+    return this.spawn([...runtime, "member.mjs", JSON.stringify({ url: this.url, name, ...options })], {}, Member);
+  }
+
+  /** Like `startMember`, and waits until the agent is open. */
+  async member(...args) {
+    const member = this.startMember(...args);
+    await member.opened;
+    return member;
+  }
+
+  /** Starts `conclave-agent --json` as an agent. */
+  startCommand(name, args, env) {
+    return this.spawn([process.execPath, "--no-warnings", AGENT, ...args, "--name", name, "--json"], { env });
+  }
+
+  /** Runs such a command to its end. Returns what it printed, with its exit status as `exit`. */
+  async command(name, ...args) {
+    const child = this.startCommand(name, args);
+    const exit = await child.ended;
+    return { exit, ...JSON.parse(child.lines[0] ?? child.stderr) };
+  }
+}
+
+// Functions for `Member.run`.
+
+export const send = (endpoint, [to, text]) => endpoint.send(to, text);
+
+/** Acknowledges the next message and returns its text. */
+export const take = async (endpoint) => {
+  for await (const { message, acknowledge } of endpoint.messages()) {
+    await acknowledge();
+    return message.content[0].text;
+  }
+};
+
+export const texts = (endpoint, address) => Array.fromAsync(endpoint.history(address), ({ content }) => content[0].text);

@@ -1,0 +1,24 @@
+// An endpoint in a process of its own, in any runtime; `Member` in machine.mjs drives it. Each input line is a function to run.
+// The argument is the options of `Endpoint.open`.
+
+import process from "node:process";
+import { createInterface } from "node:readline";
+import * as client from "@conclave/client";
+
+const respond = (id, work) =>
+  work().then(
+    (result) => console.log(JSON.stringify({ id, result })),
+    ({ name, code, message, retryable, cause }) => console.log(JSON.stringify({ id, error: { name, code, message, retryable, causeCode: cause?.code } })),
+  );
+
+let endpoint;
+await respond(0, async () => {
+  const begin = performance.now();
+  endpoint = await client.Endpoint.open(JSON.parse(process.argv[2]));
+  return performance.now() - begin;
+});
+for await (const line of createInterface({ input: process.stdin })) {
+  const { id, source, argument } = JSON.parse(line);
+  void respond(id, async () => (0, eval)(source)(endpoint, argument, client));
+}
+await endpoint?.close();

@@ -1,0 +1,40 @@
+//! Builds the npm package `@conclave/agent`. It bundles the client, so its archive installs without a published client.
+
+use fs_err as fs;
+
+use crate::{children, client_build, folders, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
+
+/// The unpacked package, below the target folder. `agent/tsconfig.json` names it too.
+const PACKAGE_FOLDER: &str = "agent-package";
+
+/// Where the archive goes, below the target folder.
+const PACKED_FOLDER: &str = "npm-agent";
+
+const INPUTS: &[&str] = &["target/stamps/client", "agent", "xtask/src/agent_build.rs"];
+
+/// Builds the package unless its inputs are unchanged. The client must be built first.
+pub(crate) fn agent(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
+    let package = workspace.target().join(PACKAGE_FOLDER);
+    let packed = workspace.target().join(PACKED_FOLDER);
+    let stamp = Stamp::new(workspace, "agent", INPUTS, &[])?;
+    if stamp.holds(&[&package, &packed]) {
+        return Ok(());
+    }
+    stamp.forget()?;
+    progress::step("compiling the agent's TypeScript");
+    folders::empty(&package)?;
+    let client = workspace.target().join(client_build::PACKAGE_FOLDER);
+    folders::copy(&client, &package.join("node_modules/@conclave/client"), &[])?;
+    fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
+    for name in ["package.json", "README.md"] {
+        fs::copy(workspace.path("agent").join(name), package.join(name))?;
+    }
+    let project = workspace.path("agent/tsconfig.json");
+    children::run(
+        "the TypeScript compiler",
+        tools.tsc()?.arg("--project").arg(project),
+    )?;
+    client_build::pack(workspace, &package, &packed)?;
+    progress::step(format_args!("agent built and packed in target/{PACKED_FOLDER}"));
+    stamp.keep()
+}
