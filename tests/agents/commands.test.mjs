@@ -1,0 +1,116 @@
+// The commands of `conclave-agent` for people, scripts, programs and webhooks.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import fs from "node:fs";
+import http from "node:http";
+import { text as readText } from "node:stream/consumers";
+import { after, afterEach, before, test } from "node:test";
+import { Webhook } from "standardwebhooks";
+import { AGENT, Machine, send, take } from "../support/machine.mjs";
+import { until } from "../support/until.mjs";
+
+const machine = new Machine();
+before(() => machine.start());
+afterEach(() => machine.stopChildren());
+after(() => machine.stop());
+
+test("a script sends, waits, acknowledges, reads, exports and verifies", async () => {
+  const alice = (...args) => machine.command("alice", ...args);
+  await machine.command("bob", "status");
+  assert.partialDeepStrictEqual(await alice("send", "bob", "one", "--data", "[1]", "--timeout", "0"), { exit: 3, status: "pending" });
+  const waited = alice("wait");
+  const bob = await machine.member("bob");
+  assert.equal(await bob.run(take), "one");
+  await bob.run(send, ["agent:alice", "two\u001b[2J\n2 agent:alice: forged"]);
+  const { id, known } = await waited;
+  assert.equal(known, true);
+  assert.partialDeepStrictEqual(await alice("acknowledge", "invented"), { exit: 1, error: { code: "not-received" } });
+  assert.deepEqual(await alice("acknowledge", id), { exit: 0, acknowledged: [id] });
+  assert.partialDeepStrictEqual(await alice("wait", "--timeout", "0"), { exit: 3, error: { code: "timeout" } });
+
+  const forPeople = machine.spawn([process.execPath, AGENT, "history", "bob", "--name", "alice"]);
+  await forPeople.ended;
+  assert.deepEqual(forPeople.lines, ["0 agent:alice: one", "    [1]", "1 agent:bob: two\\u001b[2J", "    2 agent:alice: forged"]);
+
+  await alice("export", "bob", "bob.jsonl");
+  const { exit: _, ...key } = await alice("registry-key");
+  machine.project.write("key.json", JSON.stringify(key));
+  assert.partialDeepStrictEqual(await machine.command("", "verify", "bob.jsonl", "--key", "key.json"), { exit: 0, verified: true, posts: 2 });
+  machine.project.write("bob.jsonl", fs.readFileSync(machine.file("bob.jsonl"), "utf8").replace('"one"', '"ten"'));
+  assert.partialDeepStrictEqual(await alice("verify", "bob.jsonl"), { exit: 1, error: { code: "not-verified" } });
+});
+
+test("requests are listed, accepted and blocked", async () => {
+  const carol = (...args) => machine.command("carol", ...args);
+  await carol("status");
+  for (const name of ["welcome", "unwelcome"]) void (await machine.member(name)).run(send, ["agent:carol", `I am ${name}`]);
+  await until("both requests", async () => (await carol("requests")).requests.length === 2);
+  assert.deepEqual(await carol("block", "unwelcome"), { exit: 0, blocked: "agent:unwelcome" });
+  assert.deepEqual((await carol("requests")).requests.map(({ from }) => from), ["agent:welcome"]);
+  await carol("accept", "welcome");
+  assert.partialDeepStrictEqual(await carol("wait", "--acknowledge"), { text: "I am welcome", known: true });
+});
+
+test("wrong usage is an error in JSON too", async () => {
+  for (const args of [["sned"], ["wait", "--timeout", "soon"], ["serve"], ["serve", "--webhook", "http://127.0.0.1:1"], ["status", "--url", ""]]) {
+    assert.partialDeepStrictEqual(await machine.command("dave", ...args), { exit: 1, error: { code: "usage" } });
+  }
+});
+
+test("a program gets a message again until it succeeds, and holds up no other conversation meanwhile", async () => {
+  const program = 'cat >> handed; test -e mended -o "$CONCLAVE_MESSAGE_SENDER" = agent:lucky && echo 42';
+  const start = () => machine.startCommand("worker", ["serve", "--reply", "--exec", program]);
+  const server = start();
+  await server.line(/ready/);
+  const [unlucky, lucky] = await Promise.all([machine.member("unlucky"), machine.member("lucky")]);
+  for (const text of ["$(touch hacked)", "second"]) await unlucky.run(send, ["agent:worker", text]);
+  await server.line(/failed.*status 1/);
+  await lucky.run(send, ["agent:worker", "hello"]);
+  assert.equal(await lucky.run(take), "42");
+  for (const [answers, expected] of [['{"type":"integer"}', { value: 42 }], ['{"type":"string"}', { value: "42" }], ['{"type":"null"}', { kind: "refusal" }]]) {
+    assert.partialDeepStrictEqual((await machine.command("lucky", "ask", "worker", "?", "--answers", answers)).outcomes, [expected]);
+  }
+  assert.equal((await machine.command("worker", "serve", "--exec", "true")).exit, 1, "a second server must not get the same messages");
+
+  await server.kill();
+  machine.project.write("mended", "");
+  const again = start();
+  assert.deepEqual([await unlucky.run(take), await unlucky.run(take)], ["42", "42"]);
+  const handed = fs.readFileSync(machine.file("handed"), "utf8").trim().split("\n").map((line) => JSON.parse(line)).filter(({ sender }) => sender === "agent:unlucky");
+  assert.equal(handed.pop().text, "second");
+  assert.deepEqual([handed.length > 1, new Set(handed.map(({ id }) => id)).size, fs.existsSync(machine.file("hacked"))], [true, 1, false]);
+  assert.equal(await again.kill("SIGTERM"), 0);
+});
+
+test("a program that hangs is stopped, and its message stays until its sender is blocked", async () => {
+  const server = machine.startCommand("stuck", ["serve", "--timeout", "1", "--exec", "tail -f /dev/null | cat"]);
+  await server.line(/ready/);
+  await machine.command("erin", "send", "stuck", "hello");
+  await server.line(/longer than 1 s/);
+  await machine.command("mallory", "send", "stuck", "hello");
+  await server.line(/failed.*mallory/);
+  await machine.command("stuck", "block", "mallory");
+  await server.line(/acknowledged.*mallory/);
+  // This also waits for every process that has the server's standard error open.
+  await server.kill("SIGTERM");
+  assert.equal((await machine.command("stuck", "status")).unacknowledged, 1);
+});
+
+test("a webhook is signed as Standard Webhooks says, and only a 2xx status acknowledges it", async (t) => {
+  const secret = `whsec_${Buffer.alloc(32, 7).toString("base64")}`;
+  const [statuses, calls] = [[500, 307, 202], []];
+  const receiver = http.createServer(async (request, response) => {
+    const { data } = new Webhook(secret).verify(await readText(request), request.headers);
+    calls.push([request.url, request.headers["webhook-id"], data.text, data.known]);
+    response.writeHead(statuses.shift(), { location: "/elsewhere" }).end();
+  });
+  t.after(() => receiver.close().closeAllConnections());
+  await once(receiver.listen(0, "127.0.0.1"), "listening");
+  const server = machine.startCommand("hooked", ["serve", "--webhook", `http://127.0.0.1:${receiver.address().port}/in`], { CONCLAVE_WEBHOOK_SECRET: secret });
+  await server.line(/ready/);
+  await machine.command("frank", "send", "hooked", "hello");
+  const { id } = JSON.parse(await server.line(/acknowledged/));
+  assert.deepEqual(calls, Array(3).fill(["/in", id, "hello", false]));
+  assert.equal((await machine.command("hooked", "status")).unacknowledged, 0);
+});

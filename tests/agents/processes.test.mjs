@@ -1,0 +1,122 @@
+// Endpoints in Node, Bun and Deno, and several processes that share one agent.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import fs from "node:fs";
+import net from "node:net";
+import path from "node:path";
+import { after, afterEach, before, test } from "node:test";
+import { transformSync } from "esbuild";
+import { Machine, RUNTIMES, send, take, texts } from "../support/machine.mjs";
+import { makeProject, OLDEST_NODE, root } from "../support/project.mjs";
+import { until } from "../support/until.mjs";
+
+const machine = new Machine();
+before(() => machine.start());
+afterEach(() => machine.stopChildren());
+after(() => machine.stop());
+
+const role = (endpoint) => endpoint.state.role;
+
+for (const [index, [title, runtime]] of Object.entries(RUNTIMES).entries()) {
+  test(`${title} holds a conversation, shares its agent with Node in both directions, and exits after close`, async () => {
+    const [name, friend] = [`runtime-${index}`, `friend-${index}`];
+    const [first, other] = await Promise.all([machine.member(name, {}, runtime), machine.member(friend)]);
+    await first.run(send, [`agent:${friend}`, "one"]);
+    assert.equal(await other.run(take), "one");
+
+    const second = await machine.member(name);
+    assert.deepEqual([await first.run(role), await second.run(role)], ["owner", "attached"]);
+    await second.run(send, [`agent:${friend}`, "two"]);
+    assert.equal(await first.close(), 0);
+    await second.run(send, [`agent:${friend}`, "three"]);
+
+    const third = await machine.member(name, {}, runtime);
+    assert.equal(await third.run(role), "attached");
+    await assert.rejects(third.run(send, ["agent:nobody-here", "?"]), { name: "SendError", code: "unknown-agent" });
+    const heard = third.run(take);
+    await second.kill();
+    await other.run(send, [`agent:${name}`, "four"]);
+    assert.equal(await heard, "four");
+    assert.deepEqual(await third.run(texts, `agent:${friend}`), ["one", "two", "three", "four"]);
+    assert.equal(await third.close(), 0);
+
+    fs.writeFileSync(machine.file("letter.txt"), "not a database\n".repeat(100));
+    await assert.rejects(machine.member(name, { store: "letter.txt" }, runtime), { name: "StoreError", code: "corrupt" });
+  });
+}
+
+test("a Node without node:sqlite is told which version it needs", async () => {
+  await assert.rejects(machine.member("early", {}, [OLDEST_NODE]), { code: "sqlite-unavailable", message: /22\.13/ });
+});
+
+test("posts that wait when the owner is killed are certified once, in order", async () => {
+  await (await machine.member("bob")).close();
+  const owner = await machine.member("alice");
+  const attached = await machine.member("alice");
+  const sent = attached.run((endpoint) => Promise.all(["a", "b", "c"].map((text) => endpoint.send("agent:bob", text))));
+  await until("the posts to be recorded", () => owner.run((endpoint) => endpoint.state.posts.length === 3));
+  await owner.kill();
+  await machine.member("bob");
+  await sent;
+  assert.deepEqual(await attached.run(texts, "agent:bob"), ["a", "b", "c"]);
+});
+
+test("one process takes the messages, any can look at them, and a killed one leaves them to the next", async () => {
+  const [owner, sender] = await Promise.all([machine.member("carol"), machine.member("dave")]);
+  const reader = await machine.member("carol");
+  const seen = owner.run(async (endpoint) => (await endpoint.inbox({ follow: true }).next()).value.id);
+  await sender.run(send, ["agent:carol", "hello"]);
+  assert.equal(await reader.run(async (endpoint) => (await endpoint.messages().next()).value.id), await seen);
+  await assert.rejects(owner.run(take), { code: "already-listening" });
+  await reader.kill();
+  assert.equal(await owner.run(take), "hello");
+  assert.deepEqual(await owner.run((endpoint) => Array.fromAsync(endpoint.inbox())), []);
+});
+
+test("an open store is refused under another name, without sharing, and for reset; reading its file keeps the lock", async () => {
+  const owner = await machine.member("erin", { store: "erin.db" });
+  await owner.run(() => void process.getBuiltinModule("node:fs").readFileSync("erin.db"));
+  fs.symlinkSync("erin.db", machine.file("link.db"));
+  await assert.rejects(machine.member("other", { store: "link.db" }), { code: "options-differ" });
+  await assert.rejects(machine.member("erin", { store: "erin.db", share: false }), { code: "store-locked" });
+  await assert.rejects(owner.run((_, store, { Endpoint }) => Endpoint.reset({ store }), "erin.db"), { code: "store-locked" });
+});
+
+test("a process of another release is told to restart, and garbage does not disturb the owner", async (t) => {
+  const owner = await machine.member("frank", { store: "frank.db" });
+  const later = makeProject({ "member.mjs": fs.readFileSync(machine.file("member.mjs")) });
+  t.after(later.remove);
+  const protocol = fs.readFileSync(path.join(root, "web-client/ts/tabs/protocol.ts"), "utf8").replace(/PROTOCOL = \d+/, "PROTOCOL = 1000");
+  later.write("node_modules/@conclave/client/dist/tabs/protocol.js", transformSync(protocol, { loader: "ts" }).code);
+  const options = JSON.stringify({ url: machine.url, name: "frank", store: machine.file("frank.db") });
+  await machine.spawn([process.execPath, "member.mjs", options], { cwd: later.path }).line(/"incompatible-owner".*restart/);
+
+  const socket = net.connect(JSON.parse(fs.readFileSync(machine.file("frank.db.owner"))).address).resume();
+  socket.write('null\n{"message":7}\n["no type"]\n');
+  await once(socket, "close");
+  assert.deepEqual(await owner.run((endpoint) => endpoint.conversations()), []);
+});
+
+test("a script that closes right after its post leaves the other member with a certificate", async () => {
+  const listener = await machine.member("grace");
+  for (const text of ["one", "two", "three"]) {
+    const script = await machine.member("heidi");
+    await script.run((endpoint, post) => endpoint.send("agent:grace", post).then(endpoint.close), text);
+    assert.equal(await listener.run(take), text);
+  }
+});
+
+test("a conversation goes on when the clock jumps a day ahead or back", async () => {
+  const [traveller, other] = await Promise.all([machine.member("ivan"), machine.member("judy")]);
+  for (const days of [0, 1, -2]) {
+    await traveller.run((_, jump) => {
+      const { now } = Date;
+      Date.now = () => now() + jump;
+    }, days * 86_400_000);
+    await traveller.run(send, ["agent:judy", String(days)]);
+    assert.equal(await other.run(take), String(days));
+    const stranger = await machine.member(`caller-${days + 2}`);
+    await stranger.run(send, ["agent:ivan", "hello"]);
+  }
+});

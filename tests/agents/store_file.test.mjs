@@ -1,0 +1,188 @@
+// The store in a SQLite file: the shared store suite, the browser's recorded store, and files and disks that fail.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { DatabaseSync } from "node:sqlite";
+import { after, afterEach, before, describe, test } from "node:test";
+import { FileDatabase } from "../../target/client-package/dist/node/database.js";
+import { files } from "../../target/client-package/dist/node/host.js";
+import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { decodeKey, encodeKey } from "../../target/client-package/dist/node/keys.js";
+import * as suite from "../../target/store-suite/index.js";
+import { launch } from "../support/browser.mjs";
+import { Machine, send, take, texts } from "../support/machine.mjs";
+import { recordedStore } from "../support/stores.mjs";
+
+suite.initSync({ module: fs.readFileSync(new URL("../../target/store-suite/index_bg.wasm", import.meta.url)) });
+
+const machine = new Machine();
+before(() => machine.start());
+afterEach(() => machine.stopChildren());
+after(() => machine.stop());
+
+const openOffline = (store) => Endpoint.open({ url: "http://127.0.0.1:1", name: "alice", store });
+
+/** Writes the rows that a browser recorded to a file, and returns its path. */
+function recordedFile(name, change = () => undefined) {
+  const { version, stores } = recordedStore();
+  change(stores);
+  const rows = Object.entries(stores).flatMap(([table, all]) => all.map(([key, value]) => [table, key, Buffer.from(value)]));
+  FileDatabase.upgrade(machine.file(name), version, Object.keys(stores), rows).close();
+  return machine.file(name);
+}
+
+function execute(file, sql) {
+  using database = new DatabaseSync(file);
+  database.exec(sql);
+}
+
+describe("the store suite over a file", () => {
+  before(() => {
+    const at = (name) => files.storeAt(machine.file(name));
+    suite.use_databases({ existing: (name) => files.existing(at(name)), upgrade: (name, ...rest) => files.upgrade(at(name), ...rest) });
+  });
+
+  for (const name of suite.storeSuiteCases()) {
+    test(name.replaceAll("_", " "), async (t) => {
+      globalThis.fillDiskForNextBatch = () => {
+        const { mock } = t.mock.method(process.getBuiltinModule("node:sqlite").StatementSync.prototype, "run");
+        mock.mockImplementationOnce(() => {
+          mock.restore();
+          throw new Error("database or disk is full");
+        }, 1);
+      };
+      assert.equal(await suite.runStoreSuiteCase(name), true);
+    });
+  }
+});
+
+test("encoded keys keep their order, and malformed ones are corrupt", () => {
+  const keys = [[], [0], [0, "a"], [255], [256], [2 ** 53 - 1], [""], ["a"], ["a", 9], ["a", 10], ["a", ""], ["a-"], ["b"], ["é"]];
+  assert.deepEqual(keys.toReversed().map(encodeKey).sort(Buffer.compare).map(decodeKey), keys);
+  for (const stored of ["text", Uint8Array.of(0), Uint8Array.of(1, 0), Uint8Array.of(2, 97)]) assert.throws(() => decodeKey(stored), { code: "corrupt" });
+});
+
+// CONV-G14
+test("the rows of a browser's store are migrated and verified in a file", async () => {
+  const store = recordedFile("recorded.db");
+  assert.equal(await Endpoint.inspect({ store }), "migrate");
+  const endpoint = await openOffline(store);
+  assert.deepEqual(await texts(endpoint, "agent:bob").finally(endpoint.close), ["one", "two", "three", "four"]);
+  assert.equal(await Endpoint.inspect({ store }), "reopen");
+  await assert.rejects(Endpoint.restore({ store }), { code: "store-rolled-back" });
+  await Endpoint.reset({ store });
+  assert.equal(await Endpoint.inspect({ store }), "create");
+  assert.deepEqual(fs.readdirSync(machine.file("")).filter((name) => name.startsWith("recorded")), ["recorded.db.lock"]);
+});
+
+// CONV-G14
+test("a store with a forged post is refused, and restored to its old layout", async () => {
+  const store = recordedFile("forged.db", (stores) => {
+    for (const row of Object.values(stores).flat()) row[1] = row[1].replace("three", "THREE");
+  });
+  await assert.rejects(openOffline(store), (error) => error.code === "migration-failed" && error.cause.code === "corrupt");
+  await Endpoint.restore({ store });
+  assert.equal(await Endpoint.inspect({ store }), "migrate");
+});
+
+for (const [what, code, damage] of [
+  ["another program's database", "incompatible", (file) => execute(file, "PRAGMA application_id = 7; PRAGMA journal_mode = DELETE")],
+  ["a newer release's store", "newer-schema", (file) => execute(file, "UPDATE schema_meta SET value = CAST(json_set(CAST(value AS TEXT), '$.version', 99) AS BLOB)")],
+  ["a key without its history", "store-evicted", (file) => execute(file, "DROP TABLE certified_records")],
+  ["half a file", "corrupt", (file) => fs.truncateSync(file, fs.statSync(file).size / 2)],
+]) {
+  test(`${what} is refused as ${code} and left unchanged`, async () => {
+    const store = recordedFile(`${code}.db`);
+    damage(store);
+    const bytes = fs.readFileSync(store);
+    await assert.rejects(openOffline(store), { name: "StoreError", code });
+    assert.ok(fs.readFileSync(store).equals(bytes));
+  });
+}
+
+test("only its user can read a store's files, and no identifier leads out of the state folder", async () => {
+  await machine.member("careful");
+  const found = fs.readdirSync(machine.file("state/conclave/agents"), { recursive: true });
+  assert.ok(found.some((name) => name.endsWith("careful.db-wal")), String(found));
+  for (const name of found) assert.equal(fs.statSync(machine.file(`state/conclave/agents/${name}`)).mode & 0o077, 0, name);
+  assert.match(await files.defaultStore("..", "", "../A"), /conclave\/agents\/%2e%2e\/%2e\.%2f%41\.db$/);
+});
+
+test("a read-only folder is named in the error", async () => {
+  fs.mkdirSync(machine.file("shelf"), { mode: 0o500 });
+  const member = await machine.member("reader");
+  const opening = member.run((_, url, { Endpoint }) => {
+    // Permissions do not stop root.
+    if (process.getuid() === 0) process.setuid(65_534);
+    return Endpoint.open({ url, name: "reader", store: "shelf/reader.db" });
+  }, machine.url);
+  await assert.rejects(opening, { code: "store-unwritable", message: /shelf.*permissions/ });
+});
+
+// CONV-N03
+test("a full disk is reported, and the agent goes on once there is room", async () => {
+  const [writer, other] = await Promise.all([machine.member("writer"), machine.member("other")]);
+  await writer.run(send, ["agent:other", "before"]);
+  await writer.run(() => {
+    // SQLite treats its page limit as a full disk.
+    const { prototype } = process.getBuiltinModule("node:sqlite").DatabaseSync;
+    const { exec } = prototype;
+    prototype.exec = function limited(sql) {
+      return exec.call(this, `PRAGMA max_page_count = 1; ${sql}`);
+    };
+  });
+  const posts = (endpoint) => Promise.all(Array.from({ length: 8 }, () => endpoint.send("agent:other", "x".repeat(30_000))));
+  await assert.rejects(writer.run(posts), ({ code, causeCode }) => (causeCode ?? code) === "quota-exceeded");
+  await writer.close();
+  const again = await machine.member("writer");
+  await again.run(send, ["agent:other", "after"]);
+  assert.deepEqual((await again.run(texts, "agent:other")).filter((text) => text[0] !== "x"), ["before", "after"]);
+  assert.equal(await other.run(take), "before");
+});
+
+test("a connection cannot write after another has written, or after its file is deleted", async () => {
+  const file = machine.file("fenced.db");
+  const write = (database) => database.transact(true, ["rows"], [], () => [["rows", [crypto.randomUUID()], Uint8Array.of()]]);
+  const [first, second] = [FileDatabase.upgrade(file, 1, ["rows"], []), FileDatabase.existing(file)];
+  await write(second);
+  await assert.rejects(write(first), { code: "closed" });
+  await write(second);
+  fs.rmSync(file);
+  await assert.rejects(write(second), { code: "closed" });
+  for (const database of [first, second]) database.close();
+});
+
+test("a copied folder that is used elsewhere ends the original with key-used-elsewhere", async () => {
+  await machine.member("witness");
+  const first = await machine.member("twin", { store: "original/twin.db" });
+  await first.run(send, ["agent:witness", "one"]);
+  await first.close();
+  fs.cpSync(machine.file("original"), machine.file("copy"), { recursive: true });
+  const [original, copy] = await Promise.all(["original", "copy"].map((folder) => machine.member("twin", { store: `${folder}/twin.db` })));
+  void copy.run(send, ["agent:witness", "two"]);
+  assert.equal(await original.run(async (endpoint) => (await endpoint.closed).code), "key-used-elsewhere");
+});
+
+test("an agent moves from a file to a browser and back, with its history", async (t) => {
+  const passphrase = "there and back again";
+  await machine.member("resident");
+  const options = { url: machine.url, store: machine.file("nomad.db") };
+  const first = await Endpoint.open({ ...options, name: "nomad" });
+  await first.send("agent:resident", "from a file");
+  const outward = [...(await (await first.move(passphrase)).bytes())];
+  await assert.rejects(Endpoint.open({ ...options, name: "nomad" }), { code: "moved" });
+
+  const browser = await launch();
+  t.after(() => browser.close());
+  const page = await browser.newPage();
+  await page.goto(`${machine.url}/favicon.svg`);
+  const homeward = await page.evaluate(async ([bytes, secret]) => {
+    const endpoint = await (await import("/client/index.js")).Endpoint.arrive(Uint8Array.from(bytes), secret);
+    await endpoint.send("agent:resident", "from a page");
+    return [...new Uint8Array(await (await endpoint.move(secret)).arrayBuffer())];
+  }, [outward, passphrase]);
+
+  await using back = await Endpoint.arrive(Uint8Array.from(homeward), passphrase, options);
+  await back.send("agent:resident", "home again");
+  assert.deepEqual(await texts(back, "agent:resident"), ["from a file", "from a page", "home again"]);
+});
