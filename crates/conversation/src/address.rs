@@ -113,7 +113,7 @@ impl Destination {
                     .map_err(|source| AddressError::Name { index, source })
             })
             .collect::<Result<Vec<AgentName>, _>>()?;
-        named.sort_unstable();
+        conclave_crypto::sort::by(&mut named, Ord::cmp);
         if let Some(pair) = named.windows(2).find(|pair| pair[0] == pair[1]) {
             return Err(AddressError::RepeatedName(pair[0].clone()));
         }
@@ -140,7 +140,7 @@ impl Destination {
             return agent_address(other);
         }
         let mut names: Vec<&AgentName> = self.others.iter().chain([&self.local]).collect();
-        names.sort_unstable();
+        conclave_crypto::sort::by(&mut names, Ord::cmp);
         group_address(&names)
     }
 

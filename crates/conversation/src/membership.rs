@@ -71,7 +71,7 @@ impl Membership {
         if !(MEMBERS_MIN..=MEMBERS_MAX).contains(&cards.len()) {
             return Err(MembershipError::Size(cards.len()));
         }
-        cards.sort_by_key(|card| card.agent_id());
+        conclave_crypto::sort::by_key(&mut cards, |card| card.agent_id());
         check_distinct(&cards)?;
         let descriptor = MembershipDescriptor {
             sharness_version: cards[0].version(),
@@ -199,7 +199,7 @@ impl Membership {
     /// Every member's name, ascending by unsigned ASCII bytes: the order in which they are rendered.
     pub fn names(&self) -> Vec<&AgentName> {
         let mut names: Vec<_> = self.cards.iter().map(AgentCard::agent_name).collect();
-        names.sort_unstable();
+        conclave_crypto::sort::by(&mut names, Ord::cmp);
         names
     }
 

@@ -21,6 +21,7 @@
 //! | [`invitation_topic`] | the topic on which an agent receives invitations |
 //! | [`registry_keys`] | the keys that may sign cards, and their rotation |
 //! | [`randomness`] | the source of random bytes |
+//! | [`sort`] | sorting that adds little to the client's download |
 //! | [`hook`] | lets tests count or cache costly computations |
 
 pub mod agent_card;
@@ -41,6 +42,7 @@ pub mod registry_keys;
 mod schema_error;
 pub mod sealed_body;
 pub mod signed_message;
+pub mod sort;
 pub mod wire_version;
 pub mod x25519;
 

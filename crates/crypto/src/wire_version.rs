@@ -92,7 +92,7 @@ impl WireVersions {
     /// The set of these versions.
     pub fn of(versions: &[WireVersion]) -> Self {
         let mut versions = versions.to_vec();
-        versions.sort_unstable();
+        crate::sort::by(&mut versions, Ord::cmp);
         versions.dedup();
         Self(versions)
     }

@@ -6,7 +6,6 @@ use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::values::ConversationId;
 use conclave_crypto::AgentId;
-use conclave_proto::xmtp::backend::v1::client_envelope::Payload;
 use futures_channel::oneshot;
 use serde_json::{Value, json};
 use wasm_bindgen::prelude::*;
@@ -120,10 +119,7 @@ impl Handle {
         self.with_driver(move |driver| {
             let first = stored
                 .into_iter()
-                .find_map(|stored| match stored.envelope?.payload? {
-                    Payload::GroupMessage(message) => driver.engine.preview(&id, &message.data),
-                    _ => None,
-                });
+                .find_map(|stored| driver.engine.preview(&id, &stored.envelope?.group_message?.data));
             first.map_or(JsValue::NULL, |post| to_js(&post.content))
         })
         .await

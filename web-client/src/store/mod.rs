@@ -95,7 +95,9 @@ impl IndexedDbStore {
 
     /// Commits a batch: every transition in order, or nothing. Durable when it returns.
     pub(crate) async fn apply(&self, transitions: Vec<Transition>) -> Result<Vec<Outcome>, StoreFailure> {
-        let reads: BTreeSet<Read> = transitions.iter().flat_map(Transition::reads).collect();
+        // `collect` would add another copy of the standard sort to the download.
+        let mut reads = BTreeSet::new();
+        reads.extend(transitions.iter().flat_map(Transition::reads));
         let lookups = reads.iter().map(lookup).collect();
         // The tables to write are not known before the decision, so include them all.
         let tables = Table::ALL.map(Table::name);

@@ -1,10 +1,44 @@
 //! Reads a few stored envelopes of one topic, outside the subscription.
 
 use conclave_proto::xmtp::backend::v1::{
-    Cursor, QueryRequest, ServerEnvelope, Topic, TopicQuery, query_service::Query,
+    Cursor, EnvelopeMeta, GroupMessage, QueryRequest, Topic, TopicQuery, WelcomeMessage, query_service,
 };
+use conclave_proto::{Rpc, RpcKind};
 
 use super::call::Transport;
+
+/// The backend's Query, with a response that has only the two kinds of envelope that an endpoint uses. The generated type
+/// would add the decoders of all identity updates to the download.
+struct Query;
+
+impl Rpc for Query {
+    const PATH: &'static str = query_service::Query::PATH;
+    const KIND: RpcKind = query_service::Query::KIND;
+    type Request = QueryRequest;
+    type Response = QueryResponse;
+}
+
+#[derive(prost::Message)]
+struct QueryResponse {
+    #[prost(message, repeated, tag = "1")]
+    envelopes: Vec<ServerEnvelope>,
+}
+
+#[derive(prost::Message)]
+pub(crate) struct ServerEnvelope {
+    #[prost(message, tag = "1")]
+    pub(crate) meta: Option<EnvelopeMeta>,
+    #[prost(message, tag = "2")]
+    pub(crate) envelope: Option<ClientEnvelope>,
+}
+
+#[derive(prost::Message)]
+pub(crate) struct ClientEnvelope {
+    #[prost(message, tag = "1")]
+    pub(crate) group_message: Option<GroupMessage>,
+    #[prost(message, tag = "2")]
+    welcome_message: Option<WelcomeMessage>,
+}
 
 /// Returns at most `limit` envelopes after the sequence id `after`. Makes one attempt, and returns none if it fails.
 pub(crate) async fn query(

@@ -96,7 +96,7 @@ impl Foundations {
             "the membership is another",
         )?;
         let mut anchor_rows: Vec<AnchorRow> = rows.below(&key)?;
-        anchor_rows.sort_by_key(|row| row.position);
+        conclave_crypto::sort::by_key(&mut anchor_rows, |row| row.position);
         let mut anchors = Vec::new();
         for (place, row) in (0..).zip(anchor_rows) {
             require(&row, row.position == place, "an anchor is missing before it")?;

@@ -66,7 +66,7 @@ pub fn seal<C: Borrow<AgentCard>>(
     randomness: &mut (impl Randomness + ?Sized),
 ) -> Result<Vec<u8>, SealedBodySealingError> {
     let mut recipients: Vec<&AgentCard> = recipients.iter().map(Borrow::borrow).collect();
-    recipients.sort_unstable_by_key(|card| card.agent_id());
+    crate::sort::by_key(&mut recipients, |card| card.agent_id());
     let distinct = recipients.is_sorted_by(|earlier, later| earlier.agent_id() < later.agent_id());
     if !distinct
         || !(1..=RECIPIENTS_MAX).contains(&recipients.len())

@@ -256,7 +256,7 @@ impl SignedMessage {
         version: WireVersion,
     ) -> Result<Self, SignedMessageSigningError> {
         let mut recipients = recipients.to_vec();
-        recipients.sort_unstable();
+        crate::sort::by(&mut recipients, Ord::cmp);
         let signable = key.public_key() == card.public_key()
             && (1..=RECIPIENTS_MAX).contains(&recipients.len())
             && is_ascending(&recipients)

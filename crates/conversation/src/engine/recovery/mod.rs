@@ -292,7 +292,7 @@ impl Conversation {
             self.evaluate(locked, shared, builder);
         }
         let mut set_aside: Vec<_> = run.set_aside.into_iter().collect();
-        set_aside.sort_by_key(|(_, (place, _))| *place);
+        conclave_crypto::sort::by_key(&mut set_aside, |(_, (place, _))| *place);
         for (sender, (_, proposal)) in set_aside {
             if self.is_recovered() && self.locked.is_none() {
                 // Ignore a proposal that is still not acceptable.

@@ -63,7 +63,7 @@ impl Completions {
                 }
             }
         }
-        unfinished.sort_by_key(|(sequence, _)| *sequence);
+        conclave_crypto::sort::by_key(&mut unfinished, |(sequence, _)| *sequence);
         let mut deliveries = BTreeMap::new();
         for row in rows.below::<PendingDeliveryRow>(&Key::of(membership.conversation_id()))? {
             deliveries.insert(row.record_hash, row);

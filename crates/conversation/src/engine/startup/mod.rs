@@ -482,7 +482,7 @@ fn load_obligations(
 ) -> Result<Vec<ActionHash>, Corruption> {
     let mut owed = Vec::new();
     let mut obligations = rows.below::<ObligationRow>(key)?;
-    obligations.sort_by_key(|row| row.obligation_sequence);
+    conclave_crypto::sort::by_key(&mut obligations, |row| row.obligation_sequence);
     for row in obligations {
         let staged = rows.bytes(Table::StagedRecords, &row.key()).is_some();
         require(&row, staged, "its record is not staged")?;

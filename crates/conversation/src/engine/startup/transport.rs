@@ -139,7 +139,7 @@ pub(super) fn load_deliveries(
             });
         }
     }
-    pending.sort_by_key(|delivery| delivery.delivery_sequence);
+    conclave_crypto::sort::by_key(&mut pending, |delivery| delivery.delivery_sequence);
     builder
         .step
         .effects
