@@ -26,11 +26,12 @@ export interface Call {
 
 /** The transport that is passed to the wasm module. */
 export class CoreTransport {
-  readonly #connection: Connection;
-  readonly #proofs = new ProofSource(() => askForIdentifier(this.#connection));
+  /** Its calls carry the agent's proof. */
+  readonly connection: Connection;
+  readonly #proofs = new ProofSource(() => askForIdentifier(this.connection));
 
   constructor(connection: Connection) {
-    this.#connection = connection.forAgent(this.#proofs);
+    this.connection = connection.forAgent(this.#proofs);
   }
 
   prove_with(sign: Sign): void {
@@ -44,15 +45,15 @@ export class CoreTransport {
   start_call(path: string, message: Uint8Array, expectedRouterInstance: string | undefined): Call {
     const abort = new AbortController();
     const options = { expectedRouterInstance, signal: abort.signal };
-    return { outcome: this.#connection.unary(path, message, options).catch(failed), cancel: () => abort.abort() };
+    return { outcome: this.connection.unary(path, message, options).catch(failed), cancel: () => abort.abort() };
   }
 
   open_feed(listener: (event: FeedEvent) => void): Feed {
-    return new Feed(this.#connection, listener);
+    return new Feed(this.connection, listener);
   }
 
   reconnect_now(): void {
-    this.#connection.reconnectNow();
+    this.connection.reconnectNow();
   }
 }
 

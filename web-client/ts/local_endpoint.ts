@@ -44,9 +44,10 @@ export function tabOptions(settings: EndpointSettings, connection: Connection, o
   const run = async (signal: AbortSignal): Promise<LocalEndpoint> => {
     const module = await abortable(loadStoreCore(wasm), signal);
     const events = new EventHub(store, onOpening);
+    const transport = new CoreTransport(connection);
     // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
-    const opening = module.open({ ...settings, vault: hostOf(store).vault(store) }, new CoreTransport(connection), events, whenAborted(signal));
-    return new LocalEndpoint(await opening.catch(throwFromCore), events, connection);
+    const opening = module.open({ ...settings, vault: hostOf(store).vault(store) }, transport, events, whenAborted(signal));
+    return new LocalEndpoint(await opening.catch(throwFromCore), events, transport.connection);
   };
   return { store, agent: { name, registryKey: thumbprint }, isShared, run };
 }
