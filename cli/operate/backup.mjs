@@ -43,6 +43,12 @@ export async function backUp(/** @type {Context} */ { deployment, argument }) {
   return { json: summary(manifest), text: `Wrote ${describe(manifest)} to ${argument}.` };
 }
 
+/** The command `abort-backup`. */
+export async function abortBackup(/** @type {Context} */ { deployment }) {
+  await deployment.call("backup-end");
+  return { json: {}, text: "No backup is running now." };
+}
+
 /** The command `verify`. */
 export async function verify(/** @type {Context} */ { argument }) {
   const manifest = await check(new Archive(argument));
@@ -50,22 +56,24 @@ export async function verify(/** @type {Context} */ { argument }) {
 }
 
 /** The command `restore`. */
-export async function restore(/** @type {Context} */ { deployment, argument, confirm }) {
+export async function restore(/** @type {Context} */ { deployment, argument, keepRegistry, confirm }) {
   const { identifier } = await deployment.call("status");
   const archive = new Archive(argument);
   const manifest = await check(archive);
-  await confirm(`This replaces ALL data at ${deployment.origin} with ${describe(manifest)}.`, identifier);
+  if (keepRegistry) manifest.objects = manifest.objects.filter((object) => object !== "registry");
+  const replaced = keepRegistry ? "ALL envelopes" : "ALL envelopes, names and suspensions";
+  await confirm(`This replaces ${replaced} at ${deployment.origin} with ${describe(manifest)}.`, identifier);
   /** @type {(error: unknown) => never} */
   const unfinished = (error) => {
     throw new Failure(`${messageOf(error)}\nThe deployment may stay stopped until a restore finishes. Fix the cause and run this command again.`);
   };
-  const { restore } = await deployment.call("restore-begin", summary(manifest)).catch((error) => {
+  const { restore } = await deployment.call("restore-begin", { ...summary(manifest), keepRegistry }).catch((error) => {
     // A backup that does not fit is rejected before anything stops.
     return error instanceof TemporaryFailure ? unfinished(error) : Promise.reject(error);
   });
   await readPages(archive, manifest, "Restored", (object, sha256, page) =>
     deployment.transfer("restore-page", { restore, object, sha256 }, page)).catch(unfinished);
-  const { routerInstance } = await deployment.call("restore-finish", { restore }).catch(unfinished);
+  const { routerInstance } = await deployment.call("restore-finish", { restore, keepRegistry }).catch(unfinished);
   return {
     json: { ...summary(manifest), routerInstance },
     text: `Restored ${describe(manifest)}.\nThe Router instance is now ${routerInstance}. Conversations continue by themselves.`,

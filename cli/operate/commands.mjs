@@ -1,7 +1,7 @@
 // The operator's commands and options, with their help texts.
 
 /** @import { Deployment } from "./deployment.mjs" */
-import { backUp, restore, verify } from "./backup.mjs";
+import { abortBackup, backUp, restore, verify } from "./backup.mjs";
 import { rotateKey, suspended, suspension, token } from "./registry.mjs";
 import { callers, deleteTopic, status, topics } from "./storage.mjs";
 
@@ -9,13 +9,15 @@ import { callers, deleteTopic, status, topics } from "./storage.mjs";
  * @typedef {object} Context The parsed command line.
  * @property {Deployment} deployment
  * @property {string} argument
+ * @property {string[]} allArguments
+ * @property {boolean} keepRegistry
  * @property {number} limit
  * @property {number} days
  * @property {boolean} now
  * @property {(consequence: string, word: string) => Promise<void>} confirm
  *
  * @typedef {object} Command
- * @property {string} [argument] The name of its argument, if it takes one.
+ * @property {string} [argument] The name of its argument, if it takes one. With `...` at its end, it can be repeated.
  * @property {(keyof typeof OPTIONS)[]} [options] Its options besides the common ones.
  * @property {string} summary
  * @property {string} [details]
@@ -29,6 +31,7 @@ export const OPTIONS = /** @type {const} */ ({
   help: { type: "boolean", short: "h", usage: "-h, --help", help: "Print help, also for one command" },
   limit: { type: "string", usage: "--limit N", help: "How many to list, up to 1000 [default: 20]" },
   days: { type: "string", usage: "--days N", help: "How long the token is valid, up to 365 [default: 7]" },
+  "keep-registry": { type: "boolean", usage: "--keep-registry", help: "Keep the present names, suspensions and keys" },
   now: { type: "boolean", usage: "--now", help: "Use the new key at once, without giving clients ten minutes to learn it" },
 });
 
@@ -58,8 +61,8 @@ export const COMMANDS = {
     run: callers,
   },
   "delete-topic": {
-    argument: "TOPIC",
-    summary: "Delete every envelope of a topic",
+    argument: "TOPIC...",
+    summary: "Delete every envelope of one or more topics",
     details: "TOPIC is hexadecimal, as `topics` prints it. Callers can still publish to the topic, so suspend an abuser first.",
     run: deleteTopic,
   },
@@ -87,9 +90,11 @@ export const COMMANDS = {
     details: `${PLACE}\n\nKeep the backup secret: it can contain the Registry's private key.`,
     run: backUp,
   },
+  "abort-backup": { summary: "Drop the snapshot of an abandoned backup", run: abortBackup },
   verify: { argument: "PLACE", summary: "Check a backup's checksums, without a deployment", details: PLACE, run: verify },
   restore: {
     argument: "PLACE",
+    options: ["keep-registry"],
     summary: "Replace all data with a backup",
     details: `${PLACE}\n\nThe deployment needs the backup's identifier, shard count and Registry seed. It serves no data until the
 restore finishes. If the restore is interrupted, run it again.`,

@@ -34,12 +34,15 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ words)
   const command = COMMANDS[name];
   const foreign = Object.keys(values).find((given) => !optionsOf(name).some((option) => option === given));
   if (foreign) throw new UsageFailure(`${name} has no option --${foreign}`);
-  if (rest.length !== (command.argument ? 1 : 0) || rest[0] === "") {
+  const count = command.argument?.endsWith("...") ? Math.min(rest.length, 1) : rest.length;
+  if (count !== (command.argument ? 1 : 0) || rest.includes("")) {
     throw new UsageFailure(`${name} takes ${command.argument ? `one ${command.argument}` : "no argument"}`);
   }
   const result = await command.run({
     deployment: new Deployment(values.url ?? process.env.CONCLAVE_URL ?? "http://127.0.0.1:8787", process.env.CONCLAVE_OPERATOR_TOKEN),
     argument: rest[0],
+    allArguments: rest,
+    keepRegistry: values["keep-registry"] ?? false,
     limit: wholeNumber("--limit", values.limit ?? "20", 1_000),
     days: wholeNumber("--days", values.days ?? "7", 365),
     now: values.now ?? false,

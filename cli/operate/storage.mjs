@@ -68,17 +68,23 @@ export async function callers(/** @type {Context} */ { deployment, limit }) {
 }
 
 /** The command `delete-topic`. */
-export async function deleteTopic(/** @type {Context} */ { deployment, argument: topic, confirm }) {
-  await confirm(`This deletes every envelope of the topic ${topic} at ${deployment.origin}.`, "delete");
-  const request = { topic, cursor: /** @type {unknown} */ (null) };
+export async function deleteTopic(/** @type {Context} */ { deployment, allArguments: topics, confirm }) {
+  const { objects } = await deployment.call("status");
+  const subject = topics.length === 1 ? `the topic ${topics[0]}` : `${topics.length} topics`;
+  await confirm(`This deletes every envelope of ${subject} at ${deployment.origin}.`, "delete");
   let deleted = 0;
-  do {
-    const step = await deployment.call("delete-topic", request);
-    request.cursor = step.cursor;
-    deleted += step.deleted;
-    progress(`Envelopes deleted: ${deleted.toLocaleString("en")}`);
-  } while (request.cursor !== null);
-  return { json: { deleted }, text: `Envelopes deleted: ${deleted.toLocaleString("en")}` };
+  const report = () => `Envelopes deleted: ${deleted.toLocaleString("en")}`;
+  for (const topic of topics) {
+    const request = { topic, cursor: /** @type {unknown} */ (null) };
+    do {
+      const step = await deployment.call("delete-topic", request);
+      request.cursor = step.cursor;
+      deleted += step.deleted;
+      progress(report());
+    } while (request.cursor !== null);
+  }
+  const note = "\nA backup keeps their space in use until it ends. If it was abandoned, run `abort-backup`.";
+  return { json: { deleted }, text: report() + (objects.some(({ state }) => state === "backing-up") ? note : "") };
 }
 
 async function shardsOf(/** @type {Deployment} */ deployment) {

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use conclave_credentials::bearer;
 use conclave_grpc_web::{Code, Status};
-use conclave_operations::configuration::Settings;
+use conclave_operations::{configuration::Settings, registry_commands};
 use conclave_topiclog::command::{Body, REQUEST_BYTES_MAX};
 use worker::{Request, console_log, web_sys::Response};
 
@@ -76,6 +76,9 @@ async fn run(
         )));
     }
     let request = Body::decode(bytes.into())?;
+    if command == "restore-begin" {
+        registry_commands::check_seed(&settings.registry, &request)?;
+    }
     let response = platform
         .backend(&settings.backend)
         .operate(command, &request)

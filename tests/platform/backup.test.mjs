@@ -95,6 +95,38 @@ describe("backup and restore", () => {
     assert.deepEqual(await readAll(), expected);
   });
 
+  test("a missing seed or a foreign Registry is reported before anything changes", async (context) => {
+    const place = path.join(folder.path, "seeded");
+    const seeded = await Deployment.start({ shards: 2, variables: { ...OPERATOR, CONCLAVE_REGISTRY_SEED: Buffer.alloc(32, 7).toString("base64url") } });
+    context.after(() => seeded.stop());
+    await operate(seeded.url, "backup", place);
+    assert.match((await runOperator(deployment.url, ["restore", place, "--yes"])).stderr, /needs the CONCLAVE_REGISTRY_SEED/);
+    assert.match((await runOperator(deployment.url, ["restore", place, "--yes", "--keep-registry"])).stderr, /cannot be kept/);
+    await sayToAll("still serving");
+    await operate(seeded.url, "restore", place);
+  });
+
+  test("a restore can keep the Registry, and continues at a sequence id from the clock", async () => {
+    const [place, expected] = [path.join(folder.path, "kept"), await readAll()];
+    const { takenMs } = await operate(deployment.url, "backup", place);
+    await sayToAll("lost");
+    await operate(deployment.url, "suspend-name", "spammer");
+    await operate(deployment.url, "restore", place, "--keep-registry");
+    assert.deepEqual(await readAll(), expected);
+    assert.deepEqual((await operate(deployment.url, "suspended")).names, ["spammer"]);
+    const [{ cursor }] = (await sayToAll("new")).envelopeMetas;
+    assert.ok(cursor.sequenceId > takenMs * 1024);
+    assert.deepEqual((await readAll())[0].at(-1).meta.cursor, cursor);
+  });
+
+  test("an abandoned backup can be aborted", async () => {
+    const headers = { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` };
+    await fetch(`${deployment.url}/operator/backup-begin`, { method: "POST", headers });
+    assert.match((await runOperator(deployment.url, ["status"])).stdout, /backing-up/);
+    await operate(deployment.url, "abort-backup");
+    assert.doesNotMatch((await runOperator(deployment.url, ["status"])).stdout, /backing-up/);
+  });
+
   test("a failed backup leaves the deployment serving", async (context) => {
     const bucket = await startBucket(context, ({ method }) => method === "PUT" && 403);
     assert.match((await runOperator(deployment.url, ["backup", "r2://bucket"], bucket)).stderr, /cannot write r2:\/\/bucket\/.*: Not now/);

@@ -53,7 +53,7 @@ describe("the operator's commands", () => {
     assert.match((await runOperator(url, ["callers", "--limit", "1"])).stdout, /^CALLER.*\napi_key:app .* MiB\n$/);
 
     assert.match((await runOperator(url, ["delete-topic", hexOf(large)])).stderr, /needs confirmation/);
-    assert.deepEqual(await operate(url, "delete-topic", hexOf(large)), { deleted: 150 });
+    assert.deepEqual(await operate(url, "delete-topic", hexOf(groupId()), hexOf(large)), { deleted: 150 });
     assert.equal((await query(as("app"), large)).envelopes.length, 0);
     assert.equal((await query(as("app"), small)).envelopes.length, 3);
     assert.deepEqual((await operate(url, "status")).warnings, []);

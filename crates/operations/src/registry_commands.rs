@@ -2,7 +2,7 @@
 
 use conclave_crypto::{Randomness, registry_keys::ROTATION_NOTICE_SECONDS};
 use conclave_grpc_web::Status;
-use conclave_registry::Registry;
+use conclave_registry::{Registry, RegistryConfiguration};
 use conclave_sql::Sql;
 use conclave_topiclog::command::{self, Body, METHOD_PREFIX};
 use serde_json::json;
@@ -32,6 +32,10 @@ pub fn handle(
         "suspended" => {
             json!({ "names": registry.suspended_names()?, "callers": registry.suspended_callers()? })
         }
+        "keys" => json!({
+            "firstKey": registry.signer().thumbprint_uri(),
+            "configuredKey": registry.configured_key().map(|key| key.thumbprint_uri()),
+        }),
         "name-token" => {
             let seconds = request.number("seconds", 1..=u32::MAX)?;
             json!({ "token": registry.issue_token(&request.parse("name")?, seconds, now_ns, randomness)? })
@@ -48,4 +52,23 @@ pub fn handle(
         _ => return Err(command::unknown(command)),
     };
     Ok(Body::from(response).encode())
+}
+
+/// Checks the request of `restore-begin` for a seed that the deployment lacks. Calls no object, because the Registry may be
+/// damaged or stopped.
+///
+/// # Errors
+/// FAILED_PRECONDITION if the restored Registry would not open.
+pub fn check_seed(configuration: &RegistryConfiguration, request: &Body) -> Result<(), Status> {
+    let Some(needed) = request.fields["registry"]["configuredKey"].as_str() else {
+        return Ok(());
+    };
+    if request.fields["keepRegistry"] == true
+        || configuration.keys().any(|key| key.thumbprint_uri() == needed)
+    {
+        return Ok(());
+    }
+    Err(Status::failed_precondition(format!(
+        "the backup needs the CONCLAVE_REGISTRY_SEED of the key {needed}; set it, or use --keep-registry"
+    )))
 }

@@ -80,6 +80,14 @@ pub struct RegistryConfiguration {
     pub rate: Rates,
 }
 
+impl RegistryConfiguration {
+    /// The public keys of the configured seeds.
+    pub fn keys(&self) -> impl Iterator<Item = conclave_crypto::PublicKey> {
+        let seeds = [self.signing_seed, self.next_seed].into_iter().flatten();
+        seeds.map(|seed| conclave_crypto::AgentKey::from_seed(seed).public_key())
+    }
+}
+
 impl Default for RegistryConfiguration {
     fn default() -> Self {
         Self {

@@ -118,6 +118,12 @@ impl<S: Sql> Registry<S> {
         self.signers.borrow().keys.clone()
     }
 
+    /// The newest key, if its seed is configured. A copy of the database cannot be opened without that seed.
+    pub fn configured_key(&self) -> Option<PublicKey> {
+        let newest = self.keys().newest();
+        self.configuration.keys().find(|key| *key == newest)
+    }
+
     /// Rows written since the database was opened.
     pub fn rows_written(&self) -> u64 {
         self.sql.rows_written()

@@ -63,7 +63,7 @@ pub struct Settings {
 pub struct Operations {
     /// Whether a line is written to the log for each request (OPS-018).
     pub request_logger: bool,
-    /// The API key, named [`OPERATOR`], that is required to read the metrics. If unset, nobody can read them.
+    /// The API key, named [`OPERATOR`], for the metrics and the operator's commands. If unset, both are off.
     pub token: Option<ApiKeys>,
 }
 

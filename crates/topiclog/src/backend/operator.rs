@@ -114,6 +114,7 @@ impl<P: Platform> Backend<P> {
         if let Some(error) = reports.iter().find_map(|report| report["error"].as_str()) {
             return Err(Status::unavailable(error));
         }
+        let keys = self.registry_keys().await?;
         let mut id = [0; 16];
         self.platform.random(&mut id);
         let backup = Body::from(json!({ "backup": hex::encode(id) }));
@@ -130,6 +131,7 @@ impl<P: Platform> Backend<P> {
             "identifier": self.configuration.identifier,
             "shards": self.configuration.shard_count,
             "version": SERVER_VERSION,
+            "registry": keys,
             "schemaVersion": SCHEMA_VERSION,
             "takenMs": self.platform.now_ns() / 1_000_000,
             "objects": Vec::from_iter(objects.iter().map(ToString::to_string)),
@@ -153,13 +155,20 @@ impl<P: Platform> Backend<P> {
                 "the backup is from a later release; upgrade the deployment first",
             ));
         }
+        let objects = self.objects_to_restore(request);
+        if !objects.contains(&ObjectName::Registry)
+            && self.registry_keys().await?["firstKey"] != request.fields["registry"]["firstKey"]
+        {
+            return Err(Status::failed_precondition(
+                "the Registry cannot be kept, because the backup comes from a Registry with another key",
+            ));
+        }
         let (backup, instance) = (
             request.text("backup")?,
             deployment_record::mint_router_instance(&self.platform),
         );
         let restore = Body::from(json!({ "restore": instance, "backup": backup }));
         // The Sequencer stops first and starts last. Without it, nothing is published and health is NOT_SERVING.
-        let objects = self.objects();
         for group in [&objects[..1], &objects[1..]] {
             self.command_all(group, "restore-stop", &restore, COMMAND_DEADLINE_MS)
                 .await?;
@@ -168,7 +177,7 @@ impl<P: Platform> Backend<P> {
     }
 
     async fn finish_restore(&self, request: &Body) -> Result<Body, Status> {
-        let objects = self.objects();
+        let objects = self.objects_to_restore(request);
         for (group, step) in [
             (&objects[..], "restore-check"),
             (&objects[1..], "restore-start"),
@@ -212,6 +221,20 @@ impl<P: Platform> Backend<P> {
         );
         objects.dedup();
         objects
+    }
+
+    fn objects_to_restore(&self, request: &Body) -> Vec<ObjectName> {
+        let mut objects = self.objects();
+        objects.retain(|object| *object != ObjectName::Registry || request.fields["keepRegistry"] != true);
+        objects
+    }
+
+    async fn registry_keys(&self) -> Result<Value, Status> {
+        let request = Body::default();
+        Ok(self
+            .command(ObjectName::Registry, "keys", &request, INSPECT_DEADLINE_MS)
+            .await?
+            .fields)
     }
 
     fn object_in(&self, request: &Body) -> Result<ObjectName, Status> {

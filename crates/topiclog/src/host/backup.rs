@@ -95,9 +95,9 @@ impl<P: ObjectPlatform> Host<P> {
         })
     }
 
-    /// Ends the backup that the request names, if it is still the current one.
+    /// Ends the backup that the request names, if it is still the current one. Without a name, ends any backup.
     pub(super) fn end_backup(&self, request: &Body) -> Result<Body, Status> {
-        if self.job()?.id == request.text("backup")? {
+        if request.fields["backup"].is_null() || self.job()?.id == request.text("backup")? {
             self.discard_snapshot()?;
         }
         Ok(Body::default())

@@ -84,7 +84,7 @@ impl<P: ObjectPlatform> Host<P> {
                     deployment_record::replace_router_instance(sql, &job.id)?;
                 }
                 if page.is_last && self.name == ObjectName::sequencer(self.configuration.shard_count) {
-                    allocator::skip_lost_ids(sql, job.mark)?;
+                    allocator::skip_lost_ids(sql, job.mark, self.now_ms())?;
                 }
                 Ok(())
             },

@@ -253,9 +253,9 @@ impl Allocator {
     }
 }
 
-/// How many ids a restore skips, in case the lost deployment used them after the backup. That covers a million restarts of
-/// its Sequencer, and leaves room for 8,000 restores.
-const RESTORE_GAP: u64 = 1 << 40;
+/// No deployment uses more ids than this in a millisecond, on average. So the clock gives a bound for the ids of one whose
+/// storage is lost. The bound stays below [`SEQUENCE_ID_MAX`] until the year 2248.
+const IDS_PER_MS: u64 = 1 << 10;
 
 /// Returns the stored high-water mark, or 0 if no id was allocated.
 pub(crate) fn stored_mark(sql: &impl Sql) -> Result<u64, SqlError> {
@@ -264,8 +264,10 @@ pub(crate) fn stored_mark(sql: &impl Sql) -> Result<u64, SqlError> {
 }
 
 /// Raises the mark of a restored database, so that a cursor from before the restore skips no new envelope.
-pub(crate) fn skip_lost_ids(sql: &impl Sql, mark_before_restore: u64) -> Result<(), SqlError> {
-    let mark = mark_before_restore.max(stored_mark(sql)? + RESTORE_GAP);
+pub(crate) fn skip_lost_ids(sql: &impl Sql, mark_before_restore: u64, now_ms: u64) -> Result<(), SqlError> {
+    let mark = mark_before_restore
+        .max(stored_mark(sql)?)
+        .max(now_ms * IDS_PER_MS);
     Allocator::open(sql, 0)?.persist(sql, mark)
 }
 
