@@ -35,6 +35,9 @@ pub(super) fn is_known(service: &str) -> bool {
     SERVICES.contains(&service)
 }
 
+/// A check that fails with at least this deadline shows that the Sequencer is down.
+const FAIR_DEADLINE_MS: u32 = 500;
+
 impl<P: Platform> Backend<P> {
     pub(super) async fn check_health(
         &self,
@@ -64,7 +67,7 @@ impl<P: Platform> Backend<P> {
         }
         let is_answering = self.ask_sequencer("instance", context).await.is_ok();
         // A caller's own short deadline must not make the deployment look down to others.
-        if is_answering || self.call_deadline_ms(context) == self.configuration.max_call_duration_ms {
+        if is_answering || context.deadline_ms.is_none_or(|ms| ms >= FAIR_DEADLINE_MS) {
             callers.borrow_mut().health.has_failed = !is_answering;
         }
         is_answering
