@@ -18,7 +18,7 @@ import { median } from "./support/load.mjs";
 const FOLDER = new URL("../tests/support/attacks/", import.meta.url);
 const WARM_UP_MS = 1_000;
 const USUAL_MS = 1_000;
-const ATTACK_MS = isQuick ? 2_000 : 5_000;
+const ATTACK_MS = isQuick ? 2_000 : 10_000;
 const PUBLISH_EVERY_MS = 25;
 const ATTACKER_REPLIES_MS = 60_000;
 

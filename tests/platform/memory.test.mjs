@@ -1,4 +1,4 @@
-// Measures memory in the runtime, with default settings. Here the Worker and all shards share one isolate.
+// Measures memory in the runtime, with the default memory settings. Here the Worker and all shards share one isolate.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -16,6 +16,9 @@ import { until } from "../support/until.mjs";
 
 const MB = 1_000_000;
 
+/** The rate of bytes would stop an attacker before its memory does. */
+const ANY_RATE = { CONCLAVE_RATE_TRANSFER: "unlimited" };
+
 async function start(t, options) {
   const deployment = await Deployment.start({ shards: 4, testBuild: true, ...options });
   t.after(() => deployment.stop());
@@ -26,7 +29,7 @@ async function start(t, options) {
 const wasmBytes = async (url) => Number((await request(url, "/fail/shard/memory", { method: "GET" })).body);
 
 test("a caller with many large and stalled calls gets its share, and the largest calls of another are served", async (t) => {
-  const { url } = await start(t);
+  const { url } = await start(t, { variables: ANY_RATE });
   const group = envelopes.groupId();
   const large = envelopes.groupMessageOf(1_040_000, group);
   const publish = bodyOf("PublishRequest", { envelopes: Array.from({ length: 4 }, () => variantOf(large)) });
@@ -41,7 +44,7 @@ test("a caller with many large and stalled calls gets its share, and the largest
 });
 
 test("the isolate stays under 128 MB while four callers take all the memory they can", async (t) => {
-  const variables = { CONCLAVE_IDENTIFIER: "memory", CONCLAVE_SHARDS: "4", CONCLAVE_REQUEST_LOGGER: "false" };
+  const variables = { ...ANY_RATE, CONCLAVE_IDENTIFIER: "memory", CONCLAVE_SHARDS: "4", CONCLAVE_REQUEST_LOGGER: "false" };
   const emulator = startEmulator({ variables, testBuild: true, inspectorPort: 0 });
   t.after(() => emulator.dispose());
   const [url, heap] = [await addressOf(emulator), await inspectHeap(emulator)];

@@ -79,7 +79,9 @@ impl Category {
             (Self::Invitation, CallerKind::Agent) => minute_and_hour(600, 6_000),
             (Self::Invitation, _) => minute_and_hour(3_000, 30_000),
             (Self::Proof, _) => minute(600),
-            (Self::Transfer, CallerKind::Agent) => minute_and_hour(200_000, 6_000_000),
+            // A short window: with a minute's bytes at once, a stranger would keep the runtime busy for that long.
+            (Self::Transfer, CallerKind::Ip) => Rates::of(&[Rate::new(64_000, 8)]),
+            (Self::Transfer, CallerKind::Agent) => Rates::of(&[Rate::new(32_000, 16)]),
             (Self::Transfer, _) => minute_and_hour(1_000_000, 30_000_000),
         }
     }
