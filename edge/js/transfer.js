@@ -1,10 +1,13 @@
 // @ts-check
 // Reads and sends the bodies of unary calls. Both have a deadline, because they hold borrowed memory.
 
+import { waitUntil } from "cloudflare:workers";
 import { concatenate, within } from "./platform.js";
 
 /** How long a client may take to send a request, or to read a response. */
 const TRANSFER_MS = 60_000;
+/** The runtime asks for the first piece of a response at once, unless the client has already gone. */
+const FIRST_PIECE_MS = 5_000;
 /** How long the body of a refused request is discarded. */
 const DISCARD_MS = 10_000;
 /** The runtime gets a response in pieces of this size, so it asks for more only as fast as the client reads. */
@@ -70,10 +73,15 @@ export function largeResponse(headers, parts, memory) {
   /** @type {ReturnType<typeof setTimeout>} */
   let deadline;
   let isReleased = false;
+  let isRead = false;
+  let onReleased = () => {};
+  // Otherwise the runtime drops the timer together with a client that has gone.
+  waitUntil(new Promise((resolve) => (onReleased = () => resolve(undefined))));
   const release = () => {
     if (isReleased) return;
     isReleased = true;
     clearTimeout(deadline);
+    onReleased();
     parts.length = 0;
     try {
       memory.free();
@@ -81,15 +89,19 @@ export function largeResponse(headers, parts, memory) {
       // The WebAssembly instance is lost, and its count of memory with it.
     }
   };
+  const giveUpAfter = (/** @type {number} */ ms, /** @type {ReadableStreamDefaultController} */ controller) => {
+    clearTimeout(deadline);
+    deadline = setTimeout(() => {
+      release();
+      controller.error(new Error("the client does not read the response"));
+    }, ms);
+  };
   const body = new ReadableStream(
     {
-      start(controller) {
-        deadline = setTimeout(() => {
-          release();
-          controller.error(new Error("the client does not read the response"));
-        }, TRANSFER_MS);
-      },
+      start: (controller) => giveUpAfter(FIRST_PIECE_MS, controller),
       pull(controller) {
+        if (!isRead) giveUpAfter(TRANSFER_MS, controller);
+        isRead = true;
         const part = parts.shift();
         if (!part) {
           release();
