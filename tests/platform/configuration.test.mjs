@@ -37,7 +37,7 @@ describe("variables", () => {
     "a list in place of a number": { ...NAME, CONCLAVE_SHARDS: [16] },
     "a name that nothing reads": { ...NAME, CONCLAVE_SHARD: "16" },
     "limits that do not fit each other": { ...NAME, CONCLAVE_DEFAULT_QUERY_LIMIT: 1001 },
-    "a response budget below a full Applied frame": { ...NAME, CONCLAVE_MAX_RESPONSE_BYTES: 4_900_015 },
+    "a response budget below a full Applied frame": { ...NAME, CONCLAVE_MAX_UPDATE_ADDS: 100_000, CONCLAVE_MAX_RESPONSE_BYTES: 4_900_015 },
     "a secret that is none": { ...NAME, CONCLAVE_REGISTRY_ADMISSION_TOKEN: "short" },
   })) {
     // API-281

@@ -168,7 +168,7 @@ mod tests {
             let script = fs_err::read_to_string(&path)?;
             assert_eq!(
                 family.parts().contains(&Part::Worker),
-                script.contains("Deployment.start"),
+                script.contains("Deployment.start") || script.contains("machine.start"),
                 "{path}"
             );
             assert_eq!(family.needs_test_worker(), script.contains("testBuild"), "{path}");

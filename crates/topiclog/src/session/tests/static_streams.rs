@@ -95,8 +95,8 @@ fn a_shard_that_breaks_its_word_fails_the_stream() {
     let code_of = |message| code(started(&[0], &[3]).tell(message));
     assert_eq!(
         code_of(page(1, &[(1, &[], false)])),
-        Some(Code::Internal),
-        "an envelope is missing"
+        Some(Code::Unavailable),
+        "a missing envelope may have been deleted, so the client should resume"
     );
     assert_eq!(
         code_of(page(1, &[(1, &[1, 3, 2], false)])),
