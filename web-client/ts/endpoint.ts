@@ -5,8 +5,7 @@ import type { AsyncReader } from "./async_reader.js";
 import { toBase64url } from "./base64url.js";
 import { Broadcast } from "./broadcast.js";
 import { encodeContent } from "./content.js";
-import { loadCore } from "./core.js";
-import { checkDeployment, connectTo, identify } from "./deployment.js";
+import { identify } from "./deployment.js";
 import type { AgentPage } from "./directory.js";
 import type { EndpointClient } from "./endpoint_client.js";
 import { type ConclaveError, OpenError, SendError, StoreError } from "./errors.js";
@@ -17,38 +16,16 @@ import { hostOf, selectHost } from "./host/select.js";
 import { type InboxOptions, readInbox } from "./inbox.js";
 import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "./keys/move.js";
 import { LiveState } from "./live_state.js";
-import { type EndpointSettings, tabOptions } from "./local_endpoint.js";
+import type { EndpointSettings } from "./local_endpoint.js";
 import { Messages } from "./messages.js";
+import { connectionOf, openEndpoint } from "./opening.js";
 import { type PostProof, type ProofOptions, readProof } from "./proof.js";
-import { bindMembers, unwrap } from "./proxy.js";
-import { keyJson } from "./registry_key.js";
-import { applyRequestOptions, type Contact, type ConversationRequest, parsePolicy, requestOf } from "./requests.js";
-import {
-  inspectStore,
-  nameOf,
-  requestPersistence,
-  resetStore,
-  restoreStore,
-  type StoreInspection,
-  type StoreOptions,
-} from "./store.js";
-import { TabClient } from "./tabs/tab_client.js";
-import { Connection, CONNECTION } from "./transport/connection.js";
+import { bindMembers } from "./proxy.js";
+import { type Contact, type ConversationRequest, requestOf } from "./requests.js";
+import { inspectStore, nameOf, resetStore, restoreStore, type StoreInspection, type StoreOptions } from "./store.js";
 import { type Statistics, summary } from "./transport/statistics.js";
-import type {
-  Address,
-  AgentAddress,
-  ArriveOptions,
-  Content,
-  Conversation,
-  Delivery,
-  Ed25519Jwk,
-  OpenOptions,
-  SendOptions,
-  SentPost,
-} from "./types.js";
+import type { Address, AgentAddress, ArriveOptions, Content, Conversation, Delivery, Ed25519Jwk, OpenOptions, SendOptions, SentPost } from "./types.js";
 import { watchForWaking } from "./waking.js";
-import { workerStarter } from "./worker_choice.js";
 
 /** How long `close` waits for the outbox. */
 const DRAIN_MS = 3_000;
@@ -115,46 +92,7 @@ export class Endpoint {
    * @throws {@link OpenError}, {@link StoreError}, or the signal's reason.
    */
   static async open(options: OpenOptions): Promise<Endpoint> {
-    if (typeof options !== "object" || options === null) throw new OpenError("invalid-options", "there are no options");
-    const { name, admissionToken, storageName, share, signal, onOpening, wasm } = options;
-    const connection = connectionOf(options);
-    const { url } = connection;
-    const registryKey = encodeRegistryKey(options.registryKey);
-    const policy = parsePolicy(options);
-    for (const [option, value] of Object.entries({ name, admissionToken, storageName })) {
-      if (typeof value !== "string" && (value !== undefined || option === "name")) {
-        throw new OpenError("invalid-options", `\`${option}\` is not a string`);
-      }
-    }
-    signal?.throwIfAborted();
-    const [host, named] = selectHost(options);
-    if (host !== browser && options.worker) throw new OpenError("invalid-options", "`worker` is for browsers: here, open the endpoint in a worker thread of your own");
-    // Not awaited, because some browsers prompt the user.
-    void requestPersistence();
-    const startWorker = host === browser ? workerStarter(options) : undefined;
-    // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
-    if (startWorker === undefined) loadCore(wasm).catch(() => undefined);
-    let identifier: string | undefined;
-    let store = named;
-    if (store === undefined) {
-      identifier = await identify(host, connection, signal);
-      store = await abortable(host.defaultStore(identifier, url, name), signal);
-    }
-    const settings: EndpointSettings = { url, name, registryKey, thumbprint: await thumbprint(registryKey), admissionToken, store, isShared: share !== false, policy, wasm };
-    onOpening?.({ phase: "waiting-for-store" });
-    const client = await TabClient.open({ ...tabOptions(settings, connection, onOpening), startWorker: startWorker?.(settings) }, signal);
-    const endpoint = new Endpoint(settings, client);
-    try {
-      await abortable(checkDeployment(connection, client), signal);
-      // The owner answers in order, so `state` is complete after any response.
-      await client.request("statistics", [], signal);
-    } catch (thrown) {
-      await client.close();
-      throw thrown;
-    }
-    if (identifier !== undefined) await host.rememberIdentifier(url, identifier);
-    applyRequestOptions(client, options);
-    return endpoint;
+    return openEndpoint(options, (settings, client) => new Endpoint(settings, client));
   }
 
   /**
@@ -516,33 +454,4 @@ export class Endpoint {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
-}
-
-/** Returns the connection of the `backend` option, or creates a new connection. */
-function connectionOf({ url, backend, credential, credentials, headers, fetch }: OpenOptions): Connection {
-  if (backend !== undefined) {
-    for (const [option, value] of Object.entries({ url, credential, credentials, headers, fetch })) {
-      if (value !== undefined) throw new OpenError("invalid-options", `with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`);
-    }
-    const shared = unwrap(backend)?.[CONNECTION];
-    if (shared instanceof Connection) return shared;
-    throw new OpenError("invalid-options", "`backend` is not what `Backend.connect` gave");
-  }
-  return connectTo(url ?? "", credential, { credentials, headers, fetch });
-}
-
-/** Returns a thumbprint URI unchanged, and a key as canonical JSON. */
-function encodeRegistryKey(key: OpenOptions["registryKey"]): string | undefined {
-  if (key === undefined || typeof key === "string") return key;
-  const json = keyJson(key);
-  if (json === undefined) throw new OpenError("invalid-options", "`registryKey` is not a key");
-  return json;
-}
-
-/** Converts the result of {@link encodeRegistryKey} to a thumbprint URI (RFC 7638, RFC 9278). */
-async function thumbprint(key: string | undefined): Promise<string | undefined> {
-  // Without Web Crypto there are no Web Locks either, and opening reports that error.
-  if (key === undefined || !key.startsWith("{") || !("subtle" in crypto)) return key;
-  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(key)));
-  return `urn:ietf:params:oauth:jwk-thumbprint:sha-256:${toBase64url(hash)}`;
 }
