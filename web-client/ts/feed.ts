@@ -13,12 +13,16 @@ import { type Consumer, type Received, TopicReader } from "./backend/topic_reade
 import type { Limits, Topic } from "./backend/types.js";
 import { hexOf } from "./backend/wire.js";
 import { Backlog, type FeedEnvelope } from "./backlog.js";
+import { nextTask } from "./pause.js";
 import type { Connection } from "./transport/connection.js";
 import { isRetryable } from "./transport/retry.js";
 import { describe } from "./transport/status.js";
 
 /** Retryable failures in a row that are not reported as being offline (CONV-H15). */
 const QUIET_FAILURES_MAX = 3;
+
+/** After this many envelopes the reader yields. Otherwise the page's timers would wait until all queued frames are decoded. */
+const ENVELOPES_PER_TURN = 128;
 
 const GET_INSTANCE: Rpc = {
   path: "/conclave.router.v1.RouterService/GetInstance",
@@ -44,6 +48,7 @@ export class Feed {
   readonly #backlog = new Backlog();
   /** Wakes the topic reader when it waits for room. */
   #onRoom: (() => void) | undefined;
+  #envelopesSinceYield = 0;
   readonly #closed = new AbortController();
   readonly #reader: TopicReader;
   #limits: Limits | undefined;
@@ -153,6 +158,10 @@ export class Feed {
   }
 
   async #room(): Promise<void> {
+    if (this.#envelopesSinceYield >= ENVELOPES_PER_TURN) {
+      this.#envelopesSinceYield = 0;
+      await nextTask();
+    }
     while (this.#backlog.isFull) {
       await new Promise<void>((resolve) => {
         this.#onRoom = resolve;
@@ -161,6 +170,7 @@ export class Feed {
   }
 
   #receive(received: readonly Received[]): void {
+    this.#envelopesSinceYield += received.length;
     const wasEmpty = this.#backlog.isEmpty;
     for (const { stored: { meta, envelope } } of received) {
       const { topic, sequenceId, serverNs, expiryNs } = meta;

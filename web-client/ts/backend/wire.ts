@@ -55,6 +55,7 @@ const VARINT = 0;
 const FIXED64 = 1;
 const DELIMITED = 2;
 const FIXED32 = 5;
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 const UTF8 = { write: new TextEncoder(), read: new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }) };
 
 const isUnion = (kind: object): kind is Union => "cases" in kind;
@@ -72,7 +73,7 @@ export function encode(kind: Table | Union, value: unknown): Uint8Array {
  * @throws {@link WireError}
  */
 export function decode(kind: Table | Union, bytes: Uint8Array): unknown {
-  return isUnion(kind) ? readUnion(kind, bytes) : readTable(kind, bytes);
+  return isUnion(kind) ? readUnion(casesOf(kind), bytes) : readTable(kind, bytes);
 }
 
 function writeMessage(out: Writer, kind: Table | Union, value: Value): void {
@@ -152,43 +153,55 @@ export function bytesOfHex(hex: string): Uint8Array {
 
 /** Encodes bytes as lowercase hexadecimal digits. */
 export function hexOf(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+  let hex = "";
+  for (let at = 0; at < bytes.length; at += 1) hex += HEX[bytes[at] ?? 0];
+  return hex;
 }
+
+/** Caches what `derive` makes of a table, because a stream decodes thousands of messages with it. */
+function cached<K extends object, V>(derive: (key: K) => V): (key: K) => V {
+  const values = new WeakMap<K, V>();
+  return (key) => {
+    let value = values.get(key);
+    if (value === undefined) values.set(key, (value = derive(key)));
+    return value;
+  };
+}
+
+const fieldsOf = cached(({ fields }: Table) => Object.entries(fields).map(([property, [number, kind, rule]]) => ({ property, number, kind, rule })));
+const casesOf = cached(({ cases }: Union) => Object.entries(cases).map(([name, held]) => ({ name, ...held })));
+const tableOf = cached(({ only }: Only): Table => ({ fields: { only: [1, only] } }));
 
 function readTable(table: Table, bytes: Uint8Array): Value {
   const value: Value = {};
-  const byNumber = new Map<number, readonly [string, Field]>();
-  for (const [property, field] of Object.entries(table.fields)) {
-    byNumber.set(field[0], [property, field]);
-    const absent = field[2] === undefined ? absentOf(field[1]) : field[2] === "repeated" ? [] : undefined;
+  const fields = fieldsOf(table);
+  for (const { property, kind, rule } of fields) {
+    const absent = rule === undefined ? absentOf(kind) : rule === "repeated" ? [] : undefined;
     if (absent !== undefined) value[property] = absent;
   }
   for (const entry of entries(bytes)) {
-    const [property, field] = byNumber.get(entry.number) ?? [];
-    if (property === undefined || field === undefined) continue;
-    const [, kind, rule] = field;
+    const field = fields.find(({ number }) => number === entry.number);
+    if (field === undefined) continue;
+    const { property, kind, rule } = field;
     if (rule !== "repeated") value[property] = readValue(kind, entry);
     // Keep a placeholder for an unknown case, so that the caller notices it.
     else (value[property] as unknown[]).push(readValue(kind, entry) ?? { kind: "unknown" });
   }
-  for (const [property, [number, , rule]] of Object.entries(table.fields)) {
+  for (const { property, number, rule } of fields) {
     if (rule === "required" && value[property] === undefined) throw new WireError(`field ${number} is missing`);
   }
   return value;
 }
 
-function readUnion(union: Union, bytes: Uint8Array): Value | undefined {
+/** `candidates` are the cases whose paths match the `depth` enclosing fields. */
+function readUnion(candidates: ReturnType<typeof casesOf>, bytes: Uint8Array, depth = 0): Value | undefined {
   let value: Value | undefined;
   for (const entry of entries(bytes)) {
-    const cases = Object.entries(union.cases).filter(([, { path }]) => path[0] === entry.number);
-    const [first] = cases;
-    if (first === undefined) continue;
-    const [name, { path, holds, as = "value" }] = first;
-    if (path.length > 1) {
-      // Match the rest of each path in the nested message.
-      const inside = cases.map(([name, held]) => [name, { ...held, path: held.path.slice(1) }] as const);
-      value = readUnion({ cases: Object.fromEntries(inside) }, delimitedOf(entry));
-    } else if (typeof holds === "string") value = { kind: name, [as]: readValue(holds, entry) };
+    const cases = candidates.filter(({ path }) => path[depth] === entry.number);
+    if (cases[0] === undefined) continue;
+    const { name, path, holds, as = "value" } = cases[0];
+    if (path.length > depth + 1) value = readUnion(cases, delimitedOf(entry), depth + 1);
+    else if (typeof holds === "string") value = { kind: name, [as]: readValue(holds, entry) };
     else value = { kind: name, ...(decode(holds, delimitedOf(entry)) as Value | undefined) };
   }
   return value;
@@ -208,7 +221,7 @@ const nameOf = ({ names }: Enum, number: number): string | number => names[numbe
 function readValue(kind: Kind, entry: Entry): unknown {
   if (typeof kind === "object") {
     if ("names" in kind) return nameOf(kind, Number(BigInt.asIntN(32, varintOf(entry))));
-    if ("only" in kind) return readTable({ fields: { only: [1, kind.only] } }, delimitedOf(entry))["only"];
+    if ("only" in kind) return readTable(tableOf(kind), delimitedOf(entry))["only"];
     return decode(kind, delimitedOf(entry));
   }
   switch (kind) {
@@ -264,21 +277,28 @@ function* entries(bytes: Uint8Array): Generator<Entry, undefined> {
     }
     throw new WireError("a number has more than ten bytes");
   };
+  // Most tags and lengths have one byte, and need no bigint.
+  const count = (): number => {
+    const byte = bytes[at] ?? 0x80;
+    if (byte >= 0x80) return Number(varint());
+    at += 1;
+    return byte;
+  };
   const take = (length: number): Uint8Array => {
     if (length > bytes.length - at) throw new WireError("a field is cut short");
     at += length;
     return bytes.subarray(at - length, at);
   };
   while (at < bytes.length) {
-    const tag = varint();
-    const number = Number(tag >> 3n);
+    const tag = count();
+    const number = Math.floor(tag / 8);
     if (number === 0 || number > 0x1fffffff) throw new WireError("a field has no number");
-    switch (Number(tag & 7n)) {
+    switch (tag % 8) {
       case VARINT:
         yield { number, held: varint() };
         break;
       case DELIMITED:
-        yield { number, held: take(Number(varint())) };
+        yield { number, held: take(count()) };
         break;
       case FIXED64:
         take(8);
