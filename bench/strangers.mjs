@@ -1,5 +1,5 @@
 // `cargo xtask bench strangers`: measures what the attacks of a stranger cost an endpoint in Chromium. The endpoints run on the
-// page's thread. The deployment's rate limits are raised, so the endpoint alone has to bear each attack.
+// page's thread, except in the last flood. The deployment's rate limits are raised, so the endpoint alone has to bear each attack.
 
 import { registerAgent } from "../tests/support/agents.mjs";
 import * as fillRequests from "../tests/support/attacks/fill_requests.mjs";
@@ -14,7 +14,7 @@ import { commitsOf, countLookups, inviteAndWait } from "../tests/support/request
 import { isQuick, report } from "./support/figures.mjs";
 
 /** An endpoint opens 20 invitations a second, so these numbers decide how long the run takes. */
-const FORGERIES_TIMED = isQuick ? 30 : 120;
+const FORGERIES_TIMED = isQuick ? 30 : 400;
 const REQUESTS_PER_NAME = isQuick ? 2 : 9;
 const FLOOD = isQuick ? 200 : 2_000;
 
@@ -99,7 +99,7 @@ async function fill([ann, ben]) {
   await victim.page.close();
 }
 
-async function flood(stranger, [victim, friend]) {
+async function flood(where, stranger, [victim, friend]) {
   const usualMs = await friend.post(victim);
   await writeJunk.attackAsMember({ url, agent: stranger, victim, count: 2 * FLOOD });
   await victim.page.evaluate(() => {
@@ -112,10 +112,10 @@ async function flood(stranger, [victim, friend]) {
   });
   await forgeInvitations.attack({ url, stranger, victim, impersonated: friend, forgery: "a wrong signature", count: FLOOD });
   await victim.page.call(victim.name, "accept", `agent:${stranger.name}`);
-  const what = `a known agent's post behind ${FLOOD} forged invitations and ${2 * FLOOD} junk messages of another, against none`;
+  const what = `a known agent's post behind ${FLOOD} forged invitations and ${2 * FLOOD} junk messages of another (${where}), against none`;
   reportTime(what, usualMs, await friend.post(victim));
   for (let posts = 0; posts < 10; posts += 1) await friend.post(victim);
-  reportValue("the longest wait of a timer in the page under that flood", await victim.page.evaluate(() => window.longestMs), "ms", 50);
+  reportValue(`the longest wait of a timer in the page under that flood (${where})`, await victim.page.evaluate(() => window.longestMs), "ms", 50);
 }
 
 try {
@@ -126,7 +126,11 @@ try {
   await search(stranger, pair);
   await forge(stranger, pair[0]);
   await fill(pair);
-  await flood(stranger, pair);
+  await flood("`worker: false`", stranger, pair);
+  await pair[0].page.close();
+  const inWorker = await open("cleo", { worker: undefined });
+  await inWorker.post(pair[1]);
+  await flood("in a worker, the default", stranger, [inWorker, pair[1]]);
 } finally {
   await browser.close();
   await deployment.stop();

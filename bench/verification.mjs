@@ -15,7 +15,7 @@ const CASES = [
   { number: 6, what: "a member refuses 4 KiB of junk on a conversation's topic, over the cipher" },
   { number: 7, what: "a member refuses 4 KiB of junk on its invitation topic, over one key agreement", mostMicroseconds: 600 },
   { number: 8, what: "a member refuses an invitation in another agent's name, over a key agreement and a signature", mostMicroseconds: 600 },
-  { number: 9, what: "a member refuses a signed invitation with a forged card, over a key agreement and two signatures", mostMicroseconds: 600 },
+  { number: 9, what: "a member refuses a signed invitation with a forged card, over a key agreement and a signature", mostMicroseconds: 600 },
 ];
 
 const quick = process.argv.includes("--quick");

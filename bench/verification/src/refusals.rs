@@ -9,7 +9,7 @@ use conclave_conversation::{
     store::MemoryStore,
     test_support::{Conversation, registry, router_instance},
 };
-use conclave_crypto::{AgentCard, AgentKey, Signature, randomness::SeededRandomness, x25519};
+use conclave_crypto::{AgentKey, Signature, randomness::SeededRandomness, x25519};
 
 use crate::cases::Case;
 
@@ -24,7 +24,7 @@ pub(crate) enum Attack {
     InvitationJunk,
     /// An invitation with another agent's real card, but without its signature.
     ForgedSignature,
-    /// A well-signed invitation whose sender issued its own card.
+    /// A well-signed invitation whose sender's card names the Registry's key, but lacks its signature.
     ForgedCard,
 }
 
@@ -52,12 +52,7 @@ fn handle(engine: &mut Engine, input: Input) -> Step {
 
 impl Refusal {
     pub(crate) fn new(attack: Attack) -> Self {
-        let (mut pair, randomness) = (Conversation::new(2), &mut SeededRandomness::new(0));
-        if let Attack::ForgedCard = attack {
-            let sender = &mut pair.agents[0];
-            sender.card = AgentCard::issue(&sender.key, sender.card.encoded().unverified_claims().clone());
-            pair = Conversation::of(pair.agents);
-        }
+        let (pair, randomness) = (Conversation::new(2), &mut SeededRandomness::new(0));
         let (sender, receiver, keys) = (pair.agent(0), pair.agent(1), pair.keys());
         let mut local = Local::new(receiver.card.clone(), receiver.key.clone(), registry());
         local.policy.is_paced = false;
@@ -102,10 +97,20 @@ impl Refusal {
                 invitation.salt[0] ^= 1;
                 (seal(invitation), InvitationError::WrongSignature.into())
             }
-            Attack::ForgedCard => (
-                seal(invitation),
-                InvitationError::from(MembershipError::Card { index: 0 }).into(),
-            ),
+            Attack::ForgedCard => {
+                const FIELD: &[u8] = br#""signature":""#;
+                let field = invitation
+                    .cards
+                    .windows(FIELD.len())
+                    .position(|bytes| bytes == FIELD);
+                let digit = &mut invitation.cards[field.expect("a signed card") + FIELD.len()];
+                *digit = if *digit == b'A' { b'B' } else { b'A' };
+                invitation.signature = sender.key.sign(&invitation.signed_bytes(&receiver.id()));
+                (
+                    seal(invitation),
+                    InvitationError::from(MembershipError::Card { index: 0 }).into(),
+                )
+            }
         };
         let reading = engine.reading(feed).expect("the feed is read");
         let delivered = Delivered {
@@ -134,8 +139,7 @@ impl Case for Refusal {
         let signatures = match self.attack {
             Attack::ConversationJunk => return assert!(self.keys.open(data).is_err()),
             Attack::InvitationJunk => 0,
-            Attack::ForgedSignature => 1,
-            Attack::ForgedCard => 2,
+            Attack::ForgedSignature | Attack::ForgedCard => 1,
         };
         let ephemeral = data.first_chunk().expect("a key's length");
         black_box(x25519::shared_secret(&self.key.x25519_secret(), ephemeral));

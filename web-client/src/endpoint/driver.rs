@@ -393,6 +393,11 @@ impl Driver {
         if next_ms == self.alarm.as_ref().map(|(at_ms, _)| *at_ms) {
             return;
         }
+        if next_ms.is_some_and(|at_ms| at_ms <= now_ms()) {
+            // The browser's timer would cost a task, and a wait of up to 4 ms.
+            self.alarm = None;
+            return self.inbox.send(Message::Alarm);
+        }
         self.alarm = next_ms.map(|at_ms| {
             // `setTimeout` fires at once if the delay does not fit an i32.
             let delay_ms = at_ms.saturating_sub(now_ms()).min(i32::MAX as u64) as u32;

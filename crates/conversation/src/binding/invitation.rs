@@ -10,7 +10,8 @@
 use conclave_crypto::canonical_json::{self, CanonicalJsonError, Limits};
 use conclave_crypto::randomness::{Randomness, random_array};
 use conclave_crypto::{
-    AgentCard, AgentId, AgentKey, EncodedAgentCard, PublicKey, Signature, TrustedKeys, WireVersions,
+    AgentCard, AgentCardDigest, AgentId, AgentKey, EncodedAgentCard, PublicKey, Signature, TrustedKeys,
+    WireVersions,
 };
 
 use super::ConversationSecret;
@@ -24,6 +25,28 @@ pub const INVITATION_BYTES_MAX: usize = 48 * 1_024;
 
 /// Stands for a missing secret.
 const NO_SECRET: [u8; 32] = [0; 32];
+
+/// How many cards [`MisusedCards`] holds, at 32 bytes each.
+const MISUSED_CARDS_MAX: usize = 1_024;
+
+/// The latest real cards that came with a wrong signature, oldest first.
+///
+/// It only decides which check comes first, so that a forgery fails its first verification. No check is skipped.
+#[derive(Debug, Default)]
+pub struct MisusedCards(Vec<AgentCardDigest>);
+
+impl MisusedCards {
+    fn contains(&self, card: &EncodedAgentCard) -> bool {
+        self.0.contains(&card.digest())
+    }
+
+    fn add(&mut self, card: &AgentCard) {
+        if self.0.len() == MISUSED_CARDS_MAX {
+            self.0.remove(0);
+        }
+        self.0.push(card.digest());
+    }
+}
 
 /// Why an invitation is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -146,8 +169,8 @@ impl Invitation {
         local: &AgentCard,
         registry: &dyn TrustedKeys,
         history: &WireVersions,
+        misused: &mut MisusedCards,
     ) -> Result<(Membership, AgentId), InvitationError> {
-        self.verify_signature(&local.agent_id())?;
         let members: Vec<EncodedAgentCard> =
             canonical_json::decode(&self.cards, Limits::identity(INVITATION_BYTES_MAX))?;
         if members.len() > MEMBERS_MAX {
@@ -160,14 +183,23 @@ impl Invitation {
         let Some((own, sender)) = own.zip(sender).filter(|(own, sender)| own != sender) else {
             return Err(InvitationError::NotAMember);
         };
-        let mut cards = vec![local.clone()];
-        // The sender's card comes first, so that only a registered agent can make us verify the others.
-        for index in (sender..members.len())
-            .chain(0..sender)
-            .filter(|index| *index != own)
-        {
+        let verify_card = |index: usize| {
             let card = members[index].verify(registry, history);
-            cards.push(card.map_err(|_| MembershipError::Card { index })?);
+            card.map_err(|_| MembershipError::Card { index })
+        };
+        // The sender comes first, so that only a registered agent can make us verify the other cards.
+        let sender_card = if misused.contains(&members[sender]) {
+            self.verify_signature(&local.agent_id())?;
+            verify_card(sender)?
+        } else {
+            let card = verify_card(sender)?;
+            self.verify_signature(&local.agent_id())
+                .inspect_err(|_| misused.add(&card))?;
+            card
+        };
+        let mut cards = vec![local.clone(), sender_card];
+        for index in (0..members.len()).filter(|index| ![own, sender].contains(index)) {
+            cards.push(verify_card(index)?);
         }
         let membership = Membership::from_cards(cards, history)?;
         let sorted = &membership.descriptor().members;

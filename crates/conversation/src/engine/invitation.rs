@@ -64,7 +64,12 @@ impl Engine {
             return Err(Ignored::UnknownConversation);
         }
         let local = &self.shared.local;
-        let (membership, sender) = invitation.verify(&local.card, &local.registry, &local.history)?;
+        let (membership, sender) = invitation.verify(
+            &local.card,
+            &local.registry,
+            &local.history,
+            &mut self.misused_cards,
+        )?;
         if self.blocked_member(&membership).is_some() {
             return Err(Ignored::Blocked);
         }

@@ -24,6 +24,10 @@ const SENDING_US: u64 = 2_000;
 /// The clock time that pays for a full burst.
 const BURST_CLOCK_MS: u64 = STRANGERS_BURST_MS * STRANGERS_TIME_DIVISOR;
 const INVITATION_INTERVAL_MS: u64 = 1_000 / INVITATIONS_PER_SECOND_MAX;
+/// The debt up to which one more invitation is opened.
+const INVITATIONS_BURST_MS: u64 = 1_000 - INVITATION_INTERVAL_MS;
+/// Waiting invitations are opened in groups of this many, because waking an idle thread for each is expensive.
+const INVITATIONS_PER_WAKE: u64 = 10;
 
 /// Clock time that must pass to pay for earlier work.
 #[derive(Debug, Default)]
@@ -64,11 +68,19 @@ impl Pace {
     fn wait_ms(&mut self, feed: Feed, now_ms: u64) -> u64 {
         let work_ms = self.work.wait_ms(BURST_CLOCK_MS, now_ms);
         match feed {
-            Feed::Invitations => {
-                work_ms.max(self.invitations.wait_ms(1_000 - INVITATION_INTERVAL_MS, now_ms))
-            }
+            Feed::Invitations => work_ms.max(self.invitations.wait_ms(INVITATIONS_BURST_MS, now_ms)),
             Feed::Conversation(_) => work_ms,
         }
+    }
+
+    /// Like `wait_ms`, but once the invitations' budget is used up, waits until it allows a whole group.
+    fn sleep_ms(&mut self, feed: Feed, now_ms: u64) -> u64 {
+        let wait_ms = self.wait_ms(feed, now_ms);
+        let next_ms = self.invitations.wait_ms(INVITATIONS_BURST_MS, now_ms);
+        if feed != Feed::Invitations || next_ms == 0 {
+            return wait_ms;
+        }
+        wait_ms.max(next_ms + (INVITATIONS_PER_WAKE - 1) * INVITATION_INTERVAL_MS)
     }
 
     /// An announcement may overdraw the budget of time by a second, or a flood of envelopes would starve it.
@@ -230,7 +242,7 @@ impl Engine {
     fn schedule_backlog(&mut self, builder: &mut StepBuilder<'_>) {
         let first = self.backlog.0.iter().take(2);
         if let Some(wait_ms) = first
-            .map(|waiting| self.pace.wait_ms(waiting.feed, builder.now_ms))
+            .map(|waiting| self.pace.sleep_ms(waiting.feed, builder.now_ms))
             .min()
         {
             builder.set_timer(TimerId::Backlog, builder.now_ms + wait_ms);

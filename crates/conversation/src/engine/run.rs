@@ -15,6 +15,7 @@ use super::shared::Shared;
 use super::shares::Ledger;
 use super::stall::Touched;
 use super::step_builder::StepBuilder;
+use crate::binding::MisusedCards;
 use crate::certificates::SignerMap;
 use crate::membership::Membership;
 use crate::store::rows::TransportCursorRow;
@@ -33,6 +34,7 @@ pub struct Engine {
     pub(super) next_reading: u64,
     /// The reader and the nonce of the latest envelopes that opened, oldest first.
     pub(super) opened: VecDeque<(u64, [u8; 12])>,
+    pub(super) misused_cards: MisusedCards,
     pub(super) ledger: Ledger,
     /// Whether the end of the step must decide again which conversations are read.
     pub(super) needs_review: bool,

@@ -68,6 +68,15 @@ fn twenty_invitations_are_opened_each_second_and_none_is_lost() {
 }
 
 #[test]
+fn waiting_invitations_are_opened_in_groups() {
+    let mut world = paced();
+    let junk = junk_invitation(&world, 300);
+    flood(&mut world, &junk, 2 * PER_SECOND);
+    assert_eq!(pass(&mut world, 499), 0);
+    assert_eq!(pass(&mut world, 1), PER_SECOND / 2);
+}
+
+#[test]
 fn strangers_get_a_tenth_of_the_time_and_the_overflow_is_read_again_later() {
     let mut world = paced();
     flood_a_conversation(&mut world);

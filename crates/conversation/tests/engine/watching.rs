@@ -4,10 +4,12 @@ use conclave_conversation::binding::{Invitation, InvitationError, Publication, s
 use conclave_conversation::engine::limits::{REQUESTS_MAX, REQUESTS_PER_BEGINNER_MAX};
 use conclave_conversation::engine::{Choice, Feed, Ignored};
 use conclave_conversation::membership::Membership;
+use conclave_conversation::membership::MembershipError;
 use conclave_conversation::store::rows::{ConversationStateRow, MembershipRow, WatchedConversationRow};
 use conclave_conversation::test_support::Agent;
 use conclave_crypto::hook::verifications;
 use conclave_crypto::randomness::SeededRandomness;
+use conclave_crypto::{EncodedAgentCard, canonical_json};
 
 use crate::scenario::rows;
 use crate::strangers::{begin, invite, junk_invitation, with_agents};
@@ -89,19 +91,40 @@ fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
         sender_key: Agent::new(50).key.public_key(),
         ..own_key.clone()
     };
+    let forger = Agent::new(50);
+    let mut cards = named.descriptor().members.clone();
+    let index = cards
+        .iter()
+        .position(|card| card == forger.card.encoded())
+        .unwrap();
+    let text = String::from_utf8(cards[index].to_canonical_bytes()).unwrap();
+    let other = String::from_utf8(card.encoded().to_canonical_bytes()).unwrap();
+    // The card names the Registry's key, but has the signature of another card.
+    let (claims, _) = text.split_once("\"signature\"").unwrap();
+    let (_, signature) = other.split_once("\"signature\"").unwrap();
+    let forged = format!("{claims}\"signature\"{signature}");
+    cards[index] = EncodedAgentCard::from_canonical_bytes(forged.as_bytes()).unwrap();
+    let mut own_card = Invitation {
+        cards: canonical_json::encode(&cards),
+        ..stolen_name.clone()
+    };
+    own_card.signature = forger.key.sign(&own_card.signed_bytes(&card.agent_id()));
     let mut seal =
         |invitation: Invitation| seal_invitation(&invitation.encode(), &card, &mut randomness).unwrap();
-    for (envelope, error) in [
-        (junk_invitation(&world, 300), InvitationError::Sealed),
-        (seal(own_key), InvitationError::NotAMember),
-        (seal(stolen_name), InvitationError::WrongSignature),
+    for (envelope, error, cost) in [
+        (junk_invitation(&world, 300), InvitationError::Sealed, 0),
+        (seal(own_key), InvitationError::NotAMember, 0),
+        (seal(own_card), MembershipError::Card { index }.into(), 1),
+        // Only the first misuse of a real card costs that card's verification.
+        (seal(stolen_name.clone()), InvitationError::WrongSignature, 2),
+        (seal(stolen_name), InvitationError::WrongSignature, 1),
     ] {
         world.router.append(envelope, None);
         let (input, before) = (world.input(0, world.router.log.last().unwrap()), verifications());
         let step = world.step(0, input.clone());
         assert_eq!(step.ignored, Some(error.into()));
         assert!(step.transitions.is_empty() && step.effects.is_empty());
-        assert!(verifications() - before <= 1);
+        assert_eq!(verifications() - before, cost);
         assert_eq!(world.step(0, input).ignored, Some(Ignored::AlreadyRead));
     }
     // The next commit of any kind stores the cursor, so a restart does not read the junk again.

@@ -1,6 +1,6 @@
 use conclave_conversation::binding::{
-    Attendance, INVITATION_BYTES_MAX, Invitation, InvitationError, SAVED_EVERY_MS, open_invitation,
-    seal_invitation,
+    Attendance, INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards, SAVED_EVERY_MS,
+    open_invitation, seal_invitation,
 };
 use conclave_conversation::membership::MembershipError;
 use conclave_conversation::test_support::{Agent, Conversation, history, registry};
@@ -51,7 +51,12 @@ fn only_its_receiver_opens_an_invitation_even_to_the_largest_group() {
         Ok(invitation.clone())
     );
     assert_eq!(
-        invitation.verify(&receiver.card, &registry(), &history()),
+        invitation.verify(
+            &receiver.card,
+            &registry(),
+            &history(),
+            &mut MisusedCards::default()
+        ),
         Ok((conversation.membership.clone(), sender.id()))
     );
     for (topic, key) in [(receiver.id(), &sender.key), (sender.id(), &receiver.key)] {
@@ -96,8 +101,12 @@ fn only_a_member_invites_only_another_member() {
     let conversation = Conversation::new(3);
     let (member, stranger) = (conversation.agent(0), &Agent::new(9));
     for (sender, receiver) in [(member, stranger), (stranger, member), (member, member)] {
-        let verified =
-            invite(&conversation, sender, receiver, 1).verify(&receiver.card, &registry(), &history());
+        let verified = invite(&conversation, sender, receiver, 1).verify(
+            &receiver.card,
+            &registry(),
+            &history(),
+            &mut MisusedCards::default(),
+        );
         assert_eq!(verified, Err(InvitationError::NotAMember));
     }
 }
@@ -110,7 +119,12 @@ fn a_signed_invitation_is_refused_unless_its_cards_are_the_membership() {
     let refusal = |mut invitation: Invitation| {
         invitation.signature = sender.key.sign(&invitation.signed_bytes(&receiver.id()));
         invitation
-            .verify(&receiver.card, &registry(), &history())
+            .verify(
+                &receiver.card,
+                &registry(),
+                &history(),
+                &mut MisusedCards::default(),
+            )
             .unwrap_err()
     };
     let with_cards = |change: &dyn Fn(&mut Vec<EncodedAgentCard>)| {
@@ -148,6 +162,26 @@ fn a_signed_invitation_is_refused_unless_its_cards_are_the_membership() {
         }),
         InvitationError::Cards(_)
     ));
+}
+
+#[test]
+fn a_misused_card_still_serves_its_owner_and_is_still_verified() {
+    let conversation = Conversation::new(2);
+    let (sender, receiver) = (conversation.agent(0), conversation.agent(1));
+    let proper = invite(&conversation, sender, receiver, 1);
+    let mut forged = proper.clone();
+    forged.salt[0] ^= 1;
+    let (local, misused) = (&receiver.card, &mut MisusedCards::default());
+    assert_eq!(
+        forged.verify(local, &registry(), &history(), misused),
+        Err(InvitationError::WrongSignature)
+    );
+    assert!(proper.verify(local, &registry(), &history(), misused).is_ok());
+    let other_registry = sender.key.public_key();
+    assert_eq!(
+        proper.verify(local, &other_registry, &history(), misused),
+        Err(MembershipError::Card { index: 0 }.into())
+    );
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Fuzzes invitations, sealed and opened.
 
 use conclave_conversation::{
-    binding::{Invitation, open_invitation},
+    binding::{Invitation, MisusedCards, open_invitation},
     test_support::{history, registry},
 };
 
@@ -26,7 +26,12 @@ pub fn verifies_once_signed(data: &[u8]) -> bool {
     assert_eq!(invitation.encode(), data);
     let (sender, receiver) = (GROUP.agent(0), GROUP.agent(RECEIVER));
     invitation.signature = sender.key.sign(&invitation.signed_bytes(&receiver.id()));
-    let Ok((membership, signer)) = invitation.verify(&receiver.card, &registry(), &history()) else {
+    let Ok((membership, signer)) = invitation.verify(
+        &receiver.card,
+        &registry(),
+        &history(),
+        &mut MisusedCards::default(),
+    ) else {
         return false;
     };
     assert_eq!(signer, sender.id());

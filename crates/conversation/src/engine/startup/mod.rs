@@ -16,6 +16,7 @@ use self::transport::{load_cursors, load_deliveries, load_numbers, load_outbox};
 use self::watched::load_watched;
 
 pub use self::transport::admit_outbox;
+use crate::binding::MisusedCards;
 use crate::certificates::{EvidenceMemory, Subject};
 use crate::engine::Local;
 use crate::engine::action_progress::{ActionProgress, lock_row};
@@ -230,6 +231,7 @@ impl<'a> Startup<'a> {
             readings: LiteMap::new(),
             next_reading: 0,
             opened: VecDeque::new(),
+            misused_cards: MisusedCards::default(),
             ledger: Default::default(),
             needs_review: true,
             pace: Default::default(),
