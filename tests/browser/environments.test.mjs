@@ -84,15 +84,19 @@ describe("the package in unusual places", () => {
     assertTour(await tourIn(page, "retry"), { verify: /^OpenError module-unavailable retryable/ });
   });
 
-  for (const [age, node] of [["current", process.execPath], ["oldest", OLDEST_NODE]]) {
-    test(`in the ${age} Node, as in a server-side render, an endpoint asks for a browser and the rest works`, async () => {
+  for (const [age, node, outcome, failures] of [
+    ["current", process.execPath, "everything works", {}],
+    ["oldest", OLDEST_NODE, "an endpoint asks for a newer one, and the rest works", withoutStore(/^StoreError sqlite-unavailable final: .*22\.13/)],
+  ]) {
+    test(`in the ${age} Node ${outcome}`, async () => {
       project.write("server.js", `
         import * as client from "@conclave/client";
         import "@conclave/client/worker";
         console.log(JSON.stringify(await ${tourSource(deployment.url, age)}));
       `);
-      const { stdout } = await promisify(execFile)(node, ["server.js"], { cwd: project.path, timeout: 2 * SOON_MS });
-      assertTour(JSON.parse(stdout), withoutStore(/^StoreError indexeddb-unavailable final: .*in a browser/));
+      const env = { ...process.env, XDG_STATE_HOME: project.path };
+      const { stdout } = await promisify(execFile)(node, ["server.js"], { cwd: project.path, env, timeout: 2 * SOON_MS });
+      assertTour(JSON.parse(stdout), failures);
     });
   }
 

@@ -1,4 +1,5 @@
 /** The host in a page or a worker: IndexedDB, Web Locks and broadcast channels. */
+import type { StoreError } from "../errors.js";
 import { seedVault } from "../keys/seed_vault.js";
 import { hold, onReleased, storeLockName, withStoreLock } from "../tabs/lock.js";
 import { requireStorage } from "./environment.js";
@@ -9,7 +10,9 @@ import { singleRow, withDatabase } from "./rows.js";
 /** In IndexedDB, because workers have no `localStorage`. */
 const identifierAt = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
 
-const exists = (name: string) => withDatabase(open(name), async () => true);
+/** A frame that may not store gets only an unspecific error here. Taking the lock then reports the real problem. */
+const exists = (name: string) =>
+  withDatabase(open(name), async () => true).catch((error: StoreError) => error.code === "indexeddb-unavailable" && Promise.reject(error));
 
 export const browser: Host = {
   require: requireStorage,
