@@ -27,7 +27,7 @@ use super::timers::{Timers, has_slept};
 use crate::failure::{Failure, Operation};
 use crate::observer::Observer;
 use crate::platform::{BrowserRandomness, Scope, now_ms};
-use crate::store::IndexedDbStore;
+use crate::store::HostStore;
 use crate::transport::{FeedEnvelope, FeedEvent, Feeds, Transport, publish};
 
 /// The maximum number of messages per commit. Limits how long the first message waits for the last.
@@ -78,7 +78,7 @@ pub(super) struct Driver {
     pub(super) engine: Engine,
     /// The transitions and effects since the last commit.
     pub(super) step: Step,
-    pub(super) store: Rc<IndexedDbStore>,
+    pub(super) store: Rc<HostStore>,
     pub(super) transport: Transport,
     pub(super) registry: Rc<Registry>,
     /// The latest Router instance, and the task that checks its deployment.

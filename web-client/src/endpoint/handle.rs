@@ -22,7 +22,7 @@ use super::requests::standing_name;
 use super::send_queue::{Position, SendQueue};
 use crate::failure::{Failure, Operation};
 use crate::platform::to_js;
-use crate::store::IndexedDbStore;
+use crate::store::HostStore;
 use crate::transport::ErrorKind;
 
 /// State of the driver that the handle still needs after the driver has ended.
@@ -63,7 +63,7 @@ struct QueuedSend {
 #[wasm_bindgen]
 pub struct Handle {
     pub(super) card: AgentCard,
-    pub(super) store: Rc<IndexedDbStore>,
+    pub(super) store: Rc<HostStore>,
     pub(super) registry: Rc<Registry>,
     shared: Rc<Shared>,
     pub(super) inbox: Inbox,

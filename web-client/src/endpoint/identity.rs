@@ -19,7 +19,7 @@ use super::seed_vault::SeedVault;
 use crate::failure::{Failure, corrupt};
 use crate::observer::{Observer, Phase};
 use crate::platform::BrowserRandomness;
-use crate::store::{AGENT, IndexedDbStore};
+use crate::store::{AGENT, HostStore};
 use crate::transport::{ErrorKind, Transport};
 
 /// The store key of the local agent's card.
@@ -45,7 +45,7 @@ pub(crate) struct Identity {
 impl Identity {
     /// Loads the store's agent. Creates it and registers it under `name` if necessary.
     pub(crate) async fn open(
-        store: &IndexedDbStore,
+        store: &HostStore,
         vault: &SeedVault,
         registry: &Registry,
         name: &AgentName,
@@ -90,7 +90,7 @@ impl Identity {
 }
 
 /// Wraps the stored seed, if an older release left it bare.
-pub(super) async fn wrap_bare_seed(store: &IndexedDbStore, vault: &SeedVault) -> Result<(), Failure> {
+pub(super) async fn wrap_bare_seed(store: &HostStore, vault: &SeedVault) -> Result<(), Failure> {
     let Some(row) = read_row(store).await?.filter(|row| key_of(&row.seed).is_ok()) else {
         return Ok(());
     };
@@ -101,7 +101,7 @@ pub(super) async fn wrap_bare_seed(store: &IndexedDbStore, vault: &SeedVault) ->
     Ok(())
 }
 
-async fn generate(store: &IndexedDbStore, vault: &SeedVault, name: &AgentName) -> Result<AgentRow, Failure> {
+async fn generate(store: &HostStore, vault: &SeedVault, name: &AgentName) -> Result<AgentRow, Failure> {
     let seed = base64url::encode(&random_array::<32>(&mut BrowserRandomness));
     let row = AgentRow {
         agent_name: name.clone(),
@@ -112,7 +112,7 @@ async fn generate(store: &IndexedDbStore, vault: &SeedVault, name: &AgentName) -
     Ok(row)
 }
 
-async fn read_row(store: &IndexedDbStore) -> Result<Option<AgentRow>, Failure> {
+async fn read_row(store: &HostStore) -> Result<Option<AgentRow>, Failure> {
     let row = store
         .local(AGENT)
         .await?
@@ -121,7 +121,7 @@ async fn read_row(store: &IndexedDbStore) -> Result<Option<AgentRow>, Failure> {
         .map_err(|error| corrupt(format!("the stored agent: {error}")))
 }
 
-async fn write_row(store: &IndexedDbStore, row: &AgentRow) -> Result<(), Failure> {
+async fn write_row(store: &HostStore, row: &AgentRow) -> Result<(), Failure> {
     let bytes = serde_json::to_vec(row).map_err(|error| corrupt(error.to_string()))?;
     Ok(store.put_local(Key::new([AGENT]), bytes).await?)
 }

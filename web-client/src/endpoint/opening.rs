@@ -24,7 +24,7 @@ use super::verification::verify;
 use crate::failure::Failure;
 use crate::observer::{Observer, Phase};
 use crate::platform::Scope;
-use crate::store::{IndexedDbStore, StoreFailure, StoreFault};
+use crate::store::{HostStore, StoreFailure, StoreFault};
 use crate::transport::{Feeds, Transport};
 
 #[wasm_bindgen]
@@ -61,7 +61,7 @@ pub(crate) async fn open(
     let name: AgentName = name
         .parse()
         .map_err(|error| Failure::open("invalid-options", format!("the name \"{name}\": {error}")))?;
-    let (store, mut store_lost) = IndexedDbStore::open(&options.store(), &observer).await?;
+    let (store, mut store_lost) = HostStore::open(&options.store(), &observer).await?;
     let store = Rc::new(store);
     let registry = Registry::open(transport.clone(), Rc::clone(&store), registry_key.as_deref()).await?;
     let vault = options.vault();

@@ -15,7 +15,7 @@ use conclave_proto::conclave::registry::v1::{
 
 use crate::failure::{Failure, corrupt};
 use crate::platform::now_ms;
-use crate::store::IndexedDbStore;
+use crate::store::HostStore;
 use crate::transport::{CallError, ErrorKind, Transport};
 
 /// The store key under which the Registry's key is pinned.
@@ -52,7 +52,7 @@ impl RegistryError {
 /// A Registry client with a cache of verified cards.
 pub(crate) struct Registry {
     pub(super) transport: Transport,
-    store: Rc<IndexedDbStore>,
+    store: Rc<HostStore>,
     signer: PublicKey,
     keys: RefCell<RegistryKeys>,
     /// When the Registry was last asked for its keys, in milliseconds since the epoch.
@@ -64,7 +64,7 @@ impl Registry {
     /// Loads the pinned key, or fetches and pins it at first use. Fails if it differs from `expected`.
     pub(crate) async fn open(
         transport: Transport,
-        store: Rc<IndexedDbStore>,
+        store: Rc<HostStore>,
         expected: Option<&str>,
     ) -> Result<Self, Failure> {
         let pinned = store.local(SIGNER).await?;
@@ -218,7 +218,7 @@ fn names_key(expected: &str, key: &PublicKey) -> bool {
 }
 
 async fn pinned_cards(
-    store: &IndexedDbStore,
+    store: &HostStore,
     keys: &RegistryKeys,
 ) -> Result<HashMap<AgentId, AgentCard>, Failure> {
     let mut cards = HashMap::default();

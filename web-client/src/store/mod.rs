@@ -1,6 +1,6 @@
 //! An endpoint's store: one database of the host, with the engine's tables and one more for local values.
 //!
-//! Start at `IndexedDbStore::apply`. Each batch of transitions is one transaction with strict durability, so the engine
+//! Start at `HostStore::apply`. Each batch of transitions is one transaction with strict durability, so the engine
 //! only sends messages about data that is on disk. The rules are in the engine (`Transition::reads` and `decide`). The
 //! caller must have exclusive access until the store is closed; `ts/tabs` holds a lock for that.
 //!
@@ -38,14 +38,14 @@ const LOCAL: &str = "local";
 pub(crate) const AGENT: &str = "agent";
 
 /// An open store.
-pub(crate) struct IndexedDbStore {
+pub(crate) struct HostStore {
     name: String,
     connection: Connection,
     unverified_since: Option<u32>,
     was_started: Cell<bool>,
 }
 
-impl IndexedDbStore {
+impl HostStore {
     /// Opens the store, creating or migrating it if necessary. The caller must have exclusive access. The receiver is
     /// notified once if the browser or another page closes the database.
     pub(crate) async fn open(
@@ -57,7 +57,7 @@ impl IndexedDbStore {
             unverified_since,
             was_started,
         } = opening::open(name, observer).await?;
-        let store = IndexedDbStore {
+        let store = HostStore {
             name: name.to_owned(),
             connection,
             unverified_since,

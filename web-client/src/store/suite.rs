@@ -10,7 +10,7 @@ use conclave_conversation::test_support::store_suite::{self, CASES, Store};
 use wasm_bindgen::prelude::*;
 
 use super::requests::Change;
-use super::{IndexedDbStore, StoreFailure, StoreFault};
+use super::{HostStore, StoreFailure, StoreFault};
 
 #[wasm_bindgen]
 extern "C" {
@@ -38,16 +38,16 @@ pub fn store_suite_cases() -> Vec<String> {
 #[wasm_bindgen(js_name = runStoreSuiteCase)]
 pub async fn run_store_suite_case(case: String) -> bool {
     std::panic::set_hook(Box::new(|panic| say(&panic.to_string())));
-    store_suite::run::<IndexedDbStore>(&case).await
+    store_suite::run::<HostStore>(&case).await
 }
 
-impl Store for IndexedDbStore {
+impl Store for HostStore {
     async fn fresh() -> Self {
         let number = MADE.get();
         MADE.set(number + 1);
         // Creating a store never calls the observer.
         let observer = JsValue::UNDEFINED.unchecked_into();
-        let opened = IndexedDbStore::open(&format!("store {number} of a case"), &observer).await;
+        let opened = HostStore::open(&format!("store {number} of a case"), &observer).await;
         opened.expect("a fresh store opens").0
     }
 
@@ -63,7 +63,7 @@ impl Store for IndexedDbStore {
     }
 
     async fn read(&self, reads: Vec<Read>) -> Snapshot {
-        IndexedDbStore::read(self, reads).await.expect("a store answers")
+        HostStore::read(self, reads).await.expect("a store answers")
     }
 
     async fn snapshot(&self) -> Snapshot {
