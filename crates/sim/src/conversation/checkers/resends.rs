@@ -1,5 +1,5 @@
 //! Checks that a proposal is resent no more often than the schedule allows per start of the endpoint, and that each
-//! copy follows the certified record of the head it extends.
+//! copy follows the certified record of the head it extends. A newly named secret starts the schedule again on its topic.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,18 +14,33 @@ pub(super) fn check(history: &History) -> Vec<String> {
     let mut heads: BTreeMap<(usize, String), usize> = BTreeMap::new();
     let mut extending: BTreeMap<(usize, String), usize> = BTreeMap::new();
     let mut proposed: BTreeMap<(usize, String), usize> = BTreeMap::new();
+    let mut topics = BTreeMap::new();
+    let mut moves = BTreeMap::new();
     for happened in history
         .events
         .iter()
         .filter(|happened| history.honest[happened.member])
     {
         let member = happened.member;
-        let (id, said) = match &happened.event {
+        let (id, conversation, said) = match &happened.event {
             Event::Opened => {
                 *lives.entry(member).or_default() += 1;
                 continue;
             }
-            Event::Left { id, said, .. } => (id, said),
+            Event::Reads { conversation, topic } => {
+                if topics
+                    .insert((member, conversation), topic)
+                    .is_some_and(|before| before != topic)
+                {
+                    *moves.entry((member, conversation)).or_insert(0) += 1;
+                }
+                continue;
+            }
+            Event::Left {
+                id,
+                conversation,
+                said,
+            } => (id, conversation, said),
             _ => continue,
         };
         if !seen.insert(*id) {
@@ -42,7 +57,9 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 }
                 let times = proposed.entry((member, action.to_string())).or_default();
                 *times += 1;
-                let most = (1 + RESENDS_MAX as usize) * lives.get(&member).copied().unwrap_or(1);
+                let starts = lives.get(&member).copied().unwrap_or(1)
+                    + moves.get(&(member, conversation)).copied().unwrap_or(0);
+                let most = (1 + RESENDS_MAX as usize) * starts;
                 if *times > most {
                     found.push(format!(
                         "{member} proposes {} {times} times, and the limit is {most}",
