@@ -49,7 +49,7 @@ export function commands(signal: AbortSignal): Command {
     .addOption(new Option("--store <file>", "this agent's key and history, by default in your state folder").env("CONCLAVE_STORE"))
     .addOption(new Option("--accept <whom>", `which strangers may begin a conversation; by default all for ${LISTENERS.join(", ")}`).choices(["all", "none"]).env("CONCLAVE_ACCEPT"))
     .addOption(new Option("--known <names>", "agents that are not strangers, separated by commas").env("CONCLAVE_KNOWN"))
-    .addOption(new Option("--registry-key <thumbprint>", "refuse a Registry with another key").env("CONCLAVE_REGISTRY_KEY"))
+    .addOption(new Option("--registry-key <key>", "refuse another Registry; the output of registry-key, or its thumbprint").env("CONCLAVE_REGISTRY_KEY"))
     .option("--json", "print results and errors as JSON, one value a line")
     .addHelpText("afterAll", FOOTER)
     .configureHelp({ showGlobalOptions: true })
@@ -178,7 +178,7 @@ function addMessages(program: Command, { signal, print, withAgent }: Context): v
     }));
 }
 
-function addHistory(program: Command, { signal, print, withAgent }: Context): void {
+function addHistory(program: Command, { signal, options, print, withAgent }: Context): void {
   program
     .command("history <address>")
     .description("print the latest certified posts of a conversation")
@@ -202,16 +202,17 @@ function addHistory(program: Command, { signal, print, withAgent }: Context): vo
     const result = await verify((await fs.promises.open(file)).createReadStream(), key, { signal });
     if (!result.verified) throw new AgentError("not-verified", `line ${result.line} of ${file}: ${result.reason}`);
     const summary = { verified: true, members: result.members.map(({ agent }) => agent), posts: result.posts.length, head: result.head };
-    await print(summary, `verified ${summary.posts} posts of ${summary.members.join(", ")}`, `The last one is ${summary.head}. A file cannot show that no later posts exist.`);
+    await print(summary, `verified ${summary.posts} posts of ${summary.members.join(", ")}`, `Last record: ${summary.head ?? "none"}. A file cannot show that no later posts exist.`);
   };
   program
     .command("verify <file>")
     .description("check every signature of an export")
     .option("--key <file>", "the output of registry-key, to verify without an agent or a network")
-    .action((file: string, { key }: { key?: string }) =>
-      key === undefined
-        ? withAgent(async (endpoint) => check(file, await endpoint.registryKey()))()
-        : check(file, parseJson(key, fs.readFileSync(key, "utf8")) as unknown as Ed25519Jwk));
+    .action((file: string, { key }: { key?: string }) => {
+      if (key !== undefined) return check(file, parseJson(key, fs.readFileSync(key, "utf8")) as unknown as Ed25519Jwk);
+      if (!options().name) throw new AgentError("usage", "pass the Registry's key with --key, or an agent that trusts it with --name");
+      return withAgent(async (endpoint) => check(file, await endpoint.registryKey()))();
+    });
 
   program
     .command("registry-key")

@@ -1,9 +1,18 @@
 /** Opens the agent that the common options describe. */
 import process from "node:process";
-import { Endpoint } from "@conclave/client";
+import { type Ed25519Jwk, Endpoint, OpenError } from "@conclave/client";
 import { toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
 import { shareAdvice } from "./operations.js";
+
+/** The client's advice for these errors is meant for the author of a page. */
+const ADVICE: Readonly<Record<string, string>> = {
+  "name-taken": "this name belongs to another key. If it is yours, pass its file as --store. Otherwise choose another --name, and another --store if you gave one",
+  "name-reserved": "this name is reserved. Choose another --name, or set CONCLAVE_ADMISSION_TOKEN to a valid token for it from the operator",
+  "registry-untrusted":
+    "the Registry's key differs from --registry-key or from the one that this agent first saw. The deployment may have lost its data. " +
+    "Check --url, or start a new agent with --store NEW-FILE",
+};
 
 export interface AgentOptions {
   readonly url?: string;
@@ -26,14 +35,19 @@ export async function openAgent({ url, name, store, registryKey, accept, known }
     accept,
     signal,
     ...(store && { store }),
-    ...(registryKey && { registryKey }),
+    ...(registryKey && { registryKey: registryKey.startsWith("{") ? (JSON.parse(registryKey) as Ed25519Jwk) : registryKey }),
     ...(known && { known: known.split(",").map(toAgent) }),
     ...(credential && { credential }),
     ...(admissionToken && { admissionToken }),
     onOpening: (progress) => showProgress(progress.phase === "verifying" ? `verifying ${progress.done} of ${progress.total} posts` : ""),
-  }).finally(() => showProgress(""));
+  }).catch(withOwnAdvice).finally(() => showProgress(""));
   void warn(endpoint);
   return endpoint;
+}
+
+function withOwnAdvice(error: unknown): never {
+  const advice = error instanceof OpenError && ADVICE[error.code];
+  throw advice ? new OpenError(error.code, advice, { cause: error }) : error;
 }
 
 /** Reports what only the agent's owner can resolve. */

@@ -1,5 +1,6 @@
 /** Messages as plain JSON. Tools, commands, programs and webhooks all get the same form. */
 import { type Content, type Delivery, type JsonValue, readQuestion } from "@conclave/client";
+import { AgentError } from "./errors.js";
 
 export interface ContentView {
   /** The text parts, one line after the other. */
@@ -15,6 +16,7 @@ export function contentView(content: Content): ContentView {
 }
 
 export function toContent(text: string | undefined, data: JsonValue | undefined): Content {
+  if (!text && data === undefined) throw new AgentError("usage", "the message is empty: give a text, data or both");
   return [...(text ? [{ type: "text", text } as const] : []), ...(data === undefined ? [] : [{ type: "data", value: data } as const])];
 }
 

@@ -8,10 +8,11 @@ import { text as readText } from "node:stream/consumers";
 import { after, afterEach, before, test } from "node:test";
 import { Webhook } from "standardwebhooks";
 import { AGENT, Machine, send, take } from "../support/machine.mjs";
+import { OPERATOR, operate } from "../support/operator.mjs";
 import { until } from "../support/until.mjs";
 
 const machine = new Machine();
-before(() => machine.start());
+before(() => machine.start(OPERATOR));
 afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
@@ -35,6 +36,8 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
 
   await alice("export", "bob", "bob.jsonl");
   const { exit: _, ...key } = await alice("registry-key");
+  assert.equal((await alice("status", "--registry-key", JSON.stringify(key))).exit, 0);
+  assert.match((await alice("status", "--store", "other.db")).error.message, /another key.*--store/);
   machine.project.write("key.json", JSON.stringify(key));
   assert.partialDeepStrictEqual(await machine.command("", "verify", "bob.jsonl", "--key", "key.json"), { exit: 0, verified: true, posts: 2 });
   machine.project.write("bob.jsonl", fs.readFileSync(machine.file("bob.jsonl"), "utf8").replace('"one"', '"ten"'));
@@ -113,4 +116,16 @@ test("a webhook is signed as Standard Webhooks says, and only a 2xx status ackno
   const { id } = JSON.parse(await server.line(/acknowledged/));
   assert.deepEqual(calls, Array(3).fill(["/in", id, "hello", false]));
   assert.equal((await machine.command("hooked", "status")).unacknowledged, 0);
+});
+
+test("a program does not get the messages of somebody who took a contact's name after a restore", async () => {
+  const server = machine.startCommand("trusting", ["serve", "--exec", "cat >> trusted"]);
+  await server.line(/ready/);
+  await operate(machine.url, "backup", machine.file("backup"));
+  await machine.command("late", "send", "trusting", "genuine");
+  await server.line(/acknowledged/);
+  await operate(machine.url, "restore", machine.file("backup"), "--yes");
+  await machine.command("late", "send", "trusting", "stolen", "--store", "thief.db");
+  await server.line(/held back/);
+  assert.doesNotMatch(fs.readFileSync(machine.file("trusted"), "utf8"), /stolen/);
 });

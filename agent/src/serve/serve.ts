@@ -39,6 +39,10 @@ export async function serve(endpoint: Endpoint, handler: Handler, options: Serve
     // The owner may have acknowledged the message or blocked its sender while it waited.
     const { done, value: current } = await endpoint.inbox({ from: delivery.sequence }).next();
     if (done || current.id !== delivery.id || current.standing === "blocked") return "";
+    // A handler that trusts `sender` cannot tell the name's second holder from the first.
+    if (current.standing !== "known" && endpoint.state.keyChanges.some(({ address }) => address === current.message.sender)) {
+      throw new Error("held back, because this name has appeared with two keys; acknowledge the message to drop it");
+    }
     const timeout = AbortSignal.timeout(timeoutMs);
     return handler(messageView(current), AbortSignal.any([signal, timeout])).catch((error: unknown) => {
       throw timeout.aborted ? new Error(`it took longer than ${timeoutMs / 1000} s`) : error;
