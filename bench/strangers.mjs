@@ -14,7 +14,8 @@ import { commitsOf, countLookups, inviteAndWait } from "../tests/support/request
 import { isQuick, report } from "./support/figures.mjs";
 
 /** An endpoint opens 20 invitations a second, so these numbers decide how long the run takes. */
-const FORGERIES_TIMED = isQuick ? 30 : 400;
+const FORGERIES_WARM_UP = isQuick ? 30 : 400;
+const FORGERIES_TIMED = isQuick ? 30 : 2_000;
 const REQUESTS_PER_NAME = isQuick ? 2 : 9;
 const FLOOD = isQuick ? 200 : 2_000;
 
@@ -56,8 +57,7 @@ async function search(stranger, [ann, ben]) {
 }
 
 /** The cost of forgeries is that of a run with them, less that of a run with only the valid invitation that ends it. */
-async function forge(stranger, impersonated) {
-  const victim = await open("forged", { accept: "none" });
+async function forge(stranger, impersonated, victim, forgery) {
   const { page } = victim;
   const lookups = countLookups(page);
   const session = await page.context.newCDPSession(page.page);
@@ -67,28 +67,30 @@ async function forge(stranger, impersonated) {
     return [metrics.find(({ name }) => name === "TaskDuration").value * 1000, await commitsOf(page, victim.name)];
   };
   let runs = 0;
-  const run = async (forgery, count) => {
-    const honest = await registerAgent(url, `honest-${(runs += 1)}`);
+  const run = async (count) => {
+    const honest = await registerAgent(url, `${victim.name}-honest-${(runs += 1)}`);
     const before = await read();
     await forgeInvitations.attack({ url, stranger, victim, impersonated, forgery, count });
     await inviteAndWait(page, honest, victim);
     return (await read()).map((value, at) => value - before[at]);
   };
-  const forgeries = Object.keys(forgeInvitations.FORGERIES);
   // WebAssembly starts unoptimised.
-  await run(forgeries[0], FORGERIES_TIMED);
-  const [idleMs, idleCommits] = await run(forgeries[0], 0);
-  let commits = 0;
-  for (const forgery of forgeries) {
-    const [ms, moreCommits] = await run(forgery, FORGERIES_TIMED);
-    commits += moreCommits - idleCommits;
-    reportValue(`an invitation with ${forgery}, from the socket to its refusal`, (ms - idleMs) / FORGERIES_TIMED, "ms of CPU", 0.6);
-  }
-  const forged = forgeries.length * FORGERIES_TIMED;
-  reportValue(forgeInvitations.label, lookups.count, "lookups", 0);
-  // The engine stores its position after every 64, or an endpoint that is often restarted would never get past them.
-  reportValue(`the same, ${forged} times`, commits, "commits", Math.floor(forged / 64));
+  await run(FORGERIES_WARM_UP);
+  const [idleMs, idleCommits] = await run(0);
+  const [ms, commits] = await run(FORGERIES_TIMED);
+  reportValue(`each of ${FORGERIES_TIMED} invitations with ${forgery}, from the socket to its refusal`, (ms - idleMs) / FORGERIES_TIMED, "ms of CPU", 0.6);
   await page.close();
+  return { lookups: lookups.count, commits: commits - idleCommits };
+}
+
+/** Each kind of forgery has its own victim. They run at once, because they mostly wait. */
+async function forgeAll(stranger, impersonated) {
+  const costs = await Promise.all(Object.keys(forgeInvitations.FORGERIES).map(async (forgery, index) =>
+    forge(stranger, impersonated, await open(`forged-${index}`, { accept: "none" }), forgery)));
+  const most = (cost) => Math.max(...costs.map((each) => each[cost]));
+  reportValue(forgeInvitations.label, most("lookups"), "lookups", 0);
+  // The engine stores its position after every 64, or an endpoint that is often restarted would never get past them.
+  reportValue(`the same, ${FORGERIES_TIMED} times`, most("commits"), "commits", Math.floor(FORGERIES_TIMED / 64));
 }
 
 async function fill([ann, ben]) {
@@ -124,7 +126,7 @@ try {
   await pair[0].post(pair[1]);
   await pair[1].post(pair[0]);
   await search(stranger, pair);
-  await forge(stranger, pair[0]);
+  await forgeAll(stranger, pair[0]);
   await fill(pair);
   await flood("`worker: false`", stranger, pair);
   await pair[0].page.close();
