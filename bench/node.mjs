@@ -8,7 +8,7 @@ import { serve } from "../tests/support/project.mjs";
 import { isQuick, report } from "./support/figures.mjs";
 import { median } from "./support/load.mjs";
 
-/** Writing them takes about ten minutes. */
+/** Writing them takes about 15 minutes. */
 const POSTS = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 200 : 10_000));
 const POSTS_A_TURN = isQuick ? 50 : 100;
 const TURNS = 3;

@@ -1,4 +1,4 @@
-// Kills two talking agents with SIGKILL at random moments. CONCLAVE_KILLS sets how often; 1,000 take about ten minutes.
+// Kills two talking agents with SIGKILL at random moments. CONCLAVE_KILLS sets how often; 1,000 take about 15 minutes.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -27,7 +27,7 @@ describe("the status table", () => {
 
   before(async () => {
     const ceiling = { CONCLAVE_MAX_REQUEST_BYTES: TRANSPORT_CEILING_BYTES, CONCLAVE_MAX_RESPONSE_BYTES: TRANSPORT_CEILING_BYTES };
-    deployment = await Deployment.start({ variables: { ...DEAD_CHAIN, ...ceiling } });
+    deployment = await Deployment.start({ variables: { ...DEAD_CHAIN, ...ceiling, CONCLAVE_RATE_TRANSFER: "unlimited" } });
     client = connect(deployment.url);
   });
   after(() => deployment?.stop());

@@ -23,7 +23,7 @@ describe("the transport", () => {
 
   before(async () => {
     const ceiling = { CONCLAVE_MAX_REQUEST_BYTES: "26214400", CONCLAVE_MAX_RESPONSE_BYTES: "26214400" };
-    deployment = await Deployment.start({ variables: { CONCLAVE_ALLOWED_ORIGINS: "*", ...ceiling } });
+    deployment = await Deployment.start({ variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_RATE_TRANSFER: "unlimited", ...ceiling } });
     send = (path, options) => request(deployment.url, path, options);
   });
   after(() => deployment?.stop());
