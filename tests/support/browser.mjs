@@ -82,7 +82,8 @@ export class AgentWindow {
     await Promise.race([opened, cut]);
     await back;
     if (!isCut) return;
-    await page.reload();
+    // Chromium refuses a reload while it is still switching to its error page.
+    await until("the page to reload", async () => (await page.reload())?.ok());
     await this.isOpen();
   }
 
