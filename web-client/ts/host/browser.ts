@@ -10,9 +10,12 @@ import { singleRow, withDatabase } from "./rows.js";
 /** In IndexedDB, because workers have no `localStorage`. */
 const identifierAt = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
 
-/** A frame that may not store gets only an unspecific error here. Taking the lock then reports the real problem. */
-const exists = (name: string) =>
-  withDatabase(open(name), async () => true).catch((error: StoreError) => error.code === "indexeddb-unavailable" && Promise.reject(error));
+/** A frame that may not store can get an unspecific error. Taking the lock then reports the real problem. */
+function ignoreUnspecific(error: StoreError): undefined {
+  if (error.code === "indexeddb-unavailable") throw error;
+}
+
+const exists = (name: string) => withDatabase(open(name), async () => true).catch(ignoreUnspecific);
 
 export const browser: Host = {
   require: requireStorage,
@@ -31,7 +34,7 @@ export const browser: Host = {
   },
 
   async recallIdentifier(url) {
-    const identifier = await identifierAt(url).read().catch(() => undefined);
+    const identifier = await identifierAt(url).read().catch(ignoreUnspecific);
     return typeof identifier === "string" ? identifier : undefined;
   },
 
