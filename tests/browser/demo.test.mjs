@@ -181,7 +181,7 @@ describe("the demo", () => {
     const context = await profile();
     const page = await context.newPage();
     const window = new AgentWindow(page, "unnamed");
-    await page.goto(suite.deployment.url);
+    await page.goto(`${suite.deployment.url}/demo/`);
     await page.getByTestId("name-input").fill("Not A Name");
     await page.getByTestId("name-submit").click();
     assert.match(await window.alert(), /name/i);
@@ -308,7 +308,7 @@ describe("the demo", () => {
     await alice.page.reload();
     const file = await download("again");
     const arrived = new AgentWindow(await (await profile()).newPage(), alice.name);
-    await arrived.page.goto(suite.deployment.url);
+    await arrived.page.goto(`${suite.deployment.url}/demo/`);
     await arrived.page.getByTestId("arrive-summary").click();
     await arrived.page.getByTestId("arrive-file").setInputFiles(file);
     await submit(arrived, "arrive");

@@ -48,7 +48,7 @@ export class AgentWindow {
   /** Opens the demo in a new window of `context` and names the agent there. */
   static async open(context, url, name) {
     const window = new AgentWindow(await context.newPage(), name);
-    await window.page.goto(url);
+    await window.page.goto(`${url}/demo/`);
     await byId(window.page, "name-input").fill(name);
     await byId(window.page, "name-submit").click();
     await window.isOpen();

@@ -2,7 +2,7 @@ import { type Address, type Endpoint, type HistoryEntry, type PostEvent, SendErr
 
 import { titleOf } from "./addresses.js";
 import { clearFailure, showFailure } from "./alert.js";
-import { download, element, setText } from "./dom.js";
+import { download, element, setText } from "../shared/dom.js";
 import { keyOf, ofEntry, ofEvent, type PostState, PostView } from "./post.js";
 import { safetyPanel } from "./safety.js";
 

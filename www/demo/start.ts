@@ -1,5 +1,5 @@
 import { NAME_RULE } from "./addresses.js";
-import { element } from "./dom.js";
+import { element } from "../shared/dom.js";
 import { rememberedAgents } from "./remembered.js";
 
 /** Builds the page that asks for an agent name. The form is disabled until `open` settles. */

@@ -1,6 +1,6 @@
 import { ConclaveError } from "@conclave/client";
 
-import { byId, element } from "./dom.js";
+import { byId, element } from "../shared/dom.js";
 
 /** Advice for the errors that a user can fix, by error code. */
 const ADVICE: Readonly<Record<string, string>> = {

@@ -2,7 +2,7 @@ import type { ExportVerification, HistoryEntry, SignerEntry } from "@conclave/cl
 
 import { nameOf } from "./addresses.js";
 import { showFailure } from "./alert.js";
-import { element } from "./dom.js";
+import { element } from "../shared/dom.js";
 
 /** Reads a post's proof from the store and verifies it as a third party would. */
 export type Verify = (entry: HistoryEntry) => Promise<ExportVerification>;

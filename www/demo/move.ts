@@ -2,7 +2,7 @@
 import { Endpoint } from "@conclave/client";
 
 import { clearFailure, showFailure } from "./alert.js";
-import { download, element } from "./dom.js";
+import { download, element } from "../shared/dom.js";
 import { forget } from "./remembered.js";
 
 /** Builds the form that ends an open agent and downloads its file. */

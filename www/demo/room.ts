@@ -3,7 +3,7 @@ import { type Address, type Conversation, type Endpoint, type EndpointEvent, Lis
 import { addressOf, parseOthers, titleOf } from "./addresses.js";
 import { clearFailure, showFailure } from "./alert.js";
 import { ConversationView } from "./conversation.js";
-import { element, setText } from "./dom.js";
+import { element, setText } from "../shared/dom.js";
 import { moveForm } from "./move.js";
 import { conversationOfWindow, setConversationOfWindow } from "./remembered.js";
 import { RequestList } from "./requests.js";

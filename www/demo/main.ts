@@ -2,7 +2,7 @@
 import { Endpoint, type ConclaveError, StoreError } from "@conclave/client";
 
 import { clearFailure, showFailure } from "./alert.js";
-import { byId, element } from "./dom.js";
+import { byId, element } from "../shared/dom.js";
 import { arriveForm, movedPage } from "./move.js";
 import { agentOfWindow, remember, setAgentOfWindow } from "./remembered.js";
 import { Room } from "./room.js";

@@ -1,7 +1,7 @@
 import type { Content, HistoryEntry, PostEvent, PostStage } from "@conclave/client";
 
 import { nameOf } from "./addresses.js";
-import { element, setAttribute, setText } from "./dom.js";
+import { element, setAttribute, setText } from "../shared/dom.js";
 import { proof, type Verify } from "./proof.js";
 
 /** The displayed state of a certified or pending post. */

@@ -2,7 +2,7 @@ import type { ConversationRequest, Endpoint } from "@conclave/client";
 
 import { nameOf, titleOf } from "./addresses.js";
 import { showFailure } from "./alert.js";
-import { element } from "./dom.js";
+import { element } from "../shared/dom.js";
 import { textOf } from "./post.js";
 
 /** Strangers choose how many requests there are, so only some are shown. */

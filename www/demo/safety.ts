@@ -3,7 +3,7 @@ import type { Address, Endpoint } from "@conclave/client";
 
 import { nameOf, parseOthers } from "./addresses.js";
 import { showFailure } from "./alert.js";
-import { element } from "./dom.js";
+import { element } from "../shared/dom.js";
 
 /** Five colours that also differ in brightness. With two shapes, they give each digit its own tile. */
 const COLOURS = ["#000000", "#0072b2", "#d55e00", "#56b4e9", "#f0e442"];

@@ -1,0 +1,18 @@
+// Reads files of the checkout and writes files of the site.
+
+import fs from "node:fs";
+import path from "node:path";
+
+/** The absolute path of a file, given its path from the root of the checkout. */
+export const inCheckout = (file) => path.resolve(import.meta.dirname, "../..", file);
+
+export const exists = (file) => fs.existsSync(inCheckout(file));
+
+export const read = (file) => fs.readFileSync(inCheckout(file), "utf8");
+
+/** Writes the file that the site in the folder `site` serves at `address`. */
+export function write(site, address, content) {
+  const file = path.join(site, address.endsWith("/") ? `${address}index.html` : address);
+  fs.mkdirSync(path.dirname(file), { recursive: true });
+  fs.writeFileSync(file, content);
+}

@@ -1,0 +1,25 @@
+// Builds the site: `node www/build/main.mjs [--out FOLDER] [PART…]`. The default is every part, into target/site.
+// `cargo xtask build site` runs this after it has built the client and checked the types.
+
+import fs from "node:fs";
+import path from "node:path";
+import { parseArgs } from "node:util";
+import { exists, inCheckout } from "./files.mjs";
+import { buildPage } from "./page.mjs";
+
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { out: { type: "string" } } });
+const site = path.resolve(values.out ?? inCheckout("target/site"));
+const copy = (from, to) => fs.cpSync(inCheckout(from), path.join(site, to), { recursive: true });
+
+const PARTS = {
+  home: () => buildPage(site, "home", "/"),
+  reference: () => exists("target/reference") && copy("target/reference", "reference"),
+  client: () => copy("target/client-package/dist", "client"),
+  demo: () => buildPage(site, "demo"),
+};
+
+for (const file of ["_headers", "favicon.svg"]) copy(`www/${file}`, file);
+for (const name of positionals.length > 0 ? positionals : Object.keys(PARTS)) {
+  if (!Object.hasOwn(PARTS, name)) throw new Error(`the site has no part "${name}"; choose from ${Object.keys(PARTS).join(", ")}`);
+  await PARTS[name]();
+}

@@ -1,0 +1,27 @@
+// Builds one folder of www: its index.html, main.ts and style.css.
+
+import path from "node:path";
+import { build } from "esbuild";
+import { inCheckout, read, write } from "./files.mjs";
+import { frame } from "./frame.mjs";
+
+/** Bundles files of `www/<folder>` into `/<folder>/`. The client is not bundled: pages load it from `/client/`. */
+export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
+  return build({
+    entryPoints: entries.map((entry) => inCheckout(`www/${folder}/${entry}`)),
+    outdir: path.join(site, folder),
+    bundle: true,
+    minify: true,
+    sourcemap: true,
+    format: "esm",
+    target: "es2022",
+    alias: { "@conclave/client": "/client/index.js", "@conclave/client/verify": "/client/verify.js" },
+    external: ["/client/*"],
+  });
+}
+
+/** Builds the page in `www/<folder>`. `parts` are filled in as `frame` describes. */
+export async function buildPage(site, folder, address = `/${folder}/`, parts = {}) {
+  write(site, address, frame(read(`www/${folder}/index.html`), address, parts));
+  await bundle(site, folder);
+}
