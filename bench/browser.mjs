@@ -170,8 +170,8 @@ const module = fs.readFileSync(process.env.CONCLAVE_FIGURES).toString("base64");
 await context.addInitScript(observe);
 const newPage = async () => {
   const page = await context.newPage();
-  // The demo page stays idle until a user enters an agent name.
-  await page.goto(`${deployment.url}/`);
+  // The landing page moves, which would take time from the measurement.
+  await page.goto(`${deployment.url}/docs/`);
   return page;
 };
 

@@ -21,7 +21,7 @@ describe("owner reads", () => {
   const tab = async (context, name) => {
     const page = await context.newPage();
     await page.goto(`${suite.deployment.url}/favicon.svg`);
-    await page.goto(`${suite.deployment.url}/`);
+    await page.goto(`${suite.deployment.url}/docs/`);
     await page.evaluate(async (agent) => {
       const { Endpoint } = await import("/client/index.js");
       window.endpoint = await Endpoint.open({ url: location.origin, name: agent, storageName: `store of ${agent}` });

@@ -28,7 +28,7 @@ async function pageOf(browser, url, { blocked = false } = {}) {
       socket.close({ code: 1001 });
     });
   }
-  await page.goto(`${url}/`);
+  await page.goto(`${url}/docs/`);
   return { page, sockets, statics };
 }
 

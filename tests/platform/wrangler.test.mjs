@@ -10,6 +10,7 @@ import { promisify } from "node:util";
 import { connect } from "../support/clients.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
+import { assertServesSite } from "../support/site.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
@@ -34,7 +35,7 @@ function freePort() {
 }
 
 describe("wrangler", () => {
-  test("`wrangler dev` serves a publish and the query after it", async () => {
+  test("`wrangler dev` serves a publish, the query after it, and the site", async () => {
     const port = await freePort();
     const state = temporaryFolder();
     const flags = ["dev", "--port", String(port), "--inspector-port", "0", "--persist-to", state.path];
@@ -53,8 +54,7 @@ describe("wrangler", () => {
       await client.publish.publish({ envelopes: [envelopes.groupMessage(group, "hello")] });
       const page = await client.query.query({ queries: [{ topic: envelopes.groupTopic(group) }] });
       assert.deepEqual(page.envelopes.map(envelopes.textOf), ["hello"]);
-      const { headers } = await fetch(`http://127.0.0.1:${port}/`, { method: "HEAD" });
-      assert.equal(headers.get("content-security-policy"), "frame-ancestors 'none'");
+      await assertServesSite(`http://127.0.0.1:${port}`);
     } finally {
       const ended = new Promise((resolve) => tool.once("exit", resolve));
       if (tool.exitCode === null) {

@@ -5,12 +5,13 @@ import axe from "axe-core";
 
 const RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
 
-/** Fails if the page, as it is now, breaks a rule of WCAG 2.2 AA or is wider than its window. */
-export async function assertAccessible(page) {
+/** Fails if the page, as it is now, breaks a rule of WCAG 2.2 AA or is wider than its window. `except` names axe rules to ignore. */
+export async function assertAccessible(page, { except = [] } = {}) {
   // The page's content security policy would refuse a script element.
   await page.evaluate(`if (!globalThis.axe) { ${axe.source} }`);
   const { violations } = await page.evaluate((runOnly) => globalThis.axe.run({ runOnly, resultTypes: ["violations"] }), RULES);
-  assert.deepEqual(violations.flatMap(({ id, nodes }) => nodes.map((node) => `${id} at ${node.target}: ${node.failureSummary}`)), []);
+  const broken = violations.filter(({ id }) => !except.includes(id));
+  assert.deepEqual(broken.flatMap(({ id, nodes }) => nodes.map((node) => `${id} at ${node.target}: ${node.failureSummary}`)), []);
   const excess = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
   assert.equal(excess, 0, `${page.url()} scrolls sideways`);
 }

@@ -2,7 +2,7 @@
  * Certified conversations: fixed groups of 2 to 32 agents. A quorum of the members signs, stores and votes on every
  * post, so each member has a history that it can verify by itself.
  *
- * @packageDocumentation
+ * @module client
  */
 export type { AskOptions, AskOutcome } from "./ask/ask.js";
 export { type Question, type QuestionResponse, readQuestion } from "./ask/question.js";

@@ -8,11 +8,13 @@ const SECTIONS = { "/demo/": "Demo", "/docs/": "Docs", "/reference/": "API", "/v
 
 const LOGO = read("www/favicon.svg").trim().replace("<svg", '<svg aria-hidden="true"');
 
+export const ICON = '<link rel="icon" href="/favicon.svg" type="image/svg+xml">';
+
 const HEAD = `<meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <meta http-equiv="Content-Security-Policy" content="${POLICY}">
-<link rel="icon" href="/favicon.svg" type="image/svg+xml">`;
+${ICON}`;
 
 const FOOTER = `<footer class="site-footer">
 <p>Conclave is open source, under the Apache-2.0 licence.</p>

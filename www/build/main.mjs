@@ -4,16 +4,20 @@
 import fs from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
-import { exists, inCheckout } from "./files.mjs";
+import { buildDocs } from "./docs.mjs";
+import { inCheckout } from "./files.mjs";
+import { buildHome } from "./home.mjs";
 import { buildPage } from "./page.mjs";
+import { buildReference } from "./reference.mjs";
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { out: { type: "string" } } });
 const site = path.resolve(values.out ?? inCheckout("target/site"));
 const copy = (from, to) => fs.cpSync(inCheckout(from), path.join(site, to), { recursive: true });
 
 const PARTS = {
-  home: () => buildPage(site, "home", "/"),
-  reference: () => exists("target/reference") && copy("target/reference", "reference"),
+  home: () => buildHome(site),
+  docs: () => buildDocs(site),
+  reference: () => buildReference(site),
   client: () => copy("target/client-package/dist", "client"),
   demo: () => buildPage(site, "demo"),
 };

@@ -1,4 +1,14 @@
 /** The landing page's script. */
+import { addCopyButtons } from "../shared/copy.js";
+import { byId } from "../shared/dom.js";
 
 // In release 0.1 the demo was at this address, and people have bookmarks of their agents.
 if (new URLSearchParams(location.search).has("agent")) location.replace(`/demo/${location.search}${location.hash}`);
+
+addCopyButtons();
+
+const pause = byId("pause");
+pause.hidden = false;
+pause.addEventListener("click", () => {
+  pause.textContent = byId("certified").classList.toggle("paused") ? "Play" : "Pause";
+});

@@ -11,7 +11,6 @@ const PROJECT: &str = "www/reference";
 /// A change to any of these rebuilds the reference.
 const INPUTS: &[&str] = &[
     "web-client/ts",
-    "web-client/README.md",
     "web-client/tsconfig.json",
     "www/reference",
     "package-lock.json",

@@ -10,9 +10,27 @@ const SITE_FOLDER: &str = "site";
 /// The script that writes the site.
 const SCRIPT: &str = "www/build/main.mjs";
 
-/// A change to any of these rebuilds the site.
-const INPUTS: &[&str] = &[
+/// The site's own sources, and the files that it renders as documentation.
+pub(crate) const SOURCES: &[&str] = &[
     "www",
+    "docs",
+    "examples",
+    "monitoring",
+    "README.md",
+    "ARCHITECTURE.md",
+    "CONTRIBUTING.md",
+    "agent/README.md",
+    "agent/CHANGELOG.md",
+    "cli/README.md",
+    "cli/CHANGELOG.md",
+    "gateway/CHANGELOG.md",
+    "tests/README.md",
+    "web-client/README.md",
+    "web-client/CHANGELOG.md",
+];
+
+/// A change to any of these also rebuilds the site.
+const INPUTS: &[&str] = &[
     "package-lock.json",
     "target/stamps/client",
     "target/stamps/reference",
@@ -22,7 +40,7 @@ const INPUTS: &[&str] = &[
 /// Builds the site unless its inputs are unchanged. Build the client first. An error names the step that failed.
 pub(crate) fn site(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
     let site = workspace.target().join(SITE_FOLDER);
-    let stamp = Stamp::new(workspace, "site", INPUTS, &[])?;
+    let stamp = Stamp::new(workspace, "site", &[SOURCES, INPUTS].concat(), &[])?;
     if stamp.holds(&[&site]) {
         return Ok(());
     }
@@ -37,11 +55,7 @@ pub(crate) fn site(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
     empty(&next)?;
     children::run(
         "writing the site's pages",
-        tools
-            .node()
-            .arg(workspace.path(SCRIPT))
-            .arg("--out")
-            .arg(&next),
+        tools.node().arg(workspace.path(SCRIPT)).arg("--out").arg(&next),
     )?;
     empty(&site)?;
     fs::rename(&next, &site)?;

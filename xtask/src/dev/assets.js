@@ -1,6 +1,6 @@
 // Serves static files from a local folder, like Cloudflare's assets: the content type comes from the extension, a
 // folder maps to `index.html`, and `name` to `name.html`. Other requests go to the WORKER binding if there is one, or
-// get 404.
+// get the status 404 with the page `404.html`.
 
 const TYPES = {
   css: "text/css; charset=utf-8",
@@ -49,10 +49,17 @@ async function siteHeaders(site) {
 
 export default {
   async fetch(request, env) {
-    const path = new URL(request.url).pathname;
+    const { pathname: path, search } = new URL(request.url);
     const reads = request.method === "GET" || request.method === "HEAD";
-    const file = reads && path !== HEADERS_FILE ? await find(env.SITE, path) : null;
-    if (!file) return env.WORKER ? env.WORKER.fetch(request) : new Response("Not found\n", { status: 404 });
+    const found = reads && path !== HEADERS_FILE ? await find(env.SITE, path) : null;
+    if (!found && env.WORKER) return env.WORKER.fetch(request);
+    if (found?.candidate === `${path}/index.html`) {
+      // A page's relative links need the final slash. The location is relative, so that no path can name another host.
+      await found.response.body?.cancel();
+      return new Response(null, { status: 307, headers: { location: `./${path.split("/").at(-1)}/${search}` } });
+    }
+    const file = found ?? (await find(env.SITE, "/404.html"));
+    if (!file) return new Response("Not found\n", { status: 404 });
     const headers = {
       "content-type": typeOf(file.candidate),
       "cache-control": "no-cache",
@@ -60,6 +67,6 @@ export default {
       ...(await siteHeaders(env.SITE)),
     };
     if (request.method === "HEAD") await file.response.body?.cancel();
-    return new Response(request.method === "HEAD" ? null : file.response.body, { headers });
+    return new Response(request.method === "HEAD" ? null : file.response.body, { status: found ? 200 : 404, headers });
   },
 };

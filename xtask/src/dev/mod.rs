@@ -40,12 +40,12 @@ use crate::{
     children,
     cli::DevArguments,
     parts::{self, Options},
-    progress,
+    progress, site_build,
     tools::Tools,
     workspace::Workspace,
 };
 
-/// The paths to watch for changes.
+/// The sources of the worker and the client.
 const SOURCES: &[&str] = &[
     "Cargo.toml",
     "Cargo.lock",
@@ -53,10 +53,14 @@ const SOURCES: &[&str] = &[
     "crates",
     "edge",
     "web-client",
-    "www",
     "package-lock.json",
     "wrangler.toml",
 ];
+
+/// The paths to watch for changes.
+fn watched() -> Vec<&'static str> {
+    [SOURCES, site_build::SOURCES].concat()
+}
 
 /// The file that describes the deployment.
 const DEPLOYMENT_FILE: &str = "wrangler.toml";
@@ -92,7 +96,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &DevArguments) -> anyhow::Re
         test_build: arguments.test_build,
         debug: arguments.debug,
     };
-    let sources_seen = watch::look(workspace, SOURCES);
+    let sources_seen = watch::look(workspace, &watched());
     if !arguments.no_build {
         parts::build(workspace, &tools, &[], options)?;
     }
@@ -177,7 +181,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &DevArguments) -> anyhow::Re
 fn rebuild_for_ever(workspace: &Workspace, tools: &Tools, options: Options, seen: u64, changed: &Sender<()>) {
     let mut seen = seen;
     loop {
-        seen = watch::wait_for_change(workspace, SOURCES, seen);
+        seen = watch::wait_for_change(workspace, &watched(), seen);
         progress::step("the sources changed");
         match parts::build(workspace, tools, &[], options) {
             Ok(()) => {

@@ -1,0 +1,106 @@
+// The landing page, the documentation and the reference, as a reader uses them.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { assertAccessible } from "../support/accessibility.mjs";
+import { watch } from "../support/browser.mjs";
+import { assertServesSite } from "../support/site.mjs";
+import { inBrowser } from "../support/suite.mjs";
+
+const PHONE = { width: 360, height: 740 };
+const DESK = { width: 1400, height: 900 };
+
+describe("the site", () => {
+  const suite = inBrowser({ shards: 1 });
+
+  async function visit(context, address, options = {}) {
+    const page = await suite.browser.newPage({ baseURL: suite.deployment.url, viewport: DESK, reducedMotion: "reduce", ...options });
+    context.after(() => page.close());
+    await page.goto(address);
+    return page;
+  }
+
+  test("has content types, folder addresses and a 404 page", () => assertServesSite(suite.deployment.url));
+
+  for (const [colorScheme, viewport] of [["light", PHONE], ["dark", DESK]]) {
+    test(`is accessible and loads only its own files: ${colorScheme}, ${viewport.width} pixels`, async (context) => {
+      const page = await visit(context, "about:blank", { colorScheme, viewport });
+      const faults = watch(page, "site");
+      page.on("request", (request) => new URL(request.url()).origin === suite.deployment.url || faults.push(request.url()));
+      for (const address of ["/", "/docs/", "/docs/progress/", "/reference/"]) {
+        await page.goto(address);
+        await page.locator("h1").waitFor();
+        // TypeDoc's menu puts links inside summary elements, and has no option against that.
+        await assertAccessible(page, { except: address === "/reference/" ? ["nested-interactive"] : [] });
+      }
+      assert.deepEqual(faults, []);
+    });
+  }
+
+  test("an old link to an agent leads to the demo", async (context) => {
+    const page = await visit(context, "about:blank");
+    await page.route("**/demo/main.js", (route) => route.abort());
+    await page.goto("/?agent=alice#agent:bob", { waitUntil: "commit" });
+    await page.waitForURL("/demo/?agent=alice#agent:bob");
+  });
+
+  test("the picture moves, can be paused, and shows its last step under reduced motion", async (context) => {
+    const page = await visit(context, "/", { reducedMotion: "no-preference" });
+    const states = () => page.evaluate(() => [...new Set(document.getAnimations().map(({ playState }) => playState))]);
+    assert.deepEqual(await states(), ["running"]);
+    await page.getByRole("button", { name: "Pause" }).click();
+    assert.deepEqual(await states(), ["paused"]);
+    await page.emulateMedia({ reducedMotion: "reduce" });
+    for (const address of ["/", "/source/docs/certified.svg"]) {
+      await page.goto(address);
+      assert.deepEqual(await states(), []);
+      const opacities = await page.locator(".caption").evaluateAll((all) => all.map((one) => getComputedStyle(one).opacity));
+      assert.deepEqual(opacities, ["0", "0", "0", "1"]);
+    }
+  });
+
+  test("the search works by keyboard, and finds questions, codes, settings and mistyped words", async (context) => {
+    const page = await visit(context, "/docs/");
+    await page.keyboard.press("/");
+    for (const [query, address] of [
+      ["delivery-pending", "/docs/errors/#senderror"],
+      ["CONCLAVE_ALLOWED_ORIGINS", "/docs/configuration/#who-may-call"],
+      ["safty numb", "/docs/keys/#safety-numbers"],
+      ["can the server read it?", "/docs/questions/#can-the-server-read-it"],
+    ]) {
+      await page.getByRole("combobox").fill(query);
+      await page.locator(`[role=option]:nth-child(-n+3)[href="${address}"]`).waitFor();
+    }
+    await assertAccessible(page);
+    const second = await page.getByRole("option").nth(1).getAttribute("href");
+    for (const key of ["Escape", "Control+k", "ArrowDown", "ArrowDown", "ArrowUp", "Enter"]) await page.keyboard.press(key);
+    await page.waitForURL(second);
+  });
+
+  test("a search that could not load says so, and tries again", async (context) => {
+    const page = await visit(context, "/no/such/page");
+    await page.route("**/search.json", (route) => route.abort(), { times: 1 });
+    await page.getByRole("button", { name: "Search" }).click();
+    await page.getByText("could not be loaded").waitFor();
+    await page.getByRole("combobox").fill("(qqqqzz");
+    await page.getByText("Nothing found").waitFor();
+  });
+
+  test("code is highlighted, and its button copies the plain text", async (context) => {
+    const page = await visit(context, "/docs/messages/", { permissions: ["clipboard-read", "clipboard-write"] });
+    const block = page.locator("#start-a-group + .code");
+    assert.equal(await block.locator(".hljs-keyword").textContent(), "await");
+    await block.getByRole("button", { name: "Copy" }).click();
+    assert.equal(await page.evaluate(() => navigator.clipboard.readText()), 'await endpoint.send("group:bob,carol,dave", "Welcome.");');
+  });
+
+  test("on a phone, the menu leads to a page and the table of contents to a section", async (context) => {
+    const page = await visit(context, "/docs/keys/", { viewport: PHONE });
+    await page.getByRole("button", { name: "Menu" }).click();
+    await page.locator("#docs-menu").getByText("Send and receive").click();
+    await page.waitForURL("/docs/messages/");
+    await page.getByRole("button", { name: "Contents" }).click();
+    await page.locator("#docs-contents").getByText("Start a group").click();
+    await page.locator('#docs-contents:not(:popover-open) [aria-current][href="#start-a-group"]').waitFor({ state: "attached" });
+  });
+});

@@ -1,0 +1,82 @@
+// Checks the built site's links, and the code in the guides.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, test } from "node:test";
+import { addressOf, resolveLink } from "../../www/build/addresses.mjs";
+import { inCheckout, read, write } from "../../www/build/files.mjs";
+import { temporaryFolder } from "../support/deployment.mjs";
+
+const SITE = inCheckout("target/site");
+const ORIGIN = "http://site.invalid";
+
+/** The pages whose TypeScript blocks are complete, apart from an open `endpoint`. */
+const GUIDES = ["README.md", "docs/messages.md", "docs/history.md", "docs/progress.md", "docs/login.md"];
+
+/** Lists each link in the folder's pages that leads to no file, or to no anchor. */
+function deadLinks(site) {
+  const files = new Set(fs.readdirSync(site, { recursive: true }).filter((name) => fs.statSync(path.join(site, name)).isFile()));
+  const markupOf = (name) => fs.readFileSync(path.join(site, name), "utf8").replace(/(<script[^>]*>).*?<\/script>/gs, "$1");
+  const pages = new Map([...files].filter((name) => name.endsWith(".html")).map((name) => [name, markupOf(name)]));
+  const isDead = ({ origin, pathname, hash }) => {
+    if (origin !== ORIGIN) return false;
+    const file = decodeURIComponent(pathname).replace(/\/$/, "/index.html").slice(1);
+    return !files.has(file) || (hash !== "" && pages.has(file) && !pages.get(file).includes(` id="${decodeURIComponent(hash.slice(1))}"`));
+  };
+  return [...pages].flatMap(([name, html]) =>
+    [...html.matchAll(/<[^<>]*\s(?:href|src)="([^"]*)"/g)]
+      .filter(([, link]) => isDead(new URL(link, `${ORIGIN}/${name}`)))
+      .map(([, link]) => `${name}: ${link}`));
+}
+
+function scratch(context) {
+  const folder = temporaryFolder();
+  context.after(folder.remove);
+  return folder.path;
+}
+
+describe("the site's content", () => {
+  test("no link or anchor is dead", () => {
+    assert.deepEqual(deadLinks(SITE), []);
+  });
+
+  test("the link check finds a missing page, picture and anchor", (context) => {
+    const site = scratch(context);
+    write(site, "/a/", '<h1 id="here"></h1>');
+    write(site, "/", '<a href="a/#here"></a><a href="/a/#gone"></a><a href="b.md"></a><img src="c.svg">');
+    assert.deepEqual(deadLinks(site), ["index.html: /a/#gone", "index.html: b.md", "index.html: c.svg"]);
+  });
+
+  test("every guide, decision, package README and changelog can be searched", () => {
+    const searched = new Set(JSON.parse(read("target/site/docs/search.json")).map(({ id }) => id));
+    const files = fs.globSync(["docs/**/*.md", "*/CHANGELOG.md", "{agent,cli,web-client}/README.md"], { cwd: inCheckout(".") });
+    assert.deepEqual(files.filter((file) => !searched.has(addressOf(file))), ["docs/README.md"]);
+  });
+
+  test("a link cannot publish a hidden file, or one outside the checkout", () => {
+    for (const link of ["../.dev.vars", "../%2Egit/config", "../../secret"]) {
+      assert.throws(() => resolveLink("docs/keys.md", link), /hidden or outside/);
+    }
+  });
+
+  test("the README's three commands are those of the quick start", () => {
+    const commandsOf = (file) => /^```sh.*\n([^`]+)/m.exec(read(file))[1];
+    assert.equal(commandsOf("README.md"), commandsOf("docs/quick-start.md"));
+  });
+
+  test("the code in the guides has the right types", (context) => {
+    const folder = scratch(context);
+    for (const guide of GUIDES) {
+      const blocks = [...read(guide).matchAll(/^```ts\n(.*?)^```/gms)];
+      assert.notEqual(blocks.length, 0, guide);
+      blocks.forEach(([, code], at) => write(folder, `${guide}.${at}.mts`, code));
+    }
+    write(folder, "endpoint.d.ts", 'declare const endpoint: import("@conclave/client").Endpoint;');
+    const settings = { extends: inCheckout("www/tsconfig.json"), compilerOptions: { noUnusedLocals: false }, include: ["**/*"] };
+    write(folder, "tsconfig.json", JSON.stringify(settings));
+    const { status, stdout } = spawnSync(process.execPath, [inCheckout("node_modules/.bin/tsc"), "--project", folder], { encoding: "utf8" });
+    assert.equal(status, 0, stdout);
+  });
+});

@@ -1,0 +1,15 @@
+// Turns code into highlighted HTML. The colours are in www/shared/prose.css.
+
+import highlighter from "highlight.js/lib/common";
+import MarkdownIt from "markdown-it";
+
+export const { escapeHtml } = new MarkdownIt().utils;
+
+/** A block of code. `language` is a name or a file extension; an unknown one gives plain text. */
+export function codeBlock(code, language, fileName) {
+  const known = highlighter.getLanguage(language);
+  const html = known ? highlighter.highlight(code, { language }).value : escapeHtml(code);
+  const caption = `<figcaption>${escapeHtml(fileName ?? known?.name.split(",")[0] ?? "Text")}</figcaption>`;
+  // The tab stop lets a keyboard scroll long lines.
+  return `<figure class="code">${caption}<pre tabindex="0"><code>${html}</code></pre></figure>\n`;
+}

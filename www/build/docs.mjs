@@ -1,0 +1,70 @@
+// Builds the documentation: every page in docs/, every file that a page links to, the text for the search, and the 404 page.
+
+import fs from "node:fs";
+import path from "node:path";
+import { addressOf, isPicture } from "./addresses.mjs";
+import { codeBlock, escapeHtml } from "./code.mjs";
+import { inCheckout, read, write } from "./files.mjs";
+import { frame } from "./frame.mjs";
+import { renderMarkdown } from "./markdown.mjs";
+import { INDEX, menuOf, navigation } from "./navigation.mjs";
+import { bundle } from "./page.mjs";
+
+const DESCRIPTION_CHARACTERS = 160;
+
+/** Follows links from the pages in docs/. Returns each page's sections by file, and the other files reached. */
+function collect() {
+  const names = fs.readdirSync(inCheckout("docs"), { recursive: true }).filter((name) => name.endsWith(".md"));
+  const files = new Set(names.sort().map((name) => `docs/${name.replaceAll(path.sep, "/")}`));
+  const pages = new Map();
+  // The loop also visits the files that it adds.
+  for (const file of files) {
+    if (!file.endsWith(".md")) continue;
+    pages.set(file, renderMarkdown(file));
+    for (const link of pages.get(file).flatMap(({ links }) => links)) files.add(link.file);
+  }
+  return { pages, others: [...files].filter((file) => !pages.has(file)) };
+}
+
+function sectionHtml({ tag, id, headingHtml, html }) {
+  const heading = tag === "h1" || headingHtml.includes("<a ") ? headingHtml : `<a href="#${id}">${headingHtml}</a>`;
+  return `<${tag} id="${id}">${heading}</${tag}>\n${html}`;
+}
+
+function sourceSection(file) {
+  const title = path.basename(file);
+  const html = codeBlock(read(file), path.extname(file).slice(1), file);
+  return { tag: "h1", id: "source", title, headingHtml: escapeHtml(title), html, text: file };
+}
+
+/** A page's sections, as www/docs/search_index.ts reads them. */
+function searchEntries([file, sections]) {
+  if (file === INDEX) return [];
+  return sections.map(({ id, title, text }, at) => ({ id: addressOf(file) + (at > 0 ? `#${id}` : ""), page: sections[0].title, title, text }));
+}
+
+export async function buildDocs(site) {
+  const { pages, others } = collect();
+  const menu = menuOf(pages);
+  const template = read("www/docs/index.html");
+  const written = new Set();
+  const writePage = (address, sections, kind = "") => {
+    if (written.has(address)) throw new Error(`two files have the address ${address}; rename one`);
+    written.add(address);
+    write(site, address, frame(template, address, {
+      ...navigation(menu, address, sections),
+      kind,
+      title: escapeHtml(sections[0].title),
+      description: escapeHtml(sections[0].text.slice(0, DESCRIPTION_CHARACTERS)),
+      article: sections.map(sectionHtml).join(""),
+    }));
+  };
+  for (const [file, sections] of pages) writePage(addressOf(file), sections, file === INDEX ? "index" : "");
+  for (const file of others) {
+    if (isPicture(file)) write(site, addressOf(file), fs.readFileSync(inCheckout(file)));
+    else writePage(addressOf(file), [sourceSection(file)]);
+  }
+  writePage("/404.html", renderMarkdown("www/docs/404.md"), "index");
+  write(site, "/docs/search.json", JSON.stringify([...pages].flatMap(searchEntries)));
+  await bundle(site, "docs");
+}

@@ -1,0 +1,37 @@
+// The links around a page of the documentation: the menu, the table of contents, and the previous and next page.
+
+import { addressOf } from "./addresses.mjs";
+import { escapeHtml } from "./code.mjs";
+
+export const INDEX = "docs/README.md";
+
+/** The menu's groups: the sections of the index, then any page of docs/ that the index lacks. `pages` maps files to their sections. */
+export function menuOf(pages) {
+  const groups = pages.get(INDEX).slice(1);
+  const listed = new Set([INDEX, ...groups.flatMap(({ links }) => links.map(({ file }) => file))]);
+  const others = [...pages]
+    .filter(([file]) => /^docs\/[^/]+$/.test(file) && !listed.has(file))
+    .map(([file, [{ title }]]) => ({ href: addressOf(file), label: title }));
+  return [...groups, { title: "More", links: others }].filter(({ links }) => links.length > 0);
+}
+
+const link = ({ href, label }, attributes = "") => `<a href="${href}" ${attributes}>${escapeHtml(label)}</a>`;
+
+/** The parts of www/docs/index.html that lead away from the page at `address`. */
+export function navigation(menu, address, sections) {
+  const order = menu.flatMap(({ links }) => links);
+  const at = order.findIndex(({ href }) => href === address);
+  // A page that is not listed, such as one decision, belongs to the entry above it.
+  const current = order[at] ?? order.find(({ href }) => address.startsWith(href));
+  const item = (entry) => `<li>${link(entry, entry === current ? 'aria-current="true"' : "")}</li>`;
+  const neighbour = (step, relation) => (at >= 0 && order[at + step] ? link(order[at + step], `rel="${relation}"`) : "");
+  const contents = sections
+    .filter(({ tag }) => tag === "h2" || tag === "h3")
+    .map(({ tag, id, title }) => `<li class="${tag}">${link({ href: `#${id}`, label: title })}</li>`);
+  return {
+    menu: menu.map(({ title, links }) => `<p>${escapeHtml(title)}</p><ul>${links.map(item).join("")}</ul>`).join("\n"),
+    group: escapeHtml(menu.find(({ links }) => links.includes(current))?.title ?? "Conclave"),
+    contents: contents.length > 1 ? `<p>On this page</p><ul>${contents.join("")}</ul>` : "",
+    neighbours: neighbour(-1, "prev") + neighbour(1, "next"),
+  };
+}

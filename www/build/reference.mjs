@@ -1,0 +1,27 @@
+// Copies TypeDoc's pages to /reference/, and gives them the site's header and colours.
+
+import fs from "node:fs";
+import path from "node:path";
+import { exists, inCheckout } from "./files.mjs";
+import { frame, ICON } from "./frame.mjs";
+import { bundle } from "./page.mjs";
+
+const BUILT = "target/reference";
+
+/** Does nothing unless `cargo xtask build reference` has run. */
+export async function buildReference(site) {
+  if (!exists(BUILT)) return;
+  const folder = path.join(site, "reference");
+  fs.cpSync(inCheckout(BUILT), folder, { recursive: true });
+  for (const name of fs.readdirSync(folder, { recursive: true }).filter((file) => file.endsWith(".html"))) {
+    const file = path.join(folder, name);
+    const html = fs.readFileSync(file, "utf8")
+      .replace("</head>", `${ICON}<link rel="stylesheet" href="/reference/style.css">$&`)
+      .replace("<body>", "$&<!-- header -->")
+      .replace('class="col-content"', '$& id="page:content" role="main" tabindex="-1"')
+      .replaceAll("<pre>", '<pre tabindex="0">');
+    // TypeDoc gives the id `content` to properties of that name.
+    fs.writeFileSync(file, frame(html, "/reference/").replace('href="#content"', 'href="#page:content"'));
+  }
+  await bundle(site, "reference", ["style.css"]);
+}

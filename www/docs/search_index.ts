@@ -1,0 +1,45 @@
+/** Searches the documentation's sections in the browser. No query leaves the page. */
+import MiniSearch, { type SearchResult } from "minisearch";
+
+/** A heading and the text below it. */
+interface Section {
+  /** The section's address. */
+  readonly id: string;
+  readonly page: string;
+  readonly title: string;
+  readonly text: string;
+}
+
+/** A section, and its words that matched. */
+export type Hit = Section & Pick<SearchResult, "terms">;
+
+/** Returns the best sections for a query, best first. */
+export type Search = (query: string) => Hit[];
+
+const HITS_MAX = 12;
+const LOAD_MS = 30_000;
+
+/** Pages about the project's past and its insides rank below the guides. */
+const BACKGROUND = /\/(decisions|changelog|architecture|tests|benchmarks)\//;
+
+/** Downloads and indexes the text. Rejects if the download fails. */
+export async function loadSearch(): Promise<Search> {
+  const response = await fetch("/docs/search.json", { signal: AbortSignal.timeout(LOAD_MS) });
+  const fields = ["title", "page", "text"];
+  const index = new MiniSearch<Section>({
+    fields,
+    storeFields: fields,
+    tokenize: (text) => text.match(/[\p{L}\p{N}]+/gu) ?? [],
+    searchOptions: {
+      prefix: (_term, at, terms) => at === terms.length - 1,
+      fuzzy: (term) => term.length > 4 && 0.2,
+      boost: { title: 4, page: 1.5 },
+      boostDocument: (id) => (BACKGROUND.test(id) ? 0.3 : 1),
+    },
+  });
+  await index.addAllAsync(await response.json(), { chunkSize: 50 });
+  return (query) => {
+    const withAllWords = index.search(query, { combineWith: "AND" });
+    return (withAllWords.length > 0 ? withAllWords : index.search(query)).slice(0, HITS_MAX) as (SearchResult & Section)[];
+  };
+}
