@@ -1,8 +1,8 @@
 //! Encrypts content into a backend group message: an MLS PrivateMessage in which only the group id and the ciphertext
 //! vary.
 //!
-//! The nonce is derived from the content, so each content has exactly one valid frame. A retry therefore publishes the
-//! same envelope, which the backend stores once, and two contents never share a nonce.
+//! The nonce is derived from the plaintext, so each plaintext has exactly one valid frame. A retry therefore publishes the
+//! same envelope, which the backend stores once, and two plaintexts never share a nonce.
 
 use conclave_crypto::canonical_json::CanonicalJsonError;
 use conclave_crypto::hook::{self, Operation};
@@ -11,6 +11,7 @@ use hmac::{Hmac, Mac};
 use sha2::{Digest, Sha256};
 
 use super::cipher::{Nonce, decrypt, encrypt, encrypted_length};
+use super::packing::{pack, unpack};
 use super::{ConversationTopic, Publication, TopicKeys};
 
 /// MLS protocol version 1.0.
@@ -55,6 +56,9 @@ pub enum FramingError {
     /// The nonce is not the one derived from the content.
     #[error("the nonce does not match the content")]
     Nonce,
+    /// The plaintext starts like a packed message, but is malformed or stands for too long a text.
+    #[error("the packed message is malformed or too long")]
+    Packing,
     /// The content is of an unknown kind, or is a malformed signature, invitation or notice.
     #[error("the content is malformed or of an unknown kind")]
     Content,
@@ -64,9 +68,11 @@ pub enum FramingError {
 }
 
 impl TopicKeys {
-    /// Encrypts and frames `content` as the `data` of a group message on the topic.
+    /// Packs, encrypts and frames `content` as the `data` of a group message on the topic.
     pub fn seal(&self, content: &[u8]) -> Vec<u8> {
-        self.seal_with(&self.nonce_for(content), content)
+        let packed = pack(content);
+        let plaintext = packed.as_deref().unwrap_or(content);
+        self.seal_with(&self.nonce_for(plaintext), plaintext)
     }
 
     /// Like [`seal`](Self::seal), together with the topic.
@@ -77,20 +83,20 @@ impl TopicKeys {
         }
     }
 
-    /// Returns the content of a group message's `data`. Verifies no signature.
+    /// Returns the content of a group message's `data`. Verifies no signature. Also reads a message that is not packed,
+    /// as release 0.1 wrote it.
     ///
     /// # Errors
-    /// [`FramingError`] unless [`seal`](Self::seal) gives exactly `frame` for the content. The sender is at fault:
-    /// ignore the envelope and process the next.
+    /// [`FramingError`] for any other frame. The sender is at fault: ignore the envelope and process the next.
     pub fn open(&self, frame: &[u8]) -> Result<Vec<u8>, FramingError> {
         let (nonce, encrypted) = self.split(frame)?;
         let operation = Operation::Decode("envelope", &[&self.cipher_key, frame]);
         hook::run(operation, || {
-            let content = decrypt(&self.cipher_key, nonce, &frame[..PREFIX_LENGTH], encrypted)?;
-            if self.nonce_for(&content) != *nonce {
+            let plaintext = decrypt(&self.cipher_key, nonce, &frame[..PREFIX_LENGTH], encrypted)?;
+            if self.nonce_for(&plaintext) != *nonce {
                 return Err(FramingError::Nonce);
             }
-            Ok(content)
+            unpack(plaintext)
         })
     }
 
@@ -190,6 +196,20 @@ mod tests {
             assert_eq!(hex::encode(keys.nonce_for(b"{}")), nonce);
             assert_eq!(hex::encode(Sha256::digest(keys.seal(b"{}"))), digest);
         }
+    }
+
+    #[test]
+    fn a_message_opens_packed_or_plain_and_the_two_have_different_nonces() {
+        let keys = keys(&"07".repeat(32));
+        let message = crate::binding::packing::tests::message(&[7; 2_000]);
+        let (packed, plain) = (
+            keys.seal(&message),
+            keys.seal_with(&keys.nonce_for(&message), &message),
+        );
+        assert!(2 * packed.len() < plain.len());
+        assert_ne!(keys.nonce_of(&packed), keys.nonce_of(&plain));
+        assert_eq!(keys.open(&packed).unwrap(), message);
+        assert_eq!(keys.open(&plain).unwrap(), message);
     }
 
     #[test]

@@ -7,6 +7,7 @@
 //! | `topic` | derives a conversation's secret, and from it the topic and the keys |
 //! | `framing` | encrypts content into an envelope of that topic |
 //! | `content` | the kinds of content that an envelope can carry |
+//! | `packing` | removes the base64url layers of an outer message, and restores them |
 //! | `invitation` | signs and verifies invitations |
 //! | `sealed_invitation` | encrypts an invitation to its receiver |
 //! | `cipher` | key derivation, padding and encryption |
@@ -17,6 +18,7 @@ mod cipher;
 mod content;
 mod framing;
 mod invitation;
+mod packing;
 mod sealed_invitation;
 mod topic;
 

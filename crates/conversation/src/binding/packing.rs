@@ -1,0 +1,117 @@
+//! Packs an outer message into fewer bytes, and rebuilds its exact text (decision 0037).
+//!
+//! A message's ciphertext is wrapped in base64url three times, which makes it 2.4 times as long. The packed form is:
+//!
+//! | bytes | content |
+//! | - | - |
+//! | 1 | `0x80` |
+//! | 2 + n, three times | a length, big-endian, and one of the [`LAYERS`] with its base64url string left empty |
+//! | the rest | the ciphertext |
+
+use conclave_crypto::base64url;
+use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
+
+use super::FramingError;
+use super::cipher::take;
+
+/// The first byte of a packed message. No kind of content starts with it.
+const PACKED: u8 = 0x80;
+
+/// What precedes the base64url string in each layer, outermost first: the JWS, its payload, and the sealed body.
+const LAYERS: [&[u8]; 3] = [b"{\"payload\":\"", b",\"body\":\"", b"{\"ciphertext\":\""];
+
+/// Returns the packed form of an outer message, or `None` for any other content.
+pub(super) fn pack(content: &[u8]) -> Option<Vec<u8>> {
+    if !content.starts_with(LAYERS[0]) {
+        return None;
+    }
+    let mut packed = vec![PACKED];
+    let mut layer = content.to_vec();
+    for marker in LAYERS {
+        let (before, rest) = split_after(&layer, marker)?;
+        let rest = str::from_utf8(rest).ok()?;
+        let (encoded, after) = rest.split_at(rest.find('"')?);
+        packed.extend(u16::try_from(before.len() + after.len()).ok()?.to_be_bytes());
+        packed.extend_from_slice(before);
+        packed.extend_from_slice(after.as_bytes());
+        layer = base64url::decode(encoded).ok()?;
+    }
+    packed.append(&mut layer);
+    Some(packed)
+}
+
+/// Reverses [`pack`]. Returns content that is not packed as it is.
+pub(super) fn unpack(plaintext: Vec<u8>) -> Result<Vec<u8>, FramingError> {
+    match plaintext.strip_prefix(&[PACKED]) {
+        Some(packed) => rebuild(packed, &LAYERS)
+            .filter(|text| text.starts_with(LAYERS[0]))
+            .ok_or(FramingError::Packing),
+        None => Ok(plaintext),
+    }
+}
+
+fn rebuild(mut packed: &[u8], layers: &[&[u8]]) -> Option<Vec<u8>> {
+    let Some((marker, inner_layers)) = layers.split_first() else {
+        return Some(packed.to_vec());
+    };
+    let length = u16::from_be_bytes(take(&mut packed)?);
+    let (layer, inner) = packed.split_at_checked(length.into())?;
+    let (before, after) = split_after(layer, marker)?;
+    // Otherwise a text would have several packed forms.
+    if !str::from_utf8(after).ok()?.starts_with('"') {
+        return None;
+    }
+    let inner = rebuild(inner, inner_layers)?;
+    let fits = layer.len() + base64url::encoded_length(inner.len()) <= SIGNED_MESSAGE_BYTES_MAX;
+    fits.then(|| [before, base64url::encode(&inner).as_bytes(), after].concat())
+}
+
+/// Splits `text` after the first `marker`.
+fn split_after<'a>(text: &'a [u8], marker: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
+    let start = text.windows(marker.len()).position(|window| window == marker)?;
+    Some(text.split_at(start + marker.len()))
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    pub(in crate::binding) fn message(ciphertext: &[u8]) -> Vec<u8> {
+        let body = format!(r#"{{"ciphertext":"{}"}}"#, base64url::encode(ciphertext));
+        let payload = format!(r#"{{"a":1,"body":"{}"}}"#, base64url::encode(body.as_bytes()));
+        format!(r#"{{"payload":"{}"}}"#, base64url::encode(payload.as_bytes())).into_bytes()
+    }
+
+    #[test]
+    fn a_packed_message_is_its_three_layers_and_the_ciphertext() {
+        let expected =
+            b"\x80\0\x0e{\"payload\":\"\"}\0\x11{\"a\":1,\"body\":\"\"}\0\x11{\"ciphertext\":\"\"}\xff\"";
+        assert_eq!(pack(&message(b"\xff\"")).unwrap(), expected);
+    }
+
+    #[test]
+    fn a_packed_form_that_would_grow_beyond_the_longest_message_is_refused() {
+        let packed = pack(&message(&vec![0; SIGNED_MESSAGE_BYTES_MAX / 2])).unwrap();
+        assert_eq!(unpack(packed), Err(FramingError::Packing));
+    }
+
+    proptest! {
+        #[test]
+        fn a_message_is_rebuilt_exactly(ciphertext: Vec<u8>) {
+            let message = message(&ciphertext);
+            prop_assert_eq!(unpack(pack(&message).unwrap()), Ok(message));
+        }
+
+        #[test]
+        fn a_text_has_only_one_packed_form(place in 1..56_usize, byte: u8, length in 50..60_usize) {
+            let mut packed = pack(&message(b"abc")).unwrap();
+            packed[place] = byte;
+            packed.truncate(length);
+            if let Ok(text) = unpack(packed.clone()) {
+                prop_assert_eq!(pack(&text), Some(packed));
+            }
+        }
+    }
+}
