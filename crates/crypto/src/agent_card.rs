@@ -6,11 +6,12 @@
 
 use crate::{
     agent_name::AgentName,
-    canonical_json::{self, CanonicalJsonError, Limits},
+    base64url,
+    canonical_json::{self, CanonicalJsonError, FormError, KnownForm, Limits},
     identifiers::{AgentCardDigest, AgentId, PrincipalId},
     issued_at::IssuedAt,
     jws::{EncodedJws, JwsTexts},
-    key::{AgentKey, PublicJwk, PublicKey},
+    key::{AgentKey, PublicKey},
     literals::{AGENT_CARD_KIND, AGENT_CARD_TYP},
     registry_keys::TrustedKeys,
     schema_error::{SchemaError, member_error},
@@ -41,45 +42,42 @@ pub struct AgentCardClaims {
     pub version: WireVersion,
 }
 
-/// The JSON form of the claims.
-#[derive(Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct Payload {
-    agent_id: AgentId,
-    agent_name: AgentName,
-    issued_at: IssuedAt,
-    kind: String,
-    principal_id: PrincipalId,
-    public_key: PublicJwk,
-    sharness_version: WireVersion,
-}
-
 impl AgentCardClaims {
+    /// Encodes canonical JSON from a template: nothing needs escaping, and the members are sorted.
     fn encode(&self) -> Vec<u8> {
-        canonical_json::encode(&Payload {
-            agent_id: self.agent_id,
-            agent_name: self.agent_name.clone(),
-            issued_at: self.issued_at,
-            kind: AGENT_CARD_KIND.to_owned(),
-            principal_id: self.principal_id,
-            public_key: self.public_key.jwk(),
-            sharness_version: self.version,
-        })
+        format!(
+            r#"{{"agentId":"{}","agentName":"{}","issuedAt":"{}","kind":"{AGENT_CARD_KIND}","principalId":"{}","publicKey":{{"crv":"Ed25519","kty":"OKP","x":"{}"}},"sharnessVersion":"{}"}}"#,
+            self.agent_id,
+            self.agent_name,
+            self.issued_at,
+            self.principal_id,
+            base64url::encode(self.public_key.as_bytes()),
+            self.version,
+        )
+        .into_bytes()
     }
 
-    fn parse(bytes: &[u8]) -> Result<Self, SchemaError> {
-        let payload: Payload = canonical_json::decode(bytes, Limits::identity(bytes.len()))
-            .map_err(|error| member_error(WHAT, "payload", &error))?;
-        if payload.kind != AGENT_CARD_KIND {
-            return Err(member_error(WHAT, "kind", &format_args!("not {AGENT_CARD_KIND}")));
-        }
+    /// Accepts only the spelling that [`encode`](Self::encode) writes.
+    fn parse(bytes: &[u8]) -> Result<Self, FormError> {
+        let mut form = KnownForm::new(bytes);
+        let agent_id = form.value(r#"{"agentId":""#, str::parse)?;
+        let agent_name = form.value(r#","agentName":""#, str::parse)?;
+        let issued_at = form.value(r#","issuedAt":""#, str::parse)?;
+        form.literal(r#","kind":""#)?;
+        form.literal(AGENT_CARD_KIND)?;
+        let principal_id = form.value(r#"","principalId":""#, str::parse)?;
+        let public_key = form.value(r#","publicKey":{"crv":"Ed25519","kty":"OKP","x":""#, |x| {
+            PublicKey::from_bytes(base64url::decode_array(x).map_err(drop)?).map_err(drop)
+        })?;
+        let version = form.value(r#"},"sharnessVersion":""#, str::parse)?;
+        form.end("}")?;
         Ok(Self {
-            agent_id: payload.agent_id,
-            principal_id: payload.principal_id,
-            agent_name: payload.agent_name,
-            public_key: payload.public_key.public_key(),
-            issued_at: payload.issued_at,
-            version: payload.sharness_version,
+            agent_id,
+            principal_id,
+            agent_name,
+            public_key,
+            issued_at,
+            version,
         })
     }
 }
@@ -99,6 +97,33 @@ impl EncodedAgentCard {
     /// Fails unless the bytes are the canonical JSON of exactly one card.
     pub fn from_canonical_bytes(bytes: &[u8]) -> Result<Self, CanonicalJsonError> {
         canonical_json::decode(bytes, Limits::identity(AGENT_CARD_BYTES_MAX))
+    }
+
+    /// Decodes an array of cards. The caller limits the length of `bytes`.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless the bytes are the canonical JSON of an array of at least one card.
+    pub fn list_from_canonical_bytes(bytes: &[u8]) -> Result<Vec<Self>, CanonicalJsonError> {
+        let malformed = |error: FormError| CanonicalJsonError::NotCanonical { offset: error.offset };
+        let mut form = KnownForm::new(bytes);
+        form.literal("[").map_err(malformed)?;
+        let mut cards = Vec::new();
+        while cards.is_empty() || form.literal(",").is_ok() {
+            let card = Self::of_texts(&JwsTexts::take(&mut form).map_err(malformed)?);
+            cards.push(card.map_err(|error| CanonicalJsonError::Schema {
+                message: error.to_string(),
+            })?);
+        }
+        form.end("]").map_err(malformed)?;
+        Ok(cards)
+    }
+
+    fn of_texts(texts: &JwsTexts<'_>) -> Result<Self, SchemaError> {
+        let (jws, payload) = EncodedJws::parse(WHAT, AGENT_CARD_TYP, texts)?;
+        let claims =
+            AgentCardClaims::parse(&payload).map_err(|error| member_error(WHAT, "payload", &error))?;
+        Ok(Self { jws, claims })
     }
 
     /// Encodes the card as canonical JSON.
@@ -147,10 +172,7 @@ impl Serialize for EncodedAgentCard {
 
 impl<'de> Deserialize<'de> for EncodedAgentCard {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let texts = JwsTexts::deserialize(deserializer)?;
-        let (jws, payload) = EncodedJws::parse(WHAT, AGENT_CARD_TYP, &texts).map_err(de::Error::custom)?;
-        let claims = AgentCardClaims::parse(&payload).map_err(de::Error::custom)?;
-        Ok(Self { jws, claims })
+        Self::of_texts(&JwsTexts::deserialize(deserializer)?).map_err(de::Error::custom)
     }
 }
 

@@ -42,10 +42,17 @@ impl<'a> JwsTexts<'a> {
     /// Splits a canonical JWS into its three strings.
     pub(crate) fn of_canonical_bytes(bytes: &'a [u8]) -> Result<Self, FormError> {
         let mut form = KnownForm::new(bytes);
+        let texts = Self::take(&mut form)?;
+        form.end("")?;
+        Ok(texts)
+    }
+
+    /// Consumes one canonical JWS.
+    pub(crate) fn take(form: &mut KnownForm<'a>) -> Result<Self, FormError> {
         let payload = form.text(r#"{"payload":""#)?.into();
         let protected = form.text(r#","signatures":[{"protected":""#)?.into();
         let signature = form.text(r#","signature":""#)?.into();
-        form.end("}]}")?;
+        form.literal("}]}")?;
         let signatures = [SignatureTexts { protected, signature }];
         Ok(Self { payload, signatures })
     }

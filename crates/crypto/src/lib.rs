@@ -15,6 +15,7 @@
 //! | [`key`] | Ed25519 under the strict profile, JWK, thumbprints, the X25519 keys derived from them |
 //! | [`agent_card`], [`signed_message`] | the two signed artifacts, on the shared `jws` shape |
 //! | [`x25519`] | key agreement |
+//! | [`chacha`] | the cipher of private topics and invitations |
 //! | [`sealed_body`] | a body encrypted to the recipients of one message |
 //! | [`registration`] | the request that an agent signs to register |
 //! | [`agent_proof`] | the token with which an endpoint proves its agent to a deployment |
@@ -29,6 +30,7 @@ pub mod agent_name;
 pub mod agent_proof;
 pub mod base64url;
 pub mod canonical_json;
+pub mod chacha;
 pub mod hook;
 pub mod identifiers;
 pub mod invitation_topic;

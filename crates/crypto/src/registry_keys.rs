@@ -42,6 +42,12 @@ impl TrustedKeys for PublicKey {
     }
 }
 
+impl TrustedKeys for Vec<PublicKey> {
+    fn keys(&self) -> &[PublicKey] {
+        self
+    }
+}
+
 /// Why a rotation is not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RotationError {

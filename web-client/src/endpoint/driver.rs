@@ -150,12 +150,14 @@ impl Driver {
         }
     }
 
-    /// Envelopes come last. So a flood does not delay the host, and a new Router instance is handled before its envelopes.
+    /// Envelopes follow messages. So a flood does not delay the host, and a new Router instance is handled before its envelopes.
     fn next_ready(&self, messages: &mut mpsc::UnboundedReceiver<Message>) -> Option<Message> {
         messages
             .try_recv()
             .ok()
             .or_else(|| self.feeds.take().map(Message::Envelope))
+            // The engine works off a backlog with timers that are due at once. Waiting for the browser would cost a task each.
+            .or_else(|| (self.timers.next_ms()? <= now_ms()).then_some(Message::Alarm))
     }
 
     /// Stores the collected transitions, then runs their effects.

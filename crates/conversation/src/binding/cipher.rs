@@ -1,6 +1,6 @@
 //! Key derivation, padding and encryption, shared by envelopes and invitations.
 
-use chacha20poly1305::{AeadInPlace, ChaCha20Poly1305, KeyInit};
+use conclave_crypto::chacha;
 use hkdf::Hkdf;
 use sha2::Sha256;
 
@@ -41,9 +41,7 @@ pub(super) fn encrypt(key: &[u8; 32], nonce: &Nonce, associated: &[u8], content:
     buffer.extend_from_slice(&(content.len() as u32).to_be_bytes());
     buffer.extend_from_slice(content);
     buffer.resize(length - TAG_BYTES, 0);
-    ChaCha20Poly1305::new(key.into())
-        .encrypt_in_place(nonce.into(), associated, &mut buffer)
-        .expect("the content is far below the cipher's limit");
+    chacha::encrypt(key, nonce, associated, &mut buffer);
     buffer
 }
 
@@ -54,10 +52,7 @@ pub(super) fn decrypt(
     associated: &[u8],
     encrypted: &[u8],
 ) -> Result<Vec<u8>, FramingError> {
-    let mut buffer = encrypted.to_vec();
-    ChaCha20Poly1305::new(key.into())
-        .decrypt_in_place(nonce.into(), associated, &mut buffer)
-        .map_err(|_| FramingError::Cipher)?;
+    let buffer = chacha::decrypt(key, nonce, associated, encrypted).ok_or(FramingError::Cipher)?;
     let (length, rest) = buffer.split_first_chunk().ok_or(FramingError::Padding)?;
     let length = u32::from_be_bytes(*length) as usize;
     let (content, padding) = rest.split_at_checked(length).ok_or(FramingError::Padding)?;
@@ -83,10 +78,7 @@ mod tests {
         let open = |start: &[u8], length: usize| {
             let mut buffer = start.to_vec();
             buffer.resize(length, 0);
-            let cipher = ChaCha20Poly1305::new(&[1; 32].into());
-            cipher
-                .encrypt_in_place(&[2; 12].into(), &[], &mut buffer)
-                .unwrap();
+            chacha::encrypt(&[1; 32], &[2; 12], &[], &mut buffer);
             decrypt(&[1; 32], &[2; 12], &[], &buffer)
         };
         assert_eq!(open(&[0, 0, 0, 1, 7], 256), Ok(vec![7]));

@@ -7,7 +7,7 @@
 //! | no | yes | one of the first two names the secret |
 //! | no | no | a member asks for the secret |
 
-use conclave_crypto::canonical_json::{self, CanonicalJsonError, Limits};
+use conclave_crypto::canonical_json::{self, CanonicalJsonError};
 use conclave_crypto::randomness::{Randomness, random_array};
 use conclave_crypto::{
     AgentCard, AgentCardDigest, AgentId, AgentKey, EncodedAgentCard, PublicKey, Signature, TrustedKeys,
@@ -171,8 +171,7 @@ impl Invitation {
         history: &WireVersions,
         misused: &mut MisusedCards,
     ) -> Result<(Membership, AgentId), InvitationError> {
-        let members: Vec<EncodedAgentCard> =
-            canonical_json::decode(&self.cards, Limits::identity(INVITATION_BYTES_MAX))?;
+        let members = EncodedAgentCard::list_from_canonical_bytes(&self.cards)?;
         if members.len() > MEMBERS_MAX {
             return Err(MembershipError::Size(members.len()).into());
         }

@@ -225,6 +225,25 @@ fn the_longest_card_is_below_the_bound_and_a_longer_text_is_not_read() {
 }
 
 #[test]
+fn a_list_of_cards_has_one_spelling() {
+    let cards = vec![card_a().encoded().clone(), card_b().encoded().clone()];
+    let text = String::from_utf8(conclave_crypto::canonical_json::encode(&cards)).unwrap();
+    let decode = |text: &str| EncodedAgentCard::list_from_canonical_bytes(text.as_bytes());
+    assert_eq!(decode(&text), Ok(cards));
+    let open = &text[..text.len() - 1];
+    for other in [
+        "[]",
+        open,
+        &format!("{open},]"),
+        &format!("{text} "),
+        &text.replace("},{", "}, {"),
+        &text.replace("},{", "}{"),
+    ] {
+        assert!(decode(other).is_err(), "{other}");
+    }
+}
+
+#[test]
 fn a_card_survives_inside_another_value() {
     let cards = vec![card_a().encoded().clone(), card_b().encoded().clone()];
     let bytes = conclave_crypto::canonical_json::encode(&cards);
