@@ -85,14 +85,14 @@ impl Bindings {
     }
 }
 
-/// Shrinks `input` into `output` with binaryen.
+/// Shrinks `input` into `output` with binaryen. `flags` follow its usual passes.
 ///
 /// # Errors
 ///
 /// When `wasm-opt` is missing or refuses the module.
-pub(crate) fn optimise(tools: &Tools, input: &Path, output: &Path) -> anyhow::Result<()> {
+pub(crate) fn optimise(tools: &Tools, input: &Path, output: &Path, flags: &[&str]) -> anyhow::Result<()> {
     progress::step(format_args!("optimising {}", output.display()));
     let mut command = tools.npm_program("node_modules/.bin/wasm-opt")?;
-    command.arg("-Os").args(WASM_FEATURES);
+    command.arg("-Os").args(flags).args(WASM_FEATURES);
     children::run("wasm-opt", command.arg(input).arg("-o").arg(output))
 }

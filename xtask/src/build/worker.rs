@@ -77,7 +77,7 @@ pub(crate) fn worker(workspace: &Workspace, tools: &Tools, options: Options) -> 
     if options.debug {
         fs::copy(&module, next.join(MODULE))?;
     } else {
-        wasm::optimise(tools, &module, &next.join(MODULE))?;
+        wasm::optimise(tools, &module, &next.join(MODULE), &[])?;
     }
     stamp.inside(&next).keep()?;
     empty(&artifacts)?;
