@@ -6,6 +6,7 @@ import fs from "node:fs";
 import { chromium } from "playwright-core";
 import { LAUNCH } from "../tests/support/browser.mjs";
 import { Deployment, temporaryFolder } from "../tests/support/deployment.mjs";
+import { writeLongHistory } from "../tests/support/long_history.mjs";
 import { isQuick, report } from "./support/figures.mjs";
 import { RAISED_LIMITS, median } from "./support/load.mjs";
 
@@ -16,10 +17,10 @@ const MEMBERS = ["ann", "ben", "cem", "dee"];
 const IN_FLIGHT = 2;
 /** Posts that a member misses while offline. */
 const MISSED = isQuick ? 25 : 250;
-/** Posts in the store for the cold open. Writing them can take an hour; CONCLAVE_BENCH_POSTS sets fewer. */
-const POSTS_STORED = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 200 : 10_000));
-/** Posts in one day of a busy two-member conversation. */
-const POSTS_OF_A_DAY = POSTS_STORED / 2;
+/** Posts in the store for the cold open. */
+const POSTS_STORED = isQuick ? 2_000 : 10_000;
+/** Posts in one day of a busy two-member conversation. Sending them takes minutes; CONCLAVE_BENCH_POSTS sets fewer. */
+const POSTS_OF_A_DAY = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 100 : 5_000));
 /** Each post has two action signatures and two durability votes. */
 const SIGNATURES_A_POST = 4;
 /** The case of bench/verification whose floor is two Ed25519 verifications. */
@@ -179,6 +180,7 @@ try {
   await start();
   await fourMembers();
   await twoMembers();
+  await coldOpen();
 } finally {
   await context.close();
   await deployment.stop();
@@ -266,7 +268,7 @@ async function fourMembers() {
   await page.close();
 }
 
-/** Measures an endpoint's memory use in a long two-member conversation, and the time to reopen it. */
+/** Measures an endpoint's memory use in a long two-member conversation. */
 async function twoMembers() {
   const [writer, reader] = [await newPage(), await newPage()];
   await open(writer, "eve");
@@ -276,14 +278,10 @@ async function twoMembers() {
   const pair = { members: ["eve"], all: ["eve", "fay"], inFlight: PAIR_IN_FLIGHT };
   await post(writer, { ...pair, posts: 1 });
   const fresh = await memory(reader);
-  let written = 0;
-  const reach = async (posts) => {
-    for (; written < posts; written += Math.min(POSTS_A_STEP, posts - written)) {
-      const { perSecond } = await post(writer, { ...pair, posts: Math.min(POSTS_A_STEP, posts - written) });
-      console.error(`${written} of ${posts} posts, ${perSecond.toFixed(1)} a second`);
-    }
-  };
-  await reach(POSTS_OF_A_DAY);
+  for (let written = 0; written < POSTS_OF_A_DAY; written += POSTS_A_STEP) {
+    const { perSecond } = await post(writer, { ...pair, posts: Math.min(POSTS_A_STEP, POSTS_OF_A_DAY - written) });
+    console.error(`${written} of ${POSTS_OF_A_DAY} posts, ${perSecond.toFixed(1)} a second`);
+  }
   const later = await memory(reader);
   const [total, atFirst] = [later, fresh].map(({ module, heap }) => module + heap);
   report({
@@ -291,22 +289,34 @@ async function twoMembers() {
     unit: "MiB", digits: 1, isMoreBetter: false, goal: null, cpuRatio: Number.NaN,
     floor: atFirst, backend: total, ratio: total / atFirst,
   });
+  await reader.close();
+  await writer.close();
+}
 
-  await reach(POSTS_STORED);
-  await close(reader, "fay");
-  await close(writer, "eve");
-  const turns = [];
-  for (let turn = 0; turn < Math.ceil(TURNS / 2) + 1; turn += 1) {
-    const bare = (await verification(reader, module)) * POSTS_STORED * SIGNATURES_A_POST;
-    const ours = await open(reader, "fay");
-    await close(reader, "fay");
-    turns.push([bare, ours]);
+/** Measures the time to open a long history, with the default workers and on the page's thread alone. */
+async function coldOpen() {
+  const page = await newPage();
+  await writeLongHistory(page, "gil", POSTS_STORED);
+  const cores = await page.evaluate(() => navigator.hardwareConcurrency);
+  for (const [where, worker, goal] of [[`on ${cores} cores`, undefined, cores >= 8 ? 0.4 : 1], ["with `worker: false`", false, null]]) {
+    const turns = [];
+    for (let turn = 0; turn < Math.ceil(TURNS / 2); turn += 1) {
+      const bare = (await verification(page, module)) * POSTS_STORED * SIGNATURES_A_POST;
+      turns.push([bare, await page.evaluate(async (worker) => {
+        const { Endpoint } = await import("/client/index.js");
+        const begin = performance.now();
+        const endpoint = await Endpoint.open({ url: location.origin, name: "gil", storageName: "gil", worker });
+        const took = performance.now() - begin;
+        await endpoint.close();
+        return took;
+      }, worker)]);
+    }
+    report({
+      what: `cold open with ${POSTS_STORED} certified posts ${where}, against verifying their ${POSTS_STORED * SIGNATURES_A_POST} signatures bare`,
+      unit: "s", digits: 2, isMoreBetter: false, goal, cpuRatio: Number.NaN,
+      floor: median(turns.map(([bare]) => bare)) / 1000,
+      backend: median(turns.map(([, ours]) => ours)) / 1000,
+      ratio: median(turns.map(([bare, ours]) => ours / bare)),
+    });
   }
-  report({
-    what: `cold open with ${POSTS_STORED} certified posts, against verifying their ${POSTS_STORED * SIGNATURES_A_POST} signatures bare`,
-    unit: "s", digits: 2, isMoreBetter: false, goal: 1.5, cpuRatio: Number.NaN,
-    floor: median(turns.map(([bare]) => bare)) / 1000,
-    backend: median(turns.map(([, ours]) => ours)) / 1000,
-    ratio: median(turns.map(([bare, ours]) => ours / bare)),
-  });
 }

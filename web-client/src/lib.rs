@@ -4,6 +4,7 @@
 //! | - | - |
 //! | `exports` | the functions that JavaScript calls; `ts/` builds the public API on them |
 //! | `verifier` | verifies an exported history without an endpoint |
+//! | `evidence_checker` | verifies stored signatures and votes, on any thread |
 //! | `endpoint` | the loop between the engine, the store and the deployment |
 //! | `store` | one IndexedDB database per agent |
 //! | `transport` | typed calls, the feed, publishing |
@@ -14,6 +15,7 @@
 //! The rules of a conversation are in the engine. The wire protocol is in `ts/transport`.
 
 mod endpoint;
+mod evidence_checker;
 mod exports;
 mod failure;
 mod observer;
@@ -23,6 +25,7 @@ mod transport;
 mod verifier;
 
 pub use endpoint::{Handle, OpenOptions};
+pub use evidence_checker::EvidenceChecker;
 pub use exports::{inspect, open, restore};
 pub use failure::Failure;
 pub use observer::Observer;

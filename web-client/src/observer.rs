@@ -3,7 +3,6 @@
 use js_sys::Promise;
 use serde::Serialize;
 use wasm_bindgen::prelude::*;
-use wasm_bindgen_futures::JsFuture;
 
 use crate::platform::to_js;
 
@@ -28,16 +27,13 @@ extern "C" {
     #[wasm_bindgen(method)]
     fn opening(this: &Observer, progress: JsValue);
 
-    #[wasm_bindgen(method)]
-    fn pause(this: &Observer) -> Promise;
-
     /// Yields to every task that is waiting, including network and storage events.
     #[wasm_bindgen(method, js_name = nextTask)]
     pub(crate) async fn next_task(this: &Observer);
 
-    /// Verifies packed signatures with Web Crypto. The result has a 1 for each valid one.
-    #[wasm_bindgen(method)]
-    pub(crate) fn verify(this: &Observer, packed: &[u8]) -> Promise;
+    /// Verifies an `EvidenceBatch`. Resolves to `true` if it is valid.
+    #[wasm_bindgen(method, js_name = checkEvidence)]
+    pub(crate) fn check_evidence(this: &Observer, batch: &[u8]) -> Promise;
 
     #[wasm_bindgen(method)]
     pub(crate) fn closed(this: &Observer, failure: JsValue);
@@ -60,12 +56,6 @@ pub(crate) enum Phase {
 impl Observer {
     pub(crate) fn report_opening(&self, phase: Phase) {
         self.opening(to_js(&phase));
-    }
-
-    /// Yields so that the page can paint and handle input.
-    pub(crate) async fn yield_to_page(&self) {
-        // Continue even if the pause fails.
-        let _ = JsFuture::from(self.pause()).await;
     }
 
     /// Sends an `EndpointEvent` to JavaScript.

@@ -29,12 +29,10 @@ export interface Observer {
   key(address: AgentAddress, thumbprint: string): void;
   /** Reports the progress of opening. */
   opening(progress: OpeningProgress): void;
-  /** Resolves when the page had a chance to paint. */
-  pause(): Promise<void>;
   /** Resolves when the tasks that are waiting have run. */
   nextTask(): Promise<void>;
-  /** See `platformVerifier`. */
-  verify(packed: Uint8Array): Promise<Uint8Array>;
+  /** See `EvidencePool.check`. */
+  checkEvidence(batch: Uint8Array): Promise<boolean>;
   /** The endpoint ended, with the failure that ended it if there was one. Called once. */
   closed(failure: unknown): void;
 }
@@ -50,6 +48,12 @@ export function inspect(storage_name: string): Promise<string>;
 
 /** Restores the store's backup from before a failed migration. */
 export function restore(storage_name: string): Promise<void>;
+
+/** Verifies stored evidence. The methods are documented in `src/evidence_checker.rs`. */
+export class EvidenceChecker {
+  begin(batch: Uint8Array): Uint8Array<ArrayBuffer>;
+  finish(verdicts: Uint8Array): boolean;
+}
 
 /** An open endpoint. The methods are documented in `src/endpoint/handle.rs`. */
 export class Handle {

@@ -11,11 +11,12 @@ import type { ConnectionEvent, EndpointEvent } from "./events.js";
 import { hostOf } from "./host/select.js";
 import { KnownKeys } from "./keys/known_keys.js";
 import { BEGIN, LiveState } from "./live_state.js";
-import { nextTask, pause } from "./pause.js";
+import { nextTask } from "./pause.js";
 import type { Policy } from "./requests.js";
-import { platformVerifier } from "./signatures.js";
 import { StorageUse } from "./storage_use.js";
 import { loadStoreCore } from "./store.js";
+import { localCheck } from "./stored_evidence/checker.js";
+import { EvidencePool, type StartThreads } from "./stored_evidence/pool.js";
 import type { TabOptions } from "./tabs/tab_client.js";
 import type { Connection } from "./transport/connection.js";
 import type { AgentAddress, OpenOptions } from "./types.js";
@@ -39,15 +40,16 @@ export interface EndpointSettings {
 }
 
 /** The options of a tab that runs the endpoint itself whenever it owns the store. */
-export function tabOptions(settings: EndpointSettings, connection: Connection, onOpening: OpenOptions["onOpening"]): TabOptions {
+export function tabOptions(settings: EndpointSettings, connection: Connection, onOpening: OpenOptions["onOpening"], startThreads?: StartThreads): TabOptions {
   const { name, thumbprint, store, isShared, wasm } = settings;
   const run = async (signal: AbortSignal): Promise<LocalEndpoint> => {
     const module = await abortable(loadStoreCore(wasm), signal);
-    const events = new EventHub(store, onOpening);
+    const pool = new EvidencePool(localCheck(), startThreads);
+    const events = new EventHub(store, onOpening, pool);
     const transport = new CoreTransport(connection);
     // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
     const opening = module.open({ ...settings, vault: hostOf(store).vault(store) }, transport, events, whenAborted(signal));
-    return new LocalEndpoint(await opening.catch(throwFromCore), events, transport.connection);
+    return new LocalEndpoint(await opening.finally(() => pool.close()).catch(throwFromCore), events, transport.connection);
   };
   return { store, agent: { name, registryKey: thumbprint }, isShared, run };
 }
@@ -165,12 +167,12 @@ class EventHub implements Observer {
   /** Wakes the requests that wait for a delivery. */
   readonly deliveries = new Broadcast<true>();
   readonly keys = new KnownKeys();
-  readonly pause = pause;
   readonly nextTask = nextTask;
-  readonly verify = platformVerifier();
+  readonly checkEvidence: Observer["checkEvidence"];
   readonly opening: Observer["opening"];
 
-  constructor(store: string, onOpening: OpenOptions["onOpening"]) {
+  constructor(store: string, onOpening: OpenOptions["onOpening"], pool: EvidencePool) {
+    this.checkEvidence = (batch) => pool.check(batch);
     this.storage = new StorageUse(store, (event) => this.#emit(event));
     this.opening = (progress) => onOpening?.(progress);
     this.#emitConnection({ state: "connecting" }, undefined);

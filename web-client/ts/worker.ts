@@ -6,10 +6,15 @@
  */
 import { toCore } from "./errors.js";
 import { tabOptions } from "./local_endpoint.js";
+import { CHECKER_NAME, serveChecks, startCheckers } from "./stored_evidence/workers.js";
 import { hold, onReleased, workerLockName } from "./tabs/lock.js";
 import { TabClient } from "./tabs/tab_client.js";
 import type { WorkerRequest, WorkerMessage } from "./tabs/worker_host.js";
 import { Connection } from "./transport/connection.js";
+
+const workerName = (globalThis as { name?: unknown }).name;
+/** An app's own worker is never started again, because its script may do anything. */
+const startThreads = workerName === "conclave" ? startCheckers : undefined;
 
 /** Opens a `TabClient` for a page, until the page closes it or dies. */
 async function serve(port: MessagePort, { settings, credential, http, page }: WorkerRequest): Promise<void> {
@@ -36,7 +41,7 @@ async function serve(port: MessagePort, { settings, credential, http, page }: Wo
   post({ kind: "started" });
   try {
     const connection = new Connection(settings.url, credential === null ? requestToken : credential, http);
-    const client = await TabClient.open(tabOptions(settings, connection, (progress) => post({ kind: "opening", progress })), ending.signal);
+    const client = await TabClient.open(tabOptions(settings, connection, (progress) => post({ kind: "opening", progress }), startThreads), ending.signal);
     const leave = (): void => void client.close().catch(() => undefined);
     ending.signal.addEventListener("abort", leave);
     if (ending.signal.aborted) leave();
@@ -66,5 +71,6 @@ if ("onconnect" in globalThis) {
   });
 } else if (!("document" in globalThis) && typeof addEventListener === "function") {
   // Only in a worker: a page would accept messages from any window, and Node has no sender.
-  listen(globalThis);
+  if (workerName === CHECKER_NAME) serveChecks();
+  else listen(globalThis);
 }

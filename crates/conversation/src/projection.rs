@@ -5,7 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::address::{agent_address, canonical_address};
 use crate::membership::Membership;
-use crate::values::{ClosedValue, Content, GROUP_MEMBERS_MIN, PostId, Versions, kind_literal, kind_union};
+use crate::values::{
+    ClosedValue, Content, GROUP_MEMBERS_MIN, PostId, PostIntent, Versions, kind_literal, kind_union,
+};
 use crate::verification::VerifiedCertifiedRecord;
 
 kind_literal!(DirectMessageKind = "direct");
@@ -80,10 +82,16 @@ impl Message {
         membership: &Membership,
         recipient: &conclave_crypto::identifiers::AgentId,
     ) -> Option<Self> {
-        let intent = record.record_core().post_intent();
-        if intent.author_agent_id == *recipient
-            || record.record_core().conversation_id() != membership.conversation_id()
-        {
+        Self::of_post(record.record_core().post_intent(), membership, recipient)
+    }
+
+    /// Like [`for_recipient`](Self::for_recipient), for a post that the caller knows to be certified.
+    pub(crate) fn of_post(
+        intent: &PostIntent,
+        membership: &Membership,
+        recipient: &conclave_crypto::identifiers::AgentId,
+    ) -> Option<Self> {
+        if intent.author_agent_id == *recipient || intent.conversation_id != *membership.conversation_id() {
             return None;
         }
         let author = membership.card(&intent.author_agent_id)?;

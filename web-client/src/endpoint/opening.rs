@@ -20,7 +20,7 @@ use super::registry::Registry;
 use super::requests::JsPolicy;
 use super::seed_vault::SeedVault;
 use super::timers::Timers;
-use super::verification::verify;
+use super::verification::Unverified;
 use crate::failure::Failure;
 use crate::observer::{Observer, Phase};
 use crate::platform::Scope;
@@ -76,14 +76,14 @@ pub(crate) async fn open(
     .await?;
 
     let prover = Prover::start(&transport, &identity.card, &identity.key);
-    let rows = store.load().await?;
     let mut local = Local::new(identity.card.clone(), identity.key, registry.keys().clone());
     local.policy = options.policy().parse();
-    let (engine, step) = verify(local, &rows, &observer)
+    let (engine, step) = Unverified::read(&store, &local, &observer)
+        .await?
+        .verify(local, &observer)
         .await
         .map_err(|error| engine_failure(&error, store.unverified_since()))?;
     let (progress, unfinished_posts) = ProgressTracker::open(identity.card.agent_id(), &engine);
-    drop(rows);
 
     let attendance = store.local(ATTENDANCE).await?.unwrap_or_default();
     let (inbox, messages) = mpsc::unbounded();

@@ -21,13 +21,14 @@ use std::collections::BTreeSet;
 use conclave_conversation::store::transition::decide_batch;
 use conclave_conversation::store::{Key, Outcome, Read, ReadSet, Snapshot, Table, Transition, Write};
 use futures_channel::mpsc::UnboundedReceiver;
+use futures_util::future::try_join;
 
 pub(crate) use connection::host_failure;
 use connection::{Connection, Mode};
 pub(crate) use failure::{StoreFailure, StoreFault};
-use opening::{MOVED, Opened, STARTED, read_all, snapshot_of};
+use opening::{MOVED, Opened, STARTED, read_table, read_tables, snapshot_of};
 pub(crate) use opening::{inspect, restore};
-use requests::{Change, Lookup};
+use requests::{Change, Lookup, Rows};
 
 use crate::observer::Observer;
 
@@ -89,8 +90,26 @@ impl HostStore {
     }
 
     /// Reads all of the engine's rows. Call it before the first batch, because it uses several transactions.
-    pub(crate) async fn load(&self) -> Result<Snapshot, StoreFailure> {
-        Ok(snapshot_of(read_all(&self.connection).await?))
+    ///
+    /// `on_evidence` gets each page of the evidence table as soon as it is read, and the rows of the memberships table.
+    pub(crate) async fn load(
+        &self,
+        mut on_evidence: impl FnMut(&Rows, &Snapshot),
+    ) -> Result<Snapshot, StoreFailure> {
+        let first = [Table::Memberships, Table::ProtocolEvidence].map(Table::name);
+        let [memberships, evidence] = first;
+        let memberships = read_tables(&self.connection, vec![memberships]).await?;
+        let known = snapshot_of(memberships.clone());
+        let mut others = Table::ALL.map(Table::name).to_vec();
+        others.retain(|table| !first.contains(table));
+        let (evidence, mut tables) = try_join(
+            read_table(&self.connection, evidence, &mut |page| on_evidence(page, &known)),
+            read_tables(&self.connection, others),
+        )
+        .await?;
+        tables.extend(memberships);
+        tables.push(evidence);
+        Ok(snapshot_of(tables))
     }
 
     /// Commits a batch: every transition in order, or nothing. Durable when it returns.

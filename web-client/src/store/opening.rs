@@ -279,14 +279,24 @@ async fn replace(
 
 /// Reads every row, including local values. Paging is safe because the caller has exclusive access. The tables are read
 /// concurrently, so that the database keeps working while rows are copied into this module.
-pub(super) async fn read_all(connection: &Connection) -> Result<Vec<(&'static str, Rows)>, StoreFailure> {
-    let stores = store_names().into_iter();
-    try_join_all(stores.map(|store| read_table(connection, store))).await
+async fn read_all(connection: &Connection) -> Result<Vec<(&'static str, Rows)>, StoreFailure> {
+    read_tables(connection, store_names()).await
 }
 
-async fn read_table(
+/// Reads whole tables concurrently.
+pub(super) async fn read_tables(
+    connection: &Connection,
+    stores: Vec<&'static str>,
+) -> Result<Vec<(&'static str, Rows)>, StoreFailure> {
+    let read = async |store| read_table(connection, store, &mut |_| ()).await;
+    try_join_all(stores.into_iter().map(read)).await
+}
+
+/// Reads a whole table, and shows each page to `on_page`.
+pub(super) async fn read_table(
     connection: &Connection,
     store: &'static str,
+    on_page: &mut dyn FnMut(&Rows),
 ) -> Result<(&'static str, Rows), StoreFailure> {
     let mut all = Rows::new();
     loop {
@@ -294,6 +304,7 @@ async fn read_table(
         let answers = connection.answers(&[store], vec![next]).await?;
         let page = answers.into_iter().next().unwrap_or_default();
         let is_last = page.len() < PAGE_ROWS as usize;
+        on_page(&page);
         all.extend(page);
         if is_last {
             return Ok((store, all));

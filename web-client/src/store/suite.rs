@@ -67,7 +67,7 @@ impl Store for HostStore {
     }
 
     async fn snapshot(&self) -> Snapshot {
-        self.load().await.expect("a store can be copied")
+        self.load(|_, _| ()).await.expect("a store can be copied")
     }
 
     async fn put(&self, rows: Vec<(Table, Key, Vec<u8>)>) {

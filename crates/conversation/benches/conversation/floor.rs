@@ -107,7 +107,7 @@ impl Floor {
         let verifications: usize = self.signings.iter().map(|signing| signing.verifications).sum();
         let opens: usize = self.sealings.iter().map(|sealing| sealing.openers.len()).sum();
         format!(
-            "{} messages, {} signatures, {} verifications, {} seals, {} opens, {} KiB a post",
+            "{} messages, {} signatures, {} verifications, {} seals, {} opens, {} KiB of text a post",
             self.sealings.len() / posts,
             self.signings.len() / posts,
             verifications / posts,

@@ -100,11 +100,7 @@ impl SignerMap {
             ) | (CertificateRule::Durability, Subject::Record { .. })
                 | (CertificateRule::Reanchor, Subject::Reanchor(_))
         );
-        of_the_rule
-            && (rule.signers_min(members)..=members).contains(&self.len())
-            && rule
-                .required_signer()
-                .is_none_or(|required| self.contains(required))
+        of_the_rule && rule.is_met(self.len(), members, |member| self.contains(member))
     }
 
     fn messages(&self) -> Option<EvidenceMessages> {

@@ -51,6 +51,17 @@ impl CertificateRule {
         }
     }
 
+    /// Whether `signers` distinct members of `members` make a certificate. `has_signed` tells whether a member is among them.
+    pub(crate) fn is_met(
+        &self,
+        signers: usize,
+        members: usize,
+        has_signed: impl Fn(&AgentId) -> bool,
+    ) -> bool {
+        (self.signers_min(members)..=members).contains(&signers)
+            && self.required_signer().is_none_or(has_signed)
+    }
+
     /// Returns the member that must be among the signers, if any.
     pub const fn required_signer(&self) -> Option<&AgentId> {
         match self {

@@ -93,7 +93,7 @@ pub use input::{Context, Delivered, Feed, Input, ReadId, RequestId, SendOutcome,
 pub use memory_use::MemoryUse;
 pub use policy::{Accept, Policy};
 pub use run::{ConversationView, Engine, LockedPost};
-pub use startup::{Startup, admit_outbox};
+pub use startup::{EvidenceBatch, EvidenceChecker, Startup, admit_outbox};
 
 /// The local agent's identity, the trusted Registry key, and the accepted wire versions.
 #[derive(Clone)]

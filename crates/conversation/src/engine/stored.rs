@@ -1,15 +1,13 @@
 //! Verifies stored rows as a history ("Persistence and compatibility"). Startup and history reads share these checks.
 //! Start at `ChainWalk`.
 
-use std::collections::VecDeque;
-
-use conclave_crypto::{TrustedKeys, UnverifiedSignature, WireVersions};
+use conclave_crypto::{TrustedKeys, WireVersions};
 
 use super::Local;
 use super::action_progress::staged_row_of_text;
 use super::error::Corruption;
-use super::stored_evidence::StoredEvidence;
-use crate::certificates::EvidenceMemory;
+use super::stored_evidence::{StoredEvidence, count_certificate};
+use crate::certificates::{CertificateRule, EvidenceMemory};
 use crate::membership::Membership;
 use crate::store::rows::{
     AnchorRow, CertifiedRecordRow, ConversationStateRow, MembershipRow, StagedRecordRow,
@@ -26,6 +24,8 @@ pub(super) struct Trust<'a> {
     pub(super) registry: &'a dyn TrustedKeys,
     pub(super) history: &'a WireVersions,
     pub(super) memory: &'a mut EvidenceMemory,
+    /// Whether an `EvidenceChecker` verifies each row of evidence.
+    pub(super) is_evidence_delegated: bool,
 }
 
 impl<'a> Trust<'a> {
@@ -34,6 +34,7 @@ impl<'a> Trust<'a> {
             registry: &local.registry,
             history: &local.history,
             memory,
+            is_evidence_delegated: false,
         }
     }
 }
@@ -133,13 +134,13 @@ impl Foundations {
     }
 }
 
+const INCOMPLETE: &str = "the retained evidence does not complete its certificates";
+
 /// A decoded certified record whose evidence is not verified yet.
 struct StoredRecord {
     link: CertifiedRecordRow,
     row: StagedRecordRow,
     record: VerifiedRecordCore,
-    signatures: StoredEvidence,
-    votes: StoredEvidence,
 }
 
 impl StoredRecord {
@@ -151,40 +152,29 @@ impl StoredRecord {
         let key = Key::of(link.conversation_id).with(link.record_hash);
         let row: StagedRecordRow = rows.required(&key)?;
         let record = load_record(&row, membership)?;
-        Ok(StoredRecord {
-            signatures: StoredEvidence::decode(rows, record.action_subject(), membership)?,
-            votes: StoredEvidence::decode(rows, record.durability_subject(), membership)?,
-            link,
-            row,
-            record,
-        })
+        Ok(StoredRecord { link, row, record })
     }
 
     /// Verifies the retained evidence, which must complete both certificates.
     fn verify(
         self,
+        rows: &Snapshot,
         anchor: &VerifiedRouterAnchor,
         membership: &Membership,
         trust: &mut Trust<'_>,
     ) -> Result<VerifiedCertifiedRecord, Corruption> {
-        let signatures = self.signatures.verify(membership, trust)?;
-        let votes = self.votes.verify(membership, trust)?;
+        let mut load = |subject| StoredEvidence::decode(rows, subject, membership)?.verify(membership, trust);
+        let signatures = load(self.record.action_subject())?;
+        let votes = load(self.record.durability_subject())?;
         VerifiedActionCertifiedRecord::assemble(self.record, anchor, signatures, membership)
             .and_then(|record| VerifiedCertifiedRecord::assemble(record, votes, membership))
-            .ok_or_else(|| {
-                corrupt(
-                    &self.link,
-                    "the retained evidence does not complete its certificates",
-                )
-            })
+            .ok_or_else(|| corrupt(&self.link, INCOMPLETE))
     }
 }
 
 /// Verifies, one record at a time, that a conversation's certified records and anchors form one chain.
 pub(super) struct ChainWalk {
     links: std::vec::IntoIter<CertifiedRecordRow>,
-    /// Records decoded ahead of verification. An error is always the last entry.
-    ahead: VecDeque<Result<StoredRecord, Corruption>>,
     /// The index of the walk's current anchor.
     place: usize,
     posts: SeenPosts,
@@ -201,7 +191,6 @@ impl ChainWalk {
         };
         Ok(ChainWalk {
             links: rows.below::<CertifiedRecordRow>(&key)?.into_iter(),
-            ahead: VecDeque::new(),
             place: 0,
             posts: SeenPosts::default(),
             end: ChainEnd {
@@ -212,25 +201,9 @@ impl ChainWalk {
         })
     }
 
-    /// Decodes one more record and returns its unverified signatures. Returns `None` after the last record or an
-    /// undecodable one.
-    pub(super) fn look_ahead(
-        &mut self,
-        foundations: &Foundations,
-        rows: &Snapshot,
-    ) -> Option<Vec<UnverifiedSignature>> {
-        if matches!(self.ahead.back(), Some(Err(_))) {
-            return None;
-        }
-        let membership = &foundations.membership;
-        let stored = StoredRecord::decode(self.links.next()?, rows, membership);
-        let mut signatures = Vec::new();
-        if let Ok(stored) = &stored {
-            signatures.extend(stored.signatures.unverified(membership));
-            signatures.extend(stored.votes.unverified(membership));
-        }
-        self.ahead.push_back(stored);
-        Some(signatures)
+    /// How many records are not verified yet.
+    pub(super) fn remaining(&self) -> usize {
+        self.links.len()
     }
 
     /// Verifies the next record and returns it with its ordinal. Returns `None` after the last.
@@ -240,20 +213,52 @@ impl ChainWalk {
         rows: &Snapshot,
         trust: &mut Trust<'_>,
     ) -> Result<Option<(u64, VerifiedCertifiedRecord)>, Corruption> {
-        let membership = &foundations.membership;
-        let next = self.ahead.pop_front().or_else(|| {
-            let link = self.links.next()?;
-            Some(StoredRecord::decode(link, rows, membership))
-        });
-        let Some(stored) = next.transpose()? else {
+        let Some(stored) = self.next_record(foundations, rows)? else {
             return Ok(None);
         };
-        let StoredRecord {
-            link, row, record, ..
-        } = &stored;
+        let (ordinal, anchor) = (stored.link.ordinal, &foundations.anchors[self.place].anchor);
+        let certified = stored.verify(rows, anchor, &foundations.membership, trust)?;
+        self.end.evidence += certified.signatures().len() + certified.votes().len();
+        Ok(Some((ordinal, certified)))
+    }
+
+    /// Like [`step`](Self::step), but reads only the keys of the evidence. An `EvidenceChecker` must verify those rows.
+    pub(super) fn step_by_keys(
+        &mut self,
+        foundations: &Foundations,
+        rows: &Snapshot,
+    ) -> Result<Option<VerifiedRecordCore>, Corruption> {
+        let Some(StoredRecord { link, record, .. }) = self.next_record(foundations, rows)? else {
+            return Ok(None);
+        };
+        require(
+            &link,
+            record.is_under(&foundations.anchors[self.place].anchor),
+            INCOMPLETE,
+        )?;
+        for (subject, rule) in [
+            (record.action_subject(), record.action_rule()),
+            (record.durability_subject(), CertificateRule::Durability),
+        ] {
+            self.end.evidence += count_certificate(rows, subject, &rule, &foundations.membership)
+                .ok_or_else(|| corrupt(&link, INCOMPLETE))?;
+        }
+        Ok(Some(record))
+    }
+
+    /// Decodes the next record, and checks that it extends the chain.
+    fn next_record(
+        &mut self,
+        foundations: &Foundations,
+        rows: &Snapshot,
+    ) -> Result<Option<StoredRecord>, Corruption> {
+        let Some(link) = self.links.next() else {
+            return Ok(None);
+        };
+        let stored = StoredRecord::decode(link, rows, &foundations.membership)?;
+        let StoredRecord { link, row, record } = &stored;
         let end = &mut self.end;
-        let ordinal = link.ordinal;
-        require(link, ordinal == end.records, "a record is missing before it")?;
+        require(link, link.ordinal == end.records, "a record is missing before it")?;
         while *record.anchor_hash() != end.position.anchor_hash {
             self.place += 1;
             foundations
@@ -268,11 +273,9 @@ impl ChainWalk {
         self.posts
             .add(record.core().post_intent())
             .map_err(|error| corrupt(row, error))?;
-        let certified = stored.verify(&foundations.anchors[self.place].anchor, membership, trust)?;
-        end.evidence += certified.signatures().len() + certified.votes().len();
-        end.position = certified.position_after();
+        end.position.record_hash = Some(*record.hash());
         end.records += 1;
-        Ok(Some((ordinal, certified)))
+        Ok(Some(stored))
     }
 
     /// Checks the anchors after the last record, and that the stored head is the chain's end.
@@ -311,7 +314,7 @@ pub(super) fn load_certified(
     let stored = StoredRecord::decode(link, rows, membership)?;
     let key = key_of_anchor(membership, stored.record.anchor_hash());
     let anchor = load_anchor(&rows.required(&key)?, membership, trust)?;
-    stored.verify(&anchor, membership, trust)
+    stored.verify(rows, &anchor, membership, trust)
 }
 
 /// Reads and verifies the anchor at index `place`.

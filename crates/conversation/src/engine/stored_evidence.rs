@@ -1,14 +1,14 @@
 //! Loads and verifies stored evidence, and checks that each row's key matches its signer and subject.
 
-use conclave_crypto::{EncodedSignedMessage, UnverifiedSignature};
+use conclave_crypto::EncodedSignedMessage;
 
 use super::action_progress::subject_id;
 use super::error::Corruption;
 use super::stored::{Trust, corrupt, require};
-use crate::certificates::{Merge, SignerMap, Subject, verify_evidence};
+use crate::certificates::{CertificateRule, Merge, SignerMap, Subject, verify_evidence};
 use crate::membership::Membership;
-use crate::store::Snapshot;
 use crate::store::rows::EvidenceRow;
+use crate::store::{Key, Snapshot, Table};
 
 /// The stored evidence about one subject, decoded but not yet verified.
 pub(super) struct StoredEvidence {
@@ -23,22 +23,13 @@ impl StoredEvidence {
         subject: Subject,
         membership: &Membership,
     ) -> Result<Self, Corruption> {
-        let id = subject_id(subject).expect("catch-up attestations are never read from a store");
-        let prefix = EvidenceRow::below(*membership.conversation_id(), id);
         let mut messages = Vec::new();
-        for row in rows.below::<EvidenceRow>(&prefix)? {
+        for row in rows.below::<EvidenceRow>(&prefix(subject, membership))? {
             let message = EncodedSignedMessage::from_canonical_bytes(row.canonical_evidence.as_bytes())
                 .map_err(|error| corrupt(&row, error))?;
             messages.push((row, message));
         }
         Ok(Self { subject, messages })
-    }
-
-    /// The signatures that the platform may verify.
-    pub(super) fn unverified(&self, membership: &Membership) -> impl Iterator<Item = UnverifiedSignature> {
-        self.messages
-            .iter()
-            .filter_map(|(_, message)| message.unverified_signature(membership.card(&message.sender())?))
     }
 
     /// Verifies each message as evidence about the subject, and returns them by signer.
@@ -49,6 +40,12 @@ impl StoredEvidence {
     ) -> Result<SignerMap, Corruption> {
         let mut signers = SignerMap::new(self.subject);
         for (row, message) in self.messages {
+            if trust.is_evidence_delegated
+                && let Some(card) = membership.card(&message.sender())
+                && let Some(signature) = message.unverified_signature(card)
+            {
+                signature.holds();
+            }
             let evidence =
                 verify_evidence(&message, membership, trust.memory).map_err(|error| corrupt(&row, error))?;
             require(
@@ -61,4 +58,26 @@ impl StoredEvidence {
         }
         Ok(signers)
     }
+}
+
+/// Counts the statements about `subject` by their keys alone. Returns `None` unless their signers meet `rule`.
+pub(super) fn count_certificate(
+    rows: &Snapshot,
+    subject: Subject,
+    rule: &CertificateRule,
+    membership: &Membership,
+) -> Option<usize> {
+    let prefix = prefix(subject, membership);
+    let signers = rows.count_below(Table::ProtocolEvidence, &prefix);
+    let has_signed = |member: &_| {
+        rows.bytes(Table::ProtocolEvidence, &prefix.clone().with(member))
+            .is_some()
+    };
+    rule.is_met(signers, membership.len(), has_signed)
+        .then_some(signers)
+}
+
+fn prefix(subject: Subject, membership: &Membership) -> Key {
+    let id = subject_id(subject).expect("catch-up attestations are never read from a store");
+    EvidenceRow::below(*membership.conversation_id(), id)
 }

@@ -121,6 +121,11 @@ impl VerifiedRecordCore {
         }
     }
 
+    /// Whether the record was made under `anchor`.
+    pub(crate) fn is_under(&self, anchor: &VerifiedRouterAnchor) -> bool {
+        check_anchor(self, anchor).is_ok()
+    }
+
     /// The subject of the record's action signatures.
     pub fn action_subject(&self) -> Subject {
         Subject::Action(*self.action_hash())

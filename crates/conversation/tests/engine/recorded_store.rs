@@ -3,11 +3,10 @@
 use conclave_conversation::engine::{Context, Engine, Local, OpenError, Startup, admit_outbox, history};
 use conclave_conversation::store::migration::Layouts;
 use conclave_conversation::store::rows::{
-    CertifiedRecordRow, EvidenceRow, OutboundRow, Sequence, SequenceRow, StagedRecordRow,
+    CertifiedRecordRow, OutboundRow, Sequence, SequenceRow, StagedRecordRow,
 };
 use conclave_conversation::store::{Key, KeyPart, Row, SchemaRow, Snapshot, Table};
 use conclave_conversation::test_support::SECOND_VERSION;
-use conclave_crypto::hook::verifications;
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{AgentId, AgentKey, EncodedAgentCard, PublicJwk, WireVersions, base64url};
 use serde_json::Value;
@@ -154,83 +153,6 @@ fn a_verification_goes_a_record_at_a_time_and_says_how_far_it_is() {
         (corruption.table, corruption.key),
         (Table::StagedRecords, record.key().to_string())
     );
-}
-
-/// Opens a store with a look-ahead of `ahead` records, and confirms the signatures that `speaks_for` selects. Returns
-/// how many signatures startup offered, and how many it verified itself.
-fn open_looking_ahead(rows: &Snapshot, ahead: usize, speaks_for: fn(usize) -> bool) -> (usize, u64) {
-    let mut startup = Startup::begin(alice(), rows).unwrap();
-    let (mut shown, before) = (0, verifications());
-    // Look-ahead works only after the first step has loaded the conversation.
-    while !startup.advance().unwrap() {
-        let looked_at = std::iter::from_fn(|| startup.look_ahead()).take(ahead).flatten();
-        for signature in looked_at.collect::<Vec<_>>() {
-            let key = signature.key();
-            let verifies = key.verify(signature.signed_text().as_bytes(), signature.signature());
-            assert_eq!(verifies, Ok(()));
-            if speaks_for(shown) {
-                signature.holds();
-            }
-            shown += 1;
-        }
-    }
-    (shown, verifications() - before - shown as u64)
-}
-
-#[test]
-fn signatures_that_somebody_spoke_for_are_not_verified_again_and_all_others_are() {
-    let rows = migrated(&recorded().0);
-    let evidence = rows.rows::<EvidenceRow>().unwrap().len();
-    // Use a new thread each time, because the simulation's verification cache is thread-local.
-    let open = |ahead: usize, speaks_for: fn(usize) -> bool| {
-        std::thread::scope(|scope| {
-            scope
-                .spawn(|| open_looking_ahead(&rows, ahead, speaks_for))
-                .join()
-                .unwrap()
-        })
-    };
-    let (none, alone) = open(0, |_| true);
-    assert_eq!(none, 0);
-    for ahead in [1, 2, 100] {
-        let (shown, verified) = open(ahead, |_| true);
-        assert!(
-            shown > 0 && shown < evidence,
-            "all but those of the first record, once each"
-        );
-        assert_eq!(verified, alone - shown as u64);
-        let (_, verified) = open(ahead, |_| false);
-        assert_eq!(verified, alone);
-        let (_, verified) = open(ahead, |number| number % 2 == 0);
-        assert_eq!(verified, alone - shown.div_ceil(2) as u64);
-    }
-}
-
-#[test]
-fn a_record_that_cannot_be_decoded_is_refused_in_its_turn_however_far_one_looked_ahead() {
-    let rows = migrated(&recorded().0);
-    let order = rows.rows::<CertifiedRecordRow>().unwrap();
-    let records = rows.rows::<StagedRecordRow>().unwrap();
-    let mut last = records
-        .into_iter()
-        .find(|row| row.record_hash == order[3].record_hash)
-        .unwrap();
-    last.author_agent_id = AgentId::from_bytes([0; 16]);
-    let mut spoilt = rows.clone();
-    spoilt.insert(Table::StagedRecords, last.key(), last.encode());
-    let mut startup = Startup::begin(alice(), &spoilt).unwrap();
-    assert_eq!(startup.advance(), Ok(false));
-    let looked_at: Vec<_> = std::iter::from_fn(|| startup.look_ahead()).collect();
-    let are_empty: Vec<_> = looked_at.iter().map(Vec::is_empty).collect();
-    assert_eq!(are_empty, [false, false, true], "nothing is looked at beyond it");
-    assert!(startup.look_ahead().is_none());
-    let refused = loop {
-        if let Err(error) = startup.advance() {
-            break error;
-        }
-    };
-    assert_eq!(startup.progress(), (3, 4));
-    assert!(matches!(refused, OpenError::Corrupt(found) if found.key == last.key().to_string()));
 }
 
 #[test]

@@ -43,7 +43,9 @@ fn open(local: &Local, rows: &Snapshot) -> Result<(), OpenError> {
         now_ms: 0,
         randomness: &mut randomness,
     };
-    Engine::open(local.clone(), rows, context).map(|_| ())
+    let opened = Engine::open(local.clone(), rows, context).map(|_| ());
+    assert_eq!(crate::delegating::opens_in_batches(local, rows), opened.is_ok());
+    opened
 }
 
 /// A copy of a store in which one row was changed.

@@ -78,6 +78,7 @@ pub fn read(
     }
     let mut memory = EvidenceMemory::default();
     let mut trust = Trust {
+        is_evidence_delegated: false,
         registry,
         history,
         memory: &mut memory,

@@ -15,7 +15,7 @@ use crate::projection::Message;
 use crate::store::rows::{PendingDeliveryRow, PostIntentRow};
 use crate::store::{Key, Snapshot, Table};
 use crate::values::{ClosedValue, ConversationId, PostId, PostIntent, RecordHash};
-use crate::verification::VerifiedCertifiedRecord;
+use crate::verification::VerifiedRecordCore;
 
 /// Groups the local posts' rows by conversation.
 pub(super) fn posts_by_conversation(
@@ -79,11 +79,11 @@ impl Completions {
     /// Removes the record's local post or delivery, and checks that its row matches the record.
     pub(super) fn take(
         &mut self,
-        certified: &VerifiedCertifiedRecord,
+        certified: &VerifiedRecordCore,
         membership: &Membership,
     ) -> Result<(), Corruption> {
-        let record_hash = *certified.record().hash();
-        let intent = certified.record_core().post_intent();
+        let record_hash = *certified.hash();
+        let intent = certified.core().post_intent();
         if intent.author_agent_id == self.local_id {
             let Some(row) = self.intents.remove(&intent.post_id) else {
                 let key = Key::of(intent.author_agent_id).with(intent.post_id);
@@ -112,7 +112,7 @@ impl Completions {
                 "a certified remote post has no delivery",
             ));
         };
-        let message = Message::for_recipient(certified, membership, &self.local_id);
+        let message = Message::of_post(intent, membership, &self.local_id);
         let agrees = message.is_some_and(|message| canonical(&message) == row.canonical_message)
             && row.recipient_agent_id == self.local_id;
         require(&row, agrees, "the delivery is not the record's projection")

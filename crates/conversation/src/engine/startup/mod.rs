@@ -3,43 +3,39 @@
 //! Every row is verified before use. One invalid row fails the startup; nothing is repaired, skipped or deleted.
 
 mod completions;
+mod evidence_batch;
+mod loading;
 mod transport;
 mod watched;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
-use conclave_crypto::UnverifiedSignature;
 use litemap::LiteMap;
 
-use self::completions::{Completions, posts_by_conversation};
+use self::completions::posts_by_conversation;
+use self::loading::Loading;
 use self::transport::{load_cursors, load_deliveries, load_numbers, load_outbox};
 use self::watched::load_watched;
 
+pub use self::evidence_batch::{EvidenceBatch, EvidenceChecker};
 pub use self::transport::admit_outbox;
 use crate::binding::MisusedCards;
-use crate::certificates::{EvidenceMemory, Subject};
+use crate::certificates::EvidenceMemory;
 use crate::engine::Local;
-use crate::engine::action_progress::{ActionProgress, lock_row};
 use crate::engine::conversation::Conversation;
 use crate::engine::effect::Step;
 use crate::engine::error::{Corruption, OpenError};
 use crate::engine::input::Context;
-use crate::engine::recovery::{Candidate, reanchor_row};
 use crate::engine::run::{Engine, Resume};
 use crate::engine::shared::Shared;
 use crate::engine::step_builder::StepBuilder;
-use crate::engine::stored::{ChainWalk, Foundations, Trust, corrupt, held, load_record, require};
-use crate::engine::stored_evidence::StoredEvidence;
+use crate::engine::stored::{Trust, corrupt, held};
 use crate::engine::text::utf8;
 use crate::engine::watched::Watched;
-use crate::store::rows::{
-    ConversationStateRow, IdentityBindingRow, ObligationRow, PostIntentRow, ProposalLockRow, ReanchorRow,
-    StagedRecordRow, WatchedConversationRow,
-};
+use crate::store::rows::{ConversationStateRow, IdentityBindingRow, PostIntentRow, WatchedConversationRow};
 use crate::store::transition::BindIdentity;
-use crate::store::{Key, KeyPart, Row, Snapshot, Table};
-use crate::values::{ActionCore, ActionHash, ClosedValue, ConversationId, ReanchorBody};
-use crate::verification::{VerifiedAction, VerifiedRecordCore};
+use crate::store::{Key, KeyPart, Snapshot, Table};
+use crate::values::ConversationId;
 
 impl Engine {
     /// Opens an engine from all rows of a store by running [`Startup`] to the end.
@@ -70,6 +66,8 @@ pub struct Startup<'a> {
     watched: LiteMap<ConversationId, Box<Watched>>,
     verified: u64,
     total: u64,
+    /// How many rows of evidence the caller has confirmed, if it verifies them.
+    confirmed_evidence: Option<usize>,
 }
 
 impl<'a> Startup<'a> {
@@ -114,6 +112,7 @@ impl<'a> Startup<'a> {
             unloaded_entries: rows.rows()?.into_iter(),
             watched: LiteMap::new(),
             verified: 0,
+            confirmed_evidence: None,
             total: rows.count_below(Table::CertifiedRecords, &Key::default()) as u64,
             local,
         })
@@ -124,13 +123,22 @@ impl<'a> Startup<'a> {
         (self.verified, self.total)
     }
 
-    /// Decodes one more certified record ahead of [`advance`](Self::advance) and returns its signatures, so that the
-    /// platform can verify them. `advance` verifies those that the platform has not confirmed.
+    /// Like [`begin`](Self::begin), but leaves the rows of evidence to an [`EvidenceChecker`]. The caller must
+    /// [confirm](Self::confirm_evidence) them all before it calls [`finish`](Self::finish).
     ///
-    /// Returns `None` at the end of a conversation and after an undecodable record. The caller limits the look-ahead.
-    pub fn look_ahead(&mut self) -> Option<Vec<UnverifiedSignature>> {
-        let loading = self.loading.as_mut()?;
-        loading.walk.look_ahead(&loading.foundations, self.rows)
+    /// # Errors
+    /// As `begin`.
+    pub fn begin_delegating(local: Local, rows: &'a Snapshot) -> Result<Self, OpenError> {
+        let mut startup = Self::begin(local, rows)?;
+        startup.confirmed_evidence = Some(0);
+        Ok(startup)
+    }
+
+    /// Records that an [`EvidenceBatch`] with this many rows is valid. Call it once for each batch.
+    pub fn confirm_evidence(&mut self, rows: usize) {
+        if let Some(confirmed) = &mut self.confirmed_evidence {
+            *confirmed += rows;
+        }
     }
 
     /// Verifies the next certified record, or a conversation's remaining rows. Returns true when all are verified.
@@ -139,6 +147,7 @@ impl<'a> Startup<'a> {
     /// [`OpenError::Corrupt`] for the first row that is inconsistent or does not verify.
     pub fn advance(&mut self) -> Result<bool, OpenError> {
         let mut trust = Trust::new(&self.local, &mut self.memory);
+        trust.is_evidence_delegated = self.confirmed_evidence.is_some();
         let mut loading = match self.loading.take() {
             Some(loading) => loading,
             None => {
@@ -156,8 +165,8 @@ impl<'a> Startup<'a> {
             self.verified += 1;
             self.loading = Some(loading);
         } else {
-            let id = *loading.foundations.membership.conversation_id();
             let (conversation, resume) = loading.finish(self.rows, &mut trust)?;
+            let id = *conversation.membership.conversation_id();
             self.conversations.insert(id, conversation);
             self.unresumed.insert(id, resume);
         }
@@ -194,9 +203,22 @@ impl<'a> Startup<'a> {
     /// reads nothing before the first [`Input::RouterInstance`](super::Input::RouterInstance).
     ///
     /// # Errors
-    /// As `advance`, and [`OpenError::Corrupt`] for an invalid envelope, delivery or cursor.
+    /// As `advance`, and [`OpenError::Corrupt`] for an invalid envelope, delivery or cursor, or for delegated evidence
+    /// that was not confirmed.
     pub fn finish(mut self, context: Context<'_>) -> Result<(Engine, Step), OpenError> {
         while !self.advance()? {}
+        let evidence = self.rows.count_below(Table::ProtocolEvidence, &Key::default());
+        if self
+            .confirmed_evidence
+            .is_some_and(|confirmed| confirmed != evidence)
+        {
+            return Err(Corruption::at(
+                Table::ProtocolEvidence,
+                &Key::default(),
+                "not every row is verified",
+            )
+            .into());
+        }
         let Startup {
             rows,
             local,
@@ -276,222 +298,4 @@ fn require_every_row_held(rows: &Snapshot, ids: &[ConversationId]) -> Result<(),
         }
     }
     Ok(())
-}
-
-/// A conversation whose chain is being verified.
-struct Loading {
-    foundations: Foundations,
-    walk: ChainWalk,
-    completions: Completions,
-    conversation: Conversation,
-}
-
-impl Loading {
-    fn begin(
-        rows: &Snapshot,
-        id: ConversationId,
-        posts: Vec<PostIntentRow>,
-        local: &Local,
-        trust: &mut Trust<'_>,
-    ) -> Result<Self, Corruption> {
-        let foundations = Foundations::load(rows, &id, trust)?;
-        let membership = foundations.membership.clone();
-        Ok(Loading {
-            walk: ChainWalk::begin(&foundations, rows)?,
-            completions: Completions::load(rows, posts, &membership, local)?,
-            conversation: Conversation::founded(membership, foundations.anchors[0].anchor.clone()),
-            foundations,
-        })
-    }
-
-    /// Verifies the next certified record and its local post or delivery. Returns false at the chain's end.
-    fn step(&mut self, rows: &Snapshot, trust: &mut Trust<'_>) -> Result<bool, Corruption> {
-        let Some((_, record)) = self.walk.step(&self.foundations, rows, trust)? else {
-            return Ok(false);
-        };
-        require_locked(rows, record.record())?;
-        self.completions.take(&record, &self.foundations.membership)?;
-        let (record, signatures, votes) = record.into_parts();
-        let action_hash = *record.action_hash();
-        let progress = ActionProgress {
-            signatures,
-            votes,
-            ..ActionProgress::new(record)
-        };
-        self.conversation.actions.insert(action_hash, progress);
-        self.conversation.advance_head(action_hash);
-        Ok(true)
-    }
-
-    /// Verifies the conversation's rows outside the certified chain.
-    fn finish(self, rows: &Snapshot, trust: &mut Trust<'_>) -> Result<(Conversation, Resume), Corruption> {
-        let Loading {
-            foundations,
-            walk,
-            completions,
-            mut conversation,
-        } = self;
-        let end = walk.finish(&foundations)?;
-        let key = Key::of(foundations.membership.conversation_id());
-        for later in &foundations.anchors[1..] {
-            conversation.chain.push_anchor(later.anchor.clone());
-        }
-        conversation.anchor = foundations.current().clone();
-        conversation.candidates = load_candidates(rows, &key, &conversation, trust)?;
-        let live = load_lock(rows, &key, &conversation, end.records as usize, trust)?;
-        let staged_count = rows.count_below(Table::StagedRecords, &key) as u64;
-        let live_staged = u64::from(live.as_ref().is_some_and(|progress| progress.staged));
-        if staged_count != end.records + live_staged {
-            return Err(Corruption::at(
-                Table::StagedRecords,
-                &key,
-                "a staged record is neither certified nor locked",
-            ));
-        }
-        let live_evidence = live
-            .as_ref()
-            .map_or(0, |progress| progress.signatures.len() + progress.votes.len());
-        let reanchor_votes: usize = conversation.candidates.iter().map(|held| held.votes.len()).sum();
-        if rows.count_below(Table::ProtocolEvidence, &key) != end.evidence + live_evidence + reanchor_votes {
-            return Err(Corruption::at(
-                Table::ProtocolEvidence,
-                &key,
-                "a statement is about nothing that is held",
-            ));
-        }
-        if let Some(progress) = live {
-            let action_hash = *progress.record.action_hash();
-            conversation.locked = Some(action_hash);
-            conversation.actions.insert(action_hash, progress);
-        }
-        conversation.intents = completions.unfinished()?;
-        let owed = load_obligations(rows, &key, &conversation)?;
-        Ok((
-            conversation,
-            Resume {
-                owed,
-                pending: BTreeSet::new(),
-            },
-        ))
-    }
-}
-
-/// Loads the candidates. Each must leave the current anchor, select a certified record and name its own instance.
-fn load_candidates(
-    rows: &Snapshot,
-    key: &Key,
-    conversation: &Conversation,
-    trust: &mut Trust<'_>,
-) -> Result<Vec<Candidate>, Corruption> {
-    let mut candidates: Vec<Candidate> = Vec::new();
-    for row in rows.below::<ReanchorRow>(key)? {
-        let body = ReanchorBody::decode_over(trust.history, row.canonical_body.as_bytes())
-            .map_err(|error| corrupt(&row, error))?;
-        require(
-            &row,
-            reanchor_row(&body, None) == row,
-            "a column disagrees with the body",
-        )?;
-        let of_it = body.membership_hash == *conversation.membership.hash()
-            && body.previous_anchor_hash == *conversation.anchor.hash()
-            && conversation.chain.holds(&body.selected_record_hash);
-        require(&row, of_it, "it does not leave the conversation's anchor")?;
-        let claimed = candidates
-            .iter()
-            .any(|held| held.body.router_instance_id == body.router_instance_id);
-        require(&row, !claimed, "another candidate is for the same instance")?;
-        let mut candidate = Candidate::new(body);
-        let (subject, membership) = (Subject::Reanchor(row.anchor_hash), &conversation.membership);
-        candidate.votes = StoredEvidence::decode(rows, subject, membership)?.verify(membership, trust)?;
-        candidates.push(candidate);
-    }
-    Ok(candidates)
-}
-
-/// Checks that a certified action is locked at its predecessor.
-fn require_locked(rows: &Snapshot, record: &VerifiedRecordCore) -> Result<(), Corruption> {
-    let expected = lock_row(record);
-    let held: ProposalLockRow = rows.required(&expected.key())?;
-    require(&held, held == expected, "another action is certified there")
-}
-
-/// Verifies the lock at the head and returns its action's progress. Expects exactly `certified` other locks.
-fn load_lock(
-    rows: &Snapshot,
-    key: &Key,
-    conversation: &Conversation,
-    certified: usize,
-    trust: &mut Trust<'_>,
-) -> Result<Option<ActionProgress>, Corruption> {
-    let membership = &conversation.membership;
-    let id = *membership.conversation_id();
-    let head = conversation.head_record().copied();
-    let row: Option<ProposalLockRow> = rows.row(&ProposalLockRow::key_of(id, head))?;
-    let locks = certified + usize::from(row.is_some());
-    if rows.count_below(Table::ProposalLocks, key) != locks {
-        return Err(Corruption::at(
-            Table::ProposalLocks,
-            key,
-            "a lock is neither at the head nor a certified action's",
-        ));
-    }
-    let Some(row) = row else { return Ok(None) };
-    let core = ActionCore::decode_over(trust.history, row.canonical_action_core.as_bytes())
-        .map_err(|error| corrupt(&row, error))?;
-    let action = VerifiedAction::verify(core, membership).map_err(|error| corrupt(&row, error))?;
-    let record = VerifiedRecordCore::of_action(action);
-    require(
-        &row,
-        lock_row(&record) == row,
-        "a column disagrees with the action",
-    )?;
-    require(
-        &row,
-        record.position() == conversation.position(),
-        "the lock is not at the head",
-    )?;
-    let post = record.core().post_intent();
-    require(
-        &row,
-        !conversation
-            .posts
-            .contains_key(&(post.author_agent_id, post.post_id)),
-        "a certified record already has the post id of the locked action",
-    )?;
-    let mut progress = ActionProgress::new(record);
-    progress.signatures = StoredEvidence::decode(rows, progress.record.action_subject(), membership)?
-        .verify(membership, trust)?;
-    let staged_key = key.clone().with(*progress.record.hash());
-    if let Some(staged) = rows.row::<StagedRecordRow>(&staged_key)? {
-        load_record(&staged, membership)?;
-        require(
-            &staged,
-            progress.action_complete(membership),
-            "the action certificate is not complete",
-        )?;
-        progress.votes = StoredEvidence::decode(rows, progress.record.durability_subject(), membership)?
-            .verify(membership, trust)?;
-        progress.staged = true;
-    }
-    Ok(Some(progress))
-}
-
-/// Verifies the obligations, and returns the actions whose record copy has not been queued.
-fn load_obligations(
-    rows: &Snapshot,
-    key: &Key,
-    conversation: &Conversation,
-) -> Result<Vec<ActionHash>, Corruption> {
-    let mut owed = Vec::new();
-    let mut obligations = rows.below::<ObligationRow>(key)?;
-    conclave_crypto::sort::by_key(&mut obligations, |row| row.obligation_sequence);
-    for row in obligations {
-        let staged = rows.bytes(Table::StagedRecords, &row.key()).is_some();
-        require(&row, staged, "its record is not staged")?;
-        if row.outbound_id.is_none() {
-            // If the action's progress is no longer in memory, it was certified long ago and needs no copy.
-            owed.extend(conversation.action_of(&row.record_hash));
-        }
-    }
-    Ok(owed)
 }

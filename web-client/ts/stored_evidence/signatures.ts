@@ -5,7 +5,7 @@ const SIGNATURE_BYTES = 64;
 const LENGTH_BYTES = 4;
 
 /** Web Crypto accepts only bytes in non-shared memory. */
-type Bytes = Uint8Array<ArrayBuffer>;
+export type Bytes = Uint8Array<ArrayBuffer>;
 
 /** The maximum number of cached imported keys. A conversation needs one per member. */
 const KEYS_MAX = 64;
@@ -15,7 +15,7 @@ const KEYS_MAX = 64;
  * little-endian) and the text. The result has a 1 for each valid signature. A 0 means invalid or not checked, and the
  * caller must verify that signature itself. Never rejects.
  */
-export function platformVerifier(): (packed: Uint8Array) => Promise<Uint8Array> {
+export function platformVerifier(): (packed: Bytes) => Promise<Uint8Array> {
   const keys = new Map<string, Promise<CryptoKey>>();
   const imported = (bytes: Bytes): Promise<CryptoKey> => {
     const name = bytes.join();
@@ -34,9 +34,7 @@ export function platformVerifier(): (packed: Uint8Array) => Promise<Uint8Array> 
       return 0;
     }
   };
-  return async (given) => {
-    // Copy, because `given` is a view of the module's memory, which can move.
-    const packed = given.slice();
+  return async (packed) => {
     const view = new DataView(packed.buffer);
     const verdicts: Promise<number>[] = [];
     for (let at = 0; at < packed.length; ) {

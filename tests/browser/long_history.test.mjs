@@ -1,0 +1,85 @@
+// Tests opening a store that is long enough to be verified in several workers.
+
+import assert from "node:assert/strict";
+import { before, describe, test } from "node:test";
+import { writeLongHistory } from "../support/long_history.mjs";
+import { inBrowser } from "../support/suite.mjs";
+
+const POSTS = 1_000;
+
+/** Runs before the worker's script. Claims three cores, and tells the page of each verdict of another worker. */
+function watchCheckers(afterVerdict) {
+  Object.defineProperty(navigator, "hardwareConcurrency", { value: 3 });
+  if (self.name !== "conclave-checker") return;
+  const [post, channel] = [self.postMessage, new BroadcastChannel("verdicts")];
+  let answers = 0;
+  self.postMessage = (answer) => {
+    // The first answer only says that the worker is ready.
+    if (answers++ > 0) channel.postMessage(answer);
+    post(answer);
+    if (answers > 1 && afterVerdict === "fail") reportError(new Error("a planted failure"));
+  };
+}
+
+describe("a long history", () => {
+  const suite = inBrowser();
+  let page;
+
+  before(async () => {
+    page = await (await suite.browser.newContext()).newPage();
+    await page.goto(`${suite.deployment.url}/favicon.svg`);
+    await writeLongHistory(page, "reader", POSTS);
+  });
+
+  async function open(options, afterVerdict) {
+    const body = `import "./worker.js"; (${watchCheckers})(${JSON.stringify(afterVerdict)});`;
+    await page.context().route("**/conclave_worker.js", (route) => route.fulfill({ contentType: "text/javascript", body }));
+    return page.evaluate(async (more) => {
+      const { Endpoint } = await import("/client/index.js");
+      const channel = new BroadcastChannel("verdicts");
+      let isShared = false;
+      channel.onmessage = () => (isShared = true);
+      try {
+        const endpoint = await Endpoint.open({ url: location.origin, name: "reader", storageName: "reader", ...more });
+        const [{ posts }] = await endpoint.conversations();
+        await endpoint.close();
+        return { posts, isShared };
+      } catch ({ code, message }) {
+        return { code, message };
+      }
+    }, options);
+  }
+
+  // CONV-G09
+  test("other workers verify its evidence", async () => {
+    assert.deepEqual(await open({}), { posts: POSTS, isShared: true });
+  });
+
+  test("it opens although those workers fail", async () => {
+    assert.deepEqual(await open({}, "fail"), { posts: POSTS, isShared: true });
+  });
+
+  test("with `worker: false` no worker is started", async () => {
+    assert.deepEqual(await open({ worker: false }), { posts: POSTS, isShared: false });
+  });
+
+  // CONV-G11
+  test("one wrong signature refuses the store, and its row is named", async () => {
+    const key = await page.evaluate(() => new Promise((resolve) => {
+      indexedDB.open("reader").onsuccess = ({ target: { result: database } }) => {
+        const transaction = database.transaction("protocol_evidence", "readwrite");
+        transaction.objectStore("protocol_evidence").openCursor(null, "prev").onsuccess = ({ target: { result: cursor } }) => {
+          // A character in the first half of the signature.
+          const [bytes, at] = [cursor.value, cursor.value.length - 80];
+          bytes[at] = bytes[at] === 65 ? 66 : 65;
+          cursor.update(bytes);
+          transaction.oncomplete = () => resolve(cursor.key.join("/"));
+          database.close();
+        };
+      };
+    }));
+    const { code, message } = await open({});
+    assert.equal(code, "corrupt");
+    assert.ok(message.includes(`${key} of protocol_evidence is corrupt: the signature does not verify`), message);
+  });
+});
