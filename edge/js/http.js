@@ -6,27 +6,7 @@
 
 /** @import { BodySource, RequestSink } from "./index.js" */
 import { InstanceWatch } from "./instance.js";
-import { concatenate, within } from "./platform.js";
-
-/**
- * Reads a request's whole body and returns at most its first `keepBytes` bytes. If the rest were left unread, a client
- * that is still uploading would see a network error instead of the rejection.
- * @param {Request} request @param {number} keepBytes
- */
-export async function readBody(request, keepBytes) {
-  if (!request.body) return new Uint8Array(0);
-  const length = Number(request.headers.get("content-length") ?? Infinity);
-  if (length <= keepBytes) return new Uint8Array(await request.arrayBuffer());
-  const pieces = [];
-  let kept = 0;
-  for await (const piece of request.body) {
-    if (kept >= keepBytes) continue;
-    const part = piece.subarray(0, keepBytes - kept);
-    kept += part.length;
-    pieces.push(part);
-  }
-  return concatenate(pieces);
-}
+import { within } from "./platform.js";
 
 /**
  * A response whose body, if it has one, is sent part by part and without a `content-length`.
@@ -68,7 +48,7 @@ function lostTrailers(/** @type {string | null} */ contentType) {
 export function lostResponse(/** @type {Request} */ request) {
   const asked = (request.headers.get("content-type") ?? "").toLowerCase();
   const headers = new Headers({ "access-control-allow-origin": "*" });
-  if (!asked.startsWith("application/grpc-web")) return wholeResponse(503, headers, []);
+  if (!/^application\/grpc-web|^text\/plain.*format=grpc-web/.test(asked)) return wholeResponse(503, headers, []);
   const contentType = asked.startsWith(TEXT_TYPE) ? `${TEXT_TYPE}+proto` : "application/grpc-web+proto";
   const requestId = crypto.randomUUID();
   console.error(`the call ${requestId} was cut short`);
@@ -84,7 +64,7 @@ export function lostResponse(/** @type {Request} */ request) {
 }
 
 /** Notifies `requests` that its client is gone. Does nothing if the WebAssembly instance is lost. */
-function tellLost(/** @type {RequestSink} */ requests) {
+function tellLost(/** @type {Pick<RequestSink, "lost">} */ requests) {
   try {
     requests.lost();
   } catch {
@@ -117,7 +97,7 @@ export function duplexResponse(headers, source, requests, request, lingerMs) {
 }
 
 /** Sending pauses while a WebSocket has more than this many unsent bytes. */
-const SOCKET_BUFFER_BYTES_MAX = 1024 * 1024;
+export const SOCKET_BUFFER_BYTES_MAX = 1024 * 1024;
 
 /** The interval for checking whether a full WebSocket buffer has drained. */
 const SOCKET_LOOK_MS = 25;
@@ -127,7 +107,7 @@ const STATUS_CLOSE_CODE = 4000;
 const NORMAL_CLOSE_CODE = 1000;
 
 /** Accepts a WebSocket. Returns the server's end and the upgrade response. */
-function openSocket(/** @type {Headers} */ headers) {
+export function openSocket(/** @type {Headers} */ headers) {
   const { 0: theirs, 1: ours } = new WebSocketPair();
   ours.binaryType = "arraybuffer";
   ours.accept();
@@ -138,7 +118,7 @@ function openSocket(/** @type {Headers} */ headers) {
  * Sends a last message and closes, unless the other end has gone.
  * @param {WebSocket} webSocket @param {Uint8Array} message @param {number} code
  */
-function sendLast(webSocket, message, code) {
+export function sendLast(webSocket, message, code) {
   try {
     webSocket.send(message);
     webSocket.close(code);
@@ -147,7 +127,8 @@ function sendLast(webSocket, message, code) {
   }
 }
 
-function closeCodeOf(/** @type {number} */ status) {
+/** The close code for a gRPC status code. */
+export function closeCodeOf(/** @type {number} */ status) {
   return status === 0 ? NORMAL_CLOSE_CODE : STATUS_CLOSE_CODE + status;
 }
 
@@ -165,10 +146,9 @@ export function refuseSocket(headers, trailers, status) {
  * Runs a stream on a WebSocket. Sends each frame from `source.next()` as one message, trailers last, and passes
  * incoming messages to `requests`. Pauses while the socket's buffer is full, so that the session notices a client that
  * does not read.
- * @param {Headers} headers @param {BodySource} source @param {RequestSink} requests
+ * @param {WebSocket} ours @param {BodySource} source @param {Pick<RequestSink, "message" | "text" | "lost">} requests
  */
-export function streamSocket(headers, source, requests) {
-  const { ours, response } = openSocket(headers);
+export function runStream(ours, source, requests) {
   const watch = new InstanceWatch();
   let open = true;
   const leave = () => {
@@ -214,6 +194,15 @@ export function streamSocket(headers, source, requests) {
     ours.close(closeCodeOf(source.status()));
   };
   deliver().catch(leave);
+}
+
+/**
+ * Accepts a WebSocket, and runs a stream on it.
+ * @param {Headers} headers @param {BodySource} source @param {RequestSink} requests
+ */
+export function streamSocket(headers, source, requests) {
+  const { ours, response } = openSocket(headers);
+  runStream(ours, source, requests);
   return response;
 }
 

@@ -26,5 +26,10 @@ export interface RequestSink {
   end(): void;
   message(message: Uint8Array): void;
   text(): void;
+  refuse(reason: string): void;
   lost(): void;
+}
+
+export interface SocketCalls {
+  answer(message: Uint8Array, isCongested: boolean): Promise<Uint8Array>;
 }

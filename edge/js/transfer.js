@@ -10,6 +10,8 @@ const TRANSFER_MS = 60_000;
 const FIRST_PIECE_MS = 5_000;
 /** How long the body of a refused request is discarded. */
 const DISCARD_MS = 10_000;
+/** How long a client may take to send a head frame. It is not admitted before that. */
+const HEAD_MS = 10_000;
 /** The runtime gets a response in pieces of this size, so it asks for more only as fast as the client reads. */
 const PIECE_BYTES = 128 * 1024;
 const FRAME_HEADER_BYTES = 5;
@@ -50,6 +52,32 @@ export class Upload {
     return FRAME_HEADER_BYTES + new DataView(start.buffer, start.byteOffset).getUint32(1);
   }
 
+  /** A binary body's first frame, cut at `bytesMax`. `undefined` after the deadline. */
+  firstFrame(/** @type {number} */ bytesMax) {
+    const read = async () => {
+      const length = Math.min((await this.frameLength()) ?? 0, bytesMax);
+      return (await this.#readTo(length)).subarray(0, length);
+    };
+    return within(HEAD_MS, read());
+  }
+
+  /** The body without its first `bytes`, which have been read. The part that has not arrived is read only on demand. */
+  after(/** @type {number} */ bytes) {
+    const arrived = concatenate(this.#pieces.splice(0)).subarray(bytes);
+    if (this.#bytes === this.length) return arrived;
+    return new ReadableStream(
+      {
+        start: (controller) => controller.enqueue(arrived),
+        pull: async (controller) => {
+          const piece = (await this.#reader?.read())?.value;
+          if (piece) controller.enqueue(piece);
+          else controller.close();
+        },
+      },
+      { highWaterMark: 0 },
+    );
+  }
+
   /** The whole body, or at least its first `bytes`. `undefined` after the deadline. */
   async read(/** @type {number} */ bytes) {
     const isShort = !this.#reader && (this.length ?? Infinity) <= bytes;
@@ -63,6 +91,22 @@ export class Upload {
     // The client gets the same refusal if its upload fails.
     await within(DISCARD_MS, this.#readTo(bytes + 1, false)).catch(() => {});
   }
+}
+
+/**
+ * A gRPC-Web request to `path` that came inside the request `outer`. It gets the headers of `outer`, and the named
+ * headers that `outer` lacks: a header that a proxy has set must win.
+ * @param {Request} outer @param {string} path @param {string[]} names @param {string[]} values
+ * @param {Uint8Array | ReadableStream | null} body
+ */
+export function innerRequest(outer, path, names, values, body) {
+  const headers = new Headers(outer.headers);
+  for (const name of ["upgrade", "sec-websocket-protocol", "content-length"]) headers.delete(name);
+  for (const [at, name] of names.entries()) if (!headers.has(name)) headers.set(name, values[at]);
+  if (body instanceof Uint8Array) headers.set("content-length", String(body.length));
+  headers.set("content-type", "application/grpc-web+proto");
+  headers.set("x-grpc-web", "1");
+  return new Request(outer.url.split("/", 3).join("/") + path, { method: "POST", headers, body });
 }
 
 /**

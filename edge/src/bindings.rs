@@ -8,7 +8,7 @@ use js_sys::{Promise, Uint8Array};
 use wasm_bindgen::prelude::*;
 use worker::web_sys::{Headers, Request, Response};
 
-use crate::{body::BodySource, requests::RequestSink, response::ResponseMemory};
+use crate::{body::BodySource, call_socket::SocketCalls, requests::RequestSink, response::ResponseMemory};
 
 #[wasm_bindgen]
 extern "C" {
@@ -48,9 +48,6 @@ extern "C" {
 
 #[wasm_bindgen(raw_module = "./http.js")]
 extern "C" {
-    #[wasm_bindgen(catch, js_name = readBody)]
-    pub(crate) async fn read_body(request: &Request, keep_bytes: usize) -> Result<Uint8Array, JsValue>;
-
     #[wasm_bindgen(js_name = wholeResponse)]
     pub(crate) fn whole_response(status: u16, headers: Headers, parts: Vec<Uint8Array>) -> Response;
 
@@ -73,6 +70,32 @@ extern "C" {
     pub(crate) fn refuse_socket(headers: Headers, trailers: Uint8Array, status: u32) -> Response;
 }
 
+#[wasm_bindgen(raw_module = "./call_socket.js")]
+extern "C" {
+    pub(crate) type CallSocket;
+
+    #[wasm_bindgen(constructor)]
+    pub(crate) fn new(subprotocol: &str, early_bytes_max: usize) -> CallSocket;
+
+    #[wasm_bindgen(method, getter)]
+    pub(crate) fn response(this: &CallSocket) -> Response;
+
+    #[wasm_bindgen(method, js_name = firstMessage)]
+    pub(crate) async fn first_message(this: &CallSocket) -> JsValue;
+
+    #[wasm_bindgen(method)]
+    pub(crate) fn refuse(this: &CallSocket, trailers: Uint8Array, status: u32);
+
+    #[wasm_bindgen(method)]
+    pub(crate) fn run(
+        this: &CallSocket,
+        greeting: Uint8Array,
+        source: BodySource,
+        requests: RequestSink,
+        calls: SocketCalls,
+    );
+}
+
 #[wasm_bindgen(raw_module = "./transfer.js")]
 extern "C" {
     pub(crate) type Upload;
@@ -91,6 +114,21 @@ extern "C" {
 
     #[wasm_bindgen(method)]
     pub(crate) async fn discard(this: &Upload, bytes: usize);
+
+    #[wasm_bindgen(method, catch, js_name = firstFrame)]
+    pub(crate) async fn first_frame(this: &Upload, bytes_max: usize) -> Result<JsValue, JsValue>;
+
+    #[wasm_bindgen(method)]
+    pub(crate) fn after(this: &Upload, bytes: usize) -> JsValue;
+
+    #[wasm_bindgen(js_name = innerRequest)]
+    pub(crate) fn inner_request(
+        outer: &Request,
+        path: &str,
+        names: Vec<String>,
+        values: Vec<String>,
+        body: &JsValue,
+    ) -> Request;
 
     #[wasm_bindgen(js_name = largeResponse)]
     pub(crate) fn large_response(

@@ -18,6 +18,7 @@ use crate::{
     authentication::{self, Refusal as CredentialRefusal},
     bindings::{self, header},
     body::BodySource,
+    duplex::asks_for_socket,
     environment,
     platform::WorkerPlatform,
     recording::Recording,
@@ -54,7 +55,7 @@ impl Call {
             Ok(settings) => self.admit(settings).await.err(),
             Err(_) => None,
         };
-        if self.is_bidirectional() && self.asks_for_socket() {
+        if self.is_bidirectional() && asks_for_socket(&self.request) {
             return match (refusal, settings) {
                 (Some(status), _) | (None, Err(status)) => self.refuse_socket(&status),
                 (None, Ok(settings)) => self.run_on_socket(&settings.backend).await,

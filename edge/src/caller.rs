@@ -23,8 +23,7 @@ const LOCATION_DELAY_MS: u64 = 10_000;
 impl Call {
     /// Checks the request's origin, credential, agent and rate limit, in that order, and sets `self.caller`.
     pub(crate) async fn admit(&mut self, settings: &Settings) -> Result<(), Status> {
-        // Cloudflare and the gateway overwrite this header.
-        let address = header(&self.request, "cf-connecting-ip").and_then(|address| address.parse().ok());
+        let address = address_of(&self.request);
         let (url, origin) = (self.request.inner().url(), header(&self.request, "origin"));
         let arrival = Arrival {
             url: &url,
@@ -97,6 +96,16 @@ impl Call {
         }
         Ok(())
     }
+}
+
+/// The caller of a request whose credential is not known yet.
+pub(crate) fn by_address(request: &Request) -> Caller {
+    identify(address_of(request), None)
+}
+
+fn address_of(request: &Request) -> Option<IpAddr> {
+    // Cloudflare and the gateway overwrite this header.
+    header(request, "cf-connecting-ip")?.parse().ok()
 }
 
 fn proof_of(request: &Request) -> Option<String> {

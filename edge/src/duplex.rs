@@ -8,7 +8,10 @@ use conclave_grpc_web::{
     server::{self, Accepted},
 };
 use conclave_topiclog::{Configuration, StreamSession};
-use worker::web_sys::{Headers, Response};
+use worker::{
+    Request,
+    web_sys::{Headers, Response},
+};
 
 use crate::{
     bindings::{self, header},
@@ -24,7 +27,12 @@ const LINGER_MS: u32 = 500;
 /// The same for a peer that sent [`server::ENDS_AT_TRAILERS_HEADER`]. Long enough for a slow reader.
 const LINGER_FOR_PROXY_MS: u32 = 60_000;
 
-const SUBPROTOCOL_HEADER: &str = "sec-websocket-protocol";
+pub(crate) const SUBPROTOCOL_HEADER: &str = "sec-websocket-protocol";
+
+/// Whether the request asks for an upgrade to a WebSocket.
+pub(crate) fn asks_for_socket(request: &Request) -> bool {
+    header(request, "upgrade").is_some_and(|value| value.trim().eq_ignore_ascii_case("websocket"))
+}
 
 impl Call {
     /// Runs the stream in the bodies of the request and the response.
@@ -42,11 +50,6 @@ impl Call {
             None => LINGER_MS,
         };
         bindings::duplex_response(headers, source, requests, self.request.inner(), linger_ms)
-    }
-
-    /// Whether the request asks for an upgrade to a WebSocket.
-    pub(crate) fn asks_for_socket(&self) -> bool {
-        header(&self.request, "upgrade").is_some_and(|value| value.trim().eq_ignore_ascii_case("websocket"))
     }
 
     /// Runs the stream on a WebSocket.
@@ -82,7 +85,7 @@ impl Call {
         )
     }
 
-    async fn open_duplex(
+    pub(crate) async fn open_duplex(
         &self,
         encoding: Encoding,
         timeout: Option<Duration>,

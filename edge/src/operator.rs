@@ -11,10 +11,11 @@ use conclave_topiclog::command::{Body, REQUEST_BYTES_MAX};
 use worker::{Request, console_log, web_sys::Response};
 
 use crate::{
-    bindings::{self, describe, header},
+    bindings::{Upload, header},
     environment,
     platform::WorkerPlatform,
     response::plain,
+    upload::read_bytes,
 };
 
 pub(crate) const PATH_PREFIX: &str = "/operator/";
@@ -66,11 +67,12 @@ async fn run(
     platform: &WorkerPlatform,
     settings: &Settings,
 ) -> Result<Body, Status> {
-    let bytes = bindings::read_body(request.inner(), REQUEST_BYTES_MAX + 1)
+    let upload = Upload::new(request.inner());
+    let bytes = read_bytes(&upload, REQUEST_BYTES_MAX + 1)
         .await
-        .map_err(|error| Status::unavailable(format!("the request did not arrive: {}", describe(error))))?
-        .to_vec();
+        .map_err(|failure| Status::unavailable(failure.message))?;
     if bytes.len() > REQUEST_BYTES_MAX {
+        upload.discard(usize::MAX).await;
         return Err(Status::out_of_range(format!(
             "the request is longer than {REQUEST_BYTES_MAX} bytes"
         )));

@@ -90,6 +90,11 @@ impl RequestSink {
             .fail(Status::internal("expected a binary frame, got a text message"));
     }
 
+    /// Fails the stream because the client broke a rule for calls on the socket.
+    pub fn refuse(&self, reason: String) {
+        self.requests.fail(Status::internal(reason));
+    }
+
     /// The client has gone.
     pub fn lost(&self) {
         self.requests.fail(Status::cancelled("the client disconnected"));

@@ -14,7 +14,7 @@ use worker::{
 use crate::{
     bindings::header,
     call::{Call, is_rpc_path},
-    metrics, operator,
+    call_socket, inner_request, metrics, operator,
     platform::WorkerPlatform,
     response::plain,
 };
@@ -40,6 +40,13 @@ pub async fn handle_fetch(request: web_sys::Request, env: Env, context: worker_s
             operator::answer(command, &request, &platform).await
         }
         "GET" | "HEAD" if !is_rpc_path(&path) => serve_file(request, &platform.env).await,
+        "GET" if let Some(response) = call_socket::accept(&request, &path, &platform) => response,
+        "POST" => {
+            let inner = inner_request::unpack(&request, &path, &platform).await;
+            Call::new(inner.unwrap_or(request), path, platform)
+                .answer(&method)
+                .await
+        }
         _ => Call::new(request, path, platform).answer(&method).await,
     }
 }

@@ -73,9 +73,7 @@ impl Call {
             )));
         }
         let mut memory = backend.borrow_for_request(length as u64, context).await?;
-        let body = arrived(upload.read(length + FRAMING_BYTES).await)?
-            .unchecked_into::<Uint8Array>()
-            .to_vec();
+        let body = read_bytes(upload, length + FRAMING_BYTES).await?;
         if declared.is_none() {
             drop(memory);
             memory = backend.borrow_for_request(body.len() as u64, context).await?;
@@ -101,6 +99,13 @@ impl Call {
                 .map_or(published, |own| own.min(published)),
         )
     }
+}
+
+/// Reads the whole body, or at least its first `bytes`.
+pub(crate) async fn read_bytes(upload: &Upload, bytes: usize) -> Result<Vec<u8>, Status> {
+    Ok(arrived(upload.read(bytes).await)?
+        .unchecked_into::<Uint8Array>()
+        .to_vec())
 }
 
 /// Converts a failed or late read to a status.

@@ -1,6 +1,6 @@
 //! Classifies a request by its method, HTTP version and headers.
 
-use conclave_grpc_web::Encoding;
+use conclave_grpc_web::{Encoding, head_frame};
 use hyper::{
     HeaderMap, Method, Request, StatusCode, Version,
     header::{ACCESS_CONTROL_REQUEST_METHOD, CONTENT_TYPE, UPGRADE},
@@ -30,6 +30,8 @@ impl Kind {
             Kind::Refused(StatusCode::METHOD_NOT_ALLOWED)
         } else if let Some(encoding) = Encoding::from_content_type(content_type) {
             Kind::Web(encoding)
+        } else if head_frame::is_announced_by(content_type) {
+            Kind::Web(Encoding::Binary)
         } else if is_any_native(content_type) {
             native(request, content_type)
         } else if is_websocket(request) {

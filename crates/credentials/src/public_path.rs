@@ -16,7 +16,7 @@ pub fn is_for_joining(path: &str) -> bool {
     matches!(
         path.strip_prefix("/conclave.registry.v1.RegistryService/"),
         Some("GetSigner" | "Register")
-    )
+    ) || path == "/conclave.router.v1.RouterService/GetInstance"
 }
 
 #[cfg(test)]

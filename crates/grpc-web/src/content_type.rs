@@ -14,6 +14,7 @@ impl Encoding {
     ///
     /// Returns `None` except for `application/grpc-web`, `application/grpc-web-text` and their `+proto` forms. Other
     /// types must not run an RPC, because browsers send some of them without a CORS preflight.
+    /// [`crate::head_frame`] has the one exception.
     #[must_use]
     pub fn from_content_type(header: &str) -> Option<Encoding> {
         let media_type = header.split(';').next().unwrap_or_default().trim();

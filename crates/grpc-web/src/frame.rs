@@ -162,7 +162,7 @@ pub(crate) fn kind_and_length(
         })
 }
 
-fn put_header(out: &mut BytesMut, flags: u8, length: usize) {
+pub(crate) fn put_header(out: &mut BytesMut, flags: u8, length: usize) {
     out.put_u8(flags);
     out.put_u32(u32::try_from(length).expect("bounded far below 4 GiB"));
 }

@@ -10,6 +10,7 @@
 //! - [`relay`]: parses the body for a proxy that forwards it;
 //! - [`deadline`]: the `grpc-timeout` header;
 //! - [`cors`]: the headers for cross-origin requests;
+//! - [`head_frame`], [`socket_calls`]: our extensions for calls without a preflight, and on a WebSocket;
 //! - [`server`]: the server's side of a call. Start here.
 
 pub mod code;
@@ -18,9 +19,11 @@ pub mod cors;
 pub mod deadline;
 pub mod frame;
 mod head;
+pub mod head_frame;
 mod percent;
 pub mod relay;
 pub mod server;
+pub mod socket_calls;
 pub mod status;
 pub mod text;
 pub mod trailers;

@@ -17,6 +17,8 @@ pub const DEFAULT_IDENTIFIER: &str = "conclave-local";
 pub const DEFAULT_KEEPALIVE_INTERVAL_MS: u32 = 30_000;
 /// Default time to wait for a Pong, in milliseconds.
 pub const DEFAULT_MAX_PONG_WAIT_MS: u32 = 90_000;
+/// A call needs a few subrequests, and one invocation of a Worker may make 10,000.
+const DEFAULT_SOCKET_CALLS: u32 = 1_000;
 /// Minimum keepalive interval, in milliseconds. Below it, a stream would be mostly keepalives.
 pub const KEEPALIVE_INTERVAL_MS_MIN: u32 = 100;
 
@@ -47,6 +49,8 @@ pub struct Configuration {
     pub keepalive_interval_ms: u32,
     /// How long a Ping to a client may go unanswered, in milliseconds (API-257). Longer than the interval above.
     pub max_pong_wait_ms: u32,
+    /// How many unary calls one WebSocket carries. With 0, all calls use HTTP.
+    pub socket_calls: u32,
     /// Maximum bytes a stream queues for a slow client. No environment variable sets it.
     pub stream_output_bytes_max: usize,
     /// Timeout of a call to an object or a chain, in milliseconds. A client's deadline can shorten it.
@@ -98,6 +102,7 @@ impl Default for Configuration {
             budgets: Budgets::default(),
             keepalive_interval_ms: DEFAULT_KEEPALIVE_INTERVAL_MS,
             max_pong_wait_ms: DEFAULT_MAX_PONG_WAIT_MS,
+            socket_calls: DEFAULT_SOCKET_CALLS,
             stream_output_bytes_max: OUTPUT_BYTES_MAX,
             max_call_duration_ms: DEFAULT_MAX_CALL_DURATION_MS,
             handles: HandlePolicy::default(),

@@ -16,11 +16,12 @@ use crate::{
 const TEST_FEATURE: &str = "test-panics";
 
 /// The hand-written scripts in `edge/js`. The first is the entry point.
-const SCRIPTS: [&str; 8] = [
+const SCRIPTS: [&str; 9] = [
     "entry.js",
     "instance.js",
     "object.js",
     "http.js",
+    "call_socket.js",
     "platform.js",
     "placement.js",
     "signatures.js",

@@ -1,7 +1,7 @@
-//! Fuzzes the reader of unary gRPC-Web request bodies, in both encodings, whole and in chunks.
+//! Fuzzes the reader of unary gRPC-Web request bodies, in both encodings, whole and in chunks. Also fuzzes head frames.
 
 use bytes::Bytes;
-use conclave_grpc_web::{Code, Encoding, server::UnaryRequest};
+use conclave_grpc_web::{Code, Encoding, head_frame::CallHead, server::UnaryRequest};
 
 const MAX_REQUEST_BYTES: usize = 4096;
 
@@ -18,6 +18,14 @@ pub fn run(data: &[u8]) {
     let Some((piece_bytes, body)) = data.split_first() else {
         return;
     };
+    if let Ok((head, length)) = CallHead::split(body) {
+        assert_eq!(CallHead::split(&body[..length]), Ok((head.clone(), length)));
+        assert!(
+            head.headers()
+                .flat_map(|(_, value)| value.bytes())
+                .all(|byte| matches!(byte, b' '..=b'~'))
+        );
+    }
     for encoding in [Encoding::Binary, Encoding::Text] {
         let whole = read(encoding, std::iter::once(body.to_vec()));
         let cut = read(

@@ -69,6 +69,12 @@ const NAMED: &[(&str, Set)] = &[
             parse::number(value, KEEPALIVE_INTERVAL_MS_MIN, u32::MAX - 1),
         )
     }),
+    ("SOCKET_CALLS", |builder, value| {
+        set(
+            &mut builder.backend.socket_calls,
+            parse::number(value, 0, u32::MAX),
+        )
+    }),
     (MAX_PONG_WAIT_MS, |builder, value| {
         set(
             &mut builder.backend.max_pong_wait_ms,

@@ -29,6 +29,8 @@ const PAUSE_MS_MAX: u32 = 200;
 
 /// The memory of a call apart from its messages, in bytes.
 const CALL_BYTES: u64 = 4 << 10;
+/// The room that callers who are not admitted yet must leave, in bytes. A request of the default maximum fits into it.
+const ADMITTED_ONLY_BYTES: u64 = 12 << 20;
 /// What a read borrows first, in bytes, if its caller has little else under way.
 const GENEROUS_READ_BYTES: u64 = 2 << 20;
 /// What a read borrows first otherwise, in bytes.
@@ -74,6 +76,16 @@ impl<P: Platform> Backend<P> {
         self.wait_for(self.memory(context), CALL_BYTES + 2 * bytes, bytes / 2, context)
             .await
             .ok_or_else(|| status::busy("memory"))
+    }
+
+    /// Borrows `bytes` for a caller that is not admitted yet, if there is plenty of room. Never waits.
+    #[must_use]
+    pub fn borrow_spare(&self, bytes: u64, caller: Caller) -> Option<Lease> {
+        let mut lease = self.memory(&CallContext {
+            caller,
+            ..CallContext::default()
+        });
+        lease.try_resize(bytes, ADMITTED_ONLY_BYTES).then_some(lease)
     }
 
     pub(super) async fn borrow_memory(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {

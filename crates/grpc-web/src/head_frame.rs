@@ -1,0 +1,161 @@
+//! The *head frame*: a call's headers, sent before its message (docs/decisions/0033-calls-in-fewer-trips.md).
+//!
+//! A page sends one where HTTP headers would cause a CORS preflight, and on a WebSocket, whose messages have no headers.
+//! The frame has the flag `0x40`, and lines like a trailer frame. Start at [`CallHead::split`].
+
+use bytes::{BufMut as _, BytesMut};
+
+use crate::{
+    Trailers,
+    cors::{AGENT_HEADER, EXPECTED_ROUTER_INSTANCE_HEADER},
+    frame::{HEADER_BYTES, put_header},
+};
+
+/// The longest head frame, in bytes. The longest token and the longest proof fit together.
+pub const HEAD_BYTES_MAX: usize = 16 << 10;
+const LINES_MAX: usize = 16;
+const FLAG: u8 = 0x40;
+
+/// The only headers that a frame can set. Browsers and proxies vouch for others, such as `origin` and `cf-connecting-ip`.
+const SETTABLE_HEADERS: [&str; 5] = [
+    "authorization",
+    "grpc-timeout",
+    "traceparent",
+    AGENT_HEADER,
+    EXPECTED_ROUTER_INSTANCE_HEADER,
+];
+
+/// Whether a `content-type` announces a body that starts with a head frame: `text/plain; format=grpc-web`. A script can
+/// send this type without a preflight. An HTML form cannot send it at all.
+#[must_use]
+pub fn is_announced_by(content_type: &str) -> bool {
+    let mut parts = content_type.split(';').map(str::trim);
+    parts
+        .next()
+        .is_some_and(|part| part.eq_ignore_ascii_case("text/plain"))
+        && parts.any(|part| part.eq_ignore_ascii_case("format=grpc-web"))
+}
+
+/// Why bytes do not start with a valid head frame.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum HeadError {
+    /// The first frame is of another kind.
+    #[error("expected a head frame, got a frame with the flags {0:#04x}")]
+    OtherFrame(u8),
+    /// The bytes end within the frame.
+    #[error("the head frame is incomplete")]
+    Truncated,
+    /// The frame exceeds a limit.
+    #[error("the head frame has more than {HEAD_BYTES_MAX} bytes or {LINES_MAX} lines")]
+    TooLong,
+}
+
+/// The head frame of a request.
+#[derive(Clone, PartialEq, Eq)]
+pub struct CallHead(Trailers);
+
+impl CallHead {
+    /// Parses the head frame at the start of `bytes`. Also returns the frame's length in bytes.
+    ///
+    /// # Errors
+    /// [`HeadError`] if there is no such frame.
+    pub fn split(bytes: &[u8]) -> Result<(Self, usize), HeadError> {
+        let (&[flags, length @ ..], rest) = bytes
+            .split_first_chunk::<HEADER_BYTES>()
+            .ok_or(HeadError::Truncated)?;
+        let length = u32::from_be_bytes(length) as usize;
+        if flags != FLAG {
+            return Err(HeadError::OtherFrame(flags));
+        }
+        if length > HEAD_BYTES_MAX - HEADER_BYTES {
+            return Err(HeadError::TooLong);
+        }
+        let lines = rest.get(..length).ok_or(HeadError::Truncated)?;
+        if lines
+            .split_inclusive(|byte| *byte == b'\n')
+            .nth(LINES_MAX)
+            .is_some()
+        {
+            return Err(HeadError::TooLong);
+        }
+        Ok((Self(Trailers::decode(lines)), HEADER_BYTES + length))
+    }
+
+    /// The headers that the frame has and may set. Their values are printable ASCII.
+    pub fn headers(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        SETTABLE_HEADERS
+            .into_iter()
+            .filter_map(|name| Some((name, self.0.get(name)?)))
+    }
+
+    /// The number and the path of a call on a WebSocket.
+    #[must_use]
+    pub fn socket_call(&self) -> Option<(u32, &str)> {
+        self.0.get("id")?.parse().ok().zip(self.0.get("path"))
+    }
+}
+
+impl std::fmt::Debug for CallHead {
+    // The lines may have a token.
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_struct("CallHead").finish_non_exhaustive()
+    }
+}
+
+/// Encodes a head frame.
+#[must_use]
+pub fn encode(fields: &Trailers) -> BytesMut {
+    let (mut frame, lines) = (BytesMut::new(), fields.encode());
+    put_header(&mut frame, FLAG, lines.len());
+    frame.put_slice(lines.as_bytes());
+    frame
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn frame(lines: &str) -> BytesMut {
+        encode(&Trailers::decode(lines.as_bytes()))
+    }
+
+    #[test]
+    fn a_frame_cannot_set_the_headers_that_browsers_and_proxies_vouch_for() {
+        let head = frame(
+            "Origin:a\ncf-connecting-ip:b\nhost:c\ncf-ray:d\ncontent-length:0\nAuthorization: Bearer e",
+        );
+        let (read, length) = CallHead::split(&[&head[..], b"rest"].concat()).expect("valid");
+        assert_eq!(Vec::from_iter(read.headers()), [("authorization", "Bearer e")]);
+        assert_eq!(length, head.len());
+    }
+
+    #[test]
+    fn an_incomplete_foreign_or_oversized_frame_is_refused() {
+        let head = frame("id:1");
+        for end in 0..head.len() {
+            assert_eq!(CallHead::split(&head[..end]), Err(HeadError::Truncated));
+        }
+        assert_eq!(CallHead::split(&[0; 5]), Err(HeadError::OtherFrame(0)));
+        assert_eq!(
+            CallHead::split(&[FLAG, 255, 255, 255, 255]),
+            Err(HeadError::TooLong)
+        );
+        assert!(CallHead::split(&frame(&"a:b\n".repeat(LINES_MAX))).is_ok());
+        assert_eq!(
+            CallHead::split(&frame(&"a:b\n".repeat(LINES_MAX + 1))),
+            Err(HeadError::TooLong)
+        );
+    }
+
+    #[test]
+    fn the_content_type_of_a_form_announces_no_frame() {
+        assert!(is_announced_by("Text/Plain;charset=utf-8; format=grpc-web"));
+        for other in [
+            "text/plain",
+            "text/plain; charset=utf-8",
+            "text/html; format=grpc-web",
+        ] {
+            assert!(!is_announced_by(other), "{other}");
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! Limits the unary calls on one WebSocket (docs/decisions/0033-calls-in-fewer-trips.md). Start at [`CallBudget`].
+
+/// The subprotocol of a Subscribe WebSocket that starts with a head frame and can carry calls.
+pub const SUBPROTOCOL: &str = "conclave.calls";
+/// The calls that may be unanswered at once.
+pub const RUNNING_MAX: u32 = 8;
+/// The longest call with its head frame, in bytes. Longer calls use HTTP.
+pub const CALL_BYTES_MAX: usize = 128 << 10;
+
+/// A call that breaks the rules of the socket. It ends the stream.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CallRefused {
+    /// See [`CALL_BYTES_MAX`].
+    #[error("a call on a WebSocket may have {CALL_BYTES_MAX} bytes")]
+    TooLong,
+    /// See [`RUNNING_MAX`].
+    #[error("a WebSocket runs {RUNNING_MAX} calls at once")]
+    TooMany,
+    /// The client was told to stop.
+    #[error("this WebSocket takes no more calls")]
+    Spent,
+}
+
+/// Counts the calls of one socket.
+///
+/// The budget is spent after a number of calls, because they share one invocation's subrequests. It is also spent after
+/// the first failed call. Retries then use HTTP, where a proxy sees the refusals and can slow the caller.
+#[derive(Debug)]
+pub struct CallBudget {
+    /// Includes room for the calls that are on their way when the client is told to stop.
+    left: u32,
+    running: u32,
+}
+
+impl CallBudget {
+    /// A budget of `calls` calls. With 0, every call is refused.
+    #[must_use]
+    pub fn new(calls: u32) -> Self {
+        let left = if calls == 0 {
+            0
+        } else {
+            calls.saturating_add(RUNNING_MAX)
+        };
+        Self { left, running: 0 }
+    }
+
+    /// Counts a call of `bytes` bytes that has arrived.
+    ///
+    /// # Errors
+    /// [`CallRefused`], which a client that keeps the rules never gets.
+    pub fn begin(&mut self, bytes: usize) -> Result<(), CallRefused> {
+        if bytes > CALL_BYTES_MAX {
+            return Err(CallRefused::TooLong);
+        }
+        if self.running == RUNNING_MAX {
+            return Err(CallRefused::TooMany);
+        }
+        self.left = self.left.checked_sub(1).ok_or(CallRefused::Spent)?;
+        self.running += 1;
+        Ok(())
+    }
+
+    /// Counts the answer to a call.
+    pub fn end(&mut self, has_succeeded: bool) {
+        self.running = self.running.saturating_sub(1);
+        if !has_succeeded {
+            self.left = self.left.min(RUNNING_MAX);
+        }
+    }
+
+    /// Whether the client must be told to stop.
+    #[must_use]
+    pub fn is_spent(&self) -> bool {
+        self.left <= RUNNING_MAX
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::VecDeque;
+
+    use super::*;
+
+    #[test]
+    fn calls_that_are_too_long_too_many_or_too_late_are_refused() {
+        assert_eq!(CallBudget::new(0).begin(0), Err(CallRefused::Spent));
+        let mut budget = CallBudget::new(1_000);
+        assert_eq!(budget.begin(CALL_BYTES_MAX + 1), Err(CallRefused::TooLong));
+        for _ in 0..2 {
+            (0..RUNNING_MAX).for_each(|_| budget.begin(CALL_BYTES_MAX).expect("has room"));
+            assert_eq!(budget.begin(0), Err(CallRefused::TooMany));
+            (0..RUNNING_MAX).for_each(|_| budget.end(false));
+        }
+        assert_eq!(budget.begin(0), Err(CallRefused::Spent));
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn a_client_that_stops_when_told_is_never_refused(calls in 1u32..20, steps in proptest::collection::vec(0u8..40, 400)) {
+            let (mut budget, mut answers) = (CallBudget::new(calls), VecDeque::new());
+            let (mut unanswered, mut is_told) = (0, false);
+            for step in steps {
+                match step {
+                    0..20 if !is_told && unanswered < RUNNING_MAX => {
+                        unanswered += 1;
+                        proptest::prop_assert_eq!(budget.begin(0), Ok(()));
+                    }
+                    20..32 if budget.running > 0 => {
+                        budget.end(step != 20);
+                        answers.push_back(budget.is_spent());
+                    }
+                    32.. if !answers.is_empty() => {
+                        unanswered -= 1;
+                        is_told |= answers.pop_front() == Some(true);
+                    }
+                    _ => {}
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,99 @@
+// @ts-check
+// The WebSocket of `edge/src/call_socket.rs`. It waits for its caller's head frame, then carries a stream and unary calls.
+
+/** @import { BodySource, RequestSink, SocketCalls } from "./index.js" */
+import { waitUntil } from "cloudflare:workers";
+import { SOCKET_BUFFER_BYTES_MAX, closeCodeOf, openSocket, runStream, sendLast } from "./http.js";
+import { InstanceWatch } from "./instance.js";
+
+/** How long a socket may stay open before its caller is admitted. */
+const ADMISSION_MS = 20_000;
+const EARLY_MESSAGES_MAX = 4;
+const HEAD_FLAG = 0x40;
+const GOING_AWAY_CLOSE_CODE = 1001;
+
+export class CallSocket {
+  #socket;
+  /** The messages that arrive before admission. @type {Uint8Array[]} */
+  #early = [];
+  #first = Promise.withResolvers();
+  /** Aborts when the caller is admitted, refused or gone. */
+  #waiting = new AbortController();
+
+  constructor(/** @type {string} */ subprotocol, /** @type {number} */ earlyBytesMax) {
+    const { ours, response } = openSocket(new Headers({ "sec-websocket-protocol": subprotocol }));
+    this.#socket = ours;
+    this.response = response;
+    const { signal } = this.#waiting;
+    const giveUp = () => {
+      this.#waiting.abort();
+      try {
+        ours.close(GOING_AWAY_CLOSE_CODE);
+      } catch {
+        // It is closed already.
+      }
+    };
+    let bytes = 0;
+    const keep = (/** @type {MessageEvent} */ { data }) => {
+      bytes += data instanceof ArrayBuffer ? data.byteLength : Infinity;
+      if (bytes > earlyBytesMax || this.#early.length === EARLY_MESSAGES_MAX) return giveUp();
+      this.#early.push(new Uint8Array(data));
+      this.#first.resolve(undefined);
+    };
+    ours.addEventListener("message", keep, { signal });
+    ours.addEventListener("close", giveUp, { signal });
+    ours.addEventListener("error", giveUp, { signal });
+    const [timer, watch] = [setTimeout(giveUp, ADMISSION_MS), new InstanceWatch()];
+    watch.lost.then(giveUp);
+    signal.addEventListener("abort", () => {
+      clearTimeout(timer);
+      watch.end();
+      this.#first.resolve(undefined);
+    });
+  }
+
+  /** The client's first message, or `undefined` if the socket closes without one. */
+  async firstMessage() {
+    await this.#first.promise;
+    return this.#early.shift();
+  }
+
+  /** Sends a status as a trailer frame, and closes the socket. */
+  refuse(/** @type {Uint8Array} */ trailers, /** @type {number} */ status) {
+    this.#waiting.abort();
+    sendLast(this.#socket, trailers, closeCodeOf(status));
+  }
+
+  /**
+   * Sends the greeting and runs the stream. A message that starts with a head frame is a call.
+   * @param {Uint8Array} greeting @param {BodySource} source @param {RequestSink} requests @param {SocketCalls} calls
+   */
+  run(greeting, source, requests, calls) {
+    if (this.#waiting.signal.aborted) return source.cancel();
+    this.#waiting.abort();
+    let isRefused = false;
+    const message = (/** @type {Uint8Array} */ bytes) => {
+      if (isRefused) return;
+      if (bytes[0] !== HEAD_FLAG) return requests.message(bytes);
+      try {
+        const answer = calls.answer(bytes, this.#socket.bufferedAmount > SOCKET_BUFFER_BYTES_MAX);
+        // A call must finish and free its memory, even if its client goes.
+        waitUntil(answer.then((answered) => this.#send(answered)));
+      } catch (reason) {
+        isRefused = true;
+        requests.refuse(String(reason));
+      }
+    };
+    this.#send(greeting);
+    runStream(this.#socket, source, { message, text: () => requests.text(), lost: () => requests.lost() });
+    for (const bytes of this.#early.splice(0)) message(bytes);
+  }
+
+  #send(/** @type {Uint8Array} */ message) {
+    try {
+      this.#socket.send(message);
+    } catch {
+      // The socket has closed. The client repeats its unanswered calls over HTTP.
+    }
+  }
+}

@@ -1,0 +1,176 @@
+//! Serves a Subscribe WebSocket that also carries unary calls (docs/decisions/0033-calls-in-fewer-trips.md).
+//!
+//! Start at [`accept`]. The client's first message is a head frame with its credential and proof. So a new agent can
+//! connect while it is still registering.
+
+use std::{cell::RefCell, rc::Rc};
+
+use conclave_grpc_web::{
+    Encoding, Status, Trailers,
+    cors::{EXPOSED_HEADERS, REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
+    head_frame::{self, CallHead, HEAD_BYTES_MAX},
+    server,
+    socket_calls::{CALL_BYTES_MAX, CallBudget, SUBPROTOCOL},
+};
+use conclave_proto::{
+    Rpc as _,
+    conclave::registry::v1::registry_service::Lookup,
+    xmtp::backend::v1::{publish_service::Publish, subscription_service::Subscribe},
+};
+use conclave_topiclog::platform::Platform as _;
+use js_sys::{Promise, Uint8Array};
+use wasm_bindgen::prelude::*;
+use wasm_bindgen_futures::{JsFuture, future_to_promise};
+use worker::{Request, web_sys::Response};
+
+use crate::{
+    bindings::{CallSocket, header},
+    body::BodySource,
+    call::{Call, bytes_limit},
+    duplex::{SUBPROTOCOL_HEADER, asks_for_socket},
+    environment,
+    inner_request::{self, spare_memory},
+    platform::WorkerPlatform,
+};
+
+/// The RPCs on the path of a post. Both are safe to repeat, and have short responses.
+const CARRIED: [&str; 2] = [Publish::PATH, Lookup::PATH];
+/// How much a client may send before it is admitted: its head frame, and as much again for its first update.
+const EARLY_BYTES_MAX: usize = 2 * HEAD_BYTES_MAX;
+
+/// Accepts a WebSocket that offers [`SUBPROTOCOL`]. With `None`, the request is answered as if it had not offered it.
+pub(crate) fn accept(request: &Request, path: &str, platform: &WorkerPlatform) -> Option<Response> {
+    if path != Subscribe::PATH || !asks_for_socket(request) {
+        return None;
+    }
+    header(request, SUBPROTOCOL_HEADER)?
+        .split(',')
+        .find(|offered| offered.trim() == SUBPROTOCOL)?;
+    let memory = spare_memory(request, platform, EARLY_BYTES_MAX)?;
+    let settings = environment::settings(&platform.env).ok()?;
+    let calls = SocketCalls {
+        // `Request::clone` would copy the JavaScript object.
+        upgrade: Clone::clone(request.inner()).into(),
+        platform: platform.clone(),
+        budget: Rc::new(RefCell::new(CallBudget::new(settings.backend.socket_calls))),
+    };
+    let socket = CallSocket::new(SUBPROTOCOL, EARLY_BYTES_MAX);
+    let response = socket.response();
+    platform.spawn(async move {
+        if let Ok(first) = socket.first_message().await.dyn_into::<Uint8Array>()
+            && let Err(status) = open_stream(&socket, &first, calls).await
+        {
+            let trailers = server::error_response(Encoding::Binary, &status);
+            socket.refuse(trailers[..].into(), status.code.number().into());
+        }
+        drop(memory);
+    });
+    Some(response)
+}
+
+/// Admits the caller that the `first` message names, and starts its stream.
+async fn open_stream(socket: &CallSocket, first: &Uint8Array, calls: SocketCalls) -> Result<(), Status> {
+    let settings = environment::settings(&calls.platform.env)?;
+    let (head, _) = CallHead::split(&first.to_vec()).map_err(|error| Status::internal(error.to_string()))?;
+    let mut call = calls.call(Subscribe::PATH, &head, &JsValue::NULL);
+    let opened = async {
+        call.admit(&settings).await?;
+        call.open_duplex(Encoding::Binary, None, &settings.backend).await
+    }
+    .await;
+    let (session, requests) = opened.inspect_err(|status| {
+        call.recording.ended(status.code);
+        call.note_limit(status);
+    })?;
+    let mut fields = Trailers::default();
+    fields.push(REQUEST_ID_HEADER, call.recording.request_id());
+    if let Some(instance) = session.router_instance() {
+        fields.push(ROUTER_INSTANCE_HEADER, instance);
+    }
+    let greeting = message(fields, &calls.budget.borrow(), &[]);
+    let max_bytes = bytes_limit(settings.backend.limits.max_response_bytes);
+    let source = BodySource::new(session, Encoding::Binary, max_bytes, call.recording);
+    socket.run(greeting, source.frame_by_frame(), requests, calls);
+    Ok(())
+}
+
+/// Runs the unary calls of one socket.
+#[wasm_bindgen]
+pub struct SocketCalls {
+    upgrade: Request,
+    platform: WorkerPlatform,
+    budget: Rc<RefCell<CallBudget>>,
+}
+
+#[wasm_bindgen]
+impl SocketCalls {
+    /// Starts a call, and resolves with the message that answers it. `is_congested` means that earlier messages are
+    /// still unsent. Throws a text if the client has broken the socket's rules.
+    pub fn answer(&self, bytes: &Uint8Array, is_congested: bool) -> Result<Promise, String> {
+        let (budget, length) = (Rc::clone(&self.budget), bytes.length());
+        budget
+            .borrow_mut()
+            .begin(length as usize)
+            .map_err(|error| error.to_string())?;
+        let start = bytes.subarray(0, HEAD_BYTES_MAX as u32).to_vec();
+        let (head, head_bytes) = CallHead::split(&start).map_err(|error| error.to_string())?;
+        let (id, path) = head
+            .socket_call()
+            .filter(|(_, path)| CARRIED.contains(path))
+            .ok_or("a call on a WebSocket needs an id, and the path of Publish or Lookup")?;
+        // Each call counts as the longest. That limits how many calls an address runs at once, over all its sockets.
+        let memory = spare_memory(&self.upgrade, &self.platform, CALL_BYTES_MAX).filter(|_| !is_congested);
+        let call = memory
+            .is_some()
+            .then(|| self.call(path, &head, &bytes.subarray(head_bytes as u32, length)));
+        Ok(future_to_promise(async move {
+            let _memory = memory;
+            let busy = || {
+                (
+                    Trailers::from_status(&Status::unavailable("the WebSocket is busy: use HTTP")),
+                    Vec::new(),
+                )
+            };
+            let (mut fields, body) = match call {
+                Some(call) => take_apart(call.answer("POST").await)
+                    .await
+                    .unwrap_or_else(|_| busy()),
+                None => busy(),
+            };
+            fields.push("id", id.to_string());
+            let mut budget = budget.borrow_mut();
+            // Only the body of a successful call starts with a message frame.
+            budget.end(body.first() == Some(&0));
+            Ok(message(fields, &budget, &body).into())
+        }))
+    }
+}
+
+impl SocketCalls {
+    fn call(&self, path: &str, head: &CallHead, body: &JsValue) -> Call {
+        let request = inner_request::build(&self.upgrade, path, head, body);
+        Call::new(request, path.to_owned(), self.platform.clone())
+    }
+}
+
+/// The headers that a page may read, and the body.
+async fn take_apart(response: Response) -> Result<(Trailers, Vec<u8>), JsValue> {
+    let (headers, mut fields) = (response.headers(), Trailers::default());
+    for name in EXPOSED_HEADERS.split(", ") {
+        if let Some(value) = headers.get(name)? {
+            fields.push(name, value);
+        }
+    }
+    let body = JsFuture::from(response.array_buffer()?).await?;
+    Ok((fields, Uint8Array::new(&body).to_vec()))
+}
+
+/// A head frame and a body. The frame also tells the client when to stop calling.
+fn message(mut fields: Trailers, budget: &CallBudget, body: &[u8]) -> Uint8Array {
+    if budget.is_spent() {
+        fields.push("calls", "stop");
+    }
+    let mut bytes = head_frame::encode(&fields);
+    bytes.extend_from_slice(body);
+    bytes[..].into()
+}

@@ -1,0 +1,135 @@
+// Tests calls whose headers travel in a head frame: in a POST that needs no preflight, and on a WebSocket.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { after, before, test } from "node:test";
+import { registerAgent } from "../support/agents.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { groupId, groupMessage } from "../support/envelopes.mjs";
+import { frame, grpcStatus, parse, request } from "../support/raw.mjs";
+import { until } from "../support/until.mjs";
+import { decode, encode } from "../support/wire.mjs";
+
+const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
+const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
+const [KEY, SLOW_KEY] = ["k".repeat(32), "s".repeat(32)];
+const SIGNED_IN = { authorization: `Bearer ${KEY}` };
+
+let deployment;
+before(async () => {
+  const variables = {
+    CONCLAVE_AUTH_ENABLED: true,
+    CONCLAVE_AUTH_API_KEY_app: KEY,
+    CONCLAVE_AUTH_API_KEY_slow: SLOW_KEY,
+    CONCLAVE_RATE_OVERRIDES: "api_key:slow request=1/3600",
+    CONCLAVE_ALLOWED_ORIGINS: "https://app.example",
+    CONCLAVE_REQUEST_LOGGER: true,
+    CONCLAVE_SOCKET_CALLS: 3,
+  };
+  deployment = await Deployment.start({ shards: 1, variables });
+});
+after(() => deployment?.stop());
+
+const head = (fields) => frame(Buffer.from(Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`).join("")), 0x40);
+const publish = (text = "hi") => frame(Buffer.from(encode("xmtp.backend.v1.PublishRequest", { envelopes: [groupMessage(groupId(), text)] })));
+const post = (fields, { headers, body = publish() } = {}) =>
+  request(deployment.url, PUBLISH, { headers: { "content-type": "text/plain; format=grpc-web", ...headers }, body: Buffer.concat([head(fields), body]) });
+
+/** Opens a socket and sends `messages`. Collects the messages with a head frame in `answers`, and the others in `frames`. */
+async function openSocket(t, messages, headers = {}) {
+  const socket = new WebSocket(deployment.url.replace("http", "ws") + SUBSCRIBE, { protocols: ["grpc-web", "conclave.calls"], headers });
+  t.after(() => socket.close());
+  const [answers, frames] = [[], []];
+  socket.binaryType = "arraybuffer";
+  socket.onmessage = ({ data }) => {
+    const bytes = Buffer.from(data);
+    if (bytes[0] !== 0x40) return frames.push(...parse(bytes).messages.map((message) => decode("xmtp.backend.v1.SubscribeResponse", message).response.case));
+    const end = 5 + bytes.readUInt32BE(1);
+    const lines = bytes.toString("latin1", 5, end).matchAll(/^([^:\n]+):(.*)/gm);
+    answers.push({ headers: Object.fromEntries(Array.from(lines, (line) => line.slice(1))), body: bytes.subarray(end) });
+  };
+  let [lastId, closeCode] = [0, undefined];
+  socket.onclose = ({ code }) => (closeCode = code);
+  await once(socket, "open");
+  for (const message of messages) socket.send(message);
+  const send = (fields, body = publish()) => socket.send(Buffer.concat([head({ id: (lastId += 1), path: PUBLISH, ...fields }), body]));
+  const call = (fields) => {
+    send(fields);
+    return until("the answer", () => answers.find((answer) => answer.headers.id === String(lastId)));
+  };
+  return { frames, send, call, greeting: () => until("the greeting", () => answers[0]), closed: () => until("the close", () => closeCode) };
+}
+
+const CARRIERS = {
+  "in a POST": (_, fields) => post(fields),
+  "on a WebSocket": async (t, fields) => (await openSocket(t, [head(SIGNED_IN)])).call(fields),
+};
+for (const [where, call] of Object.entries(CARRIERS)) {
+  // AUTH-001
+  test(`a call ${where} is checked by its own credential, proof, deadline and instance, and is logged`, async (t) => {
+    const answer = await call(t, SIGNED_IN);
+    assert.equal(decode("xmtp.backend.v1.PublishResponse", parse(answer.body).messages[0]).envelopeMetas.length, 1);
+    await until("its log line", () => deployment.log.includes(answer.headers["x-request-id"]));
+    assert.equal(grpcStatus(await call(t, {})), 16);
+    for (const [name, value, status] of [["conclave-agent", "forged", 16], ["grpc-timeout", "0m", 4], ["conclave-expected-router-instance", "other", 9]]) {
+      assert.equal(grpcStatus(await call(t, { ...SIGNED_IN, [name]: value })), status, name);
+    }
+  });
+}
+
+test("both ways of calling spend one rate limit, and a refusal stops the calls on a socket", async (t) => {
+  const slow = { authorization: `Bearer ${SLOW_KEY}` };
+  const socket = await openSocket(t, [head(SIGNED_IN)]);
+  const answers = [await socket.call(slow), await socket.call(slow), await post(slow)];
+  assert.deepEqual(answers.map((answer) => [grpcStatus(answer), answer.headers.calls]), [[0, undefined], [8, "stop"], [8, undefined]]);
+});
+
+test("a frame can neither set nor replace the origin, and cannot replace a proxy's credential", async (t) => {
+  const [allowed, foreign] = [{ origin: "https://app.example" }, { origin: "https://other.example" }];
+  assert.equal(grpcStatus(await post({ ...SIGNED_IN, ...foreign, "cf-connecting-ip": "203.0.113.9" })), 0);
+  assert.equal(grpcStatus(await post({ ...SIGNED_IN, ...allowed }, { headers: foreign })), 7);
+  assert.equal(await (await openSocket(t, [head({ ...SIGNED_IN, ...allowed })], foreign)).closed(), 4007);
+  assert.equal(grpcStatus(await post(SIGNED_IN, { headers: { authorization: "Bearer wrong" } })), 16);
+});
+
+// API-281
+test("a long body after a head frame has the usual limit", async () => {
+  assert.equal(grpcStatus(await post(SIGNED_IN, { body: publish("x".repeat(500_000)) })), 0);
+  assert.equal(grpcStatus(await post(SIGNED_IN, { body: frame(Buffer.alloc(6 << 20)) })), 11);
+});
+
+test("a POST with a cookie or an oversized head frame does not run", async () => {
+  assert.equal((await post({}, { headers: { ...SIGNED_IN, cookie: "login=yes" } })).status, 415);
+  assert.equal((await post({ long: "x".repeat(20_000) }, { headers: SIGNED_IN })).status, 415);
+});
+
+test("the proof in a socket's first frame opens the agent's invitation topic", async (t) => {
+  const agent = await registerAgent(deployment.url, "alice", { headers: SIGNED_IN });
+  const value = { id: 1n, adds: [{ topic: { topic: agent.invitationTopic } }] };
+  const update = frame(Buffer.from(encode("xmtp.backend.v1.SubscribeRequest", { request: { case: "update", value } })));
+  const proven = await openSocket(t, [head({ ...SIGNED_IN, ...agent.headers }), update]);
+  await until("the update", () => proven.frames.includes("applied"));
+  assert.equal((await proven.greeting()).headers["conclave-router-instance"], (await post(SIGNED_IN)).headers["conclave-router-instance"]);
+  assert.equal(await (await openSocket(t, [head(SIGNED_IN), update])).closed(), 4007);
+  assert.equal(await (await openSocket(t, [head(agent.headers), update])).closed(), 4016);
+});
+
+test("a socket says when its calls are used up, and ends if the client goes on", async (t) => {
+  const socket = await openSocket(t, [head(SIGNED_IN)]);
+  const said = [];
+  while (said.length < 3 + 8) said.push((await socket.call(SIGNED_IN)).headers.calls);
+  assert.equal(said.indexOf("stop"), 2);
+  socket.send(SIGNED_IN);
+  assert.equal(await socket.closed(), 4013);
+});
+
+test("a socket ends for another RPC, an oversized call, a missing head frame, or too many bytes before admission", async (t) => {
+  for (const [fields, body] of [[{ path: "/xmtp.backend.v1.QueryService/Query" }], [{}, publish("x".repeat(128 << 10))]]) {
+    const socket = await openSocket(t, [head(SIGNED_IN)]);
+    await socket.greeting();
+    socket.send({ ...SIGNED_IN, ...fields }, body);
+    assert.equal(await socket.closed(), 4013);
+  }
+  assert.equal(await (await openSocket(t, [publish()])).closed(), 4013);
+  assert.equal(await (await openSocket(t, [Buffer.alloc(40_000)])).closed(), 1001);
+});
