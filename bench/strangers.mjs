@@ -7,7 +7,7 @@ import * as findConversations from "../tests/support/attacks/find_conversations.
 import * as forgeInvitations from "../tests/support/attacks/forge_invitations.mjs";
 import * as writeJunk from "../tests/support/attacks/write_junk.mjs";
 import { launch } from "../tests/support/browser.mjs";
-import { Deployment } from "../tests/support/deployment.mjs";
+import { CALLS_OVER_HTTP, Deployment } from "../tests/support/deployment.mjs";
 import { EndpointPage } from "../tests/support/endpoints.mjs";
 import { lookUp } from "../tests/support/private_topics.mjs";
 import { commitsOf, countLookups, inviteAndWait } from "../tests/support/requests.mjs";
@@ -19,7 +19,7 @@ const FORGERIES_TIMED = isQuick ? 30 : 2_000;
 const REQUESTS_PER_NAME = isQuick ? 2 : 9;
 const FLOOD = isQuick ? 200 : 2_000;
 
-const deployment = await Deployment.start({ variables: { CONCLAVE_LIMITS_FACTOR: "1000" } });
+const deployment = await Deployment.start({ variables: { ...CALLS_OVER_HTTP, CONCLAVE_LIMITS_FACTOR: "1000" } });
 const { url } = deployment;
 const browser = await launch();
 

@@ -93,7 +93,19 @@ describe("the deployment of a store", () => {
     assert.equal(await open(page, "veteran"), "StoreError pre-reset");
     assert.equal(await statically(page, "reset", "veteran"), undefined);
     assert.equal(await open(page, "veteran"), undefined);
-    assert.deepEqual(await page.evaluate(() => window.stores.names()), ["conclave addresses", "conclave conclave-local veteran", "conclave conclave-local veteran key"]);
+    const store = `conclave ${suite.deployment.url} veteran`;
+    assert.deepEqual(await page.evaluate(() => window.stores.names()), ["conclave addresses", store, `${store} key`]);
+  });
+
+  test("a store that is named after the identifier or the address is found without a remembered identifier", async () => {
+    for (const [name, deployment] of [["by-identifier", "conclave-local"], ["by-address", suite.deployment.url]]) {
+      const [page] = await tabs(1, name, { storageName: `conclave ${deployment} ${name}` });
+      // A second store would fail with `name-taken`.
+      for (const url of [suite.deployment.url, suite.deployment.url.replace("127.0.0.1", "localhost")]) {
+        await close(page);
+        assert.equal(await open(page, name, { url }), undefined);
+      }
+    }
   });
 
   test("a different deployment with the same identifier is refused, and the agent is unharmed", async (t) => {
@@ -142,7 +154,7 @@ describe("the deployment of a store", () => {
     await replace({ CONCLAVE_IDENTIFIER: "another.example" });
     assert.equal(await open(page, "renamed"), undefined);
     const names = await page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name).sort());
-    const stores = ["conclave another.example renamed", "conclave conclave-local renamed"];
+    const stores = ["conclave another.example renamed", `conclave ${suite.deployment.url} renamed`];
     assert.deepEqual(names, ["conclave addresses", ...stores.flatMap((store) => [store, `${store} key`])]);
   });
 });

@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { afterEach, describe, test } from "node:test";
 import { AgentWindow } from "../support/browser.mjs";
-import { Deployment } from "../support/deployment.mjs";
+import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
 import { storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
 const PASSPHRASE = "five words that nobody guesses";
-const variables = { CONCLAVE_REGISTRY_SEED: Buffer.alloc(32, 7).toString("base64url") };
+const variables = { ...CALLS_OVER_HTTP, CONCLAVE_REGISTRY_SEED: Buffer.alloc(32, 7).toString("base64url") };
 
 describe("the keys of agents", () => {
   const suite = inBrowser({ variables });

@@ -4,7 +4,7 @@
 
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { CALLS_OVER_HTTP, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
@@ -122,6 +122,8 @@ describe("live state", () => {
 
   // CONV-N02
   test("a page that slept for hours makes one attempt, makes sure of its stream, and says what it waits for until that comes", async () => {
+    await suite.deployment.stop();
+    suite.deployment = await Deployment.start({ state: state.path, port: new URL(suite.deployment.url).port, variables: CALLS_OVER_HTTP });
     const [alice, bob] = await pair();
     await bob.leave();
     // Only the page's clock jumps, so the deployment would refuse a proof that is signed after a jump.

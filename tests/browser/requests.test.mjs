@@ -2,13 +2,14 @@
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
+import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
 import { countLookups, requestAt, standings } from "../support/requests.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
 describe("requests and blocks", () => {
-  const suite = inBrowser({ shards: 2 });
+  const suite = inBrowser({ shards: 2, variables: CALLS_OVER_HTTP });
   let page;
   beforeEach(async () => {
     page = await EndpointPage.open(suite.browser, suite.deployment.url);

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { afterEach, describe, test } from "node:test";
+import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
@@ -10,7 +11,7 @@ const TEXTS = ["1", "2", "3"];
 const LOOKUP = "**/conclave.registry.v1.RegistryService/Lookup";
 
 describe("the order of posts", () => {
-  const suite = inBrowser();
+  const suite = inBrowser({ variables: CALLS_OVER_HTTP });
   const { end, open, tabs, peer, listen, holds, send, history, beginSends, outcomes } = tabsOf(suite);
   afterEach(end);
 

@@ -39,6 +39,11 @@ function faultyDisk() {
     if (/Publish/.test(String(request[0]?.url ?? request[0]))) note();
     return fetch(...request);
   };
+  const { send } = WebSocket.prototype;
+  WebSocket.prototype.send = function (message) {
+    if (new TextDecoder().decode(message).includes("/Publish\r\n")) note();
+    send.call(this, message);
+  };
 }
 
 describe("the store of an open endpoint", () => {

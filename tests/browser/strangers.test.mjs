@@ -8,6 +8,7 @@ import * as findConversations from "../support/attacks/find_conversations.mjs";
 import * as forgeInvitations from "../support/attacks/forge_invitations.mjs";
 import * as writeJunk from "../support/attacks/write_junk.mjs";
 import { connect } from "../support/clients.mjs";
+import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
 import { directKeys, inOrder, lookUp, memberOf } from "../support/private_topics.mjs";
 import { commitsOf, countLookups, inviteAndWait, requestAt, standings } from "../support/requests.mjs";
@@ -17,7 +18,7 @@ import { until } from "../support/until.mjs";
 import { decode } from "../support/wire.mjs";
 
 describe("private conversations", () => {
-  const suite = inBrowser({ shards: 2 });
+  const suite = inBrowser({ shards: 2, variables: CALLS_OVER_HTTP });
   let page;
   let url;
   beforeEach(async () => {

@@ -188,7 +188,7 @@ describe("many tabs", () => {
         await welcome;
         tabChannel.close();
       }
-    }, "conclave conclave-local crowded");
+    }, `conclave ${suite.deployment.url} crowded`);
     const one = await tab(owner.context());
     const refusal = await one.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
@@ -230,14 +230,14 @@ describe("many tabs", () => {
       channel.postMessage({ protocol: 0, kind: "hello", tab: "older" });
       channel.postMessage("nonsense");
       channel.postMessage({ protocol: 3, kind: "owner", epoch: 7 });
-    }, "conclave/conclave conclave-local mixed");
+    }, `conclave/conclave ${suite.deployment.url} mixed`);
     assert.deepEqual(await other.evaluate(() => window.endpoint.conversations()), [], "what is not understood is not heard");
     await owner.close();
     const [, attached] = await tabs(2, "unmixed");
     const newer = await tab(attached.context());
     await newer.evaluate((store) => {
       new BroadcastChannel(store).postMessage({ protocol: 4, kind: "owner", epoch: "newer", state: "open" });
-    }, "conclave/conclave conclave-local unmixed");
+    }, `conclave/conclave ${suite.deployment.url} unmixed`);
     assert.equal(await attached.evaluate(async () => (await window.endpoint.closed).code), "incompatible-owner");
   });
 });

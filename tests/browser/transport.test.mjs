@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
 import { startProxy } from "../support/proxy.mjs";
 import { frame } from "../support/raw.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -83,7 +84,7 @@ describe("the connection of an endpoint", () => {
     assert.equal(await next(a), "through a body");
     await send(a, "agent:two-b", "and back");
     assert.equal(await next(b), "and back");
-    assert.deepEqual(a.sockets, [SUBSCRIBE, SUBSCRIBE], "one, and another to be sure");
+    assert.ok([2, 3].includes(a.sockets.length), "one, another to be sure, and the early one if it failed before it was needed");
     assert.ok(a.statics.length > 0);
   });
 
@@ -125,8 +126,10 @@ describe("the connection of an endpoint", () => {
   });
 
   // CONV-H13
-  test("an endpoint outlasts failed lookups and publishes, and ends with the reason when its credential is refused", async () => {
-    const [a, b] = [await pageOf(suite.browser, suite.deployment.url), await pageOf(suite.browser, suite.deployment.url)];
+  test("an endpoint outlasts failed lookups and publishes, and ends with the reason when its credential is refused", async (t) => {
+    const deployment = await Deployment.start({ shards: 1, variables: CALLS_OVER_HTTP });
+    const [a, b] = [await pageOf(suite.browser, deployment.url), await pageOf(suite.browser, deployment.url)];
+    t.after(() => Promise.all([deployment.stop(), b.page.context().close()]));
     await Promise.all([open(a, "six-a"), open(b, "six-b")]);
     const status = (code) => (route) => route.fulfill({ headers: { "grpc-status": code, "grpc-message": "the reason" } });
     await b.page.route("**/Lookup", status("13"));

@@ -39,7 +39,7 @@ describe("workers and frames", () => {
     const { role, posts } = await page.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
       await window.endpoint.close();
-      window.endpoint = await Endpoint.open({ url: "http://127.0.0.1:1", name: "by-default", storageName: "conclave conclave-local by-default" });
+      window.endpoint = await Endpoint.open({ url: "http://127.0.0.1:1", name: "by-default", storageName: `conclave ${location.origin} by-default` });
       return window.endpoint.state;
     });
     assert.deepEqual([role, posts.length], ["attached", 1]);

@@ -11,6 +11,9 @@ import { SOON_MS, until } from "./until.mjs";
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const xtask = process.env.CONCLAVE_XTASK ?? path.join(root, "target/debug/xtask");
 
+/** Variables for a test that intercepts or counts an endpoint's publishes or lookups. They would travel on its WebSocket. */
+export const CALLS_OVER_HTTP = { CONCLAVE_SOCKET_CALLS: "0" };
+
 /** A folder for one test's state, removed with `remove`. */
 export function temporaryFolder() {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "conclave-test-"));

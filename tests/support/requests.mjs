@@ -24,7 +24,7 @@ export const standings = (page, name, count) =>
   until(`${name} to receive ${count} posts`, () =>
     page.evaluate(([of, least]) => window.agents[of].standings.length >= least && window.agents[of].standings, [name, count]));
 
-/** Counts the Registry lookups that a page makes from now on. */
+/** Counts the Registry lookups that a page makes from now on. The deployment needs `CALLS_OVER_HTTP`. */
 export function countLookups({ page }) {
   const lookups = { count: 0 };
   page.on("request", (request) => (lookups.count += Number(request.url().endsWith("/Lookup"))));

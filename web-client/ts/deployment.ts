@@ -5,7 +5,6 @@
 import { abortable } from "./abort.js";
 import { callOnce } from "./backend/calls.js";
 import { GET_CONFIGURATION } from "./backend/rpcs.js";
-import type { EndpointClient } from "./endpoint_client.js";
 import { OpenError } from "./errors.js";
 import type { Host } from "./host/host.js";
 import { baseAddress } from "./transport/address.js";
@@ -46,6 +45,36 @@ export async function identify(host: Host, connection: Connection, signal?: Abor
   });
 }
 
+/** The store that `open` uses. */
+export interface StoreChoice {
+  readonly store: string;
+  /** The result of {@link askForRegistryKey}, if that call has begun. */
+  readonly registryKey?: Promise<string | undefined>;
+  /** Records which deployment the store belongs to. Call it when the store has opened. */
+  remember?(): Promise<unknown>;
+}
+
+/** Finds an agent's default store. Waits for the deployment's identifier only if the agent may exist already. */
+export async function chooseStore(host: Host, connection: Connection, name: string, signal?: AbortSignal): Promise<StoreChoice> {
+  const { url } = connection;
+  const remember = async (key: string, identifier: string) => {
+    if ((await host.recallIdentifier(key)) !== identifier) await host.rememberIdentifier(key, identifier);
+    return identifier;
+  };
+  const first = await host.firstStore?.(url, name);
+  if (first !== undefined) {
+    // Without an answer, the next opening finds the store by its address.
+    const answer = fetchIdentifier(connection, { signal }).then((identifier) => remember(url, identifier)).catch(() => undefined);
+    return { store: first, remember: () => answer.then((identifier) => identifier && remember(first, identifier)) };
+  }
+  const registryKey = askForRegistryKey(connection);
+  // Opening may fail before it looks at the answer.
+  registryKey.catch(() => undefined);
+  const identifier = await identify(host, connection, signal);
+  const store = await host.defaultStore(identifier, url, name);
+  return { store, registryKey, remember: () => remember(url, identifier).then(() => host.firstStore && remember(store, identifier)) };
+}
+
 /** Like {@link identify}, without the fallback. */
 export async function fetchIdentifier(connection: Connection, options: CallOptions = {}): Promise<string> {
   try {
@@ -59,27 +88,23 @@ export async function fetchIdentifier(connection: Connection, options: CallOptio
 }
 
 /**
- * Checks that the deployment at this tab's address is the store's deployment and accepts the credential. The store's
- * owner cannot check this, because it may use another address. An unreachable deployment passes, because endpoints can
- * open offline.
+ * Returns the Registry's key at this tab's address, or `undefined` if it is unreachable: endpoints can open offline.
  *
- * @throws {@link OpenError}, or the failure that has ended the endpoint.
+ * @throws {@link OpenError} `unauthenticated`.
  */
-export async function checkDeployment(connection: Connection, client: EndpointClient): Promise<void> {
+export async function askForRegistryKey(connection: Connection): Promise<string | undefined> {
   // Unlike `timeoutMs`, a signal also limits the wait for a credential.
   const deadline = new AbortController();
   const timer = setTimeout(() => deadline.abort(), OFFLINE_AFTER_MS);
-  let key: string;
   try {
-    key = await askForText(connection, GET_SIGNER, { signal: deadline.signal });
+    return await askForText(connection, GET_SIGNER, { signal: deadline.signal });
   } catch (thrown) {
     const error = openError(connection, thrown);
     if (error.code === "unauthenticated") throw error;
-    return;
+    return undefined;
   } finally {
     clearTimeout(timer);
   }
-  await client.request("checkRegistryKey", [key]);
 }
 
 /** Returns the identifier that the deployment publishes. Throws a {@link CallFailure}. */

@@ -5,6 +5,7 @@
  * read again from its start. And a topic whose queue is full leaves the subscription until the engine has emptied that queue, so
  * a flood waits on the server.
  */
+import { abortable } from "./abort.js";
 import { callOnce, type Rpc } from "./backend/calls.js";
 import { configurationOf } from "./backend/configuration.js";
 import { Interest } from "./backend/interest.js";
@@ -14,7 +15,7 @@ import type { Limits, Topic } from "./backend/types.js";
 import { hexOf } from "./backend/wire.js";
 import { Backlog, type FeedEnvelope } from "./backlog.js";
 import { nextTask } from "./pause.js";
-import type { Connection } from "./transport/connection.js";
+import type { CallOptions, Connection } from "./transport/connection.js";
 import { isRetryable } from "./transport/retry.js";
 import { describe } from "./transport/status.js";
 
@@ -24,11 +25,14 @@ const QUIET_FAILURES_MAX = 3;
 /** After this many envelopes the reader yields. Otherwise the page's timers would wait until all queued frames are decoded. */
 const ENVELOPES_PER_TURN = 128;
 
-const GET_INSTANCE: Rpc = {
+export const GET_INSTANCE: Rpc = {
   path: "/conclave.router.v1.RouterService/GetInstance",
   request: { fields: {} },
   response: { fields: { instance: [1, "string"] } },
 };
+
+/** Calls that were begun before they were needed. A failed one resolves with `undefined`. */
+export type EarlyAnswers = Map<Rpc, Promise<unknown>>;
 
 /** What a feed reports. Nothing follows `refused`. */
 export type FeedEvent =
@@ -42,6 +46,7 @@ export type FeedEvent =
 export class Feed {
   readonly #connection: Connection;
   readonly #listener: (event: FeedEvent) => void;
+  readonly #early: EarlyAnswers;
   readonly #interest = new Interest();
   readonly #readings = new Map<Topic, bigint>();
   readonly #topics = new Map<bigint, Topic>();
@@ -55,12 +60,13 @@ export class Feed {
   /** Empty until the deployment has been reached. */
   #instance = "";
 
-  constructor(connection: Connection, listener: (event: FeedEvent) => void) {
+  constructor(connection: Connection, listener: (event: FeedEvent) => void, early: EarlyAnswers = new Map()) {
+    this.#early = early;
     this.#connection = connection;
     this.#listener = listener;
     const consumer: Consumer = {
       prepare: (signal) => this.#prepare(signal),
-      verify: (signal) => this.#verifyInstance(signal),
+      verify: (signal, named) => this.#verifyInstance(signal, named),
       connected: () => this.#report({ kind: "online", instance: this.#instance }),
       room: () => this.#room(),
       receive: (received) => this.#receive(received),
@@ -123,18 +129,18 @@ export class Feed {
   }
 
   async #readLimits(signal: AbortSignal): Promise<Limits> {
-    this.#limits ??= configurationOf(await callOnce(this.#connection, GET_CONFIGURATION, {}, { isPublic: true, signal })).limits;
+    this.#limits ??= configurationOf(await this.#ask(GET_CONFIGURATION, { isPublic: true, signal })).limits;
     return this.#limits;
   }
 
   /** Runs after a stream has begun, so the stream cannot be from a later instance than the answer. */
-  async #verifyInstance(signal: AbortSignal): Promise<void> {
-    if (await this.#readInstance(signal)) this.#reader.restart();
+  async #verifyInstance(signal: AbortSignal, named: string | undefined): Promise<void> {
+    if (await this.#readInstance(signal, named)) this.#reader.restart();
   }
 
-  /** Asks for the Router's instance. Returns whether it has changed. */
-  async #readInstance(signal: AbortSignal): Promise<boolean> {
-    const { instance } = (await callOnce(this.#connection, GET_INSTANCE, {}, { signal })) as { instance: string };
+  /** Asks for the Router's instance, unless the stream has `named` it. Returns whether it has changed. */
+  async #readInstance(signal: AbortSignal, named?: string): Promise<boolean> {
+    const instance = named ?? ((await this.#ask(GET_INSTANCE, { signal })) as { instance: string }).instance;
     signal.throwIfAborted();
     if (instance === "") throw new Error("the deployment names no Router instance");
     if (instance === this.#instance) return false;
@@ -142,6 +148,12 @@ export class Feed {
     this.#instance = instance;
     this.#report({ kind: "online", instance });
     return true;
+  }
+
+  async #ask(rpc: Rpc, options: CallOptions): Promise<unknown> {
+    const early = this.#early.get(rpc);
+    this.#early.delete(rpc);
+    return (early && (await abortable(early, options.signal))) ?? callOnce(this.#connection, rpc, {}, options);
   }
 
   #rewind(): void {

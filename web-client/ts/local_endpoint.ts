@@ -49,6 +49,7 @@ export function tabOptions(settings: EndpointSettings, connection: Connection, o
     const transport = new CoreTransport(connection);
     // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
     const opening = module.open({ ...settings, vault: hostOf(store).vault(store) }, transport, events, whenAborted(signal));
+    opening.then(() => events.ended.promise).then(transport.close, transport.close);
     return new LocalEndpoint(await opening.finally(() => pool.close()).catch(throwFromCore), events, transport.connection);
   };
   return { store, agent: { name, registryKey: thumbprint }, isShared, run };

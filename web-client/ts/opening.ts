@@ -2,7 +2,7 @@
 import { abortable } from "./abort.js";
 import { toBase64url } from "./base64url.js";
 import { loadCore } from "./core.js";
-import { checkDeployment, connectTo, identify } from "./deployment.js";
+import { askForRegistryKey, chooseStore, connectTo, type StoreChoice } from "./deployment.js";
 import type { EndpointClient } from "./endpoint_client.js";
 import { OpenError } from "./errors.js";
 import { browser } from "./host/browser.js";
@@ -20,7 +20,12 @@ import { workerStarter } from "./worker_choice.js";
 /** See `Endpoint.open`. `create` runs as soon as the store has an owner, so that the endpoint misses no event. */
 export async function openEndpoint<T>(options: OpenOptions, create: (settings: EndpointSettings, client: EndpointClient) => T): Promise<T> {
   if (typeof options !== "object" || options === null) throw new OpenError("invalid-options", "there are no options");
-  const { name, admissionToken, storageName, share, signal, onOpening, wasm } = options;
+  const { name, admissionToken, storageName, share, signal, wasm } = options;
+  let hasRegistered = false;
+  const onOpening: OpenOptions["onOpening"] = (progress) => {
+    hasRegistered ||= progress.phase === "registering";
+    options.onOpening?.(progress);
+  };
   const connection = connectionOf(options);
   const { url } = connection;
   const registryKey = encodeRegistryKey(options.registryKey);
@@ -35,28 +40,26 @@ export async function openEndpoint<T>(options: OpenOptions, create: (settings: E
   if (host !== browser && options.worker) throw new OpenError("invalid-options", "`worker` is for browsers: here, open the endpoint in a worker thread of your own");
   // Not awaited, because some browsers prompt the user.
   void requestPersistence();
-  const startWorker = host === browser ? workerStarter(options) : undefined;
+  const startWorker = host === browser ? workerStarter({ ...options, onOpening }) : undefined;
   // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
   if (startWorker === undefined) loadCore(wasm).catch(() => undefined);
-  let identifier: string | undefined;
-  let store = named;
-  if (store === undefined) {
-    identifier = await identify(host, connection, signal);
-    store = await abortable(host.defaultStore(identifier, url, name), signal);
-  }
+  const choice: StoreChoice = named === undefined ? await abortable(chooseStore(host, connection, name, signal), signal) : { store: named };
+  const { store } = choice;
   const settings: EndpointSettings = { url, name, registryKey, thumbprint: await thumbprint(registryKey), admissionToken, store, isShared: share !== false, policy, wasm };
-  onOpening?.({ phase: "waiting-for-store" });
+  onOpening({ phase: "waiting-for-store" });
   const client = await TabClient.open({ ...tabOptions(settings, connection, onOpening), startWorker: startWorker?.(settings) }, signal);
   const endpoint = create(settings, client);
   try {
-    await abortable(checkDeployment(connection, client), signal);
+    // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
+    const key = hasRegistered ? undefined : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
+    if (key !== undefined) await client.request("checkRegistryKey", [key], signal);
     // The owner answers in order, so `state` is complete after any response.
     await client.request("statistics", [], signal);
+    await choice.remember?.();
   } catch (thrown) {
     await client.close();
     throw thrown;
   }
-  if (identifier !== undefined) await host.rememberIdentifier(url, identifier);
   applyRequestOptions(client, options);
   return endpoint;
 }

@@ -197,7 +197,7 @@ export interface EndpointOptions extends RequestOptions {
   readonly admissionToken?: string;
   /** In Node, Bun and Deno: the store's file. By default it is in the user's state folder. Never use a copy of the file. */
   readonly store?: string | URL;
-  /** The store's name, in IndexedDB or in the state folder. The default is built from the deployment's identifier and the agent's name. */
+  /** The store's name, in IndexedDB or in the state folder. By default, the deployment and the agent's name select the store. */
   readonly storageName?: string;
   /**
    * Whether the tabs, workers or processes that open the same store share one endpoint. The default is `true`. With

@@ -6,7 +6,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use conclave_conversation::engine::{Input, SendOutcome};
+use conclave_conversation::engine::{Delivered, Input, SendOutcome};
+use conclave_crypto::RouterInstanceId;
 use conclave_crypto::registry_keys::ROTATION_NOTICE_SECONDS;
 use futures_channel::oneshot;
 use futures_util::future::{Either, select};
@@ -23,26 +24,64 @@ const CHECK_WAIT: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// The age at which the known keys are fetched again. Within the notice period, no card can have an unknown key.
 const KEYS_FRESH_MS: u64 = ROTATION_NOTICE_SECONDS as u64 * 1_000 / 2;
+/// How many envelopes may overtake one fetch of the keys. Each is opened twice, and a flood must not multiply that work.
+const OVERTAKING_MAX: u32 = 64;
+
+/// The driver's checks of the Registry's keys.
+pub(super) struct DeploymentCheck {
+    /// The Registry has just issued the agent's card, so the first Router instance needs no check.
+    is_confirmed: bool,
+    /// The latest Router instance, and the task that checks its deployment.
+    instance: Option<(RouterInstanceId, Scope)>,
+    /// Closes when a fetch of the keys is over. The number counts the envelopes that have overtaken the fetch.
+    fetch: Option<(oneshot::Receiver<Result<(), Failure>>, u32)>,
+}
+
+impl DeploymentCheck {
+    pub(super) fn new(is_confirmed: bool) -> Self {
+        Self {
+            is_confirmed,
+            instance: None,
+            fetch: None,
+        }
+    }
+}
 
 impl Driver {
-    /// Gives the engine the Registry's keys, and fetches them first if they are old. Call it before an invitation, whose
-    /// cards may be signed with a new key.
-    pub(super) async fn refresh_registry_keys(&mut self) {
+    /// Fetches the Registry's keys in the background if they are old. Waits for them only if the envelope may need one.
+    async fn refresh_registry_keys(&mut self, delivered: &Delivered) {
+        let fetch = &mut self.deployment_check.fetch;
         if now_ms().abs_diff(self.registry.keys_asked_ms.get()) > KEYS_FRESH_MS {
-            // Invitations with known keys must work while the Registry is down.
-            select(Box::pin(self.registry.current_signer()), sleep(CHECK_WAIT)).await;
+            // The task starts only after this batch of envelopes.
+            self.registry.keys_asked_ms.set(now_ms());
+            let (registry, (running, over)) = (Rc::clone(&self.registry), oneshot::channel());
+            self.scope.spawn(async move {
+                let _ = registry.current_signer().await;
+                drop(running);
+            });
+            *fetch = Some((over, 0));
         }
-        self.engine.trust(&self.registry.keys());
+        let Some((mut over, overtaken)) = fetch.take() else {
+            return;
+        };
+        if over.try_recv().is_err() {
+            return;
+        }
+        if overtaken < OVERTAKING_MAX && !self.engine.may_need_new_key(delivered) {
+            *fetch = Some((over, overtaken + 1));
+        } else {
+            select(over, sleep(CHECK_WAIT)).await;
+        }
     }
 
     /// Checks the Registry's key if `message` names a new Router instance. A check that takes longer than [`CHECK_WAIT`]
     /// continues in the background, and ends the endpoint when it fails.
     pub(super) async fn check_deployment(&mut self, message: &Message) -> Result<(), Failure> {
         // Any envelope may be an invitation: known agents send theirs on the direct topic.
-        if matches!(message, Message::Envelope(_)) {
-            self.refresh_registry_keys().await;
+        if let Message::Envelope(envelope) = message {
+            self.refresh_registry_keys(&envelope.delivered).await;
         }
-        // A lookup may have found a new key.
+        // That fetch or a lookup may have found a new key.
         self.engine.trust(&self.registry.keys());
         let (Message::Feed(FeedEvent::Online { router_instance_id })
         | Message::Input(Input::SendOutcome {
@@ -52,7 +91,11 @@ impl Driver {
         else {
             return Ok(());
         };
-        if matches!(&self.deployment_check, Some((checked, _)) if checked == router_instance_id) {
+        let check = &mut self.deployment_check;
+        if std::mem::take(&mut check.is_confirmed) {
+            check.instance = Some((*router_instance_id, Scope::new()));
+        }
+        if matches!(&check.instance, Some((checked, _)) if checked == router_instance_id) {
             return Ok(());
         }
         let (registry, inbox) = (Rc::clone(&self.registry), self.inbox.clone());
@@ -70,7 +113,7 @@ impl Driver {
             }
         });
         // Replacing the previous check cancels it.
-        self.deployment_check = Some((*router_instance_id, task));
+        check.instance = Some((*router_instance_id, task));
         match select(verdict, sleep(CHECK_WAIT)).await {
             Either::Left((Ok(verdict), _)) => verdict,
             _ => Ok(()),

@@ -12,12 +12,13 @@ use conclave_conversation::engine::{
 };
 use conclave_conversation::store::Read;
 use conclave_conversation::values::DeliveryToken;
-use conclave_crypto::{AgentId, RouterInstanceId};
+use conclave_crypto::AgentId;
 use futures_channel::{mpsc, oneshot};
 use futures_util::StreamExt as _;
 use gloo_timers::callback::Timeout;
 use serde_json::json;
 
+use super::deployment_check::DeploymentCheck;
 use super::handle::Shared;
 use super::pending::{Pending, PendingSend, SendResult, fatal, send_failure};
 use super::progress::ProgressTracker;
@@ -81,8 +82,7 @@ pub(super) struct Driver {
     pub(super) store: Rc<HostStore>,
     pub(super) transport: Transport,
     pub(super) registry: Rc<Registry>,
-    /// The latest Router instance, and the task that checks its deployment.
-    pub(super) deployment_check: Option<(RouterInstanceId, Scope)>,
+    pub(super) deployment_check: DeploymentCheck,
     pub(super) shared: Rc<Shared>,
     pub(super) observer: Observer,
     pub(super) progress: ProgressTracker,

@@ -40,20 +40,30 @@ pub(crate) struct Identity {
     /// Its card, verified under the Registry's pinned key.
     pub(crate) card: AgentCard,
     pub(crate) key: AgentKey,
+    /// Whether this opening has registered the agent.
+    pub(crate) is_new: bool,
 }
 
-impl Identity {
-    /// Loads the store's agent. Creates it and registers it under `name` if necessary.
-    pub(crate) async fn open(
+/// The local agent before its card is verified. Loading it does not need the Registry's key.
+pub(crate) struct Applicant {
+    row: AgentRow,
+    key: AgentKey,
+    /// The card that the Registry has just sent.
+    received: Option<Vec<u8>>,
+}
+
+impl Applicant {
+    /// Loads the store's agent. If there is none, creates one and registers it under `name`.
+    pub(crate) async fn load(
         store: &HostStore,
         vault: &SeedVault,
-        registry: &Registry,
+        transport: &Transport,
         name: &AgentName,
         admission_token: Option<String>,
         observer: &Observer,
     ) -> Result<Self, Failure> {
         let stored = read_row(store).await?;
-        let is_retry = stored.is_some();
+        let is_new = stored.is_none();
         let row = match stored {
             Some(row) => row,
             None => generate(store, vault, name).await?,
@@ -63,29 +73,55 @@ impl Identity {
             return Err(Failure::open("identity", message));
         }
         let key = key_of(&vault.unwrap_seed(&row.seed).await?)?;
+        let mut received = None;
+        if is_new {
+            observer.report_opening(Phase::Registering);
+            received = Some(register(transport, &row, &key, admission_token).await?);
+        }
+        Ok(Self { row, key, received })
+    }
+
+    /// Verifies the agent's card. Repeats a registration that an earlier opening did not finish.
+    pub(crate) async fn into_identity(
+        self,
+        store: &HostStore,
+        registry: &Registry,
+        admission_token: Option<String>,
+        observer: &Observer,
+    ) -> Result<Identity, Failure> {
+        let Self { row, key, received } = self;
         if let Some(card) = store.local(OWN_CARD).await? {
             let card = registry
                 .verify(&card)
                 .map_err(|_| corrupt("the local agent's card does not verify"))?;
+            let card = require_own(card, &key, &row.agent_name)?;
             return Ok(Identity {
-                card: require_own(card, &key, name)?,
+                card,
                 key,
+                is_new: false,
             });
         }
-        observer.report_opening(Phase::Registering);
-        if is_retry {
-            // A different deployment would use up the name and return a card that this store cannot use.
-            let jwk = registry.current_signer().await;
-            registry.require_pinned(&jwk.map_err(RegistryError::at_open)?)?;
-        }
-        let bytes = register(&registry.transport, &row, &key, admission_token).await?;
+        let bytes = match received {
+            Some(bytes) => bytes,
+            None => {
+                observer.report_opening(Phase::Registering);
+                // A different deployment would use up the name and return a card that this store cannot use.
+                let jwk = registry.current_signer().await;
+                registry.require_pinned(&jwk.map_err(RegistryError::at_open)?)?;
+                register(&registry.transport, &row, &key, admission_token).await?
+            }
+        };
         let card = registry
             .verify_received(&bytes)
             .await
             .map_err(RegistryError::at_open)?;
-        let card = require_own(card, &key, name)?;
+        let card = require_own(card, &key, &row.agent_name)?;
         store.put_local(Key::new([OWN_CARD]), bytes).await?;
-        Ok(Identity { card, key })
+        Ok(Identity {
+            card,
+            key,
+            is_new: true,
+        })
     }
 }
 

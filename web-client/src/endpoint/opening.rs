@@ -1,4 +1,4 @@
-//! Opens an endpoint: first the store, then the Registry, the agent, the engine and the background tasks.
+//! Opens an endpoint: first the store, then the Registry and the agent, then the engine and the background tasks.
 
 use std::rc::Rc;
 
@@ -7,12 +7,14 @@ use conclave_conversation::engine::{Local, OpenError};
 use conclave_crypto::AgentName;
 use futures_channel::mpsc;
 use futures_util::StreamExt as _;
+use futures_util::future::join;
 use wasm_bindgen::prelude::*;
 
 use super::attendance::ATTENDANCE;
+use super::deployment_check::DeploymentCheck;
 use super::driver::{Driver, Inbox, Message};
 use super::handle::Handle;
-use super::identity::{Identity, wrap_bare_seed};
+use super::identity::{Applicant, wrap_bare_seed};
 use super::pending::{Pending, key_used_elsewhere};
 use super::progress::ProgressTracker;
 use super::proofs::Prover;
@@ -63,17 +65,26 @@ pub(crate) async fn open(
         .map_err(|error| Failure::open("invalid-options", format!("the name \"{name}\": {error}")))?;
     let (store, mut store_lost) = HostStore::open(&options.store(), &observer).await?;
     let store = Rc::new(store);
-    let registry = Registry::open(transport.clone(), Rc::clone(&store), registry_key.as_deref()).await?;
+    transport.connect_early();
     let vault = options.vault();
-    let identity = Identity::open(
+    let registry = Registry::open(transport.clone(), Rc::clone(&store), registry_key.as_deref());
+    let agent = Applicant::load(
         &store,
         &vault,
-        &registry,
+        &transport,
         &name,
         options.admission_token(),
         &observer,
-    )
-    .await?;
+    );
+    // An app that names the Registry's key must not give its token or its name to another Registry.
+    let (registry, agent) = match registry_key {
+        Some(_) => (Ok(registry.await?), agent.await),
+        None => join(registry, agent).await,
+    };
+    let registry = registry?;
+    let identity = agent?
+        .into_identity(&store, &registry, options.admission_token(), &observer)
+        .await?;
 
     let prover = Prover::start(&transport, &identity.card, &identity.key);
     let mut local = Local::new(identity.card.clone(), identity.key, registry.keys().clone());
@@ -96,7 +107,7 @@ pub(crate) async fn open(
         store,
         transport,
         registry: Rc::new(registry),
-        deployment_check: None,
+        deployment_check: DeploymentCheck::new(identity.is_new),
         shared: Rc::default(),
         observer,
         progress,

@@ -69,13 +69,14 @@ impl Registry {
     ) -> Result<Self, Failure> {
         let pinned = store.local(SIGNER).await?;
         let is_pinned = pinned.is_some();
-        let jwk = match pinned {
-            Some(bytes) => bytes,
-            None => ask_for_signer(&transport)
-                .await
-                .map_err(|error| open_failure(&error))?
-                .public_jwk
-                .to_vec(),
+        let (jwk, rotations) = match pinned {
+            Some(bytes) => (bytes, Default::default()),
+            None => {
+                let answer = ask_for_signer(&transport)
+                    .await
+                    .map_err(|error| open_failure(&error))?;
+                (answer.public_jwk.to_vec(), answer.rotations)
+            }
         };
         let key = PublicJwk::from_canonical_bytes(&jwk)
             .map(PublicJwk::public_key)
@@ -90,14 +91,16 @@ impl Registry {
         keys.learn(&store.local(ROTATIONS).await?.unwrap_or_default())
             .map_err(|_| corrupt("a stored key rotation does not verify"))?;
         let cards = pinned_cards(&store, &keys).await?;
-        Ok(Registry {
+        let registry = Registry {
             transport,
             store,
             signer: key,
             keys: RefCell::new(keys),
-            keys_asked_ms: Cell::new(0),
+            keys_asked_ms: Cell::new(if is_pinned { 0 } else { now_ms() }),
             cards: RefCell::new(cards),
-        })
+        };
+        registry.learn(&rotations).await.map_err(RegistryError::at_open)?;
+        Ok(registry)
     }
 
     /// The pinned key.
@@ -115,16 +118,21 @@ impl Registry {
     pub(crate) async fn current_signer(&self) -> Result<Vec<u8>, RegistryError> {
         self.keys_asked_ms.set(now_ms());
         let answer = ask_for_signer(&self.transport).await?;
+        self.learn(&answer.rotations).await?;
+        Ok(answer.public_jwk.to_vec())
+    }
+
+    async fn learn(&self, rotations: &[u8]) -> Result<(), RegistryError> {
         let mut keys = self.keys().clone();
         // Another deployment's rotations do not verify. `require_pinned` reports that case.
-        if keys.learn(&answer.rotations) == Ok(true) {
+        if keys.learn(rotations) == Ok(true) {
             // Stored before use: a store with a card of an unknown key would not open.
             self.store
                 .put_local(Key::new([ROTATIONS]), keys.rotations().to_vec())
                 .await?;
             self.keys.replace(keys);
         }
-        Ok(answer.public_jwk.to_vec())
+        Ok(())
     }
 
     /// Fails with `registry-untrusted` unless `jwk` is the canonical JSON of the pinned key.

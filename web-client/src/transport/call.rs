@@ -29,6 +29,10 @@ extern "C" {
     #[wasm_bindgen(method)]
     pub(super) fn open_feed(this: &Transport, listener: &Closure<dyn FnMut(JsEvent)>) -> JsFeed;
 
+    /// Starts to connect, so that the subscription need not wait for that later.
+    #[wasm_bindgen(method)]
+    pub(crate) fn connect_early(this: &Transport);
+
     /// Ends every back-off and checks every open stream. Call it when the network may have changed.
     #[wasm_bindgen(method)]
     pub(crate) fn reconnect_now(this: &Transport);

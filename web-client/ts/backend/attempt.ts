@@ -15,7 +15,7 @@ export interface Attempt {
   /** Ends this attempt and starts the next at once. */
   restart(): void;
   /** Reports that the deployment has answered. Await it before `deliver`. Throws if the attempt must stop. */
-  confirm(): Promise<void>;
+  confirm(routerInstance?: string): Promise<void>;
   /** Resolves when the consumer has room for more envelopes. */
   room(): Promise<void> | undefined;
   /** Passes on the envelopes of a message of `bytes` bytes. Called with none when only targets have changed. */

@@ -6,7 +6,7 @@ import * as tables from "./tables.js";
 import type { StoredEnvelope, Topic, TopicCursor } from "./types.js";
 import { decode, encode } from "./wire.js";
 
-const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
+export const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const SUBSCRIBE_STATIC = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
 /** A stream is given up after this many missing keepalives. */
 const KEEPALIVES_MISSED_MAX = 3;
@@ -71,7 +71,7 @@ export async function readStream(attempt: Attempt, kind: StreamKind): Promise<vo
       case "started": {
         const probe = isSocket ? encode(tables.subscribeRequest, { kind: "ping", nonce: 1n }) : undefined;
         stream.expect(frame.keepaliveIntervalMs * KEEPALIVES_MISSED_MAX || SILENCE_DEFAULT_MS, probe);
-        await attempt.confirm();
+        await attempt.confirm(stream.calls?.routerInstance);
         interest.setTargets(frame.targets ?? []);
         attempt.deliver([], 0);
         break;

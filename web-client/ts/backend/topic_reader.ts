@@ -25,8 +25,11 @@ export interface Received {
 export interface Consumer {
   /** Runs before each attempt, even with no topics. Returns the deployment's limits. */
   prepare(signal: AbortSignal): Limits | Promise<Limits>;
-  /** Runs after the deployment has answered and before its envelopes are accepted. It may call `restart` to discard them. */
-  verify?(signal: AbortSignal): Promise<void>;
+  /**
+   * Runs after the deployment has answered and before its envelopes are accepted. It may call `restart` to discard them.
+   * `routerInstance` is set if the stream has named it.
+   */
+  verify?(signal: AbortSignal, routerInstance: string | undefined): Promise<void>;
   /** An attempt has reached the deployment. */
   connected?(): void;
   /** Resolves when there is room for more envelopes. */
@@ -148,8 +151,8 @@ export class TopicReader {
       signal,
       restart: () => abort.abort(),
       room: () => this.#consumer.room?.(),
-      confirm: async () => {
-        await this.#consumer.verify?.(signal);
+      confirm: async (routerInstance) => {
+        await this.#consumer.verify?.(signal, routerInstance);
         signal.throwIfAborted();
         if (progress.connectedAt !== undefined) return;
         progress.connectedAt = Date.now();

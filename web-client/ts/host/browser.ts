@@ -17,6 +17,15 @@ function ignoreUnspecific(error: StoreError): undefined {
 
 const exists = (name: string) => withDatabase(open(name), async () => true).catch(ignoreUnspecific);
 
+/** `deployment` is an identifier or an address. Neither has a space. */
+const storeName = (deployment: string, agent: string) => `conclave ${deployment} ${agent}`;
+
+/** The default stores of an agent name, with their keys and backups. `undefined` if the browser does not list databases. */
+async function databasesOf(agent: string): Promise<string[] | undefined> {
+  const all = await indexedDB.databases?.().catch(() => undefined);
+  return all?.map(({ name = "" }) => name).filter((name) => name.startsWith("conclave ") && name.split(" ")[2] === agent);
+}
+
 export const browser: Host = {
   require: requireStorage,
   existing: open,
@@ -27,10 +36,21 @@ export const browser: Host = {
   namedStore: (storageName) => storageName,
 
   async defaultStore(identifier, url, name) {
-    const current = `conclave ${identifier} ${name}`;
-    // Older releases named a store after the address. Ignoring such a store would silently create a second agent.
-    const older = `conclave ${url} ${name}`;
-    return !(await exists(current)) && (await exists(older)) ? older : current;
+    const [current, byAddress] = [storeName(identifier, name), storeName(url, name)];
+    for (const store of (await databasesOf(name)) ?? [byAddress]) {
+      if (store.endsWith(` ${name}`) && (await browser.recallIdentifier(store)) === identifier) return store;
+    }
+    // A first store whose identifier was never remembered, or an older release's. Ignoring it would create a second agent.
+    const isUnclaimed = !(await exists(current)) && (await exists(byAddress)) && (await browser.recallIdentifier(byAddress)) === undefined;
+    return isUnclaimed ? byAddress : current;
+  },
+
+  async firstStore(url, name) {
+    if ((await databasesOf(name))?.length !== 0) return undefined;
+    const store = storeName(url, name);
+    // A deleted store of this name may have belonged to another deployment.
+    if ((await browser.recallIdentifier(store)) !== undefined) await identifierAt(store).write(undefined);
+    return store;
   },
 
   async recallIdentifier(url) {
@@ -39,7 +59,7 @@ export const browser: Host = {
   },
 
   async rememberIdentifier(url, identifier) {
-    if ((await browser.recallIdentifier(url)) !== identifier) await identifierAt(url).write(identifier).catch(() => undefined);
+    await identifierAt(url).write(identifier).catch(() => undefined);
   },
 
   peers(store) {

@@ -65,6 +65,11 @@ export interface Host extends Databases {
   namedStore(storageName: string): string;
   /** The default store of an agent at the deployment with this identifier. */
   defaultStore(identifier: string, url: string, name: string): Promise<string>;
+  /**
+   * A default store that can be created before the identifier is known, if the host has no agent of this name at any
+   * deployment. `defaultStore` finds it by the identifier that is later remembered under the store's name.
+   */
+  firstStore?(url: string, name: string): Promise<string | undefined>;
   /** The identifier of the deployment that last answered at `url`, to find a store offline. */
   recallIdentifier(url: string): Promise<string | undefined>;
   /** Never fails: if the write is lost, the next opening needs the network. */

@@ -45,7 +45,6 @@ export const files: FileHost = {
   },
 
   async rememberIdentifier(url, identifier) {
-    if ((await files.recallIdentifier(url)) === identifier) return;
     const file = addressFile(url);
     const made = fs.promises.mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
     await made.then(() => fs.promises.writeFile(file, identifier)).catch(() => undefined);

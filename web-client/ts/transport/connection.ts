@@ -8,9 +8,10 @@ import { type Caller, type Credential, CredentialSource } from "./credential.js"
 import { isProofRefused, limitDelayOf } from "./details.js";
 import { type Arrival, frame } from "./frames.js";
 import { type HttpOptions, type HttpSettings, parseHttpOptions } from "./http_options.js";
+import { HttpSender } from "./http_sender.js";
 import { request, type RequestOptions } from "./response.js";
 import { delayAfter, waitOut } from "./retry.js";
-import { carryBySocket } from "./socket.js";
+import { carryBySocket, connectEarly } from "./socket.js";
 import { Counters } from "./statistics.js";
 import { CallFailure, localEnd } from "./status.js";
 import { type Carrier, type Carry, Stream } from "./stream.js";
@@ -47,6 +48,7 @@ export interface Answer {
 /** The state that a connection shares with its views for agents. */
 class Shared {
   readonly credential: CredentialSource;
+  readonly sender: HttpSender;
   readonly counters = new Counters();
   readonly streams = new Set<Stream>();
   /** The streams that use a response body instead of a WebSocket. */
@@ -57,8 +59,9 @@ class Shared {
   suspect: string | undefined;
   socketsBlockedUntil = 0;
 
-  constructor(credential: CredentialSource) {
+  constructor(credential: CredentialSource, sender: HttpSender) {
     this.credential = credential;
+    this.sender = sender;
   }
 
   readonly reconnect = (): void => {
@@ -74,6 +77,9 @@ export class Connection {
   readonly #http: HttpSettings;
   #shared: Shared;
   #proofs: ProofSource | undefined;
+  /** The latest stream over a WebSocket. An agent's calls travel on it. */
+  #duplex: Stream | undefined;
+  #takeEarlySocket: (() => WebSocket | undefined) | undefined;
 
   /** @throws TypeError that names the wrong option. */
   constructor(url: string, credential?: Credential, http: HttpOptions = {}) {
@@ -82,7 +88,7 @@ export class Connection {
       throw new TypeError("`credential` is sent as the authorization header: leave that header out of `headers`");
     }
     this.url = url;
-    this.#shared = new Shared(new CredentialSource(credential));
+    this.#shared = new Shared(new CredentialSource(credential), new HttpSender(url, this.#http));
   }
 
   /** Returns a view of this connection whose calls and streams carry one agent's proof. It shares everything else. */
@@ -130,11 +136,16 @@ export class Connection {
 
   /** Opens a stream in both directions, over a WebSocket. */
   openDuplex(path: string): Stream {
-    return this.#opened(path, (caller, sink) =>
-      carryBySocket(this.url + path, caller, sink, (gotThrough) => {
-        this.#shared.suspect = gotThrough ? undefined : path;
-      }),
-    );
+    const onVerdict = (gotThrough: boolean) => {
+      this.#shared.suspect = gotThrough ? undefined : path;
+    };
+    this.#duplex = this.#opened(path, (caller, sink) => carryBySocket(this.url + path, caller, sink, onVerdict, this.#takeEarlySocket?.()));
+    return this.#duplex;
+  }
+
+  /** Starts the handshake for the next {@link openDuplex}, which must have the same path. The signal gives it up. */
+  prepareDuplex(path: string, signal: AbortSignal): void {
+    if (this.canDuplex) this.#takeEarlySocket = connectEarly(this.url + path, signal);
   }
 
   /** Whether to try a WebSocket: they are not blocked, and none has just failed. */
@@ -218,8 +229,8 @@ export class Connection {
     signal?.addEventListener("abort", stop);
     try {
       signal?.throwIfAborted();
-      const options = { ...caller, http: this.#http, onTime: this.#proofs?.setTime, timeoutMs, expectedRouterInstance };
-      return await unaryOf(this.url + path, body, { ...options, signal: abort.signal });
+      const options = { ...caller, http: this.#shared.sender, socket: this.#duplex?.calls, onTime: this.#proofs?.setTime, timeoutMs, expectedRouterInstance };
+      return await unaryOf(path, body, { ...options, signal: abort.signal });
     } catch (thrown) {
       signal?.throwIfAborted();
       if (isLate) throw new CallFailure(localEnd("deadline-exceeded", `no answer within ${timeoutMs} ms`));
@@ -252,7 +263,7 @@ export class Connection {
     sink: (arrival: Arrival) => void,
   ): Carrier {
     const abort = new AbortController();
-    const response = request(this.url + path, body, { ...caller, http: this.#http, signal: abort.signal });
+    const response = request(path, body, { ...caller, http: this.#shared.sender, signal: abort.signal });
     // `pull` reports a failure, but a stream may be closed before it is read.
     response.catch(() => undefined);
     let isPulling = false;
@@ -310,8 +321,8 @@ export class Connection {
 }
 
 /** Sends a unary request and returns the response's single message. */
-async function unaryOf(url: string, body: Uint8Array<ArrayBuffer>, options: RequestOptions): Promise<Answer> {
-  const { routerInstance, arrivals } = await request(url, body, options);
+async function unaryOf(path: string, body: Uint8Array<ArrayBuffer>, options: RequestOptions): Promise<Answer> {
+  const { routerInstance, arrivals } = await request(path, body, options);
   let messages = 0;
   let message = new Uint8Array();
   for await (const arrival of arrivals) {

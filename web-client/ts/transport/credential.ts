@@ -14,6 +14,11 @@ export interface Caller {
   readonly proof?: string | undefined;
 }
 
+/** The headers that name a caller. */
+export function fieldsOf({ token, proof }: Caller): Record<string, string> {
+  return { ...(token !== undefined && { authorization: `Bearer ${token}` }), ...(proof !== undefined && { "conclave-agent": proof }) };
+}
+
 /** Caches the latest token. Calls that are rejected at the same time share one renewal. */
 export class CredentialSource {
   readonly #credential: Credential | undefined;

@@ -13,6 +13,15 @@ const HEADER_BYTES = 5;
 export const MESSAGE = 0;
 /** The flag of trailers. */
 export const TRAILERS = 0x80;
+/** The flag of a head frame, which carries a call's headers (docs/decisions/0033). */
+const HEAD = 0x40;
+/** The content type of a body of frames. */
+export const GRPC_WEB = "application/grpc-web+proto";
+/** The header that names the Router instance that answered. */
+export const ROUTER_INSTANCE = "conclave-router-instance";
+
+/** Headers by their names in lower case. */
+export type Fields = Readonly<Record<string, string>>;
 
 /** The next item of a response: a message or the final status. */
 export type Arrival = { readonly message: Uint8Array } | { readonly end: End };
@@ -27,6 +36,28 @@ export function frame(payload: Uint8Array, flag = MESSAGE): UnsharedBytes {
   new DataView(bytes.buffer).setUint32(1, payload.length);
   bytes.set(payload, HEADER_BYTES);
   return bytes;
+}
+
+/** Puts a head frame before a body. */
+export function withHead(fields: Fields, body: Uint8Array = new Uint8Array()): UnsharedBytes {
+  const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
+  const head = frame(new TextEncoder().encode(lines.join("")), HEAD);
+  const bytes = new Uint8Array(head.length + body.length);
+  bytes.set(head);
+  bytes.set(body, head.length);
+  return bytes;
+}
+
+/** Splits bytes into their head frame and the body after it. Returns `undefined` if they start with no valid head frame. */
+export function splitHead(bytes: UnsharedBytes): [Headers, UnsharedBytes] | undefined {
+  if (bytes[0] !== HEAD || bytes.length < HEADER_BYTES) return undefined;
+  const end = HEADER_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
+  if (end > Math.min(bytes.length, TRAILERS_BYTES_MAX)) return undefined;
+  try {
+    return [new Headers([...parseLines(bytes.subarray(HEADER_BYTES, end))]), bytes.subarray(end)];
+  } catch {
+    return undefined;
+  }
 }
 
 /** Reads frames from a body that arrives in pieces. The result does not depend on how the body is split. */
@@ -124,8 +155,8 @@ function judge(flag: number, length: number): End | undefined {
   return localEnd("internal", isCompressed ? "the response is compressed" : `the response has a frame of flag ${flag}`);
 }
 
-/** Parses the status in a trailer frame. */
-function endOfTrailers(payload: Uint8Array): End {
+/** Parses the payload of a head frame or a trailer frame. */
+function parseLines(payload: Uint8Array): Map<string, string> {
   const trailers = new Map<string, string>();
   for (const line of new TextDecoder().decode(payload).split("\n")) {
     const colon = line.indexOf(":");
@@ -133,6 +164,12 @@ function endOfTrailers(payload: Uint8Array): End {
     // Skip an invalid name instead of cleaning it, which could turn it into `grpc-status`.
     if (/^[!-~]+$/.test(name) && !trailers.has(name)) trailers.set(name, line.slice(colon + 1).trim());
   }
+  return trailers;
+}
+
+/** Parses the status in a trailer frame. */
+function endOfTrailers(payload: Uint8Array): End {
+  const trailers = parseLines(payload);
   return (
     endOf((name) => trailers.get(name)) ??
     localEnd("unavailable", "the trailers have no status: the outcome of the call is unknown")

@@ -1,17 +1,18 @@
-/** Sends gRPC-Web requests with `fetch` and reads their responses. */
+/** Sends gRPC-Web requests on a WebSocket or with `fetch`, and reads their responses. */
 import { abortable } from "../abort.js";
-import type { Caller } from "./credential.js";
-import { type Arrival, FrameReader } from "./frames.js";
-import type { HttpSettings } from "./http_options.js";
+import { type Caller, fieldsOf } from "./credential.js";
+import { type Arrival, FrameReader, ROUTER_INSTANCE } from "./frames.js";
+import type { HttpSender } from "./http_sender.js";
+import type { SocketCalls } from "./socket_calls.js";
 import { CallFailure, localEnd, type End, endOfHead } from "./status.js";
 
-/** Names the Router instance that answered. */
-const ROUTER_INSTANCE = "conclave-router-instance";
 /** The header that restricts a publish to one Router instance. */
 const EXPECTED_ROUTER_INSTANCE = "conclave-expected-router-instance";
 
 export interface RequestOptions extends Caller {
-  readonly http: HttpSettings;
+  readonly http: HttpSender;
+  /** Carries the call if it can. */
+  readonly socket?: SocketCalls | undefined;
   /** Receives the deployment's time, in seconds since the Unix epoch. */
   readonly onTime?: ((seconds: number) => void) | undefined;
   /** How long the server may take, in milliseconds. */
@@ -32,24 +33,15 @@ export interface ResponseStream {
  *
  * @throws {@link CallFailure} when no response begins; the outcome of the call is then unknown.
  */
-export async function request(
-  url: string,
-  body: Uint8Array<ArrayBuffer>,
-  { http, token, proof, onTime, timeoutMs, expectedRouterInstance, signal }: RequestOptions,
-): Promise<ResponseStream> {
-  const type = "application/grpc-web+proto";
-  const headers: Record<string, string> = { ...http.headers, "content-type": type, accept: type, "x-grpc-web": "1" };
-  if (timeoutMs !== undefined) headers["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;
-  if (token !== undefined) headers["authorization"] = `Bearer ${token}`;
-  if (proof !== undefined) headers["conclave-agent"] = proof;
-  if (expectedRouterInstance !== undefined) headers[EXPECTED_ROUTER_INSTANCE] = expectedRouterInstance;
-  // Browsers refuse a `fetch` that is called as a method of another object.
-  const { fetch: send = fetch, credentials } = http;
-  const redirect = http.headers === undefined ? "follow" : "manual";
+export async function request(path: string, body: Uint8Array<ArrayBuffer>, options: RequestOptions): Promise<ResponseStream> {
+  const { http, socket, onTime, timeoutMs, expectedRouterInstance, signal } = options;
+  const fields = fieldsOf(options);
+  if (timeoutMs !== undefined) fields["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;
+  if (expectedRouterInstance !== undefined) fields[EXPECTED_ROUTER_INSTANCE] = expectedRouterInstance;
   try {
+    const answer = socket && (await abortable(socket.call(path, fields, body), signal));
     // The caller's own `fetch` may ignore the signal.
-    const sent = Promise.resolve(send(url, { method: "POST", headers, body, credentials, redirect, signal }));
-    const response = await abortable(sent, signal);
+    const response = answer ?? (await abortable(http.send(path, fields, body, signal), signal));
     const now = Number(response.headers.get("conclave-now"));
     if (now > 0) onTime?.(now);
     return { routerInstance: response.headers.get(ROUTER_INSTANCE) ?? undefined, arrivals: read(response) };

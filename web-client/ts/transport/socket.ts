@@ -1,12 +1,13 @@
 /**
  * Runs a stream over a WebSocket (docs/decisions/0012). Every message is one binary frame, and the server's last
- * message is a trailer frame.
+ * message is a trailer frame. An endpoint's socket also carries head frames and calls (docs/decisions/0033).
  */
 import { toBase64url } from "../base64url.js";
-import type { Caller } from "./credential.js";
-import { type Arrival, frame, FrameReader } from "./frames.js";
+import { type Caller, fieldsOf } from "./credential.js";
+import { type Arrival, frame, FrameReader, withHead } from "./frames.js";
+import { SocketCalls } from "./socket_calls.js";
 import { CODES, localEnd, type End } from "./status.js";
-import type { Carrier } from "./stream.js";
+import { type Carrier, REOPEN } from "./stream.js";
 
 /** How long a WebSocket may take to open and to bring its first frame, in milliseconds. */
 const START_MS = 10_000;
@@ -18,23 +19,54 @@ const TOKEN_SUBPROTOCOL = "conclave.bearer.";
 const PROOF_SUBPROTOCOL = "conclave.agent.";
 /** A subprotocol for the server to choose, so that it echoes neither of them. */
 const SUBPROTOCOL = "grpc-web";
+/** The subprotocol of a socket that starts with a head frame. An older deployment does not choose it. */
+const CALLS_SUBPROTOCOL = "conclave.calls";
+/** On such a socket, a longer message must wait until the server has admitted the caller. */
+const EARLY_BYTES_MAX = 16 * 1024;
+
+const connect = (url: string, protocols: string[]) => new WebSocket(url.replace(/^http/, "ws"), protocols);
+
+/**
+ * Connects before the caller is known. Returns a function that hands the socket over once, if it is still usable. A
+ * socket that nobody takes is closed after a while, or when the signal aborts.
+ */
+export function connectEarly(url: string, signal: AbortSignal): () => WebSocket | undefined {
+  let socket: WebSocket | undefined;
+  try {
+    socket = connect(url, [SUBPROTOCOL, CALLS_SUBPROTOCOL]);
+  } catch {
+    // The stream's own attempt reports this.
+  }
+  const take = () => {
+    const taken = socket;
+    socket = undefined;
+    clearTimeout(timer);
+    const isUsable = taken?.readyState === WebSocket.CONNECTING || (taken?.readyState === WebSocket.OPEN && taken.protocol === CALLS_SUBPROTOCOL);
+    return isUsable ? taken : void taken?.close();
+  };
+  const drop = () => take()?.close();
+  const timer = setTimeout(drop, START_MS);
+  signal.addEventListener("abort", drop);
+  return take;
+}
 
 /**
  * Opens a WebSocket at `url`. Calls `onVerdict` with true when the first frame arrives, or with false if the socket
- * fails before that.
+ * fails before that. `early` is a socket from {@link connectEarly}.
  */
 export function carryBySocket(
   url: string,
   { token, proof }: Caller,
   sink: (arrival: Arrival) => void,
   onVerdict: (gotThrough: boolean) => void,
+  early?: WebSocket,
 ): Carrier {
   const protocols = token === undefined ? [] : [TOKEN_SUBPROTOCOL + toBase64url(new TextEncoder().encode(token))];
-  if (proof !== undefined) protocols.push(PROOF_SUBPROTOCOL + proof);
+  if (proof !== undefined) protocols.push(PROOF_SUBPROTOCOL + proof, CALLS_SUBPROTOCOL);
   if (protocols.length > 0) protocols.unshift(SUBPROTOCOL);
   let socket: WebSocket;
   try {
-    socket = new WebSocket(url.replace(/^http/, "ws"), protocols);
+    socket = early ?? connect(url, protocols);
   } catch (cause) {
     // The page's security policy or the mixed-content rules may forbid the WebSocket.
     queueMicrotask(() => {
@@ -49,6 +81,7 @@ export function carryBySocket(
   const close = () => {
     isOver = true;
     clearTimeout(start);
+    calls.close();
     socket.close();
   };
   const end = (end: End) => {
@@ -56,24 +89,42 @@ export function carryBySocket(
     close();
     sink({ end });
   };
+  const calls = new SocketCalls(
+    (message) => socket.send(message),
+    () => end(REOPEN),
+  );
   const start = setTimeout(() => {
     onVerdict(false);
     end(localEnd("unavailable", "the WebSocket did not open in time"));
   }, START_MS);
 
-  socket.addEventListener("open", () => {
-    for (const bytes of waiting.splice(0)) socket.send(bytes);
-  });
   let hasBegun = false;
+  let isOpen = false;
+  const flush = () => {
+    const mustWait = !hasBegun && socket.protocol === CALLS_SUBPROTOCOL && waiting.some(({ length }) => length > EARLY_BYTES_MAX);
+    if (isOpen && !mustWait) for (const bytes of waiting.splice(0)) socket.send(bytes);
+  };
+  const onOpen = () => {
+    isOpen = true;
+    if (socket.protocol === CALLS_SUBPROTOCOL) socket.send(withHead(fieldsOf({ token, proof })));
+    // This deployment needs the proof in the handshake.
+    else if (early !== undefined) return end(REOPEN);
+    flush();
+  };
+  if (early !== undefined && early.readyState === WebSocket.OPEN) onOpen();
+  else socket.addEventListener("open", onOpen);
   socket.addEventListener("message", ({ data }: MessageEvent<unknown>) => {
     if (isOver) return;
     if (!hasBegun) {
       hasBegun = true;
       clearTimeout(start);
+      flush();
       onVerdict(true);
     }
+    const bytes = data instanceof ArrayBuffer ? new Uint8Array(data) : new Uint8Array();
+    if (socket.protocol === CALLS_SUBPROTOCOL && calls.receive(bytes)) return;
     const frames = new FrameReader();
-    const [arrival, another] = data instanceof ArrayBuffer ? frames.push(new Uint8Array(data)) : [];
+    const [arrival, another] = frames.push(bytes);
     if (arrival === undefined || another !== undefined || !frames.isAtBoundary) {
       end(localEnd("internal", "a WebSocket message is not one frame"));
     } else if ("end" in arrival) end(arrival.end);
@@ -87,11 +138,12 @@ export function carryBySocket(
     else end({ ...localEnd(serverCode, "the stream was closed without words"), isFromServer: true });
   });
   return {
+    calls,
     pull: () => undefined,
     send(message) {
-      const bytes = frame(message);
-      if (socket.readyState === WebSocket.OPEN) socket.send(bytes);
-      else if (socket.readyState === WebSocket.CONNECTING) waiting.push(bytes);
+      if (isOver) return;
+      waiting.push(frame(message));
+      flush();
     },
     close,
   };

@@ -5,6 +5,7 @@
 import type { ProofSource } from "./agent_proof.js";
 import type { Caller, CredentialSource } from "./credential.js";
 import type { Arrival } from "./frames.js";
+import type { SocketCalls } from "./socket_calls.js";
 import { CallFailure, localEnd } from "./status.js";
 
 /** How long a stream may be silent until the server has announced its keepalive interval. */
@@ -22,6 +23,7 @@ export const REOPEN = localEnd("unavailable", "the stream was closed to be opene
 
 /** A stream's transport: a WebSocket or a response body. */
 export interface Carrier {
+  readonly calls?: SocketCalls;
   /** Signals that the reader is waiting for a message. */
   pull(): void;
   send(message: Uint8Array): void;
@@ -57,6 +59,11 @@ export class Stream {
     this.#carry = carry;
     this.#onClosed = onClosed;
     void this.#start();
+  }
+
+  /** The unary calls that share the stream's WebSocket. */
+  get calls(): SocketCalls | undefined {
+    return this.#carrier?.calls;
   }
 
   /** Returns the next message; after the end, always the final status. Concurrent calls get the same result. */

@@ -62,6 +62,7 @@ mod invitation;
 mod key_use;
 pub mod limits;
 mod memory_use;
+mod new_keys;
 mod outbox;
 mod pacing;
 mod policy;

@@ -1,0 +1,72 @@
+// Tests which calls an endpoint on another origin makes, and which it does not wait for. `bench/trips.mjs` times them.
+
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, describe, test } from "node:test";
+import { Relay } from "../support/relay.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { tabsOf } from "../support/tabs.mjs";
+import { until } from "../support/until.mjs";
+
+describe("the calls of an endpoint on another origin", () => {
+  const suite = inBrowser({ shards: 1 });
+  const { end, tab, open, tabs, peer, send } = tabsOf(suite);
+  let relay;
+  beforeEach(async () => {
+    relay = await Relay.start(suite.deployment.url);
+  });
+  afterEach(() => end().then(() => relay.stop()));
+
+  test("a new agent makes all its HTTP calls before the first answer, and then posts on its WebSocket", async () => {
+    const other = await peer("eager-peer");
+    const page = await tab(other.context());
+    const answering = Promise.withResolvers();
+    const held = [];
+    await page.route(/Service\//, (route) => {
+      held.push(route.request().url().split("/").at(-1));
+      return answering.promise.then(() => route.continue());
+    });
+    const opened = open(page, "eager", { url: relay.url });
+    const expected = ["GetConfiguration", "GetConfiguration", "GetInstance", "GetSigner", "Register"];
+    await until("the calls and the handshake", () => held.length === expected.length && relay.calls.includes("GET Subscribe"));
+    answering.resolve();
+    assert.equal(await opened, undefined);
+    await send(other, "agent:eager", "hello");
+    assert.deepEqual(held.sort(), expected);
+    assert.ok(relay.calls.includes("socket Publish"));
+  });
+
+  // `page.route` would hide preflights.
+  test("no call causes a preflight", async () => {
+    await tabs(1, "direct", { url: relay.url, credential: "a token" });
+    assert.deepEqual(new Set(relay.calls.map((call) => call.split(" ")[0]).filter((method) => method !== "GET")), new Set(["POST"]));
+  });
+
+  test("a deployment that knows no head frames gets HTTP headers, and the proof in the handshake", async () => {
+    relay.editRequest = (text) => text.replace("; format=grpc-web", "").replace(", conclave.calls", "");
+    const [page] = await tabs(1, "newer", { url: relay.url });
+    await send(await peer("newer-peer"), "agent:newer", "hello");
+    assert.ok(relay.calls.includes("OPTIONS Publish") && !relay.calls.includes("socket Publish"));
+    assert.equal(await page.evaluate(async () => (await window.endpoint.statistics()).subscribeStatic), 0);
+  });
+
+  test("a post does not wait while old Registry keys are fetched again", async () => {
+    const other = await peer("quiet-peer");
+    const page = await tab(other.context());
+    await page.clock.install();
+    assert.equal(await open(page, "quiet", { url: relay.url, worker: false }), undefined);
+    // The page's proofs must be valid before and after its clock jumps.
+    relay.clockLagSeconds = 310;
+    await send(other, "agent:quiet", "before");
+    await send(page, "agent:quiet-peer", "no longer a stranger");
+    await relay.idle();
+    relay.clockLagSeconds = 0;
+    // The Registry never answers, and no timer ends a wait for it.
+    const asked = page.waitForRequest("**/GetSigner");
+    await page.route("**/GetSigner", () => undefined);
+    const now = await page.evaluate(() => Date.now());
+    await page.clock.pauseAt(now + 10_000);
+    await page.clock.setSystemTime(now + 310_000);
+    await send(other, "agent:quiet", "after");
+    await asked;
+  });
+});

@@ -1,0 +1,83 @@
+// Tests when an endpoint's calls use its WebSocket, and when they move to HTTP, with a fake socket and a fake clock.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { answered } from "../support/door.mjs";
+import { frame } from "../support/raw.mjs";
+
+const dist = new URL("../../target/client-package/dist/", import.meta.url);
+const { Connection } = await import(new URL("transport/connection.js", dist));
+const { REOPEN } = await import(new URL("transport/stream.js", dist));
+
+const settle = () => new Promise(setImmediate);
+const SUCCESS = [frame(Buffer.from("socket")), frame(Buffer.from("grpc-status:0\r\n"), 0x80)];
+
+/** A connection whose socket has been greeted. `publish` resolves with the way that its answer came. */
+async function start(t, greeting = "") {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  t.mock.method(globalThis, "fetch", async () => answered("xmtp.backend.v1.PublishResponse", {}));
+  const socket = Object.assign(new EventTarget(), { protocol: "conclave.calls", send() {}, close() {} });
+  globalThis.WebSocket = function WebSocket() {
+    return socket;
+  };
+  const emit = (type, more) => socket.dispatchEvent(Object.assign(new Event(type), more));
+  const say = (lines, ...body) => emit("message", { data: new Uint8Array(Buffer.concat([frame(Buffer.from(lines), 0x40), ...body])).buffer });
+  const connection = new Connection("http://127.0.0.1:9");
+  const stream = connection.openDuplex("/a.B/C");
+  await settle();
+  emit("open");
+  say(greeting);
+  const publish = async (bytes = 1, options = {}) =>
+    String(Buffer.from((await connection.unary("/xmtp.backend.v1.PublishService/Publish", new Uint8Array(bytes), options)).message)) || "http";
+  return { stream, emit, say, publish, tick: (ms) => t.mock.timers.tick(ms) };
+}
+
+test("answers find their calls in any order, and a refusal is not repeated", async (t) => {
+  const { say, publish } = await start(t);
+  const calls = [publish(), publish().catch(({ end, routerInstance }) => `${end.code} ${routerInstance}`)];
+  await settle();
+  say("id:2\r\ngrpc-status:9\r\nconclave-router-instance:new");
+  say("id:1", ...SUCCESS);
+  assert.deepEqual(await Promise.all(calls), ["socket", "failed-precondition new"]);
+});
+
+const FAULTS = {
+  closes: ({ emit }) => emit("close", { code: 1006 }),
+  "stays silent": ({ tick }) => tick(5_000),
+  "answers UNAVAILABLE": ({ say }) => say("id:1\r\ngrpc-status:14\r\ncalls:stop"),
+};
+for (const [fault, cause] of Object.entries(FAULTS)) {
+  test(`running and later calls move to HTTP when the socket ${fault}`, async (t) => {
+    const world = await start(t);
+    const running = world.publish();
+    await settle();
+    cause(world);
+    assert.deepEqual([await running, await world.publish()], ["http", "http"]);
+  });
+}
+
+test("a long call uses HTTP, and so does the ninth at once, even if the first eight were cancelled", async (t) => {
+  const [{ publish }, abort] = [await start(t), new AbortController()];
+  assert.equal(await publish(128 << 10), "http");
+  const cancelled = Array.from({ length: 8 }, () => assert.rejects(publish(1, abort)));
+  await settle();
+  abort.abort();
+  await Promise.all(cancelled);
+  assert.equal(await publish(), "http");
+});
+
+test("a socket that is used up is replaced at the next pause, unless it never took calls", async (t) => {
+  for (const greeting of ["", "calls:stop"]) {
+    const { stream, say, publish, tick } = await start(t, greeting);
+    let end;
+    void stream.next().then((arrival) => (end = arrival.end));
+    if (greeting === "") say("id:1\r\ncalls:stop");
+    for (const pauseMs of [9_000, 9_000, 10_000]) {
+      assert.deepEqual([await publish(), end], ["http", undefined]);
+      tick(pauseMs);
+    }
+    await settle();
+    assert.equal(end, greeting === "" ? REOPEN : undefined);
+    t.mock.reset();
+  }
+});

@@ -1,0 +1,118 @@
+// A slow network link in front of a deployment. It delays every byte, charges for new connections, and lists the calls.
+
+import { once } from "node:events";
+import net from "node:net";
+import { until } from "./until.mjs";
+
+/** The link counts as idle after this long without a byte. */
+const IDLE_MS = 200;
+
+export class Relay {
+  /** The time of a round trip. */
+  tripMs = 0;
+  /** The trips that a new connection waits before its first byte leaves. TCP and TLS 1.3 take two. */
+  connectionTrips = 2;
+  /** Subtracted from the time that the deployment's answers show. */
+  clockLagSeconds = 0;
+  /** Edits the text of what a client sends over HTTP. */
+  editRequest = (text) => text;
+  /** What clients sent and received, at their end of the link: `{ atMs, connection, what, bytes, call }`. */
+  events = [];
+  #connections = new Set();
+  #lastNumber = 0;
+  #busyUntilMs = 0;
+  #server;
+
+  static async start(target) {
+    const relay = new Relay();
+    const { hostname: host, port } = new URL(target);
+    relay.#server = net.createServer({ noDelay: true }, (client) => relay.#join(client, net.connect({ host, port, noDelay: true })));
+    await once(relay.#server.listen(0, "127.0.0.1"), "listening");
+    relay.url = `http://127.0.0.1:${relay.#server.address().port}`;
+    return relay;
+  }
+
+  /** The calls among the events, such as `OPTIONS Register`, `POST Register` or `socket Publish`. */
+  get calls() {
+    return this.events.flatMap(({ call }) => call ?? []);
+  }
+
+  idle() {
+    return until("the link to be idle", () => performance.now() > this.#busyUntilMs + IDLE_MS);
+  }
+
+  /** Closes every connection that is not a WebSocket, as browsers and servers do after a few quiet minutes. */
+  closeHttpConnections() {
+    for (const { isSocket, close } of this.#connections) if (!isSocket) close();
+  }
+
+  stop() {
+    this.#server.close();
+    for (const { close } of this.#connections) close();
+  }
+
+  #join(client, server) {
+    const number = (this.#lastNumber += 1);
+    const connection = { isSocket: false, close: () => [client, server].forEach((end) => end.destroy()) };
+    const note = (what, bytes, call) => this.events.push({ atMs: performance.now(), connection: number, what, bytes, call });
+    const [up, down] = [this.#lane(this.connectionTrips * this.tripMs), this.#lane(0)];
+    this.#connections.add(connection);
+    note("connects", 0);
+    const readMessages = messageReader((message) => {
+      const method = /^path:\S+\/(\w+)/m.exec(message.toString("latin1", 0, 128))?.[1];
+      note("sends", message.length, method && `socket ${method}`);
+    });
+    client.on("data", (bytes) => {
+      if (connection.isSocket) {
+        readMessages(bytes);
+        return up(() => server.write(bytes));
+      }
+      // Compressed messages could not be read here.
+      const text = this.editRequest(bytes.toString("latin1").replace(/^sec-websocket-extensions:.*\r\n/im, ""));
+      note("sends", bytes.length, /^([A-Z]+) \S*\/(\w+) HTTP/.exec(text)?.slice(1).join(" "));
+      connection.isSocket = /^upgrade: websocket/im.test(text);
+      up(() => server.write(text, "latin1"));
+    });
+    server.on("data", (bytes) => {
+      const text = bytes.toString("latin1").replace(/(?<=conclave-now: ?)\d{10}/g, (seconds) => seconds - this.clockLagSeconds);
+      down(() => {
+        note("receives", bytes.length);
+        client.write(text, "latin1");
+      });
+    });
+    server.on("error", connection.close).on("close", () => down(() => client.end()));
+    client.on("error", connection.close).on("close", () => {
+      this.#connections.delete(connection);
+      up(() => server.destroy());
+    });
+  }
+
+  /** Returns a function that runs actions in order, each half a trip late. None leaves in the first `setUpMs`. */
+  #lane(setUpMs) {
+    const readyMs = performance.now() + setUpMs;
+    let last = Promise.resolve();
+    return (action) => {
+      const dueMs = Math.max(performance.now(), readyMs) + this.tripMs / 2;
+      this.#busyUntilMs = Math.max(this.#busyUntilMs, dueMs);
+      const due = new Promise((resolve) => setTimeout(resolve, Math.max(0, dueMs - performance.now())));
+      last = last.then(() => due).then(action);
+    };
+  }
+}
+
+/** Returns a function that takes a client's WebSocket bytes, and passes on each frame's payload (RFC 6455, section 5.2). */
+function messageReader(onMessage) {
+  let unread = Buffer.alloc(0);
+  return (bytes) => {
+    unread = Buffer.concat([unread, bytes]);
+    while (unread.length >= 2) {
+      const short = unread[1] & 0x7f;
+      const start = { 126: 8, 127: 14 }[short] ?? 6;
+      if (unread.length < start) return;
+      const end = start + (short < 126 ? short : short === 126 ? unread.readUInt16BE(2) : unread.readUInt32BE(6));
+      if (unread.length < end) return;
+      onMessage(unread.subarray(start, end).map((byte, at) => byte ^ unread[start - 4 + (at % 4)]));
+      unread = unread.subarray(end);
+    }
+  };
+}
