@@ -277,6 +277,8 @@ pub(crate) enum Family {
     Verification,
     /// What the attacks of a stranger cost an endpoint in Chromium.
     Strangers,
+    /// Network trips of posts and of opening, in Chromium on a slow link. Set CONCLAVE_TIMELINE=1 to see every call.
+    Trips,
     /// An endpoint in Node against one in Chromium: posts per second, the start with a long history, and memory.
     Node,
     /// Endpoints in Chromium. Takes many minutes: it writes ten thousand posts.

@@ -57,6 +57,7 @@ impl Family {
             Self::Attacks => "attacks",
             Self::Verification => "verification",
             Self::Strangers => "strangers",
+            Self::Trips => "trips",
             Self::Node => "node",
             Self::Conversation => "conversation",
             Self::Browser => "browser",
@@ -65,7 +66,7 @@ impl Family {
 
     /// Whether the family needs the worker's test build.
     fn needs_test_worker(self) -> bool {
-        matches!(self, Self::Streams)
+        matches!(self, Self::Streams | Self::Trips)
     }
 
     /// Returns the parts that must be built first.
@@ -75,7 +76,9 @@ impl Family {
             Self::Publish | Self::Query | Self::Limits | Self::Growth | Self::Streams | Self::Attacks => {
                 &[Part::Worker]
             }
-            Self::Browser | Self::Strangers | Self::Node => &[Part::Worker, Part::Client, Part::Site],
+            Self::Browser | Self::Strangers | Self::Trips | Self::Node => {
+                &[Part::Worker, Part::Client, Part::Site]
+            }
         }
     }
 }
@@ -131,7 +134,10 @@ fn measure(workspace: &Workspace, tools: &Tools, family: Family, quick: bool) ->
     if matches!(family, Family::Verification | Family::Browser) {
         command.env(FIGURES_VARIABLE, FIGURES.compile(workspace)?);
     }
-    if matches!(family, Family::Browser | Family::Strangers | Family::Node) {
+    if matches!(
+        family,
+        Family::Browser | Family::Strangers | Family::Trips | Family::Node
+    ) {
         command.env(CHROMIUM_VARIABLE, chromium::find_or_install()?);
     }
     command.args(quick.then_some("--quick")).stdout(Stdio::piped());
