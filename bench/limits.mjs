@@ -14,7 +14,7 @@ const groups = requests.groups(16);
 const deployments = [];
 
 async function side(variables) {
-  const deployment = await Deployment.start({ shards: 4, variables, direct: true });
+  const deployment = await Deployment.start({ shards: 1, variables, direct: true });
   deployments.push(deployment);
   const { headers } = await registerAgent(deployment.url, "busy");
   const ready = groups.map((group) => requests.publish([groupMessage(group, requests.payload(1024))], headers));

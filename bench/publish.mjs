@@ -54,44 +54,31 @@ try {
   for (const shards of [1, 16]) {
     const deployment = await Deployment.start({ shards, variables: RAISED_LIMITS, direct: true });
     const on = (next) => ({ ...addressOf(deployment), next, expect: requests.expectSuccess });
-    const where = shards === 1 ? "one shard" : `${shards} shards`;
-    const goals = shards === 1 ? { 1: 0.6, 64: 1.2 } : { 1: null, 64: 0.8 };
+    const isDefault = shards === 1;
+    const where = isDefault ? "" : `, ${shards} shards`;
     try {
-      for (const inFlight of [1, 64]) {
-        await compare(`publish of one 1 KiB envelope, ${inFlight} in flight, ${where}`, {
+      // The busiest row comes first, because it warms up the code fastest.
+      for (const [inFlight, goal] of isDefault ? [[64, 1.1], [1, 0.65]] : [[64, null]]) {
+        await compare(`publish, ${inFlight} in flight${where}`, {
           measure: MEASURES.requests,
-          goal: goals[inFlight],
+          goal,
           floor: { ...bare("one", "store", row), inFlight },
           backend: { ...on(messages()), inFlight },
         });
       }
-      await compare(`publish of ${BATCH} envelopes of 1 KiB, 8 in flight, ${where}`, {
+      await compare(`a commit and ${WELCOMES} Welcomes, against two calls${where}`, {
+        measure: MEASURES.latency,
+        goal: isDefault ? 2.5 : null,
+        floor: { ...bare("two", "pair", row), inFlight: 1 },
+        backend: { ...on(commits()), inFlight: 1 },
+      });
+      if (!isDefault) continue;
+      await compare(`publish of ${BATCH} envelopes, 8 in flight`, {
         measure: MEASURES.rows(BATCH),
-        goal: shards === 1 ? 0.8 : null,
+        goal: 0.8,
         floor: { ...bare("one", "store-batch", rows), inFlight: 8 },
         backend: { ...on(batches()), inFlight: 8 },
       });
-      if (shards === 1) {
-        // The last envelope is malformed: all are decoded, encoded, hashed and admitted, and no shard is called.
-        const refused = requests.publish([
-          ...Array.from({ length: BATCH }, () => envelopes.groupMessage(envelopes.groupId(), text)), {},
-        ]);
-        const hashed = floor.request("hash", `x/${2 * BATCH}`, row);
-        await compare("the Worker's part of a publish, against SHA-256 twice", {
-          measure: MEASURES.cpu(BATCH),
-          goal: 10,
-          floor: { ...bare("hash", "x", row), next: () => hashed, inFlight: 4 },
-          backend: { ...on(() => refused.take()), expect: requests.expectRefusal, inFlight: 4 },
-        });
-      }
-      if (shards > 1) {
-        await compare(`publish of a commit and ${WELCOMES} Welcomes over ${where}`, {
-          measure: MEASURES.latency,
-          goal: 3,
-          floor: { ...bare("two", "pair", row), inFlight: 1 },
-          backend: { ...on(commits()), inFlight: 1 },
-        });
-      }
     } finally {
       await deployment.stop();
     }

@@ -39,42 +39,39 @@ try {
   for (const shards of [1, 16]) {
     const deployment = await Deployment.start({ shards, variables: RAISED_LIMITS, direct: true });
     const { port, pid } = addressOf(deployment);
-    const where = shards === 1 ? "one shard" : `${shards} shards`;
+    const isDefault = shards === 1;
+    const page = (groups, limit) => requests.query(groups.map((group) => [envelopes.groupTopic(group), 0n]), limit);
+    const sides = (request, rows, inFlight) => ({
+      floor: {
+        port: floor.port, pid: floor.pid, inFlight, next: constant(floor.request("page", `rows/${rows}`)),
+        expect: requests.expectStatusOk,
+      },
+      backend: { port, pid, inFlight, next: constant(request), expect: requests.expectSuccess },
+    });
     try {
-      const one = requests.groups(1);
-      const many = requests.groups(TOPICS);
-      await fill(port, one);
-      await fill(port, many);
-      const page = (groups) => requests.query(groups.map((group) => [envelopes.groupTopic(group), 0n]), PAGE);
-      for (const [groups, goal] of shards === 1 ? [[one, 0.8]] : [[one, 0.8], [many, null]]) {
-        const request = page(groups);
+      if (isDefault) {
+        const one = requests.groups(1);
+        await fill(port, one);
         // Give the baseline the same number of rows and the same total size as the backend's page.
-        const length = await lengthOf(port, request);
-        const object = `page-${shards}-${groups.length}`;
-        await fillFloor(object, Math.floor(length / PAGE));
-        const sides = (method, aim) => ({
+        await fillFloor("page", Math.floor((await lengthOf(port, page(one, PAGE))) / PAGE));
+        await compare("page of 1,000 envelopes of 1 KiB", {
           measure: MEASURES.bytes,
-          goal: aim,
-          floor: {
-            port: floor.port, pid: floor.pid, inFlight: IN_FLIGHT, next: constant(floor.request(object, `${method}/${PAGE}`)),
-            expect: requests.expectStatusOk,
-          },
-          backend: { port, pid, inFlight: IN_FLIGHT, next: constant(request), expect: requests.expectSuccess },
+          goal: 0.8,
+          ...sides(page(one, PAGE), PAGE, IN_FLIGHT),
         });
-        const what = `page of ${PAGE} envelopes of 1 KiB of ${groups.length} topic(s), ${where}`;
-        await compare(`${what}, against reading the rows`, sides("rows", goal));
-        if (shards === 1) await compare(`${what}, against bytes kept in memory`, sides("memory", null));
       }
-      await compare(`page of one envelope of ${TOPICS} topics, ${where}`, {
+      const many = requests.groups(TOPICS);
+      await fill(port, many);
+      await compare(`page of one envelope of ${TOPICS} topics${isDefault ? "" : `, ${shards} shards`}`, {
         measure: MEASURES.latency,
-        floor: {
-          port: floor.port, pid: floor.pid, inFlight: 1, next: constant(floor.request(`page-${shards}-1`, "rows/1")),
-          expect: requests.expectStatusOk,
-        },
-        backend: {
-          port, pid, inFlight: 1, expect: requests.expectSuccess,
-          next: constant(requests.query(many.map((group) => [envelopes.groupTopic(group), 0n]), 1)),
-        },
+        goal: isDefault ? 2.5 : null,
+        ...sides(page(many, 1), 1, 1),
+      });
+      if (!isDefault) continue;
+      // Here the shard has to look at every topic.
+      await compare(`the same, if only the last of the ${TOPICS} topics has an envelope`, {
+        measure: MEASURES.latency,
+        ...sides(page([...requests.groups(TOPICS - 1), many[0]], 1), 1, 1),
       });
     } finally {
       await deployment.stop();

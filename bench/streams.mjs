@@ -6,27 +6,23 @@ import * as envelopes from "../tests/support/envelopes.mjs";
 import { frame, request } from "../tests/support/raw.mjs";
 import { encode } from "../tests/support/wire.mjs";
 import { cpuMs } from "./support/cpu.mjs";
-import { isQuick, report } from "./support/figures.mjs";
+import { TURNS, TURN_MS, WARM_UP_MS, isQuick, report } from "./support/figures.mjs";
 import { startFloor } from "./support/floor.mjs";
 import { Connection } from "./support/http.mjs";
 import { Listener } from "./support/listener.mjs";
 import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
+import { profile } from "./support/profile.mjs";
 import * as requests from "./support/requests.mjs";
 
 const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const BODY_BYTES = 1024;
-const TURNS = isQuick ? 3 : 9;
-const TURN_MS = isQuick ? 600 : 1_500;
-const WARM_UP_MS = isQuick ? 800 : 3_000;
-const FAN_OUTS = [1, 10, 100, 1_000];
-const RELAYED = 1_000;
-const TOPICS = 1_000;
+const FAN_OUT = 1_000;
 const SLOW = { fast: 100, slow: 20 };
 /** Frames that arrive before the first envelope: Started and Applied. */
 const PREAMBLE = 2;
 const IDLE_STREAMS = isQuick ? 100 : 1_000;
-/** At this interval, two minutes contain as many keepalives as one hour at the default interval. */
-const IDLE_KEEPALIVE_MS = 1_000;
+/** Short, so that the keepalives of an hour at the default interval pass within a minute. */
+const IDLE_KEEPALIVE_MS = isQuick ? 100 : 500;
 const IDLE_KEEPALIVES = 120;
 
 const text = requests.payload(BODY_BYTES);
@@ -92,7 +88,7 @@ class Scene {
 async function floorScene(floor, name, count, how = "listen") {
   const listeners = [];
   for (let at = 0; at < count; at += 1) listeners.push(await Listener.open(floor.port, `/${name}/${how}`));
-  const fresh = new requests.Fresh(floor.request(name, "broadcast", Buffer.from(text)));
+  const fresh = new requests.Fresh(floor.request(name, how === "hub" ? "announce" : "broadcast", Buffer.from(text)));
   return new Scene({
     pid: floor.pid, listeners, preamble: 0, publisher: await Connection.open(floor.port),
     next: () => fresh.take(), expect: requests.expectStatusOk,
@@ -122,6 +118,7 @@ async function compare(what, scenes, figures) {
   try {
     for (const scene of scenes) await scene.run(WARM_UP_MS);
     for (let turn = 0; turn < TURNS; turn += 1) turns.push([await scenes[0].run(TURN_MS), await scenes[1].run(TURN_MS)]);
+    await profile(what, scenes[1].pid, (ms) => scenes[1].run(ms));
   } finally {
     for (const scene of scenes) scene.close();
   }
@@ -143,30 +140,22 @@ async function compare(what, scenes, figures) {
 const latency = (of, goal) => ({ of, goal, isMoreBetter: false, unit: `ms, ${of}`, digits: 2 });
 const deliveries = (goal) => ({ of: "perSecond", goal, isMoreBetter: true, unit: "deliveries/s", digits: 0 });
 
-async function deliver(floor, shards) {
-  const deployment = await Deployment.start({ shards, variables, direct: true });
-  const where = shards === 1 ? "one shard" : `${shards} shards`;
+async function deliver(floor) {
+  const deployment = await Deployment.start({ shards: 1, variables, direct: true });
   try {
-    for (const count of shards === 1 ? FAN_OUTS : [1]) {
-      const scenes = [await floorScene(floor, `fan${shards}-${count}`, count),
-        await backendScene(deployment, [envelopes.groupId()], count)];
-      const figures = count === 1 ? [latency("p50", 1.5), latency("p99", null)]
-        : [deliveries(count === 1_000 ? 0.7 : null), latency("p99", count === 1_000 ? 2 : null)];
-      await compare(`publish sent to frame received, ${count} stream(s) on one topic, ${where}`, scenes, figures);
-    }
-    if (shards === 1) {
-      // Each backend stream passes through a Worker that turns pushes into frames, so relay the baseline too.
-      const scenes = [await floorScene(floor, "relayed", RELAYED, "relay"),
-        await backendScene(deployment, [envelopes.groupId()], RELAYED)];
-      await compare(`${RELAYED} streams on one topic, against a bare Worker for each that passes messages on`, scenes,
-        [deliveries(null), latency("p99", null)]);
-    }
-    const groups = requests.groups(TOPICS);
-    const scenes = [await floorScene(floor, `topics${shards}`, 1), await backendScene(deployment, groups, 1)];
-    await compare(`publish sent to frame received, any of ${TOPICS} topics on one stream, ${where}`, scenes,
-      [latency("p50", null), latency("p99", null)]);
+    const scenes = async (count) => [await floorScene(floor, `fan-${count}`, count), await backendScene(deployment, [envelopes.groupId()], count)];
+    await compare("live delivery", await scenes(1), [latency("p50", 1.5)]);
+    await compare("fan-out to 1,000 streams", await scenes(FAN_OUT), [deliveries(0.6), latency("p99", null)]);
   } finally {
     await deployment.stop();
+  }
+}
+
+/** The best fan-out that each place for a client's socket allows, in plain JavaScript (decision 0035). */
+async function designs(floor) {
+  for (const [how, place] of [["relay", "a Worker each"], ["hub", "a second object"]]) {
+    const scenes = [await floorScene(floor, `beside-${how}`, FAN_OUT), await floorScene(floor, how, FAN_OUT, how)];
+    await compare(`the floor's own fan-out, if its sockets end in ${place}`, scenes, [deliveries(null)]);
   }
 }
 
@@ -185,7 +174,7 @@ async function slowReaders() {
       listener.pause();
     }
     await compare(`${SLOW.fast} streams on one topic beside ${SLOW.slow} whose clients do not read, against the same alone`,
-      scenes, [deliveries(null), latency("p99", null)]);
+      scenes, [deliveries(null)]);
   } finally {
     await deployment.stop();
   }
@@ -226,7 +215,8 @@ async function idle() {
 
 const floor = await startFloor();
 try {
-  for (const shards of [1, 16]) await deliver(floor, shards);
+  await deliver(floor);
+  await designs(floor);
   await slowReaders();
 } finally {
   await floor.stop();

@@ -23,7 +23,7 @@ const digest = (bytes) => crypto.subtle.digest("SHA-256", bytes);
 
 export class Floor extends DurableObject {
   #sql = this.ctx.storage.sql;
-  #page;
+  #hub;
 
   constructor(ctx, env) {
     super(ctx, env);
@@ -43,8 +43,21 @@ export class Floor extends DurableObject {
   async #broadcast(request) {
     const body = await request.arrayBuffer();
     const seq = this.#insert(await digest(body), body);
-    for (const webSocket of this.ctx.getWebSockets()) webSocket.send(body);
+    this.sendToAll(body);
     return String(seq);
+  }
+
+  /** Stores a row and hands it to a second object, the *hub*, which has the WebSockets (decision 0035). */
+  async #announce(request) {
+    const body = await request.arrayBuffer();
+    const seq = this.#insert(await digest(body), body);
+    this.#hub ??= this.env.FLOOR.getByName(`${this.ctx.id.name}-hub`);
+    this.ctx.waitUntil(this.#hub.sendToAll(body));
+    return String(seq);
+  }
+
+  sendToAll(body) {
+    for (const webSocket of this.ctx.getWebSockets()) webSocket.send(body);
   }
 
   #listen() {
@@ -77,19 +90,14 @@ export class Floor extends DurableObject {
     switch (method) {
       case "store": return new Response(await this.#store(request));
       case "broadcast": return new Response(await this.#broadcast(request));
+      case "announce": return new Response(await this.#announce(request));
+      case "hub":
       case "listen": return this.#listen();
       case "store-batch": return new Response(await this.#storeBatch(request));
       case "rows": return new Response(this.#readRows(Number(count)));
-      case "memory": return new Response((this.#page ??= this.#readRows(Number(count))));
       default: return new Response(null, { status: 404 });
     }
   }
-}
-
-async function hashRepeatedly(request, times) {
-  const body = await request.arrayBuffer();
-  for (let time = 0; time < times; time += 1) await digest(body);
-  return new Response("done");
 }
 
 /** Opens a WebSocket on which the Worker forwards the object's messages, instead of connecting directly. */
@@ -109,9 +117,9 @@ async function relay(env, name) {
 
 export default {
   async fetch(request, env) {
-    const [, name, method, count] = new URL(request.url).pathname.split("/");
-    if (name === "hash") return hashRepeatedly(request, Number(count));
+    const [, name, method] = new URL(request.url).pathname.split("/");
     if (method === "relay") return relay(env, name);
+    if (method === "hub") return env.FLOOR.getByName(`${name}-hub`).fetch(request);
     if (method !== "pair") return env.FLOOR.getByName(name).fetch(request);
     // Call two objects, one after the other.
     const body = await request.arrayBuffer();

@@ -3,24 +3,21 @@
 // line.
 
 import { Side, median } from "./load.mjs";
+import { profile } from "./profile.mjs";
 
 /** Whether to do a shorter, less precise run. */
 export const isQuick = process.argv.includes("--quick");
 
 // The warm-up is long because WebAssembly starts unoptimised and is recompiled while it runs.
-const TURNS = isQuick ? 3 : 9;
-const TURN_MS = isQuick ? 600 : 1_500;
-const WARM_UP_MS = isQuick ? 1_000 : 4_000;
+export const TURNS = isQuick ? 3 : 9;
+export const TURN_MS = isQuick ? 500 : 750;
+export const WARM_UP_MS = isQuick ? 1_000 : 3_000;
 
 /** The metrics: how to compute each from a run, its unit, its decimal places, and whether more is better. */
 export const MEASURES = {
   requests: { of: (run) => run.perSecond, unit: "requests/s", digits: 0, isMoreBetter: true },
   rows: (rows) => ({ of: (run) => run.perSecond * rows, unit: "rows/s", digits: 0, isMoreBetter: true }),
   bytes: { of: (run) => run.bytesPerSecond / 1e6, unit: "MB/s", digits: 1, isMoreBetter: true },
-  /** CPU time of the serving process for each of the messages in a request. */
-  cpu: (messages) => ({
-    of: (run) => (run.cpuMs * 1000) / messages, unit: "us of CPU a message", digits: 1, isMoreBetter: false,
-  }),
   latency: { of: (run) => run.latencyMs, unit: "ms, p50", digits: 2, isMoreBetter: false },
 };
 
@@ -51,6 +48,7 @@ export async function compare(what, { measure, goal = null, floor, backend, turn
     for (let turn = 0; turn < turnCount; turn += 1) {
       turns.push([await sides[0].run(turnMs), await sides[1].run(turnMs)]);
     }
+    await profile(what, backend.pid, (ms) => sides[1].run(ms));
   } finally {
     for (const side of sides) side.close();
   }

@@ -70,11 +70,6 @@ export function expectSuccess(answer) {
   throw new Error(`the backend answered ${answer.head}\n${end.subarray(-256).toString("latin1")}`);
 }
 
-/** Throws unless the backend responded with INVALID_ARGUMENT. */
-export function expectRefusal(answer) {
-  if (!/^grpc-status: 3$/m.test(answer.head)) throw new Error(`the backend answered ${answer.head}`);
-}
-
 /** Throws unless the floor answered with success. */
 export function expectStatusOk(answer) {
   if (answer.status !== 200) throw new Error(`the floor answered ${answer.status}`);
