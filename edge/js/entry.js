@@ -7,6 +7,10 @@ import { lostResponse } from "./http.js";
 import { InstanceWatch, ensureInstance, replaceInstanceWith } from "./instance.js";
 import { objectClass } from "./object.js";
 
+// Rust schedules every poll of a future with `queueMicrotask`. The runtime's own version builds a native wrapper for each
+// task, which took a fifth of the time of a delivery. A promise uses the same queue.
+globalThis.queueMicrotask = (task) => void Promise.resolve().then(() => task());
+
 replaceInstanceWith(__wbg_reset_state);
 initSync({ module: wasmModule });
 

@@ -178,9 +178,14 @@ export function runStream(ours, source, requests) {
     open = false;
     sendLast(ours, LOST_TRAILERS, closeCodeOf(UNAVAILABLE));
   });
+  const trySend = (/** @type {Uint8Array} */ frame) => {
+    const hasRoom = open && ours.bufferedAmount + frame.length <= SOCKET_BUFFER_BYTES_MAX;
+    if (hasRoom) ours.send(frame);
+    return hasRoom;
+  };
   const deliver = async () => {
     for (;;) {
-      const frame = await source.next();
+      const frame = await source.next(trySend);
       if (!open) return;
       if (frame === undefined) break;
       ours.send(frame);

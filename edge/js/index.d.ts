@@ -14,7 +14,7 @@ export class ObjectHost {
 }
 
 export interface BodySource {
-  next(): Promise<Uint8Array | undefined>;
+  next(trySend?: (chunk: Uint8Array) => boolean): Promise<Uint8Array | undefined>;
   isSpent(): boolean;
   status(): number;
   cancel(): void;

@@ -75,11 +75,16 @@ class Upstream {
     }
   }
 
-  /** Removes and returns the queued messages, in order. Returns `undefined` at the end. */
+  /** Removes and returns the oldest queued message, if there is one. */
   take() {
-    if (this.#waiting.length === 0 && this.#ended) return undefined;
-    this.#waitingBytes = 0;
-    return this.#waiting.splice(0);
+    const message = this.#waiting.shift();
+    this.#waitingBytes -= message?.length ?? 0;
+    return message;
+  }
+
+  /** Whether no more messages will be queued. */
+  get ended() {
+    return this.#ended;
   }
 
   /** Closes the stream. Queued messages can still be taken. */

@@ -188,7 +188,10 @@ extern "C" {
     pub(crate) fn send(this: &Upstream, message: Vec<u8>);
 
     #[wasm_bindgen(method)]
-    pub(crate) fn take(this: &Upstream) -> Option<Vec<Uint8Array>>;
+    pub(crate) fn take(this: &Upstream) -> Option<Vec<u8>>;
+
+    #[wasm_bindgen(method, getter)]
+    pub(crate) fn ended(this: &Upstream) -> bool;
 }
 
 /// The message of an error, without the name of its JavaScript class.

@@ -12,8 +12,8 @@ use futures_util::{
     FutureExt as _,
     future::{AbortHandle, abortable},
 };
-use js_sys::Uint8Array;
-use wasm_bindgen::prelude::wasm_bindgen;
+use js_sys::{Function, Uint8Array};
+use wasm_bindgen::{JsValue, prelude::wasm_bindgen};
 
 use crate::{platform::WorkerPlatform, recording::Recording};
 
@@ -53,12 +53,8 @@ impl BodySource {
     pub(crate) fn frame_by_frame(self) -> Self {
         Self { joins: false, ..self }
     }
-}
 
-#[wasm_bindgen]
-impl BodySource {
-    /// Returns the next chunk, or `undefined` after the last. Calls must not overlap.
-    pub async fn next(&self) -> Option<Uint8Array> {
+    async fn take_chunk(&self) -> Option<Uint8Array> {
         let (mut session, recording) = self.session.take()?;
         let frames = FrameJoiner::new(self.encoding, self.max_response_bytes);
         let (chunk, handle) = abortable(next_chunk(&mut session, frames, self.joins));
@@ -73,6 +69,25 @@ impl BodySource {
             None => drop(self.session.replace(Some((session, recording)))),
         }
         Some(chunk[..].into())
+    }
+}
+
+#[wasm_bindgen]
+impl BodySource {
+    /// Returns the next chunk, or `undefined` after the last. Calls must not overlap.
+    ///
+    /// Offers each chunk to `try_send` first, and goes on to the next if that returns true. This saves a task and a promise
+    /// for each chunk.
+    pub async fn next(&self, try_send: Option<Function>) -> Option<Uint8Array> {
+        loop {
+            let chunk = self.take_chunk().await?;
+            let sent = try_send
+                .as_ref()
+                .map(|try_send| try_send.call1(&JsValue::UNDEFINED, &chunk));
+            if !matches!(sent, Some(Ok(sent)) if sent.is_truthy()) {
+                return Some(chunk);
+            }
+        }
     }
 
     /// Whether the next chunk is the last and is ready now.

@@ -1,14 +1,12 @@
 //! The Worker's end of a message stream to a shard, over a WebSocket.
 
 use std::{
-    collections::VecDeque,
     rc::Rc,
     task::{Context, Poll},
 };
 
 use conclave_topiclog::platform::{self, CallError, ObjectName};
 use futures_util::task::AtomicWaker;
-use js_sys::Uint8Array;
 use wasm_bindgen::{JsCast as _, prelude::Closure};
 use wasm_bindgen_futures::JsFuture;
 use worker::Env;
@@ -34,8 +32,6 @@ impl Drop for Connection {
 pub(crate) struct Upstream {
     _connection: Connection,
     socket: bindings::Upstream,
-    /// Messages already taken from `socket`, in order.
-    received: VecDeque<Uint8Array>,
     waker: Rc<AtomicWaker>,
     /// JavaScript calls this until the connection is dropped.
     _wake: Closure<dyn FnMut()>,
@@ -58,7 +54,6 @@ impl Upstream {
         Ok(Self {
             _connection: connection,
             socket,
-            received: VecDeque::new(),
             waker,
             _wake: wake,
         })
@@ -71,16 +66,11 @@ impl platform::Upstream for Upstream {
     }
 
     fn poll_receive(&mut self, context: &mut Context<'_>) -> Poll<Option<Vec<u8>>> {
-        if self.received.is_empty() {
-            let Some(waiting) = self.socket.take() else {
-                return Poll::Ready(None);
-            };
-            self.received = waiting.into();
-        }
-        let Some(message) = self.received.pop_front() else {
+        let message = self.socket.take();
+        if message.is_none() && !self.socket.ended() {
             self.waker.register(context.waker());
             return Poll::Pending;
-        };
-        Poll::Ready(Some(message.to_vec()))
+        }
+        Poll::Ready(message)
     }
 }

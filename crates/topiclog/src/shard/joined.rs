@@ -4,7 +4,7 @@
 //! Each row starts with hexadecimal numbers: the topic's index in the request, the sequence id, the body length and the
 //! commit-or-proposal flag. The two timestamps, the hash and the body follow as stored.
 
-use bytes::Bytes;
+use bytes::{Buf as _, Bytes};
 use conclave_proto::conclave::internal::v1::{StoredEnvelope, TopicPosition, store_response::Receipt};
 use conclave_sql::SqlError;
 
@@ -61,14 +61,16 @@ pub(super) fn cut(mut joined: Bytes, asked: &[TopicPosition]) -> Result<Vec<Stor
 
 /// Takes a hexadecimal number from the front.
 pub(super) fn number(joined: &mut Bytes, digits: usize) -> Result<u64, SqlError> {
-    let digits = take(joined, digits)?;
-    let text = std::str::from_utf8(&digits).map_err(|_| torn())?;
-    u64::from_str_radix(text, 16).map_err(|_| torn())
+    let mut number = 0;
+    for digit in joined.get(..digits).ok_or_else(torn)? {
+        number = number << 4 | u64::from(char::from(*digit).to_digit(16).ok_or_else(torn)?);
+    }
+    joined.advance(digits);
+    Ok(number)
 }
 
 fn time(joined: &mut Bytes) -> Result<u64, SqlError> {
-    let bytes = take(joined, TIME_BYTES)?;
-    bytes[..].try_into().map(u64::from_be_bytes).map_err(|_| torn())
+    joined.try_get_u64().map_err(|_| torn())
 }
 
 fn take(joined: &mut Bytes, length: usize) -> Result<Bytes, SqlError> {

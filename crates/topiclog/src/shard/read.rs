@@ -3,6 +3,9 @@
 //!
 //! A page joins a JSON list of topics to the tables. It needs no ORDER BY: order matters only within a topic, and the
 //! index provides that. Its size is queried first, so that the object never loads more bodies than it may send.
+//!
+//! A parameter in a LIMIT or a comparison is written `+?`. With a bare `?`, the runtime's SQLite plans for the value, and
+//! so compiles the statement again on every call.
 
 use bytes::Bytes;
 use conclave_proto::{
@@ -16,6 +19,9 @@ use crate::meta;
 
 /// Topics per JSON parameter. About 800 KiB with 33-byte topics and cursors, well under the 2 MB value limit.
 const TOPICS_PER_STATEMENT: usize = 8_192;
+
+/// The fewest topics that a page tries first.
+const FIRST_TOPICS_MIN: usize = 16;
 
 /// The FROM clause for the envelopes after the cursors in a list of `[topic, cursor]`.
 macro_rules! eligible {
@@ -34,7 +40,7 @@ pub(super) const PAGE_JOINED: &str = concat!(
     " FROM (SELECT asked.key AS place, envelope.seq, envelope.server_ns, envelope.expiry_ns, \
      envelope.is_commit_or_proposal, envelope.hash, envelope.body",
     eligible!(),
-    "LIMIT ?2)"
+    "LIMIT +?2)"
 );
 
 /// Selects a page as one row per envelope.
@@ -42,19 +48,32 @@ pub(super) const PAGE: &str = concat!(
     "SELECT asked.key, envelope.seq, envelope.server_ns, envelope.expiry_ns, \
      envelope.is_commit_or_proposal, envelope.hash, envelope.body",
     eligible!(),
-    "LIMIT ?2"
+    "LIMIT +?2"
 );
+
+/// The FROM clause for the body sizes of the first `?2` eligible envelopes.
+macro_rules! sizes {
+    () => {
+        concat!(
+            " FROM (SELECT length(envelope.body) AS size",
+            eligible!(),
+            "LIMIT +?2)"
+        )
+    };
+}
 
 /// Selects the number of eligible envelopes (up to `?2`), how many of them fit in `?3` bytes, and the total body size
 /// of those that fit.
 pub(super) const PAGE_SIZE: &str = concat!(
     "SELECT count(*), count(*) FILTER (WHERE running <= ?3), \
      coalesce(max(running) FILTER (WHERE running <= ?3), 0) \
-     FROM (SELECT sum(size) OVER (ROWS UNBOUNDED PRECEDING) AS running \
-     FROM (SELECT length(envelope.body) AS size",
-    eligible!(),
-    "LIMIT ?2))"
+     FROM (SELECT sum(size) OVER (ROWS UNBOUNDED PRECEDING) AS running",
+    sizes!(),
+    ")"
 );
+
+/// Like [`PAGE_SIZE`], if all envelopes fit.
+pub(super) const PAGE_TOTAL: &str = concat!("SELECT count(*), count(*), coalesce(sum(size), 0)", sizes!());
 
 /// The newest envelope of each topic of a list.
 macro_rules! newest {
@@ -86,7 +105,7 @@ pub(super) const HEADS: &str = "SELECT asked.key, \
      FROM json_each(?1) AS asked CROSS JOIN topic ON topic.topic = unhex(asked.value)";
 
 /// Selects the preceding sequence id on a topic.
-pub(super) const PREVIOUS: &str = "SELECT max(seq) FROM envelope WHERE topic_id = ? AND seq < ?";
+pub(super) const PREVIOUS: &str = "SELECT max(seq) FROM envelope WHERE topic_id = +? AND seq < +?";
 
 /// The limits of a page.
 #[derive(Clone, Copy, Debug)]
@@ -115,17 +134,15 @@ pub(super) fn page(
 ) -> Result<Page, SqlError> {
     let mut page = Page::default();
     let mut bytes_left = bounds.max_bytes;
-    for chunk in positions.chunks(TOPICS_PER_STATEMENT) {
+    // The first topics often fill a short page. The others then need not be encoded and parsed.
+    let first_count = (bounds.limit as usize)
+        .saturating_add(1)
+        .clamp(FIRST_TOPICS_MIN, TOPICS_PER_STATEMENT);
+    let (first, rest) = positions.split_at(first_count.min(positions.len()));
+    for chunk in std::iter::once(first).chain(rest.chunks(TOPICS_PER_STATEMENT)) {
         let room = u64::from(bounds.limit).saturating_sub(page.envelopes.len() as u64);
         let list = Value::from(positions_to_json(chunk));
-        let look = Value::integer(room + 1)?;
-        let max_bytes = Value::integer(bytes_left.min(INTEGER_MAX as u64))?;
-        let sizes = sql.query(PAGE_SIZE, &[list.clone(), look, max_bytes])?;
-        let size = sizes.first().ok_or(SqlError::Shape {
-            column: 0,
-            expected: "counts",
-            found: "no row",
-        })?;
+        let size = measure(sql, &list, room + 1, bytes_left)?;
         let (eligible, fitting) = (size.unsigned(0)?, size.unsigned(1)?);
         let taken = eligible.min(room).min(fitting);
         if taken > 0 {
@@ -147,6 +164,27 @@ pub(super) fn page(
         }
     }
     Ok(page)
+}
+
+/// Returns the row of [`PAGE_SIZE`]. Its running sum is slow, and only a page that exceeds `max_bytes` needs it.
+fn measure(sql: &impl Sql, list: &Value, count_max: u64, max_bytes: u64) -> Result<Row, SqlError> {
+    let max_bytes = max_bytes.min(INTEGER_MAX as u64);
+    let parameters = [
+        list.clone(),
+        Value::integer(count_max)?,
+        Value::integer(max_bytes)?,
+    ];
+    let only_row = |statement, parameters| {
+        sql.query(statement, parameters)?.pop().ok_or(SqlError::Shape {
+            column: 0,
+            expected: "counts",
+            found: "no row",
+        })
+    };
+    match only_row(PAGE_TOTAL, &parameters[..2])? {
+        total if total.unsigned(2)? <= max_bytes => Ok(total),
+        _ => only_row(PAGE_SIZE, &parameters),
+    }
 }
 
 /// Converts rows that have the columns of [`PAGE`].

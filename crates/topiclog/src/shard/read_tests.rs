@@ -63,6 +63,7 @@ fn every_statement_of_a_hot_path_searches_by_index() {
             (PAGE, vec![list(), some(1)], 2),
             (PAGE_JOINED, vec![list(), some(1)], 2),
             (PAGE_SIZE, vec![list(), some(1), some(1)], 2),
+            (PAGE_TOTAL, vec![list(), some(1)], 2),
             (NEWEST, vec![list()], 3),
             (NEWEST_FULL, vec![list()], 3),
             (NEWEST_BYTES, vec![list()], 3),
@@ -74,6 +75,13 @@ fn every_statement_of_a_hot_path_searches_by_index() {
             (rows::FIND, vec![blob(), blob()], 2),
             (rows::FIND_EACH, vec![list()], 2),
         ] {
+            for bare in ["LIMIT ?", "= ?", "< ?", "> ?"] {
+                let without_filters = statement.replace("running <= ?", "");
+                assert!(
+                    !without_filters.contains(bare),
+                    "compiled on every call: {statement}"
+                );
+            }
             let steps = plan(&database, statement, &parameters);
             let scans: Vec<&String> = steps
                 .iter()

@@ -5,10 +5,10 @@ use conclave_sql::{Row, Sql, SqlError, Value};
 
 use super::read::{json_list, push_hex, unasked};
 
-/// Finds a topic and, on it, an envelope by hash.
+/// Finds a topic and, on it, an envelope by hash. `read` explains the `+`.
 pub(super) const FIND: &str = "SELECT topic.id, envelope.seq, envelope.server_ns, envelope.expiry_ns \
-     FROM topic LEFT JOIN envelope ON envelope.topic_id = topic.id AND envelope.hash = ?2 \
-     WHERE topic.topic = ?1";
+     FROM topic LEFT JOIN envelope ON envelope.topic_id = topic.id AND envelope.hash = +?2 \
+     WHERE topic.topic = +?1";
 
 /// Like `FIND`, for a list of `[topic, hash]` pairs. Unknown topics return no row.
 pub(super) const FIND_EACH: &str = "SELECT asked.key, topic.id, envelope.seq, envelope.server_ns, envelope.expiry_ns \
@@ -105,7 +105,7 @@ pub(super) fn insert_topic(sql: &impl Sql, topic: &[u8]) -> Result<i64, SqlError
 
 /// Returns a topic's row id, inserting the topic if necessary.
 pub(super) fn topic_id(sql: &impl Sql, topic: &[u8]) -> Result<i64, SqlError> {
-    let rows = sql.query("SELECT id FROM topic WHERE topic = ?", &[topic.into()])?;
+    let rows = sql.query("SELECT id FROM topic WHERE topic = +?", &[topic.into()])?;
     match rows.first() {
         Some(row) => row.integer(0),
         None => insert_topic(sql, topic),

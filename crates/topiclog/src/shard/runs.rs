@@ -20,8 +20,8 @@ pub(super) const CANDIDATES: &str = "SELECT \
      FROM json_each(?1) AS asked \
      CROSS JOIN topic ON topic.topic = unhex(json_extract(asked.value, '$[0]')) \
      CROSS JOIN envelope ON envelope.seq IN (SELECT own.seq FROM envelope AS own \
-       WHERE own.topic_id = topic.id AND own.seq > json_extract(asked.value, '$[1]') ORDER BY own.seq LIMIT ?2) \
-     LIMIT ?3)";
+       WHERE own.topic_id = topic.id AND own.seq > json_extract(asked.value, '$[1]') ORDER BY own.seq LIMIT +?2) \
+     LIMIT +?3)";
 
 macro_rules! chosen {
     () => {
