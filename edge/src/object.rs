@@ -12,6 +12,7 @@ use conclave_registry::Registry;
 use conclave_topiclog::{
     answer,
     host::{Host, RegistryProgram},
+    moved,
     platform::{ObjectPlatform as _, SocketId},
 };
 use js_sys::Uint8Array;
@@ -127,7 +128,8 @@ impl ObjectHost {
 
     /// Logs a failure that only an operator can fix, such as broken storage. Skips repeats and the caller's own mistakes.
     fn log_failure(&self, status: Status) {
-        let needs_operator = matches!(status.code, Code::Unavailable | Code::Internal | Code::DataLoss);
+        let needs_operator = matches!(status.code, Code::Unavailable | Code::Internal | Code::DataLoss)
+            && moved::count_in(&status).is_none();
         if needs_operator && *self.last_logged_failure.borrow() != status.message {
             console_error!("{}: {}", self.name, status.message);
             self.last_logged_failure.replace(status.message);

@@ -121,19 +121,19 @@ describe("durability", () => {
     }));
   });
 
-  test("a shard count other than the one at creation is refused with both numbers, in either direction", async () => {
-    for (const [created, changed] of [[1, 4], [4, 1]]) {
+  test("a deployment keeps its shards and their envelopes when the variable changes, in either direction", async () => {
+    for (const [created, changed] of [[1, 4], [16, 1]]) {
       await withState(async (state) => {
-        const group = envelopes.groupId();
-        await withDeployment({ state, shards: created }, (_, client) =>
-          publish(client, envelopes.groupMessage(group, "kept")));
-        await assert.rejects(Deployment.start({ state, shards: changed }), (error) => {
-          assert.match(error.message, new RegExp(`\\b${created}\\b.*shard`));
-          assert.match(error.message, new RegExp(`\\b${changed}\\b`));
-          return true;
-        });
+        const groups = Array.from({ length: 8 }, () => envelopes.groupId());
         await withDeployment({ state, shards: created }, async (_, client) => {
-          assert.equal((await read(client, group)).length, 1);
+          for (const group of groups) await publish(client, envelopes.groupMessage(group, "kept"));
+        });
+        await withDeployment({ state, shards: changed }, async (_, client) => {
+          for (const group of groups) {
+            await publish(client, envelopes.groupMessage(group, "added"));
+            assert.equal((await read(client, group)).length, 2);
+          }
+          assert.equal((await client.operator.getStatus({})).shardCount, created);
         });
       });
     }

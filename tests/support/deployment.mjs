@@ -37,7 +37,7 @@ export class Deployment {
   /**
    * Starts a deployment and waits until it answers.
    *
-   * - `shards`: the number of topic shards.
+   * - `shards`: the number of topic shards. Tests default to several, which runs more of the code.
    * - `state`: a folder that outlives the deployment. By default the state is fresh.
    * - `port`: 0 picks a free port.
    * - `variables`: the Worker's variables.

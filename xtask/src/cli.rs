@@ -86,7 +86,7 @@ pub(crate) struct DevArguments {
     /// The port on 127.0.0.1. 0 picks a free port, shown in the `ready` line.
     #[arg(long, default_value_t = 8787)]
     pub(crate) port: u16,
-    /// The number of shards for a new state [default: from wrangler.toml].
+    /// The number of shards for a new state [default: from wrangler.toml, or 1].
     #[arg(long, value_name = "N")]
     pub(crate) shards: Option<u32>,
     /// Where objects keep their storage [default: target/state].

@@ -176,7 +176,7 @@ fn described(status: &GetStatusResponse) -> String {
         |id| id.to_string(),
     );
     format!(
-        "  identifier        {}\n  router instance   {}\n  shards            {}\n  closed boundary   {boundary}\n  \
+        "  identifier        {}\n  router instance   {}\n  shards            {} (fixed at the first start)\n  closed boundary   {boundary}\n  \
          last id           {}\n  sequencer epoch   {}\n\n\
          A deployment's router instance changes with a restore or a new CONCLAVE_RESTORED (docs/backup.md), \
          and when\nits storage is replaced: locally, end `cargo xtask dev` and remove its state folder; on Cloudflare, \

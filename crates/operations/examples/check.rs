@@ -49,7 +49,7 @@ fn described(settings: &Settings) -> String {
     let registry = &settings.registry;
     let lines = [
         ("identifier", settings.backend.identifier.clone()),
-        ("shards", settings.backend.shard_count.to_string()),
+        ("shards if new", settings.backend.shard_count.to_string()),
         ("wallet chains", settings.backend.chains.names().join(", ")),
         ("credentials", credentials),
         (

@@ -9,7 +9,7 @@ use conclave_proto::xmtp::backend::v1 as wire;
 use crate::{budgets::Budgets, chain_routes::ChainRoutes, session::output::OUTPUT_BYTES_MAX};
 
 /// The shard count of a new deployment if `CONCLAVE_SHARDS` is unset.
-const DEFAULT_SHARD_COUNT: u32 = 16;
+const DEFAULT_SHARD_COUNT: u32 = 1;
 
 /// The default identifier of a deployment.
 pub const DEFAULT_IDENTIFIER: &str = "conclave-local";
@@ -33,7 +33,8 @@ pub struct Configuration {
     /// The deployment's name; clients bind their databases to it, so it never changes. 1 to 256 bytes without
     /// whitespace or control characters.
     pub identifier: String,
-    /// The number of shards, 1 to 1024. Fixed when the deployment is created.
+    /// The number of shards of a new deployment, 1 to 1024. Afterwards the deployment record decides, and this is only a
+    /// Worker's first guess.
     pub shard_count: u32,
     /// The published limits.
     pub limits: Limits,

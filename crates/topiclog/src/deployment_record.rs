@@ -1,9 +1,8 @@
 //! The deployment record: the identifier, shard count and slot table, which never change, and the Router instance,
 //! which changes when storage is restored to an earlier state. Start at `ensure`.
 //!
-//! Shard 0 decides the record once, because it exists at every shard count. The Sequencer proposes a record to shard 0
-//! and stores the answer. The other shards get the record from the Sequencer. A changed shard count is therefore always
-//! detected: from 4 shards to 1 by shard 0 itself, and from 1 to 4 when the new Sequencer asks shard 0.
+//! Shard 0 creates the record from its configuration, because it exists at every shard count. The other objects fetch
+//! it from there. From then on the record decides the shard count, whatever the configuration says.
 
 use std::{cell::RefCell, rc::Rc};
 
@@ -18,7 +17,7 @@ use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    Configuration, answer,
+    Configuration, answer, moved,
     platform::{ObjectName, ObjectPlatform, Platform},
     routing::Routing,
     status,
@@ -36,56 +35,69 @@ const ROUTER_INSTANCE_BYTES: usize = 16;
 /// Timeout for fetching the record from another object, in milliseconds.
 const CALL_DEADLINE_MS: u32 = 10_000;
 
-/// An object's role, which decides where it gets the record from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Role {
-    Sequencer,
-    Shard(u32),
-}
-
 /// An object's copy of the deployment record.
 #[derive(Debug)]
 pub(crate) struct DeploymentRecordStore<P> {
     platform: P,
     configuration: Rc<Configuration>,
-    role: Role,
+    name: ObjectName,
     /// The record as it is stored and sent to other objects.
     record: RefCell<Option<Rc<DeploymentRecord>>>,
-    /// The record in effect, with the Router instance of the latest restore.
-    current: RefCell<Option<Rc<DeploymentRecord>>>,
+    /// The record in effect, with the Router instance of the latest restore, or why this object cannot use it.
+    current: RefCell<Option<Result<Rc<DeploymentRecord>, Status>>>,
 }
 
 impl<P: ObjectPlatform> DeploymentRecordStore<P> {
-    /// Loads the stored record, if there is one.
-    pub(crate) fn open(platform: P, configuration: Rc<Configuration>, role: Role) -> Result<Self, SqlError> {
+    /// Loads the stored record of the object `name`, if there is one.
+    pub(crate) fn open(
+        platform: P,
+        configuration: Rc<Configuration>,
+        name: ObjectName,
+    ) -> Result<Self, SqlError> {
         let record = load(platform.sql())?.map(Rc::new);
-        let current = record.as_ref().map(|record| restored(record, &configuration));
+        let current = record.as_ref().map(|record| in_effect(record, &configuration));
         Ok(Self {
             platform,
             configuration,
-            role,
+            name,
             record: RefCell::new(record),
             current: RefCell::new(current),
         })
     }
 
-    /// Returns the record and checks it against the configuration. Fetches or creates it on first use.
+    /// Returns the record if it fits the configuration. Fetches or creates it on first use.
     pub(crate) async fn ensure(&self) -> Result<Rc<DeploymentRecord>, Status> {
-        if let Some(record) = self.known() {
-            return check(&record, &self.configuration).map(|()| record);
+        if let Some(current) = self.current.borrow().clone() {
+            return current;
         }
-        let proposed = propose(&self.platform, &self.configuration);
-        let record = match self.role {
-            Role::Shard(0) if self.configuration.shard_count == 1 => proposed,
-            Role::Shard(_) => self.ask(ObjectName::Sequencer, proposed).await?,
-            Role::Sequencer => self.ask(ObjectName::Shard(0), proposed).await?,
+        self.keep(match self.name {
+            ObjectName::Shard(0) => create(&self.platform, &self.configuration),
+            _ => fetch(&self.platform).await?,
+        })
+    }
+
+    /// Answers [moved] if the encoded `request` names another shard count than the record.
+    pub(crate) async fn check_count(&self, request: &[u8]) -> Result<(), Status> {
+        let Some(named) = moved::named_count(request) else {
+            return Ok(());
         };
-        self.keep(record)
+        match self.ensure().await?.shard_count {
+            count if count == named => Ok(()),
+            count => Err(moved::to(count)),
+        }
+    }
+
+    /// The record's routing. Call [`Self::ensure`] first.
+    pub(crate) fn routing(&self) -> Result<Routing, Status> {
+        let record = self
+            .known()
+            .ok_or_else(|| Status::internal("the deployment record is not loaded"))?;
+        Ok(Routing::initial(record.shard_count))
     }
 
     /// Returns the record if this object already has it.
     pub(crate) fn known(&self) -> Option<Rc<DeploymentRecord>> {
-        self.current.borrow().clone()
+        self.current.borrow().clone()?.ok()
     }
 
     pub(crate) fn router_instance(&self) -> Option<String> {
@@ -99,57 +111,55 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
     }
 
     /// Serves the record to another object, which then checks it against its own configuration.
-    pub(crate) async fn answer(&self, request: &[u8]) -> Result<DeploymentRecordResponse, Status> {
-        let proposed = DeploymentRecordRequest::decode(request)
-            .ok()
-            .and_then(|request| request.proposed)
-            .ok_or_else(|| Status::internal("a request for the deployment record does not decode"))?;
-        match (self.role, self.known()) {
-            (_, Some(_)) => {}
-            // Shard 0 accepts the first proposal that matches its configuration.
-            (Role::Shard(0), None) => {
-                check(&proposed, &self.configuration)?;
-                self.keep(proposed)?;
-            }
-            (_, None) => drop(self.ensure().await?),
-        }
+    pub(crate) async fn answer(&self) -> Result<DeploymentRecordResponse, Status> {
+        self.ensure().await?;
         Ok(DeploymentRecordResponse {
             record: self.record.borrow().as_deref().cloned(),
         })
     }
 
-    async fn ask(&self, whom: ObjectName, proposed: DeploymentRecord) -> Result<DeploymentRecord, Status> {
-        let request = DeploymentRecordRequest {
-            proposed: Some(proposed),
-        }
-        .encode_to_vec();
-        let answered = self
-            .platform
-            .call(whom, "deployment_record", request, CALL_DEADLINE_MS)
-            .await?;
-        DeploymentRecordResponse::decode(answer::decode(answered).result?)
-            .ok()
-            .and_then(|response| response.record)
-            .ok_or_else(|| Status::internal("a response with the deployment record does not decode"))
-    }
-
     /// Checks and stores `record`. If another record was stored meanwhile, returns that one instead.
     fn keep(&self, record: DeploymentRecord) -> Result<Rc<DeploymentRecord>, Status> {
-        if let Some(known) = self.known() {
-            return check(&known, &self.configuration).map(|()| known);
+        if let Some(current) = self.current.borrow().clone() {
+            return current;
         }
         let record = Rc::new(record);
-        check(&record, &self.configuration)?;
+        let current = in_effect(&record, &self.configuration)?;
+        let is_included = match self.name {
+            ObjectName::Shard(index) => index < record.shard_count,
+            name => name == ObjectName::sequencer(record.shard_count),
+        };
+        // Only a wrong guess leads here. The object stays without a record, so that it can join the deployment later.
+        if !is_included {
+            return Err(moved::to(record.shard_count));
+        }
         store(self.platform.sql(), &record).map_err(status::from_sql_error)?;
-        let current = restored(&record, &self.configuration);
         self.record.replace(Some(record));
-        self.current.replace(Some(Rc::clone(&current)));
+        self.current.replace(Some(Ok(Rc::clone(&current))));
         Ok(current)
     }
 }
 
+/// Asks shard 0 for the record.
+pub(crate) async fn fetch(platform: &impl Platform) -> Result<DeploymentRecord, Status> {
+    let proposed = Some(DeploymentRecord::default());
+    let request = DeploymentRecordRequest { proposed }.encode_to_vec();
+    let answered = platform
+        .call(
+            ObjectName::Shard(0),
+            "deployment_record",
+            request,
+            CALL_DEADLINE_MS,
+        )
+        .await?;
+    DeploymentRecordResponse::decode(answer::decode(answered).result?)
+        .ok()
+        .and_then(|response| response.record)
+        .ok_or_else(|| Status::internal("a response with the deployment record does not decode"))
+}
+
 /// Builds a new record from the configuration.
-fn propose(platform: &impl Platform, configuration: &Configuration) -> DeploymentRecord {
+fn create(platform: &impl Platform, configuration: &Configuration) -> DeploymentRecord {
     DeploymentRecord {
         identifier: configuration.identifier.clone(),
         shard_count: configuration.shard_count,
@@ -185,29 +195,23 @@ fn restored(record: &Rc<DeploymentRecord>, configuration: &Configuration) -> Rc<
     })
 }
 
-/// Rejects a configuration that differs from the record. The error shows both values.
-fn check(record: &DeploymentRecord, configuration: &Configuration) -> Result<(), Status> {
+/// The record as it applies under `configuration`. Fails if their identifiers differ, and shows both.
+fn in_effect(
+    record: &Rc<DeploymentRecord>,
+    configuration: &Configuration,
+) -> Result<Rc<DeploymentRecord>, Status> {
     if record.identifier != configuration.identifier {
         return Err(Status::unavailable(format!(
             "this deployment was created with the identifier {:?}, and CONCLAVE_IDENTIFIER is now {:?}",
             record.identifier, configuration.identifier
         )));
     }
-    if record.shard_count != configuration.shard_count {
-        return Err(Status::unavailable(format!(
-            "this deployment was created with {} shards, and CONCLAVE_SHARDS is now {}",
-            record.shard_count, configuration.shard_count
-        )));
-    }
-    // The Worker always routes by the initial table. This build does not support moved slots.
-    if Routing::from_bytes(&record.slot_table, record.shard_count)
-        != Some(Routing::initial(record.shard_count))
-    {
+    if record.slot_table != Routing::initial(record.shard_count).to_bytes() {
         return Err(Status::unavailable(
             "the slot table of this deployment is not the one this build routes by",
         ));
     }
-    Ok(())
+    Ok(restored(record, configuration))
 }
 
 /// Changes the Router instance in a restored database. An object without a record fetches it later, as usual.
@@ -222,7 +226,7 @@ pub(crate) fn replace_router_instance(sql: &impl Sql, router_instance: &str) -> 
     )
 }
 
-fn load(sql: &impl Sql) -> Result<Option<DeploymentRecord>, SqlError> {
+pub(crate) fn load(sql: &impl Sql) -> Result<Option<DeploymentRecord>, SqlError> {
     let rows = sql.query("SELECT record FROM deployment_record", &[])?;
     let Some(row) = rows.first() else { return Ok(None) };
     DeploymentRecord::decode(row.blob(0)?)

@@ -1,7 +1,7 @@
 //! State that one process shares between requests. Losing it costs time and resets the rate limits.
 
 use std::{
-    cell::{OnceCell, RefCell},
+    cell::{Cell, OnceCell, RefCell},
     rc::Rc,
 };
 
@@ -27,6 +27,8 @@ pub struct Isolate {
     chains: Rc<dyn Chains>,
     /// Created by the first call, which knows the configuration.
     pub(crate) shares: OnceCell<Shares>,
+    /// The shard count to route by. `None` while the configured count is the best guess.
+    pub(crate) shard_count: Cell<Option<u32>>,
 }
 
 impl Isolate {
@@ -39,6 +41,7 @@ impl Isolate {
             states: RefCell::new(StateCache::new(STATE_CACHE_BYTES)),
             chains,
             shares: OnceCell::new(),
+            shard_count: Cell::new(None),
         }
     }
 

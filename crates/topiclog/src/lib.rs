@@ -17,7 +17,7 @@
 //! - [`sequencer`]: the object that allocates sequence ids;
 //! - [`host`]: runs an object, and backs up and restores its database; [`command`]: the operator's requests;
 //! - [`activity`]: counts events for the metrics;
-//! - [`routing`]: maps topics to shards;
+//! - [`routing`]: maps topics to shards; [`moved`]: corrects a Worker that assumes the wrong number of them;
 //! - [`deployment_record`]: the settings that are fixed when a deployment is created;
 //! - [`placement`]: selects the shards for a publish;
 //! - `keys`: the keys for handles and identifiers;
@@ -38,6 +38,7 @@ pub mod host;
 pub mod isolate;
 mod keys;
 mod meta;
+pub mod moved;
 pub mod placement;
 pub mod platform;
 pub mod routing;

@@ -1,5 +1,4 @@
-//! Maps topics to shards. A topic hashes to one of 1024 slots, and a table maps slots to shards, so that a later
-//! version can move slots.
+//! Maps topics to shards. A topic hashes to one of 1024 slots, and its shard is that slot modulo the shard count.
 
 use sha2::{Digest as _, Sha256};
 
@@ -19,51 +18,42 @@ pub fn slot_of(topic: &[u8]) -> u16 {
     u16::try_from(slot).unwrap_or_default()
 }
 
-/// The table that maps slots to shards.
+/// Places topics on a fixed number of shards.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Routing {
-    slots: Vec<u16>,
+    shard_count: u16,
 }
 
 impl Routing {
-    /// Builds the table of a new deployment: slot modulo `shard_count`.
+    /// The routing of a deployment with `shard_count` shards, 1 to [`SHARD_COUNT_MAX`].
     #[must_use]
     pub fn initial(shard_count: u32) -> Self {
-        let count = u16::try_from(shard_count.clamp(1, SHARD_COUNT_MAX)).unwrap_or(SLOT_COUNT);
-        Self {
-            slots: (0..SLOT_COUNT).map(|slot| slot % count).collect(),
-        }
+        let shard_count = u16::try_from(shard_count.clamp(1, SHARD_COUNT_MAX)).unwrap_or(SLOT_COUNT);
+        Self { shard_count }
+    }
+
+    /// The number of shards.
+    #[must_use]
+    pub fn shard_count(&self) -> u32 {
+        self.shard_count.into()
     }
 
     /// Returns the shard that stores `topic`.
     #[must_use]
     pub fn shard_of(&self, topic: &[u8]) -> u32 {
-        self.slots
-            .get(usize::from(slot_of(topic)))
-            .copied()
-            .map_or(0, u32::from)
+        match self.shard_count {
+            // Saves the hash.
+            1 => 0,
+            count => (slot_of(topic) % count).into(),
+        }
     }
 
-    /// Encodes the table for storage: two big-endian bytes per slot, in slot order.
+    /// The slot table of the deployment record: the shard of each slot in order, as two big-endian bytes.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        self.slots.iter().flat_map(|shard| shard.to_be_bytes()).collect()
-    }
-
-    /// Decodes a stored table. Returns `None` if it is not valid for `shard_count` shards.
-    #[must_use]
-    pub fn from_bytes(bytes: &[u8], shard_count: u32) -> Option<Self> {
-        if bytes.len() != usize::from(SLOT_COUNT) * 2 {
-            return None;
-        }
-        let slots: Vec<u16> = bytes
-            .chunks_exact(2)
-            .map(|pair| u16::from_be_bytes([pair[0], pair[1]]))
-            .collect();
-        slots
-            .iter()
-            .all(|shard| u32::from(*shard) < shard_count)
-            .then_some(Self { slots })
+        (0..SLOT_COUNT)
+            .flat_map(|slot| (slot % self.shard_count).to_be_bytes())
+            .collect()
     }
 }
 
@@ -91,11 +81,10 @@ mod tests {
     }
 
     #[test]
-    fn a_table_survives_storage_and_a_foreign_one_is_refused() {
-        let routing = Routing::initial(4);
-        let bytes = routing.to_bytes();
-        assert_eq!(Routing::from_bytes(&bytes, 4), Some(routing));
-        assert_eq!(Routing::from_bytes(&bytes, 3), None);
-        assert_eq!(Routing::from_bytes(&bytes[1..], 4), None);
+    fn the_slot_table_keeps_the_form_that_deployments_have_stored() {
+        assert_eq!(
+            Routing::initial(4).to_bytes(),
+            [0, 0, 0, 1, 0, 2, 0, 3].repeat(256)
+        );
     }
 }

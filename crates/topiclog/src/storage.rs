@@ -19,14 +19,6 @@ pub enum OpenError {
         /// The latest version of this build.
         known: u64,
     },
-    /// The object's shard index is not below the shard count.
-    #[error("shard {index} does not exist among {shard_count} shards")]
-    NoSuchShard {
-        /// The index of the object.
-        index: u32,
-        /// The configured shard count.
-        shard_count: u32,
-    },
 }
 
 /// Calls to an object that failed to open get UNAVAILABLE, with the reason.

@@ -52,7 +52,12 @@ impl Edge {
 fn start(world: &Rc<World>, clock_offset_ns: &Rc<Cell<i64>>) -> (Life, Rc<Backend<Worker>>) {
     let worker = Worker::new(world, Rc::clone(clock_offset_ns));
     let life = worker.life.clone();
-    (life, Rc::new(Backend::new(worker, world.configuration())))
+    let mut configuration = world.configuration();
+    // Many Workers guess the shard count wrong. Not with a planted bug, which may rewrite requests without their count.
+    if world.bug.is_none() && world.random.chance(500) {
+        Rc::make_mut(&mut configuration).shard_count = [1, 2, 3, 16, 32][world.random.below(5)];
+    }
+    (life, Rc::new(Backend::new(worker, configuration)))
 }
 
 /// The platform of a simulated Worker.

@@ -66,9 +66,8 @@ impl Platform for Machine {
     }
 
     async fn delay(&self, milliseconds: u32) {
-        let pause_ms = conclave_topiclog::host::pause_ms_max(self.world.configuration().shard_count);
-        assert_eq!(
-            milliseconds, pause_ms,
+        assert!(
+            (1..=16).any(|shards| milliseconds == conclave_topiclog::host::pause_ms_max(shards)),
             "an object's only timer ends the pause of a backup"
         );
         self.world.sleep_ms(milliseconds.into()).await;

@@ -1,19 +1,13 @@
-//! Tests the deployment record, and that a conflicting configuration is rejected.
+//! Tests the deployment record, which decides the shard count and refuses another identifier.
 
 use conclave_grpc_web::Code;
+use conclave_limits::Caller;
 use conclave_topiclog::{Configuration, platform::ObjectName};
 
 use crate::{
     client::*,
-    world::{CallFate, World},
+    world::{CallFate, World, with_shards},
 };
-
-fn with_shards(shard_count: u32) -> Configuration {
-    Configuration {
-        shard_count,
-        ..Configuration::default()
-    }
-}
 
 #[test]
 fn the_router_instance_is_minted_once_and_outlives_every_restart() {
@@ -56,36 +50,106 @@ fn different_deployments_have_different_router_instances() {
 }
 
 #[test]
-fn another_shard_count_is_refused_in_both_directions_with_both_values() {
-    for (before, after) in [(1, 4), (4, 1), (4, 8), (16, 4)] {
+fn a_new_deployment_has_one_shard_and_a_publish_to_many_topics_is_one_call() {
+    let world = World::with(Configuration::default());
+    world
+        .publish((0..9).map(|n| message(&group(n), "x")).collect())
+        .expect("published");
+    assert_eq!(world.all_calls(), 1);
+    assert_eq!(world.status().shard_count, 1);
+}
+
+// API-202
+#[test]
+fn a_deployment_keeps_its_shards_whatever_the_variable_says_later() {
+    for (before, after) in [(1, 4), (16, 1), (4, 8), (16, 4)] {
         let world = World::new(before);
-        let text_group = group(1);
-        world.say(&text_group, "x");
-        // Every kind of call is rejected after the change, on every shard.
-        world.redeploy(with_shards(after));
-        for n in 0..20 {
-            let topic = group_topic(&group(n));
-            let refused = [
-                world.publish(vec![message(&group(n), "y")]).expect_err("refused"),
-                world.query(vec![query_of(&topic, 0)], 1).expect_err("refused"),
-                world
-                    .newest(std::slice::from_ref(&topic), false)
-                    .expect_err("refused"),
-                world.subscribe(vec![query_of(&topic, 0)]).expect_err("refused"),
-            ];
-            for status in refused {
-                assert_eq!(status.code, Code::Unavailable);
-                let (was, is) = (format!("{before} shards"), format!("now {after}"));
-                assert!(
-                    status.message.contains(&was) && status.message.contains(&is),
-                    "{status}"
-                );
-            }
+        for n in 0..8 {
+            world.say(&group(n), "x");
         }
-        world.redeploy(with_shards(before));
-        assert_eq!(world.read_all(&group_topic(&text_group)).len(), 1);
-        world.say(&text_group, "y");
+        let instance = world.status().router_instance_id;
+        world.redeploy(with_shards(after));
+        // Each call below comes from a new Worker, which guesses wrong.
+        let topics = Vec::from_iter((0..8).map(|n| group_topic(&group(n))));
+        let queries = Vec::from_iter(topics.iter().map(|topic| query_of(topic, 0)));
+        let (mut stream, mut duplex) = (
+            world.subscribe(queries.clone()).expect("a stream"),
+            world.duplex(),
+        );
+        duplex.update(1, queries.clone(), &[]);
+        world
+            .publish((0..8).map(|n| message(&group(n), "y")).collect())
+            .expect("published");
+        assert_eq!(world.query(queries, 100).expect("a page").envelopes.len(), 16);
+        assert_eq!(world.newest(&topics, false).expect("the heads").results.len(), 8);
+        assert!(world.frames(&mut stream).1.is_none() && duplex.frames(&world).1.is_none());
+        let status = world.status();
+        assert_eq!(
+            (status.shard_count, status.router_instance_id),
+            (before, instance)
+        );
+        let backup = world.back_up();
+        assert_eq!(backup.manifest["shards"], before);
+        for topic in &topics {
+            let request = serde_json::json!({ "topic": hex::encode(topic) });
+            assert_eq!(
+                world.operate("delete-topic", &request).expect("deleted")["deleted"],
+                2
+            );
+        }
+        world.restore(&backup).expect("restored");
+        assert!(topics.iter().all(|topic| world.read_all(topic).len() == 2));
     }
+}
+
+#[test]
+fn a_worker_guesses_wrong_once_and_the_objects_that_it_woke_keep_no_record() {
+    let world = World::new(1);
+    world.status();
+    world.redeploy(with_shards(4));
+    let (worker, group) = (world.client(), group_on(&world, 3, 0));
+    for text in ["a", "b", "c"] {
+        world
+            .run(publish(&worker, vec![message(&group, text)]))
+            .expect("published");
+    }
+    assert_eq!(
+        [3, 0].map(|shard| world.calls(ObjectName::Shard(shard), "store")),
+        [1, 3]
+    );
+    world.status();
+    for object in [ObjectName::Shard(3), ObjectName::Sequencer] {
+        assert!(
+            world
+                .run_sql(object, "SELECT 1 FROM deployment_record")
+                .is_empty()
+        );
+    }
+}
+
+#[test]
+fn a_worker_without_the_variable_reads_the_record_once_before_it_routes() {
+    let world = World::new(16);
+    let group = group_on(&world, 5, 0);
+    world.say(&group, "x");
+    world.redeploy(Configuration::default());
+    let (worker, reads) = (
+        world.client(),
+        world.calls(ObjectName::Shard(0), "deployment_record"),
+    );
+    world.run(async move {
+        for text in ["a", "b"] {
+            worker
+                .admit(&mut Caller::default(), None)
+                .await
+                .expect("admitted");
+            publish(&worker, vec![message(&group, text)])
+                .await
+                .expect("published");
+        }
+    });
+    assert_eq!(world.calls(ObjectName::Shard(0), "store"), 0);
+    assert_eq!(world.calls(ObjectName::Shard(0), "deployment_record"), reads + 1);
 }
 
 #[test]

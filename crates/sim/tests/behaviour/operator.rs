@@ -177,7 +177,7 @@ fn a_bad_command_reaches_no_object() {
             "{command} {fields}"
         );
     }
-    assert_eq!(world.all_calls(), 0);
+    assert_eq!(world.all_calls(), world.calls(ObjectName::Shard(0), "layout"));
 }
 
 #[test]

@@ -3,7 +3,6 @@
 use conclave_grpc_web::Code;
 use conclave_proto::xmtp::backend::v1::{PublishError, publish_error::Reason};
 use conclave_topiclog::{
-    Configuration,
     platform::ObjectName,
     sequencer::{MARK_STEP, SEQUENCE_ID_MAX},
 };
@@ -96,7 +95,7 @@ fn stored_envelopes_carry_the_metadata_the_backend_assigns() {
 // API-212
 #[test]
 fn each_kind_expires_by_its_own_retention() {
-    let mut configuration = Configuration::default();
+    let mut configuration = crate::world::with_shards(16);
     configuration.retention.welcome = 60;
     let world = World::with(configuration);
     let envelopes = vec![welcome([9; 32], "come"), commit_log_entry(&group(1), 5)];
@@ -228,7 +227,7 @@ fn a_refused_envelope_is_named_and_nothing_of_its_request_is_stored() {
 // API-224, API-290, API-283
 #[test]
 fn a_publish_whose_response_is_too_long_has_committed_and_is_found_by_a_query() {
-    let mut configuration = Configuration::default();
+    let mut configuration = crate::world::with_shards(16);
     configuration.limits.max_envelope_bytes = 200;
     configuration.limits.max_response_bytes = 500;
     let world = World::with(configuration);
@@ -294,7 +293,7 @@ fn one_shard_publishes_without_calling_another_object() {
 // API-281, API-282
 #[test]
 fn a_request_longer_on_the_wire_than_allowed_is_out_of_range() {
-    let mut configuration = Configuration::default();
+    let mut configuration = crate::world::with_shards(16);
     configuration.limits.max_envelope_bytes = 500;
     configuration.limits.max_request_bytes = 1_000;
     let world = World::with(configuration);

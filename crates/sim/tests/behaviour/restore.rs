@@ -160,6 +160,23 @@ fn a_backup_that_does_not_fit_is_refused_before_anything_stops() {
 }
 
 #[test]
+fn a_new_deployment_with_one_shard_takes_the_shard_count_of_the_backup() {
+    let (world, new) = (World::new(4), World::new(1));
+    say_everywhere(&world, "kept");
+    let (backup, lost) = (world.back_up(), say_everywhere(&world, "lost"));
+    assert_eq!(new.status().shard_count, 1);
+    new.operate("restore-begin", &backup.manifest).expect("stopped");
+    new.crash(ObjectName::Shard(0));
+    new.restore(&backup).expect("restored");
+    assert_eq!(new.status().shard_count, 4);
+    for shard in 0..4 {
+        assert_eq!(new.read_all(&group_topic(&group_on(&world, shard, 0))).len(), 1);
+    }
+    assert!(say_everywhere(&new, "new").first() > lost.last());
+    assert_eq!(code(World::new(2).restore(&backup)), Code::FailedPrecondition);
+}
+
+#[test]
 fn a_damaged_foreign_or_missing_page_is_refused() {
     let world = World::new(1);
     for letter in ["a", "b", "c"] {

@@ -38,6 +38,7 @@ fn unary(world: &World, path: &'static str) -> conclave_topiclog::Reply {
 fn the_published_configuration_is_the_enforced_one() {
     let mut configuration = Configuration {
         identifier: "here".to_owned(),
+        shard_count: 16,
         ..Configuration::default()
     };
     configuration.limits.max_query_topics = 1;
@@ -55,7 +56,7 @@ fn the_published_configuration_is_the_enforced_one() {
 
 #[test]
 fn the_configuration_is_not_bound_by_the_response_budget() {
-    let mut configuration = Configuration::default();
+    let mut configuration = crate::world::with_shards(16);
     configuration.limits.max_envelope_bytes = 1;
     configuration.limits.max_response_bytes = 257;
     configuration.identifier = "x".repeat(256);

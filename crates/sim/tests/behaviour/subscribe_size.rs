@@ -14,7 +14,7 @@ fn queries(count: u32) -> Vec<TopicQuery> {
 // API-252, API-254
 #[test]
 fn a_stream_takes_a_hundred_thousand_topics_and_delivers_what_is_new_on_any() {
-    let mut configuration = conclave_topiclog::Configuration::default();
+    let mut configuration = crate::world::with_shards(16);
     configuration.limits.max_update_adds = 100_000;
     let world = World::with(configuration);
     let count = world.configuration().limits.max_stream_topics;

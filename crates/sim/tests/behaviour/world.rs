@@ -6,14 +6,18 @@ use conclave_sim::backend::scripted::Deployment;
 pub(crate) use conclave_sim::backend::scripted::{CallFate, Fate, Worker};
 use conclave_topiclog::Configuration;
 
+pub(crate) fn with_shards(shard_count: u32) -> Configuration {
+    Configuration {
+        shard_count,
+        ..Configuration::default()
+    }
+}
+
 pub(crate) struct World(Deployment);
 
 impl World {
     pub(crate) fn new(shard_count: u32) -> Self {
-        Self::with(Configuration {
-            shard_count,
-            ..Configuration::default()
-        })
+        Self::with(with_shards(shard_count))
     }
 
     pub(crate) fn with(configuration: Configuration) -> Self {

@@ -8,6 +8,7 @@ use conclave_crypto::{
 };
 use conclave_grpc_web::Status;
 use conclave_limits::{Caller, Category, LimitCounters, proof_refused, rate_limited};
+use futures_util::future::join;
 
 use super::{Backend, decode_message};
 use crate::{
@@ -30,12 +31,7 @@ impl<P: Platform> Backend<P> {
     /// UNAUTHENTICATED for a bad proof, PERMISSION_DENIED for a suspended caller, RESOURCE_EXHAUSTED at a rate limit, and
     /// UNAVAILABLE for a proof if this process has never reached the Registry.
     pub async fn admit(&self, caller: &mut Caller, proof: Option<&str>) -> Result<(), Status> {
-        let has_tried = self.callers().borrow().access.has_tried;
-        if !has_tried {
-            self.refresh_access_list().await;
-        } else if let Some(read) = self.read_access_list(ACCESS_INTERVAL_MS) {
-            self.platform.spawn(read);
-        }
+        join(self.keep_access_list_fresh(), self.check_default_shard_count()).await;
         if let Some(proof) = proof {
             caller.agent = Some(self.proven_agent(proof, caller).await?);
         }
@@ -43,6 +39,15 @@ impl<P: Platform> Backend<P> {
         // Charge first, so that the calls of a suspended caller are limited too.
         meter.spend(Category::Request, 1)?;
         meter.check_not_suspended()
+    }
+
+    async fn keep_access_list_fresh(&self) {
+        let has_tried = self.callers().borrow().access.has_tried;
+        if !has_tried {
+            self.refresh_access_list().await;
+        } else if let Some(read) = self.read_access_list(ACCESS_INTERVAL_MS) {
+            self.platform.spawn(read);
+        }
     }
 
     /// Reads the Registry's keys and the suspended callers now, so that a change applies to this process at once.

@@ -11,6 +11,7 @@
 //! - [`health`]: the health protocol;
 //! - `shares`: shares memory and chain nodes between callers;
 //! - [`streams`]: opens streams;
+//! - `rerouting`: runs an RPC again if it assumed the wrong shard count;
 //! - [`routes`]: maps paths to RPCs.
 
 mod admission;
@@ -24,6 +25,7 @@ mod publish;
 mod publish_cost;
 mod query;
 mod registry;
+mod rerouting;
 mod routes;
 pub(crate) mod shares;
 mod streams;
@@ -31,7 +33,10 @@ mod transfer;
 mod validation;
 mod wallets;
 
-use std::{cell::RefCell, rc::Rc};
+use std::{
+    cell::{Cell, RefCell},
+    rc::Rc,
+};
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -42,6 +47,7 @@ use prost::Message;
 use crate::{
     Configuration, Isolate,
     answer::{self, Answered, decode_message},
+    moved,
     platform::{ObjectName, Passed as _, Platform},
     routing::Routing,
     session::{Requests, StreamSession},
@@ -74,9 +80,12 @@ pub struct Backend<P: Platform> {
     platform: P,
     configuration: Rc<Configuration>,
     isolate: Rc<Isolate>,
+    /// Valid only in a backend that `rerouting` or `routed_by` made.
     routing: Routing,
+    /// Whether an object has refused `routing`. The RPC itself may report another error.
+    was_moved: Cell<bool>,
     /// The Router instance from the latest answer, for responses that do not call an object.
-    router_instance: RefCell<Option<String>>,
+    router_instance: Rc<RefCell<Option<String>>>,
 }
 
 impl<P: Platform> Backend<P> {
@@ -95,7 +104,8 @@ impl<P: Platform> Backend<P> {
             configuration,
             isolate,
             routing,
-            router_instance: RefCell::new(None),
+            was_moved: Cell::new(false),
+            router_instance: Rc::default(),
         }
     }
 
@@ -155,7 +165,9 @@ impl<P: Platform> Backend<P> {
         self.check_wire_length(wire_length.max(message.len()))?;
         match routes::find(path) {
             Some(Route::SubscribeStatic) => {
-                let session = self.subscribe_static(message, context).await?;
+                let session = self
+                    .rerouting(async |backend| backend.subscribe_static(message.clone(), context).await)
+                    .await?;
                 Ok(session.counted(self.isolate.activity().stream_opened("static")))
             }
             Some(Route::HealthWatch) => self.watch_health(message, context),
@@ -190,7 +202,10 @@ impl<P: Platform> Backend<P> {
             Some(Route::GetConfiguration) => {
                 return Ok(Bytes::from(self.configuration.to_wire().encode_to_vec()).into());
             }
-            Some(Route::Query) => self.query(message, context).await?,
+            Some(Route::Query) => {
+                self.rerouting(async |backend| backend.query(message.clone(), context).await)
+                    .await?
+            }
             _ => Bytes::from(self.dispatch_small(path, message, context).await?).into(),
         };
         self.check_response_length(response.length())?;
@@ -206,8 +221,14 @@ impl<P: Platform> Backend<P> {
     ) -> Result<Vec<u8>, Status> {
         match routes::find(path) {
             Some(Route::Publish) => self.publish(message, context).await,
-            Some(Route::QueryNewest) => self.query_newest(message, context).await,
-            Some(Route::GetInboxIds) => self.get_inbox_ids(message, context).await,
+            Some(Route::QueryNewest) => {
+                self.rerouting(async |backend| backend.query_newest(message.clone(), context).await)
+                    .await
+            }
+            Some(Route::GetInboxIds) => {
+                self.rerouting(async |backend| backend.get_inbox_ids(message.clone(), context).await)
+                    .await
+            }
             Some(Route::GetInstance) => self.ask_sequencer("instance", context).await,
             Some(Route::GetStatus) => self.ask_sequencer("status", context).await,
             Some(Route::Registry) => self
@@ -242,14 +263,18 @@ impl<P: Platform> Backend<P> {
     }
 
     async fn ask_sequencer(&self, method: &str, context: &CallContext) -> Result<Vec<u8>, Status> {
-        self.call(self.sequencer(), method, Vec::new(), context)
-            .await
-            .map(Vec::from)
+        self.rerouting(async |backend| {
+            backend
+                .call(backend.sequencer(), method, Vec::new(), context)
+                .await
+        })
+        .await
+        .map(Vec::from)
     }
 
     /// Returns the object that acts as the Sequencer.
     fn sequencer(&self) -> ObjectName {
-        ObjectName::sequencer(self.configuration.shard_count)
+        ObjectName::sequencer(self.routing.shard_count())
     }
 
     /// Calls an object and caches the Router instance from its answer.
@@ -262,7 +287,12 @@ impl<P: Platform> Backend<P> {
     ) -> Result<Bytes, Status> {
         let answered = self
             .platform
-            .call(to, method, request, self.call_deadline_ms(context))
+            .call(
+                to,
+                method,
+                self.with_count(to, request),
+                self.call_deadline_ms(context),
+            )
             .await?;
         self.heard(answer::decode(answered))
     }
@@ -277,16 +307,28 @@ impl<P: Platform> Backend<P> {
     ) -> Result<P::Passed, Status> {
         let answered = self
             .platform
-            .call_passing(to, method, request, self.call_deadline_ms(context))
+            .call_passing(
+                to,
+                method,
+                self.with_count(to, request),
+                self.call_deadline_ms(context),
+            )
             .await?;
         self.heard(answered)
+    }
+
+    fn with_count(&self, to: ObjectName, mut request: Vec<u8>) -> Vec<u8> {
+        if to != ObjectName::Registry {
+            moved::name_count(&mut request, &self.routing);
+        }
+        request
     }
 
     fn heard<R>(&self, answered: Answered<R>) -> Result<R, Status> {
         if answered.router_instance.is_some() {
             *self.router_instance.borrow_mut() = answered.router_instance;
         }
-        answered.result
+        answered.result.inspect_err(|status| self.note_moved(status))
     }
 
     fn check_wire_length(&self, wire_length: usize) -> Result<(), Status> {

@@ -14,8 +14,10 @@ use crate::{
     SERVER_VERSION,
     activity::Count,
     command::{self, Body, METHOD_PREFIX, invalid},
-    deployment_record, host,
+    deployment_record,
+    host::{self, Layout},
     platform::{ObjectName, Platform},
+    routing::SHARD_COUNT_MAX,
     shard::SCHEMA_VERSION,
 };
 
@@ -30,23 +32,56 @@ impl<P: Platform> Backend<P> {
     /// # Errors
     /// UNIMPLEMENTED for an unknown command, INVALID_ARGUMENT for a bad field, or the failure of an object.
     pub async fn operate(&self, command: &str, request: &Body) -> Result<Body, Status> {
+        match command {
+            "name-token" | "suspended" => {
+                self.command(ObjectName::Registry, command, request, COMMAND_DEADLINE_MS)
+                    .await
+            }
+            "suspend-name" | "resume-name" | "suspend-caller" | "resume-caller" | "rotate-key" => {
+                self.change_access(command, request).await
+            }
+            "status" => Ok(self.routed_for_report().await.describe().await),
+            "restore-begin" => self.begin_restore(request).await,
+            _ => {
+                self.routed_by(self.layout().await?.shard_count)
+                    .operate_on_shards(command, request)
+                    .await
+            }
+        }
+    }
+
+    /// Asks shard 0 for the count. Commands cannot rely on *moved*, because they also run on stopped objects.
+    async fn layout(&self) -> Result<Layout, Status> {
+        let answer = self.platform.call(
+            ObjectName::Shard(0),
+            host::LAYOUT_METHOD,
+            Vec::new(),
+            INSPECT_DEADLINE_MS,
+        );
+        decode_message(crate::answer::decode(answer.await?).result?)
+    }
+
+    /// A report is most needed when shard 0 does not answer, so it then uses the last known count.
+    async fn routed_for_report(&self) -> Self {
+        self.routed_by(
+            self.layout()
+                .await
+                .map_or(self.shard_count(), |layout| layout.shard_count),
+        )
+    }
+
+    async fn operate_on_shards(&self, command: &str, request: &Body) -> Result<Body, Status> {
         let object = match command {
-            "status" => return Ok(self.describe().await),
             "backup-begin" => return self.begin_backup().await,
             "backup-end" => {
                 return self
                     .command_all(&self.objects(), command, request, COMMAND_DEADLINE_MS)
                     .await;
             }
-            "restore-begin" => return self.begin_restore(request).await,
             "restore-finish" => return self.finish_restore(request).await,
             "delete-topic" => self.shard_of_deletable(request)?,
             "backup-page" | "restore-page" | "largest-topics" | "largest-callers" => {
                 self.object_in(request)?
-            }
-            "name-token" | "suspended" => ObjectName::Registry,
-            "suspend-name" | "resume-name" | "suspend-caller" | "resume-caller" | "rotate-key" => {
-                return self.change_access(command, request).await;
             }
             _ => return Err(command::unknown(command)),
         };
@@ -55,7 +90,8 @@ impl<P: Platform> Backend<P> {
 
     /// The bytes that each shard stores, by shard number. `None` for a shard that does not answer. Wakes every shard.
     pub async fn shard_sizes(&self) -> Vec<Option<u64>> {
-        let shards = Vec::from_iter((0..self.configuration.shard_count).map(ObjectName::Shard));
+        let count = self.routed_for_report().await.routing.shard_count();
+        let shards = Vec::from_iter((0..count).map(ObjectName::Shard));
         self.inspect(&shards)
             .await
             .iter()
@@ -83,7 +119,7 @@ impl<P: Platform> Backend<P> {
         Body::from(json!({
             "identifier": self.configuration.identifier,
             "version": SERVER_VERSION,
-            "shards": self.configuration.shard_count,
+            "shards": self.routing.shard_count(),
             "shardCapacityBytes": self.shard_capacity_bytes(),
             "routerInstance": known.map(|status| &status.router_instance_id),
             "lastSequenceId": known.map(|status| status.last_allocated_sequence_id),
@@ -117,8 +153,8 @@ impl<P: Platform> Backend<P> {
         let keys = self.registry_keys().await?;
         let mut id = [0; 16];
         self.platform.random(&mut id);
-        let backup = Body::from(json!({ "backup": hex::encode(id) }));
-        let deadline_ms = host::pause_ms_max(self.configuration.shard_count);
+        let backup = Body::from(json!({ "backup": hex::encode(id), "shards": self.routing.shard_count() }));
+        let deadline_ms = host::pause_ms_max(self.routing.shard_count());
         for step in ["backup-pause", "backup-resume"] {
             if let Err(failure) = self.command_all(&objects, step, &backup, deadline_ms).await {
                 self.command_each(&objects, "backup-end", &backup, deadline_ms)
@@ -129,7 +165,7 @@ impl<P: Platform> Backend<P> {
         Ok(Body::from(json!({
             "backup": backup.fields["backup"],
             "identifier": self.configuration.identifier,
-            "shards": self.configuration.shard_count,
+            "shards": self.routing.shard_count(),
             "version": SERVER_VERSION,
             "registry": keys,
             "schemaVersion": SCHEMA_VERSION,
@@ -140,14 +176,22 @@ impl<P: Platform> Backend<P> {
 
     /// Checks that the backup fits this deployment, then stops every object.
     async fn begin_restore(&self, request: &Body) -> Result<Body, Status> {
-        let (identifier, shards) = (
-            request.text("identifier")?,
-            request.number("shards", 1..=u32::MAX)?,
-        );
-        if identifier != self.configuration.identifier || shards != self.configuration.shard_count {
+        let identifier = request.text("identifier")?;
+        if identifier != self.configuration.identifier {
             return Err(Status::failed_precondition(format!(
-                "the backup needs CONCLAVE_IDENTIFIER = {identifier:?} and CONCLAVE_SHARDS = {shards}, but this deployment has {:?} and {}",
-                self.configuration.identifier, self.configuration.shard_count
+                "the backup needs CONCLAVE_IDENTIFIER = {identifier:?}, but this deployment has {:?}",
+                self.configuration.identifier
+            )));
+        }
+        let (shards, layout) = (
+            request.number("shards", 1..=SHARD_COUNT_MAX)?,
+            self.layout().await?,
+        );
+        // The first health check fixes the count, so a new deployment may have one shard before its operator can act.
+        if shards != layout.shard_count && !layout.is_one_empty_shard {
+            return Err(Status::failed_precondition(format!(
+                "the backup has {shards} shard(s), but this deployment has {}; restore into a new deployment without CONCLAVE_SHARDS",
+                layout.shard_count
             )));
         }
         if request.number("schemaVersion", 1..=u32::MAX)? as usize > SCHEMA_VERSION {
@@ -155,7 +199,7 @@ impl<P: Platform> Backend<P> {
                 "the backup is from a later release; upgrade the deployment first",
             ));
         }
-        let objects = self.objects_to_restore(request);
+        let objects = self.routed_by(shards).objects_to_restore(request);
         if !objects.contains(&ObjectName::Registry)
             && self.registry_keys().await?["firstKey"] != request.fields["registry"]["firstKey"]
         {
@@ -167,7 +211,7 @@ impl<P: Platform> Backend<P> {
             request.text("backup")?,
             deployment_record::mint_router_instance(&self.platform),
         );
-        let restore = Body::from(json!({ "restore": instance, "backup": backup }));
+        let restore = Body::from(json!({ "restore": instance, "backup": backup, "shards": shards }));
         // The Sequencer stops first and starts last. Without it, nothing is published and health is NOT_SERVING.
         for group in [&objects[..1], &objects[1..]] {
             self.command_all(group, "restore-stop", &restore, COMMAND_DEADLINE_MS)
@@ -212,7 +256,7 @@ impl<P: Platform> Backend<P> {
 
     /// All objects of the deployment. The first one acts as the Sequencer.
     fn objects(&self) -> Vec<ObjectName> {
-        let shards = (0..self.configuration.shard_count).map(ObjectName::Shard);
+        let shards = (0..self.routing.shard_count()).map(ObjectName::Shard);
         let mut objects = Vec::from_iter(
             [self.sequencer()]
                 .into_iter()

@@ -15,7 +15,7 @@ use prost::Message as _;
 use super::{Backend, CallContext, decode_message, publish_cost, validation::Rejection};
 use crate::{
     budgets::payers,
-    meta,
+    meta, moved,
     placement::Placement,
     platform::{ObjectName, Platform},
 };
@@ -41,16 +41,17 @@ impl<P: Platform> Backend<P> {
         let _memory = self.borrow_for_publish(&message, context).await?;
         let (publish, failure) = AdmittedPublish::decode_prefix(message, &self.configuration.limits);
         publish_cost::charge(&meter, &context.caller, publish.envelopes())?;
-        let conditions = match failure {
-            None => self
+        let validate = async |backend: &Self| match &failure {
+            None => backend
                 .validate(&publish, context)
                 .await
                 .map_err(|rejection| match rejection {
                     Rejection::Refused(failure) => refusal(&failure),
                     Rejection::Undecided(status) => status,
-                })?,
-            Some(failure) => return Err(self.lowest_refusal(&publish, failure, context).await),
+                }),
+            Some(failure) => Err(backend.lowest_refusal(&publish, failure, context).await),
         };
+        let conditions = self.rerouting(validate).await?;
         self.charge_wide_publish(&publish, context)?;
         let request = StoreRequest {
             envelopes: publish.distinct().map(|(_, admitted)| to_new(admitted)).collect(),
@@ -64,12 +65,7 @@ impl<P: Platform> Backend<P> {
             return Ok((wire::PublishResponse::default(), 0));
         }
         let answer = self
-            .call(
-                ObjectName::Shard(Placement::of(&request, &self.routing).home()),
-                "store",
-                request.encode_to_vec(),
-                context,
-            )
+            .rerouting(async |backend| backend.store(&request, context).await)
             .await?;
         let StoreResponse {
             receipts,
@@ -79,20 +75,28 @@ impl<P: Platform> Backend<P> {
             .map(|envelope_metas| (wire::PublishResponse { envelope_metas }, new_envelopes))
     }
 
+    async fn store(&self, request: &StoreRequest, context: &CallContext) -> Result<Bytes, Status> {
+        // With room for the count, so that adding it does not copy megabytes.
+        let mut encoded = Vec::with_capacity(request.encoded_len() + moved::COUNT_BYTES_MAX);
+        request.encode_raw(&mut encoded);
+        let home = ObjectName::Shard(Placement::of(request, &self.routing).home());
+        self.call(home, "store", encoded, context).await
+    }
+
     /// Returns the error with the lowest index: `failure`, unless an earlier envelope fails validation (API-223). An
     /// outage during that validation does not count as a failure.
     async fn lowest_refusal(
         &self,
         before: &AdmittedPublish,
-        failure: PublishFailure,
+        failure: &PublishFailure,
         context: &CallContext,
     ) -> Status {
         if failure.index().is_none() {
-            return refusal(&failure);
+            return refusal(failure);
         }
         match self.validate(before, context).await {
             Err(Rejection::Refused(lower)) => refusal(&lower),
-            Ok(_) | Err(Rejection::Undecided(_)) => refusal(&failure),
+            Ok(_) | Err(Rejection::Undecided(_)) => refusal(failure),
         }
     }
 }

@@ -14,6 +14,7 @@ use prost::Message as _;
 use super::{Backend, CallContext, decode, health, query::invalid};
 use crate::{
     platform::Platform,
+    routing::Routing,
     session::{Charges, Requests, StreamSession, open_bidirectional, open_static},
 };
 
@@ -45,7 +46,8 @@ impl<P: Platform> Backend<P> {
         Ok(session)
     }
 
-    /// Opens a Subscribe stream. No shard is connected yet, so the Sequencer supplies the Router instance.
+    /// Opens a Subscribe stream. No shard is connected yet, so the Sequencer supplies the Router instance and
+    /// confirms the shard count.
     pub(super) async fn subscribe(
         &self,
         context: &CallContext,
@@ -56,7 +58,7 @@ impl<P: Platform> Backend<P> {
         open_bidirectional(
             &self.platform,
             &self.configuration,
-            &self.routing,
+            &Routing::initial(self.shard_count()),
             self.stream_memory(context),
             router_instance,
             charges,

@@ -44,7 +44,7 @@ impl<P: ObjectPlatform> Host<P> {
             };
             self.platform.set_alarm(job.expires_ms);
             self.advance(job, &|| snapshot::discard(sql).and_then(|()| snapshot::take(sql)))?;
-            running.gate.pause(pause_ms_max(self.configuration.shard_count));
+            running.gate.pause(pause_ms_max(self.shard_count_in(request)));
         }
         Ok(Body::default())
     }

@@ -2,13 +2,14 @@
 //! database, so that the programs need no code for that (docs/decisions/0030-backup-and-operator-commands.md).
 //!
 //! - `backup`, `restore`: the steps that the Worker asks for. Start here;
-//! - `job`: their stored progress;
+//! - `job`: their stored progress; `layout`: the shard count that they work with;
 //! - `gate`: pauses and stops the program;
 //! - `snapshot`, `pages`, `tables`: copy any database in pieces while it is in use.
 
 mod backup;
 mod gate;
 mod job;
+mod layout;
 mod pages;
 mod restore;
 mod snapshot;
@@ -19,6 +20,7 @@ use std::{cell::RefCell, pin::pin, rc::Rc};
 use bytes::Bytes;
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql as _, SqlError};
+use prost::Message as _;
 use serde_json::json;
 
 use crate::{
@@ -31,6 +33,7 @@ use crate::{
 pub use backup::{SNAPSHOT_LIFETIME_MS, pause_ms_max};
 use gate::Gate;
 use job::Job;
+pub(crate) use layout::{LAYOUT_METHOD, Layout};
 
 /// An open Registry: takes a method and its request, and returns the response.
 pub type RegistryProgram = Rc<dyn Fn(&str, Bytes) -> Result<Vec<u8>, Status>>;
@@ -98,6 +101,9 @@ impl<P: ObjectPlatform> Host<P> {
             Some("restore-page") => Self::write_page,
             Some("restore-check") => Self::check_restored,
             Some("restore-start") => Self::start,
+            None if method == LAYOUT_METHOD => {
+                return answer::encode(self.layout().map(|layout| layout.encode_to_vec()), None);
+            }
             _ => {
                 let answered = self.call_program(method, request).await;
                 return answered.unwrap_or_else(|status| answer::encode(Err(status), None));

@@ -33,6 +33,7 @@ impl<P: ObjectPlatform> Host<P> {
             source: request.text("backup")?.to_owned(),
             // An empty or damaged object has no mark, and must still be restored.
             mark: allocator::stored_mark(sql).unwrap_or(0).max(previous.mark),
+            shard_count: Some(self.shard_count_in(request)),
             ..Job::default()
         };
         self.advance(job, &|| snapshot::discard(sql))?;
@@ -83,7 +84,8 @@ impl<P: ObjectPlatform> Host<P> {
                 if page.is_last && self.name != ObjectName::Registry {
                     deployment_record::replace_router_instance(sql, &job.id)?;
                 }
-                if page.is_last && self.name == ObjectName::sequencer(self.configuration.shard_count) {
+                let shard_count = job.shard_count.unwrap_or(self.configuration.shard_count);
+                if page.is_last && self.name == ObjectName::sequencer(shard_count) {
                     allocator::skip_lost_ids(sql, job.mark, self.now_ms())?;
                 }
                 Ok(())

@@ -21,7 +21,7 @@ use prost::Message as _;
 use crate::{
     Configuration,
     answer::{self, Encoded, decode_message},
-    deployment_record::{self, DeploymentRecordStore, Role},
+    deployment_record::{self, DeploymentRecordStore},
     platform::{ObjectName, ObjectPlatform},
     status,
     storage::{self, Migration, OpenError},
@@ -38,7 +38,6 @@ const REPORT_DEADLINE_MS: u32 = 5_000;
 #[derive(Debug)]
 pub struct Sequencer<P: ObjectPlatform> {
     platform: P,
-    configuration: Rc<Configuration>,
     deployment_record: DeploymentRecordStore<P>,
     /// Opened on first use, because opening starts a new epoch.
     allocator: RefCell<Option<Allocator>>,
@@ -53,10 +52,9 @@ impl<P: ObjectPlatform> Sequencer<P> {
     pub fn open(platform: P, configuration: Rc<Configuration>) -> Result<Rc<Self>, OpenError> {
         storage::migrate(platform.sql(), MIGRATIONS)?;
         let deployment_record =
-            DeploymentRecordStore::open(platform.clone(), Rc::clone(&configuration), Role::Sequencer)?;
+            DeploymentRecordStore::open(platform.clone(), configuration, ObjectName::Sequencer)?;
         Ok(Rc::new(Self {
             platform,
-            configuration,
             deployment_record,
             allocator: RefCell::new(None),
         }))
@@ -69,9 +67,10 @@ impl<P: ObjectPlatform> Sequencer<P> {
     }
 
     async fn dispatch(&self, method: &str, request: &[u8]) -> Result<Encoded, Status> {
+        self.deployment_record.check_count(request).await?;
         Ok(match method {
             "allocate" => Encoded::of(&self.allocate(decode_message(request)?).await?),
-            "deployment_record" => Encoded::of(&self.deployment_record.answer(request).await?),
+            "deployment_record" => Encoded::of(&self.deployment_record.answer().await?),
             "instance" => Encoded::of(&self.deployment_record.instance().await?),
             "status" => Encoded::of(&self.status().await?),
             _ => {
@@ -132,8 +131,8 @@ impl<P: ObjectPlatform> Sequencer<P> {
     fn allocator(&self) -> Result<RefMut<'_, Allocator>, Status> {
         let mut slot = self.allocator.borrow_mut();
         if slot.is_none() {
-            let opened = Allocator::open(self.platform.sql(), self.configuration.shard_count)
-                .map_err(status::from_sql_error)?;
+            let shard_count = self.deployment_record.routing()?.shard_count();
+            let opened = Allocator::open(self.platform.sql(), shard_count).map_err(status::from_sql_error)?;
             *slot = Some(opened);
         }
         RefMut::filter_map(slot, Option::as_mut)

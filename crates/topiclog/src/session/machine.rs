@@ -31,7 +31,7 @@ use super::{
     registrations::Registrations,
     updates::{Answer, Updates, Waiting},
 };
-use crate::{Configuration, answer, routing::Routing};
+use crate::{Configuration, answer, moved, routing::Routing};
 
 /// How often [`Session::check_waiting`] is called, in milliseconds.
 pub(super) const PATIENCE_MS: u32 = 15_000;
@@ -131,7 +131,11 @@ impl Session {
 
     /// Takes the messages to send, each with the index of its shard.
     pub(super) fn take_outbox(&mut self) -> Vec<(usize, Vec<u8>)> {
-        self.outbox.take()
+        let mut messages = self.outbox.take();
+        for (_, message) in &mut messages {
+            moved::name_count(message, &self.routing);
+        }
+        messages
     }
 
     /// Takes the shards to connect to. Places are numbered from 0 in the order returned, across all calls.

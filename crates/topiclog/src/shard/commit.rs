@@ -76,7 +76,7 @@ impl<P: ObjectPlatform> Shard<P> {
         self.deployment_record.ensure().await?;
         let callers = parse_callers(&request.callers)?;
         let _memory = self.borrow_memory(&callers, &request.envelopes)?;
-        if !Placement::of(&request, &self.routing).is_all_on(self.index) {
+        if !Placement::of(&request, &self.deployment_record.routing()?).is_all_on(self.index) {
             let _place = self.borrow(&self.spanning, "concurrent_publishes", &callers, 1)?;
             return self.coordinate(request, &callers).await;
         }
@@ -145,7 +145,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     fn check_new(&self, envelope: &NewEnvelope) -> Result<(), Status> {
-        let shard = self.routing.shard_of(&envelope.topic);
+        let shard = self.deployment_record.routing()?.shard_of(&envelope.topic);
         if shard != self.index {
             return Err(Status::internal(format!(
                 "an envelope of shard {shard} was sent to shard {}",

@@ -57,9 +57,8 @@ use conclave_proto::{
 use crate::{
     Configuration,
     answer::{self, Encoded, decode_message},
-    deployment_record::{DeploymentRecordStore, Role},
-    platform::{ObjectPlatform, SocketId},
-    routing::Routing,
+    deployment_record::DeploymentRecordStore,
+    platform::{ObjectName, ObjectPlatform, SocketId},
     sequencer::operator::status_of,
     status,
     storage::{self, OpenError},
@@ -74,7 +73,6 @@ pub struct Shard<P: ObjectPlatform> {
     platform: P,
     index: u32,
     configuration: Rc<Configuration>,
-    routing: Routing,
     deployment_record: DeploymentRecordStore<P>,
     ids: ids::Ids<P>,
     commit: commit::Commit,
@@ -98,17 +96,14 @@ impl<P: ObjectPlatform> Shard<P> {
     /// [`OpenError`]; opening can be retried.
     pub fn open(platform: P, index: u32, configuration: Rc<Configuration>) -> Result<Rc<Self>, OpenError> {
         storage::migrate(platform.sql(), schema::MIGRATIONS)?;
-        let deployment_record =
-            DeploymentRecordStore::open(platform.clone(), Rc::clone(&configuration), Role::Shard(index))?;
-        let shard_count = configuration.shard_count;
-        // Shard 0 always passes this check, so it can report a mismatch with the deployment record.
-        if index >= shard_count {
-            return Err(OpenError::NoSuchShard { index, shard_count });
-        }
+        let deployment_record = DeploymentRecordStore::open(
+            platform.clone(),
+            Rc::clone(&configuration),
+            ObjectName::Shard(index),
+        )?;
         let restored = recover::restore(platform.sql())?;
         Ok(Rc::new(Self {
             ids: ids::Ids::new(platform.clone(), index, restored.open),
-            routing: Routing::initial(shard_count),
             commit: commit::Commit::new(restored.holds),
             coordinator: coordinate::Coordinator::new(restored.decisions),
             participant: participate::Participant::new(restored.prepared),
@@ -142,7 +137,11 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Handles a message from a stream.
     pub async fn message(self: Rc<Self>, socket: SocketId, message: Bytes) {
-        match self.deployment_record.ensure().await {
+        let record = async {
+            self.deployment_record.check_count(&message).await?;
+            self.deployment_record.ensure().await
+        };
+        match record.await {
             Ok(record) => {
                 self.subscribers
                     .message(&self.platform, socket, message, &record.router_instance);
@@ -162,6 +161,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     async fn dispatch(self: &Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Status> {
+        self.deployment_record.check_count(&request).await?;
         self.commit.check()?;
         self.recover_at_first_touch();
         self.keep_armed();
@@ -176,7 +176,7 @@ impl<P: ObjectPlatform> Shard<P> {
             "abort" => Encoded::of(&self.abort(decode_message(request)?)?),
             "outcome" => Encoded::of(&self.outcome(decode_message(request)?)?),
             "report" => Encoded::of(&self.report(decode_message(request)?)?),
-            "deployment_record" => Encoded::of(&self.deployment_record.answer(&request).await?),
+            "deployment_record" => Encoded::of(&self.deployment_record.answer().await?),
             "instance" => Encoded::of(&self.deployment_record.instance().await?),
             "status" => Encoded::of(&self.status().await?),
             _ => return Err(Status::unimplemented(format!("a shard has no method {method:?}"))),

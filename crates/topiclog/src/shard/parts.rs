@@ -24,7 +24,7 @@ pub(super) struct Parts {
 impl<P: ObjectPlatform> Shard<P> {
     /// Splits a publish by shard. Fails unless this shard is its coordinator.
     pub(super) fn split(&self, request: &StoreRequest) -> Result<Parts, Status> {
-        let placement = Placement::of(request, &self.routing);
+        let placement = Placement::of(request, &self.deployment_record.routing()?);
         if placement.home() != self.index {
             return Err(Status::internal(
                 "a publish across shards was sent to a shard that does not coordinate it",

@@ -1,0 +1,73 @@
+//! Finds the deployment's shard count. A Worker guesses it, and runs an RPC again if an object answers
+//! [moved](crate::moved). Start at `Backend::rerouting`.
+
+use std::{cell::Cell, rc::Rc};
+
+use conclave_grpc_web::Status;
+
+use super::Backend;
+use crate::{deployment_record, moved, platform::Platform, routing::Routing};
+
+/// How often one RPC may run.
+const RUNS_MAX: u32 = 3;
+
+impl<P: Platform> Backend<P> {
+    /// Calls `run` until its objects accept the shard count. An object that answers *moved* has done nothing.
+    ///
+    /// Each run gets its own backend with one fixed count, so that no response mixes two layouts.
+    pub(super) async fn rerouting<T>(
+        &self,
+        run: impl AsyncFn(&Self) -> Result<T, Status>,
+    ) -> Result<T, Status> {
+        let mut runs = 0;
+        loop {
+            let backend = self.routed_by(self.shard_count());
+            runs += 1;
+            let result = run(&backend)
+                .await
+                .inspect_err(|status| backend.note_moved(status));
+            if result.is_ok() || !backend.was_moved.get() || runs == RUNS_MAX {
+                return result;
+            }
+        }
+    }
+
+    /// The count that this process has last heard, or else the configured one.
+    pub(super) fn shard_count(&self) -> u32 {
+        self.isolate
+            .shard_count
+            .get()
+            .unwrap_or(self.configuration.shard_count)
+    }
+
+    pub(super) fn routed_by(&self, shard_count: u32) -> Self {
+        Self {
+            platform: self.platform.clone(),
+            configuration: Rc::clone(&self.configuration),
+            isolate: Rc::clone(&self.isolate),
+            routing: Routing::initial(shard_count),
+            was_moved: Cell::new(false),
+            router_instance: Rc::clone(&self.router_instance),
+        }
+    }
+
+    /// Remembers the count if `status` is the answer *moved*.
+    pub(super) fn note_moved(&self, status: &Status) {
+        if let Some(count) = moved::count_in(status) {
+            self.isolate.shard_count.set(Some(count));
+            self.was_moved.set(true);
+        }
+    }
+
+    /// Reads the record once, if this process would otherwise guess one shard.
+    ///
+    /// The default of release 0.1 was 16. During an upgrade its objects run on for some minutes, and never answer
+    /// *moved*. Shard 0 would report the topics of the other shards as empty.
+    pub(super) async fn check_default_shard_count(&self) {
+        if self.isolate.shard_count.get().is_none() && self.configuration.shard_count == 1 {
+            let record = deployment_record::fetch(&self.platform).await;
+            let count = record.map_or(self.shard_count(), |record| record.shard_count);
+            self.isolate.shard_count.set(Some(count));
+        }
+    }
+}
