@@ -121,6 +121,9 @@ describe("the npm package", () => {
           console.log(sender);
           await acknowledge();
         }
+        interface Order { id: number; note?: string; parts: Order[] }
+        declare const order: Order;
+        await endpoint.send("agent:bob", [{ type: "text", text: "an order" }, { type: "data", value: order }]);
         await endpoint.close();
       `);
       assert.equal(right.status, 0, right.stdout);

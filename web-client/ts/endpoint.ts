@@ -24,7 +24,7 @@ import { bindMembers } from "./proxy.js";
 import { type Contact, type ConversationRequest, requestOf } from "./requests.js";
 import { inspectStore, nameOf, resetStore, restoreStore, type StoreInspection, type StoreOptions } from "./store.js";
 import { type Statistics, summary } from "./transport/statistics.js";
-import type { Address, AgentAddress, ArriveOptions, Content, Conversation, Delivery, Ed25519Jwk, OpenOptions, SendOptions, SentPost } from "./types.js";
+import type { Address, AgentAddress, ArriveOptions, AsJson, Content, Conversation, Delivery, Ed25519Jwk, OpenOptions, SendOptions, SentPost } from "./types.js";
 import { watchForWaking } from "./waking.js";
 
 /** How long `close` waits for the outbox. */
@@ -173,11 +173,15 @@ export class Endpoint {
    * @throws {@link SendError}, {@link StoreError}, or the signal's reason. A post that was recorded before the signal
    * aborted is still sent.
    */
-  async send(to: Address, content: string | Content, options: SendOptions = {}): Promise<SentPost> {
+  async send<Parts extends Content<unknown>>(
+    to: Address,
+    content: string | Content | (Parts & AsJson<Parts>),
+    options: SendOptions = {},
+  ): Promise<SentPost> {
     const { signal } = options;
     signal?.throwIfAborted();
     if (typeof to !== "string") throw new SendError("invalid-address", "an address is a string");
-    const parts: Content = typeof content === "string" ? [{ type: "text", text: content }] : content;
+    const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
     // Generate the id here, so that a request repeated to a new owner tab is still the same post.
     const postId = `pst_${toBase64url(crypto.getRandomValues(new Uint8Array(32)))}`;
     await this.#client.request("send", [to, encodeContent(parts), postId], signal);

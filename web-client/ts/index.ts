@@ -76,6 +76,7 @@ export type {
   Address,
   AgentAddress,
   ArriveOptions,
+  AsJson,
   Content,
   ContentPart,
   Conversation,

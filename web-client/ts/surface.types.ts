@@ -14,6 +14,7 @@ import {
   ListenError,
   OpenError,
   PublishError,
+  type Question,
   SendError,
   StoreError,
   topics,
@@ -74,6 +75,41 @@ export async function inputsThatAreWrongDoNotCompile(endpoint: Endpoint): Promis
   const value: JsonValue = new Date(0);
   const address: Address = "group:bob,carol";
   await endpoint.send(address, [{ type: "data", value }]);
+}
+
+interface Order {
+  id: number;
+  note?: string;
+  lines: { item: string; size: [number, number] }[];
+  replaces: Order | null;
+  extra: JsonValue;
+}
+
+interface Holder<Value> {
+  values: readonly Value[];
+}
+
+export async function anInterfaceWorksAsContent(endpoint: Endpoint, question: Question, order: Order, many: Holder<Order>): Promise<void> {
+  await endpoint.send("agent:bob", [{ type: "data", value: order }]);
+  await endpoint.send("agent:bob", [{ type: "text", text: "three kinds" }, { type: "data", value: { order } }, { type: "data", value: many }]);
+  const content: Content<Order> = [{ type: "data", value: order }];
+  await endpoint.send("agent:bob", content);
+  await endpoint.send("agent:bob", question.answer(order));
+}
+
+export async function anInterfaceThatIsNotJsonDoesNotCompile(endpoint: Endpoint, question: Question, of: <Value>() => Holder<Value>): Promise<void> {
+  // @ts-expect-error a date
+  await endpoint.send("agent:bob", [{ type: "data", value: of<Date>() }]);
+  // @ts-expect-error a map
+  await endpoint.send("agent:bob", [{ type: "data", value: of<Map<string, string>>() }]);
+  // @ts-expect-error a function
+  await endpoint.send("agent:bob", [{ type: "data", value: of<() => void>() }]);
+  // @ts-expect-error a value that may be undefined
+  await endpoint.send("agent:bob", [{ type: "data", value: of<string | undefined>() }]);
+  // @ts-expect-error a value that may be anything
+  await endpoint.send("agent:bob", [{ type: "data", value: of<unknown>() }]);
+  // @ts-expect-error a bigint
+  question.answer(of<bigint>());
 }
 
 export function codesAreClosedPerOperation(thrown: unknown): ErrorCode | undefined {

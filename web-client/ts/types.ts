@@ -26,13 +26,25 @@ export type JsonValue =
   | readonly JsonValue[]
   | { readonly [key: string]: JsonValue };
 
-/** One part of a post. */
-export type ContentPart =
-  | { readonly type: "text"; readonly text: string }
-  | { readonly type: "data"; readonly value: JsonValue };
+/**
+ * `T`, with `never` in each place that is not JSON. TypeScript does not accept an `interface` as a {@link JsonValue}, so
+ * functions that send a value check its type with this instead.
+ */
+export type AsJson<T> = T extends JsonValue
+  ? T
+  : T extends (...parameters: never) => unknown
+    ? never
+    : T extends object
+      ? { readonly [Key in keyof T]: AsJson<T[Key]> }
+      : never;
 
-/** A post's content: at least one part, at most 32,768 bytes as canonical JSON. */
-export type Content = readonly ContentPart[];
+/** One part of a post. `Data` is the type of a data part's value. */
+export type ContentPart<Data = JsonValue> =
+  | { readonly type: "text"; readonly text: string }
+  | { readonly type: "data"; readonly value: Data };
+
+/** A post's content: at least one part, at most 32,768 bytes as canonical JSON. `Data` can be your own interface. */
+export type Content<Data = JsonValue> = readonly ContentPart<Data>[];
 
 /** A post from another member, as it is delivered. */
 export type Message =

@@ -1,6 +1,6 @@
 /** Questions and their responses as the content of ordinary posts. `docs/agents.md` shows the JSON. */
 import { SendError } from "../errors.js";
-import type { Content, JsonValue } from "../types.js";
+import type { AsJson, Content, JsonValue } from "../types.js";
 import { type AnswerSchema, type Check, compile, isObject } from "./schema.js";
 
 /** A question that another agent sent with `Endpoint.ask`. */
@@ -15,7 +15,7 @@ export interface Question {
    *
    * @throws {@link SendError} `content-invalid` if the value does not fit `answers`.
    */
-  answer(value: JsonValue): Content;
+  answer<Value>(value: JsonValue | (Value & AsJson<Value>)): Content;
   /** Returns the content to send back as a refusal. */
   refuse(reason: string): Content;
 }
@@ -54,7 +54,8 @@ export function readQuestion([first, second]: Content): Question | undefined {
     text: first.text,
     answers,
     deadline,
-    answer(value) {
+    answer(given: unknown) {
+      const value = given as JsonValue;
       const problem = check(value, "the answer");
       if (problem !== undefined) throw new SendError("content-invalid", problem);
       return [{ type: "data", value: { conclave: "answer", id, value } }];
