@@ -11,7 +11,7 @@ import { CALLS_OVER_HTTP, Deployment } from "../tests/support/deployment.mjs";
 import { EndpointPage } from "../tests/support/endpoints.mjs";
 import { lookUp } from "../tests/support/private_topics.mjs";
 import { commitsOf, countLookups, inviteAndWait } from "../tests/support/requests.mjs";
-import { isQuick, report } from "./support/figures.mjs";
+import { isQuick, report, reportValue } from "./support/figures.mjs";
 
 /** An endpoint opens 20 invitations a second, so these numbers decide how long the run takes. */
 const FORGERIES_WARM_UP = isQuick ? 30 : 400;
@@ -22,12 +22,6 @@ const FLOOD = isQuick ? 200 : 2_000;
 const deployment = await Deployment.start({ variables: { ...CALLS_OVER_HTTP, CONCLAVE_LIMITS_FACTOR: "1000" } });
 const { url } = deployment;
 const browser = await launch();
-
-/** Prints a result that has no baseline. `most` is its goal. */
-function reportValue(what, value, unit, most) {
-  const backend = String(Number(value.toFixed(2)));
-  console.log(JSON.stringify({ what, unit, floor: "", backend, ratio: "", goal: `at most ${most}`, is_met: value <= most }));
-}
 
 function reportTime(what, floor, backend) {
   report({ what, floor, backend, ratio: backend / floor, goal: null, unit: "ms", digits: 0 });

@@ -39,6 +39,12 @@ export function report({ what, floor, backend, ratio, cpuRatio, goal, isMoreBett
   console.log(JSON.stringify(figure));
 }
 
+/** Prints a result that has no baseline. `most` is its goal, if it has one. */
+export function reportValue(what, value, unit, most) {
+  const goal = most !== undefined && { goal: `at most ${most}`, is_met: value <= most };
+  console.log(JSON.stringify({ what, unit, floor: "", backend: String(Number(value.toFixed(2))), ratio: "", ...goal }));
+}
+
 /** Runs `floor` and `backend` (both options for `Side.open`) alternately and reports the medians. */
 export async function compare(what, { measure, goal = null, floor, backend, turnCount = TURNS, turnMs = TURN_MS, warmUpMs = WARM_UP_MS }) {
   const sides = [await Side.open(floor), await Side.open(backend)];

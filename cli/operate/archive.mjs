@@ -4,7 +4,7 @@
 
 /** @import { Snapshot } from "./deployment.mjs" */
 import { createHash } from "node:crypto";
-import { Failure } from "./failure.mjs";
+import { Failure } from "../shared/failure.mjs";
 import { openStore } from "./stores.mjs";
 
 const MANIFEST = "manifest.json";

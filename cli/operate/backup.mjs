@@ -4,8 +4,8 @@
 /** @import { Context } from "./commands.mjs" */
 import { Archive } from "./archive.mjs";
 import { forEachObject } from "./deployment.mjs";
-import { Failure, TemporaryFailure, messageOf } from "./failure.mjs";
-import { progress, size } from "./terminal.mjs";
+import { Failure, TemporaryFailure, messageOf } from "../shared/failure.mjs";
+import { progress, size } from "../shared/terminal.mjs";
 
 /** The command `backup`. */
 export async function backUp(/** @type {Context} */ { deployment, argument }) {

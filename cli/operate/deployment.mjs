@@ -1,6 +1,6 @@
 // Sends commands to a running deployment. A request or response is one line of JSON, followed by raw bytes.
 
-import { Failure, exchange, httpFailure, secureUrl, withRetries } from "./failure.mjs";
+import { Failure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
 
 /** How many objects are worked on at once. */
 const PARALLEL_OBJECTS = 4;

@@ -1,7 +1,7 @@
 // The commands that the Registry runs: suspensions, registration tokens and key rotation.
 
 /** @import { Context } from "./commands.mjs" */
-import { table } from "./terminal.mjs";
+import { table } from "../shared/terminal.mjs";
 
 const DAY_SECONDS = 24 * 60 * 60;
 

@@ -3,7 +3,7 @@
 /** @import { Context } from "./commands.mjs" */
 /** @import { Deployment, Usage } from "./deployment.mjs" */
 import { forEachObject } from "./deployment.mjs";
-import { progress, size, table } from "./terminal.mjs";
+import { progress, size, table } from "../shared/terminal.mjs";
 
 /** The kinds of topic, by their first byte. */
 const TOPIC_KINDS = ["group messages", "welcomes", "identity updates", "key packages", "commit log"];

@@ -3,7 +3,7 @@
 import fs from "node:fs/promises";
 import path from "node:path";
 import { AwsClient } from "aws4fetch";
-import { Failure, exchange, httpFailure, secureUrl, withRetries } from "./failure.mjs";
+import { Failure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
 
 /**
  * @typedef {object} Store

@@ -21,7 +21,7 @@ export const RUNTIMES = {
 export const AGENT = path.join(root, "target/agent-package/dist/main.js");
 
 /** A child process and its output. */
-class Child {
+export class Child {
   lines = [];
   stderr = "";
 
@@ -48,7 +48,7 @@ class Child {
 }
 
 /** An endpoint in a child process. */
-class Member extends Child {
+export class Member extends Child {
   #responses = [];
 
   constructor(command, options) {
@@ -87,8 +87,8 @@ class Member extends Child {
 export class Machine {
   #children = [];
 
-  async start(variables = {}) {
-    this.deployment = await Deployment.start({ shards: 1, variables });
+  async start(variables = {}, options = {}) {
+    this.deployment = await Deployment.start({ shards: 1, variables, ...options });
     this.url = this.deployment.url;
     this.project = makeProject({ "member.mjs": fs.readFileSync(new URL("member.mjs", import.meta.url)) });
     const PATH = [path.dirname(process.execPath), process.env.PATH].join(path.delimiter);

@@ -26,7 +26,7 @@ pub(crate) fn agent(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     let client = workspace.target().join(client_build::PACKAGE_FOLDER);
     folders::copy(&client, &package.join("node_modules/@conclave/client"), &[])?;
     fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
-    for name in ["package.json", "README.md"] {
+    for name in ["package.json", "README.md", "CHANGELOG.md"] {
         fs::copy(workspace.path("agent").join(name), package.join(name))?;
     }
     let project = workspace.path("agent/tsconfig.json");

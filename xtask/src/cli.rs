@@ -5,7 +5,7 @@ use std::{ffi::OsString, os::unix::process::CommandExt as _, path::PathBuf, proc
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use crate::{
-    bench, children, dev, docs, doctor, fuzz, parts, requirements, sim, test, tools::Tools,
+    bench, children, dev, docs, doctor, fuzz, parts, release, requirements, sim, test, tools::Tools,
     workspace::Workspace,
 };
 
@@ -46,6 +46,8 @@ pub(crate) enum Command {
     Docs,
     /// Package everything needed to self-host a deployment without Cloudflare into one folder.
     Bundle(BundleArguments),
+    /// Build every npm package into one folder, with checksums. Publishes nothing.
+    Release(release::Arguments),
     /// List every requirement with its tests. Fails if a requirement has none.
     Requirements(RequirementsArguments),
     /// Run a simulation with injected faults, reproducible from a seed.
@@ -125,6 +127,8 @@ pub(crate) enum Layer {
     Browser,
     /// Endpoints in Node, Bun and Deno, the command conclave-agent, and MCP clients: tests/agents.
     Agents,
+    /// The packed release without Rust: the quick start, deploying and upgrading: tests/release.
+    Release,
 }
 
 /// `cargo xtask test`
@@ -281,6 +285,8 @@ pub(crate) enum Family {
     Trips,
     /// An endpoint in Node against one in Chromium: posts per second, the start with a long history, and memory.
     Node,
+    /// Installing the release and starting it, with only Node.
+    Start,
     /// Endpoints in Chromium. Takes many minutes: it writes ten thousand posts.
     Browser,
 }
@@ -368,6 +374,7 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
         }
         Command::Docs => docs::run(&workspace)?,
         Command::Bundle(arguments) => dev::self_hosted::run(&workspace, &arguments)?,
+        Command::Release(arguments) => release::run(&workspace, &arguments)?,
         Command::Requirements(arguments) => requirements::run(&workspace, &arguments)?,
         Command::Sim(arguments) => {
             if !sim::run(&workspace, &arguments)? {
@@ -403,7 +410,8 @@ mod tests {
     use super::*;
 
     /// The pages that operators copy commands from.
-    const PAGES: [&str; 4] = [
+    const PAGES: [&str; 5] = [
+        "docs/releases.md",
         "docs/operations.md",
         "docs/backup.md",
         "docs/configuration.md",

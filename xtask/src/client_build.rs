@@ -51,6 +51,7 @@ const PACKAGE_INPUTS: &[&str] = &[
     "web-client/tsconfig.json",
     "web-client/package.json",
     "web-client/README.md",
+    "web-client/CHANGELOG.md",
     "LICENSE",
     "xtask/src/client_build.rs",
 ];
@@ -92,7 +93,7 @@ pub(crate) fn client(workspace: &Workspace, tools: &Tools, debug: bool) -> anyho
         fs::copy(&declared, dist.join(&declaration))?;
     }
     fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
-    for name in ["package.json", "README.md"] {
+    for name in ["package.json", "README.md", "CHANGELOG.md"] {
         fs::copy(workspace.path("web-client").join(name), package.join(name))?;
     }
 

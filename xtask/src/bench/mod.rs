@@ -25,7 +25,7 @@ use crate::{
     children,
     cli::{BenchArguments, Family, Part},
     parts::{self, Options},
-    progress,
+    progress, release,
     test::chromium::{self, CHROMIUM_VARIABLE},
     tools::Tools,
     workspace::Workspace,
@@ -59,6 +59,7 @@ impl Family {
             Self::Strangers => "strangers",
             Self::Trips => "trips",
             Self::Node => "node",
+            Self::Start => "start",
             Self::Conversation => "conversation",
             Self::Browser => "browser",
         }
@@ -72,7 +73,7 @@ impl Family {
     /// Returns the parts that must be built first.
     fn parts(self) -> &'static [Part] {
         match self {
-            Self::Conversation | Self::Verification => &[],
+            Self::Conversation | Self::Verification | Self::Start => &[],
             Self::Publish | Self::Query | Self::Limits | Self::Growth | Self::Streams | Self::Attacks => {
                 &[Part::Worker]
             }
@@ -90,6 +91,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
     for family in &arguments.families {
         if !family.parts().is_empty() {
             parts::build(workspace, &tools, family.parts(), Options::default())?;
+        }
+        if *family == Family::Start {
+            release::for_tests(workspace, &tools)?;
         }
         if family.needs_test_worker() {
             parts::build_test_worker(workspace, &tools)?;

@@ -7,10 +7,12 @@
 //! - [`port`]: the listening port and the gateway;
 //! - [`runtime`]: supervises workerd;
 //! - [`self_hosted`]: packages the same setup for other machines;
+//! - [`packaged`]: prepares it for the npm package `conclave`;
 //! - [`watch`]: detects source changes.
 
 mod bundle;
 mod deployment;
+pub(crate) mod packaged;
 mod port;
 mod runtime;
 mod runtime_config;

@@ -12,19 +12,13 @@ use super::{
     write_config,
 };
 use crate::{
-    children,
     cli::{BundleArguments, Part},
-    folders,
+    folders, gateway_build,
     parts::{self, Options},
     progress,
     tools::Tools,
     workspace::Workspace,
 };
-
-/// The name of the gateway's package and binary.
-const GATEWAY: &str = "conclave-gateway";
-
-const GATEWAY_PROFILE: &str = "gateway";
 
 /// The systemd unit templates, by file name.
 const UNITS: &[(&str, &str)] = &[
@@ -56,20 +50,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BundleArguments) -> anyhow:
             &[Part::Worker, Part::Reference, Part::Site],
             Options::default(),
         )?;
-        progress::step("building the gateway");
-        children::run(
-            "cargo build of the gateway",
-            workspace.cargo().args([
-                "build",
-                "--quiet",
-                "--package",
-                GATEWAY,
-                "--profile",
-                GATEWAY_PROFILE,
-            ]),
-        )?;
+        gateway_build::optimised(workspace, None)?;
     }
-    let gateway = workspace.target().join(GATEWAY_PROFILE).join(GATEWAY);
+    let gateway = gateway_build::optimised_path(workspace, None);
 
     let mut deployment = Deployment::load(&workspace.path(DEPLOYMENT_FILE))?;
     for line in &arguments.variables {

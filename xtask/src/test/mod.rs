@@ -17,7 +17,7 @@ use crate::{
     children,
     cli::{Layer, Part, TestArguments},
     parts::{self, Options},
-    progress,
+    progress, release,
     tools::{self, Tools},
     workspace::Workspace,
 };
@@ -41,6 +41,7 @@ const ALL: &[Layer] = &[
     Layer::Clients,
     Layer::Browser,
     Layer::Agents,
+    Layer::Release,
 ];
 
 /// Runs every requested layer, even after a failure, and returns whether all passed. Fails if the tools cannot be
@@ -120,6 +121,7 @@ fn name(layer: Layer) -> &'static str {
         Layer::Clients => "clients",
         Layer::Browser => "browser",
         Layer::Agents => "agents",
+        Layer::Release => "release",
     }
 }
 
@@ -155,6 +157,10 @@ fn run_in_node(
                 (chromium::CHROMIUM_VARIABLE, chromium::find_or_install()?),
                 (PYTHON_VARIABLE, tools::python::with_packages(workspace)?),
             ]
+        }
+        Layer::Release => {
+            release::for_tests(workspace, tools)?;
+            vec![(chromium::CHROMIUM_VARIABLE, chromium::find_or_install()?)]
         }
         Layer::Clients => vec![
             (PYTHON_VARIABLE, tools::python::with_packages(workspace)?),

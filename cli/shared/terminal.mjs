@@ -28,10 +28,17 @@ export function endProgress() {
 export async function confirm(/** @type {string} */ consequence, /** @type {string} */ word) {
   endProgress();
   if (!process.stdin.isTTY) throw new Failure(`this command needs confirmation; add --yes.\n${consequence}`);
+  const answer = await ask(`${consequence}\nType "${word}" to continue: `);
+  if (answer !== word) throw new Failure("not confirmed; nothing was changed");
+}
+
+/** Reads one answer from the terminal. Fails on Ctrl-C and Ctrl-D. */
+export async function ask(/** @type {string} */ question) {
   const lines = createInterface({ input: process.stdin, output: process.stderr });
-  const answer = await lines.question(`${consequence}\nType "${word}" to continue: `).catch(() => "");
+  const answer = await lines.question(question).catch(() => undefined);
   lines.close();
-  if (answer.trim() !== word) throw new Failure("not confirmed; nothing was changed");
+  if (answer === undefined) throw new Failure("cancelled; nothing was changed");
+  return answer.trim();
 }
 
 /** A number of bytes with a unit, such as `1.5 MiB`. */

@@ -8,7 +8,7 @@ const RETRY_DELAYS_MS = [250, 1_000, 2_000, 4_000, 8_000];
 /** How long one request may take, in milliseconds. */
 const REQUEST_DEADLINE_MS = 200_000;
 
-/** A failure whose message tells the operator what is wrong. */
+/** A failure whose message tells the user what is wrong. */
 export class Failure extends Error {}
 
 /** A failure that may not happen again. */
@@ -56,7 +56,7 @@ export function httpFailure(/** @type {number} */ status, /** @type {string} */ 
 
 /** Parses the address of a server that will receive secrets. `source` names where the address came from. */
 export function secureUrl(/** @type {string} */ text, /** @type {string} */ source) {
-  const url = URL.parse(text);
+  const url = URL.canParse(text) ? new URL(text) : undefined;
   const isLocal = url?.protocol === "http:" && /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);
   if (url && (url.protocol === "https:" || isLocal)) return url;
   throw new UsageFailure(`${source} must start with https://, or with http:// for this machine; it is "${text}"`);

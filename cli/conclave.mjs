@@ -1,0 +1,42 @@
+#!/usr/bin/env node
+// The `conclave` command. It loads only the subcommand that it runs.
+
+const SUBCOMMANDS = new Map([
+  ["init", { summary: "Create a small chat app in a new folder", module: "./init/main.mjs" }],
+  ["dev", { summary: "Serve the backend, the site and your app on this machine", module: "./dev/main.mjs" }],
+  ["deploy", { summary: "Put them on your Cloudflare account", module: "./deploy/main.mjs" }],
+  ["operate", { summary: "Inspect, repair, back up and restore a running deployment", module: "./operate/main.mjs" }],
+  ["verify", { summary: "Check an exported history, offline", module: "./verify/main.mjs" }],
+  ["wrangler", { summary: "Run Cloudflare's own tool on your deployment: secret, tail, rollback", module: "./deploy/wrangler.mjs" }],
+]);
+
+const HELP = `Certified conversations: every post is signed and stored by its members.
+
+Usage: conclave COMMAND [OPTIONS]
+
+Commands:
+${[...SUBCOMMANDS].map(([name, { summary }]) => `  ${name.padEnd(10)}${summary}`).join("\n")}
+
+Start with \`conclave init my-app\`. Each command has a --help. --version prints the version.`;
+
+process.exitCode = await run(process.argv.slice(2));
+
+async function run(/** @type {string[]} */ [name, ...words]) {
+  // This file has no static imports, so that an old Node gets this far. The client needs this function too.
+  if (typeof process.getBuiltinModule !== "function") {
+    console.error(`error: Node ${process.versions.node} is too old; install a current one from https://nodejs.org`);
+    return 1;
+  }
+  const subcommand = SUBCOMMANDS.get(name);
+  if (subcommand) return (await import(subcommand.module)).main(`conclave ${name}`, words);
+  if (["--version", "-v", "-V"].includes(name)) {
+    console.log((await import("./shared/package.mjs")).manifest.version);
+    return 0;
+  }
+  if (["--help", "-h", "help"].includes(name)) {
+    console.log(HELP);
+    return 0;
+  }
+  console.error(name === undefined ? HELP : `error: there is no command "${name}"\n\n${HELP}`);
+  return 2;
+}

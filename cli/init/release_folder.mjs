@@ -1,0 +1,45 @@
+// The folder that `cargo xtask release` writes: npm archives, and their checksums in the format of `sha256sum`.
+
+import { createHash } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { Failure, UsageFailure } from "../shared/failure.mjs";
+import { readJson } from "../shared/files.mjs";
+import { GATEWAY_PREFIX, PACKAGE, manifest } from "../shared/package.mjs";
+
+const CHECKSUMS = "SHA256SUMS";
+
+/** The name that `npm pack` gives to a package of this release. */
+export const archiveName = (/** @type {string} */ name) => `${name.replace("@", "").replace("/", "-")}-${manifest.version}.tgz`;
+
+function checksumLine(/** @type {string} */ folder, /** @type {string} */ file) {
+  return `${createHash("sha256").update(fs.readFileSync(path.join(folder, file))).digest("hex")}  ${file}\n`;
+}
+
+/** Writes the checksums of all files in the folder. */
+export function writeChecksums(/** @type {string} */ folder) {
+  fs.writeFileSync(path.join(folder, CHECKSUMS), fs.readdirSync(folder).sort().map((file) => checksumLine(folder, file)).join(""));
+}
+
+/** Fails if the archive of a package is missing or damaged. */
+export function checkArchive(/** @type {string} */ folder, /** @type {string} */ name) {
+  if (fs.readFileSync(path.join(folder, CHECKSUMS), "utf8").includes(checksumLine(folder, archiveName(name)))) return;
+  throw new Failure(`${path.join(folder, archiveName(name))} does not match its checksum; get the release again`);
+}
+
+/** The names of the gateway packages in the folder. */
+export function gatewaysIn(/** @type {string} */ folder) {
+  const names = fs.readdirSync(folder).map((file) => ({ file, name: GATEWAY_PREFIX + /-gateway-(\w+-\w+)-/.exec(file)?.[1] }));
+  return names.filter(({ file, name }) => file === archiveName(name)).map(({ name }) => name);
+}
+
+/** Finds the folder that this package was installed from, in the record that npm and npx keep beside it. */
+export function ownReleaseFolder() {
+  const record = path.join(PACKAGE, "../.package-lock.json");
+  const source = fs.existsSync(record) ? readJson(record).packages?.["node_modules/conclave"]?.resolved : undefined;
+  if (source?.startsWith("file:")) {
+    const folder = path.dirname(path.resolve(PACKAGE, "../..", source.slice("file:".length)));
+    if (fs.existsSync(path.join(folder, CHECKSUMS))) return folder;
+  }
+  throw new UsageFailure(`this release is not on npm; name the folder that has its archives and ${CHECKSUMS} with --from`);
+}

@@ -1,0 +1,84 @@
+// A chat between two agents. The address names them: /app/?name=alice&to=bob
+
+import { Endpoint } from "@conclave/client";
+
+const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
+const other = `agent:${to}`;
+const element = (id) => document.getElementById(id);
+
+if (name && to) open().then(chat).catch(showProblem);
+else element("start").hidden = false;
+
+/** Opens the agent. The first time, this makes its key and registers its name. */
+async function open() {
+  try {
+    return await Endpoint.open({ url: location.origin, name, credential: localStorage.getItem("key") ?? undefined });
+  } catch (error) {
+    const key = error.code === "unauthenticated" && prompt("This deployment needs a key:");
+    if (!key) throw error;
+    localStorage.setItem("key", key.trim());
+    return open();
+  }
+}
+
+async function chat(endpoint) {
+  document.title = document.querySelector("h1").textContent = `${name}, talking to ${to}`;
+  element("other").textContent = `Open ${to}'s window`;
+  element("other").href = `?${new URLSearchParams({ name: to, to: name })}`;
+
+  element("send").onsubmit = (event) => {
+    event.preventDefault();
+    element("problem").textContent = "";
+    const text = event.target.elements.text.value;
+    event.target.reset();
+    endpoint.send(other, text).catch(showProblem);
+  };
+  element("export").onclick = () => save(endpoint).catch(showProblem);
+
+  const conversations = await endpoint.conversations();
+  if (conversations.some(({ address }) => address === other)) {
+    for await (const post of endpoint.history(other)) show(post.postId, post.author, post.content, "certified");
+  }
+  element("chat").hidden = false;
+  await Promise.all([receive(endpoint), followOwnPosts(endpoint)]);
+}
+
+async function receive(endpoint) {
+  for await (const { message, acknowledge } of endpoint.messages()) {
+    if (message.address === other) show(message.postId, message.sender, message.content, "certified");
+    await acknowledge(); // without this, the message is delivered again after a reload
+  }
+}
+
+/** A post is recorded, proposed, stored and then certified. It waits while the other window is closed. */
+async function followOwnPosts(endpoint) {
+  for await (const event of endpoint.events()) {
+    if (event.kind !== "post" || event.address !== other || event.author === other) continue;
+    show(event.postId, event.author, event.content, event.stage);
+  }
+}
+
+async function save(endpoint) {
+  const file = await endpoint.export(other, { confirm: true });
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(file);
+  link.download = "history.jsonl";
+  link.click();
+  element("problem").textContent = file.missing.join(" ");
+}
+
+/** Adds a post to the list, or updates it. */
+function show(postId, author, content, stage) {
+  const id = `${author}/${postId}`;
+  const item = element(id) ?? element("posts").appendChild(document.createElement("li"));
+  const note = document.createElement("small");
+  note.textContent = `${author === other ? to : name} · ${stage}`;
+  item.id = id;
+  item.className = author === other ? "" : "mine";
+  item.replaceChildren(content.map((part) => part.text ?? JSON.stringify(part.value)).join(" "), note);
+}
+
+function showProblem(error) {
+  if (error.code === "delivery-pending") return; // the post is still on its way
+  element("problem").textContent = error.code === "unknown-agent" ? `Open ${to}'s window first.` : `${error.code ?? error.name}: ${error.message}`;
+}

@@ -1,0 +1,80 @@
+// Options, help and exit codes, for all subcommands. Start at `defineCommand`.
+
+import { parseArgs } from "node:util";
+import { Failure, UsageFailure, messageOf } from "./failure.mjs";
+import { endProgress, table } from "./terminal.mjs";
+
+/** @typedef {import("node:util").ParseArgsOptionDescriptor & { usage: string, help: string }} Option */
+
+export const EXIT = { done: 0, failed: 1, usage: 2, warnings: 3 };
+
+/**
+ * Makes the `main` function of a subcommand. `argument` names its one argument, if it has one. `run` may return an exit code.
+ * @template {Record<string, Option>} const Options
+ * @param {{ about: string, argument?: string, options: Options, details: string }} description
+ * @param {(values: ReturnType<typeof parse<Options>>["values"], argument: string) => Promise<number | void>} run
+ * @returns {(program: string, words: string[]) => Promise<number>}
+ */
+export function defineCommand({ about, argument, options, details }, run) {
+  return (program, words) => reportFailures(program, words, async () => {
+    if (words.includes("--help") || words.includes("-h")) {
+      const usage = ["Usage:", program, argument, "[OPTIONS]"].filter(Boolean).join(" ");
+      console.log([about, usage, describeOptions(Object.values(options)), details].join("\n\n"));
+      return EXIT.done;
+    }
+    const { values, positionals } = parse(words, options);
+    if (positionals.length !== (argument ? 1 : 0)) throw new UsageFailure(`${program} takes ${argument ? `one ${argument}` : "no argument"}`);
+    return (await run(values, positionals[0])) ?? EXIT.done;
+  });
+}
+
+/**
+ * Returns the exit code of `run`. Prints an expected failure without a stack trace.
+ * @param {string} program @param {string[]} words @param {() => Promise<number>} run
+ */
+export async function reportFailures(program, words, run) {
+  try {
+    return await run();
+  } catch (error) {
+    endProgress();
+    // Errors of the file system have a readable message too. Anything else is a bug, and needs its stack trace.
+    if (!(error instanceof Failure || (error instanceof Error && "syscall" in error))) throw error;
+    if (words.includes("--json")) console.log(JSON.stringify({ error: error.message }));
+    console.error(`error: ${error.message}`);
+    if (!(error instanceof UsageFailure)) return EXIT.failed;
+    console.error(`Run \`${program} --help\` for help.`);
+    return EXIT.usage;
+  }
+}
+
+/**
+ * Splits a command line into options and arguments.
+ * @template {Record<string, Option>} Options @param {string[]} args @param {Options} options
+ */
+export function parse(args, options) {
+  try {
+    return parseArgs({ args, options, allowPositionals: true });
+  } catch (error) {
+    throw new UsageFailure(messageOf(error).split(". ")[0]);
+  }
+}
+
+/** Parses the value of a numeric option. */
+export function wholeNumber(/** @type {string} */ option, /** @type {string} */ text, /** @type {number} */ max, min = 1) {
+  if (/^(0|[1-9]\d*)$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+  throw new UsageFailure(`${option} must be a whole number from ${min} to ${max}`);
+}
+
+/** Parses the values of `--var`. The error does not quote them, because they may be secrets. */
+export function assignments(/** @type {string[]} */ lines = []) {
+  return Object.fromEntries(lines.map((line) => {
+    const match = /^([\w-]+)=(.*)$/s.exec(line);
+    if (!match) throw new UsageFailure("--var must have the form NAME=VALUE");
+    return [match[1], match[2]];
+  }));
+}
+
+/** The section of a help text that lists the options. */
+export function describeOptions(/** @type {Option[]} */ options) {
+  return `Options:\n${table(options.map(({ usage, help }) => ["", usage, help]), 3)}`;
+}

@@ -1,0 +1,34 @@
+// Keeps the secrets that `dev` and `deploy` make, each with the addresses of its deployment.
+
+import { randomBytes } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { PRIVATE_FOLDER, privateFolder, readJson, writeJson } from "./files.mjs";
+
+/** @typedef {{ origins: string[], secrets: Record<string, string> }} Kept */
+
+const FOLDER = path.join(PRIVATE_FOLDER, "secrets");
+
+/** A new secret of 256 bits. */
+export const newSecret = () => randomBytes(32).toString("base64url");
+
+/** The file that has the secrets of a deployment. */
+export const secretsFile = (/** @type {string} */ name) => path.join(FOLDER, `${name}.json`);
+
+/** @returns {Kept} What is kept for a deployment, which may be nothing. */
+export function readSecrets(/** @type {string} */ name) {
+  return fs.existsSync(secretsFile(name)) ? readJson(secretsFile(name)) : { origins: [], secrets: {} };
+}
+
+/** Replaces what is kept for a deployment. */
+export function keepSecrets(/** @type {string} */ name, /** @type {Kept} */ kept) {
+  privateFolder(path.basename(FOLDER));
+  writeJson(secretsFile(name), kept, 0o600);
+}
+
+/** Finds the token by the address, so that a mistyped address never receives it. */
+export function operatorTokenFor(/** @type {string} */ url) {
+  if (!fs.existsSync(FOLDER) || !URL.canParse(url)) return undefined;
+  const all = fs.readdirSync(FOLDER).map((file) => readSecrets(path.basename(file, ".json")));
+  return all.find(({ origins }) => origins.includes(new URL(url).origin))?.secrets.CONCLAVE_OPERATOR_TOKEN;
+}

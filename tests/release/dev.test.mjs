@@ -1,0 +1,81 @@
+// Tests `conclave dev` from the packed release, with and without the gateway's package.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { afterEach, beforeEach, describe, test } from "node:test";
+import { createClient } from "@connectrpc/connect";
+import { createGrpcTransport } from "@connectrpc/connect-node";
+import { GATEWAY_PACKAGE } from "../../cli/dev/runtime.mjs";
+import { connect } from "../support/clients.mjs";
+import * as envelopes from "../support/envelopes.mjs";
+import { OLDEST_NODE } from "../support/project.mjs";
+import { UserMachine, finished, pressCtrlC, ready } from "../support/release.mjs";
+import { Health } from "../support/wire.mjs";
+
+describe("conclave dev", () => {
+  let user;
+
+  beforeEach(() => {
+    user = new UserMachine().unpack("conclave");
+  });
+  afterEach(() => user.stop());
+
+  const identifierAt = async (url) => (await connect(url).configuration.getConfiguration({})).identifier;
+
+  test("serves on the oldest Node without the gateway, and keeps its data when it is killed", async () => {
+    const group = envelopes.groupId();
+    const textsAt = async (url) => (await connect(url).query.query({ queries: [{ topic: envelopes.groupTopic(group) }] })).envelopes.map(envelopes.textOf);
+    const first = await ready(user.start(["dev"], [OLDEST_NODE]));
+    await connect(first).publish.publish({ envelopes: [envelopes.groupMessage(group, "kept")] });
+    await user.stopChildren();
+
+    const [again, fresh] = [await ready(user.start(["dev"])), await ready(user.start(["dev", "--fresh"]))];
+    assert.deepEqual([await textsAt(again), await textsAt(fresh)], [["kept"], []]);
+    assert.notEqual(await identifierAt(fresh), await identifierAt(again));
+  });
+
+  for (const [how, stop] of [["Ctrl-C", pressCtrlC], ["SIGTERM", (dev) => dev.kill("SIGTERM")]]) {
+    test(`serves native gRPC with the gateway's package, and ${how} leaves nothing behind`, async () => {
+      const dev = user.unpack(GATEWAY_PACKAGE).start(["dev", "--fresh"]);
+      const baseUrl = await ready(dev);
+      const SERVING = 1;
+      assert.equal((await createClient(Health, createGrpcTransport({ baseUrl })).check({})).status, SERVING);
+      assert.equal(await stop(dev), 0, dev.stderr);
+      assert.deepEqual(dev.lines, [`ready ${baseUrl}`]);
+      assert.deepEqual(fs.readdirSync(user.env.TMPDIR), []);
+      await assert.rejects(fetch(baseUrl));
+    });
+  }
+
+  test("refuses a port or a state that is in use, and ends when its runtime dies", async () => {
+    const dev = user.start(["dev"]);
+    const { port } = new URL(await ready(dev));
+    assert.match(await user.run(1, "dev", "--port", port), /^error: port \d+ is in use: .*--port.*\n$/);
+    assert.match(await user.run(1, "dev"), /uses the data in \.conclave\/state/);
+    process.kill(fs.readdirSync(user.file(".conclave/state/processes")).map(Number).find((pid) => pid !== dev.process.pid), "SIGKILL");
+    assert.match(await finished(dev, 1), /workerd, has ended/);
+  });
+
+  test("reads variables from .dev.vars and --var, and names an invalid one", async () => {
+    user.write(".dev.vars", "# mine\nCONCLAVE_IDENTIFIER='a\"$&\\b'\nCONCLAVE_MAX_QUERY_LIMIT=many\n");
+    assert.match(await user.run(1, "dev"), /CONCLAVE_MAX_QUERY_LIMIT/);
+    assert.equal(await identifierAt(await ready(user.start(["dev", "--var", "CONCLAVE_MAX_QUERY_LIMIT=500"]))), 'a"$&\\b');
+  });
+
+  test("serves the app's files as they are edited, but no hidden ones, and leaves them when it ends", async () => {
+    user.write("app/.env", "private");
+    const dev = user.start(["dev"]);
+    const url = await ready(dev);
+    user.write("app/index.html", "edited");
+    assert.equal(await (await fetch(`${url}/app/`)).text(), "edited");
+    assert.equal((await fetch(`${url}/app/.env`)).status, 404);
+    await pressCtrlC(dev);
+    assert.equal(user.read("app/index.html"), "edited");
+  });
+
+  test("operate finds the token, and sends it to no other address", async () => {
+    const url = await ready(user.start(["dev"]));
+    await finished(user.start(["operate", "backup", "copy", "--url", url], [OLDEST_NODE]));
+    assert.match(await user.run(1, "operate", "status", "--url", "http://127.0.0.1:1"), /set the environment variable/);
+  });
+});

@@ -1,0 +1,73 @@
+// Saves a deployment and three agents' stores as this checkout's build writes them, for the upgrade test of later releases.
+// Run it on the commit of a release, after `cargo xtask build`. See docs/releases.md.
+
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { brotliCompressSync } from "node:zlib";
+import { connect } from "../support/clients.mjs";
+import { temporaryFolder } from "../support/deployment.mjs";
+import * as envelopes from "../support/envelopes.mjs";
+import { Machine, send, take } from "../support/machine.mjs";
+import { OPERATOR, operate } from "../support/operator.mjs";
+import { until } from "../support/until.mjs";
+import { FIXTURES, NAMES, exported, hashes, observe } from "./fixture.mjs";
+
+/** An envelope's expiry is fixed when it is stored. With the default, the fixture would be empty after 90 days. */
+const CENTURY_SECONDS = 100 * 365 * 24 * 3600;
+const RETENTION = { CONCLAVE_RETENTION_GROUP_MESSAGE_SECONDS: CENTURY_SECONDS, CONCLAVE_RETENTION_WELCOME_SECONDS: CENTURY_SECONDS };
+
+/** The default of 0.1.0. The upgrade test sets no number, so the deployment must remember it. */
+const SHARDS = 16;
+
+const folder = temporaryFolder();
+const machine = new Machine();
+try {
+  await machine.start({ ...OPERATOR, ...RETENTION }, { shards: SHARDS, state: path.join(folder.path, "state") });
+  const topics = await publish();
+  const conversations = await talk();
+  const { version, shards, routerInstance } = await operate(machine.url, "status");
+  const expected = { shards, routerInstance, topics, observed: await observe(machine.url, topics), ...conversations };
+  await machine.deployment.stop();
+
+  fs.writeFileSync(path.join(folder.path, "expected.json"), JSON.stringify(expected));
+  const files = ["expected.json", "state/objects", ...NAMES.map((name) => `${name}.sqlite`)];
+  const archive = execFileSync("tar", ["-cf", "-", "--exclude=*-shm", ...files], { cwd: folder.path, maxBuffer: Infinity });
+  const file = path.join(FIXTURES, `${version}.tar.br`);
+  fs.writeFileSync(file, brotliCompressSync(archive), { flag: "wx" });
+  console.log(`wrote ${file}`);
+} finally {
+  await machine.stop();
+  folder.remove();
+}
+
+/** Spreads several kinds of envelope over the shards, and returns their topics. */
+async function publish() {
+  const groups = Array.from({ length: SHARDS }, envelopes.groupId);
+  const key = envelopes.installationKey();
+  const batch = groups.flatMap((group) => [envelopes.groupMessage(group, "message"), envelopes.commit(group, "commit")]);
+  await connect(machine.url).publish.publish({ envelopes: [...batch, envelopes.welcome(key, "welcome"), envelopes.commitLogEntry(groups[0], 1n)] });
+  const topics = [...groups.map(envelopes.groupTopic), envelopes.welcomeTopic(key), envelopes.commitLogTopic(groups[0])];
+  return topics.map(({ topic }) => Buffer.from(topic).toString("hex"));
+}
+
+/** Leaves two conversations, a message that Bob has not acknowledged, and a post that waits for his signature. */
+async function talk() {
+  const [alice, bob, carol] = await Promise.all(NAMES.map((name) => machine.member(name, { store: path.join(folder.path, `${name}.sqlite`) })));
+  await alice.run(send, ["group:bob,carol", "to all"]);
+  for (const member of [bob, carol]) await member.run(take);
+  await alice.run(send, ["agent:bob", "unread"]);
+  await until("Bob to certify the post", async () => (await bob.run(hashes, "agent:alice")).length === 1);
+  const kept = {
+    hashes: await alice.run(hashes, "agent:bob"),
+    exported: await alice.run(exported, "agent:bob"),
+    registryKey: await alice.run((endpoint) => endpoint.registryKey()),
+  };
+  for (const member of [bob, carol]) await member.close();
+  const lastId = async () => (await operate(machine.url, "status")).lastSequenceId;
+  const before = await lastId();
+  void alice.run(send, ["agent:bob", "on its way"]);
+  await until("the proposal to be published", async () => (await lastId()) > before);
+  await alice.close();
+  return kept;
+}

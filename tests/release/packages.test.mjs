@@ -1,0 +1,55 @@
+// Tests what the release folder contains, and where `conclave init` takes its packages from.
+
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { after, describe, test } from "node:test";
+import { GATEWAY_PACKAGE } from "../../cli/dev/runtime.mjs";
+import { archiveName } from "../../cli/init/release_folder.mjs";
+import { OLDEST_NODE } from "../support/project.mjs";
+import { RELEASE, UserMachine, finished } from "../support/release.mjs";
+
+const PACKAGES = ["conclave", "@conclave/agent", "@conclave/client", GATEWAY_PACKAGE];
+
+describe("the release", () => {
+  const user = new UserMachine();
+  for (const name of PACKAGES) user.unpack(name);
+  const manifestOf = (name) => JSON.parse(user.read(`node_modules/${name}/package.json`));
+  after(() => user.stop());
+
+  test("has each package with its checksum, licence and changelog", () => {
+    const sum = (file) => `${createHash("sha256").update(fs.readFileSync(path.join(RELEASE, file))).digest("hex")}  ${file}\n`;
+    assert.equal(fs.readFileSync(path.join(RELEASE, "SHA256SUMS"), "utf8"), PACKAGES.map(archiveName).map(sum).join(""));
+    for (const name of PACKAGES) {
+      assert.ok(user.read(`node_modules/${name}/CHANGELOG.md`).includes(`## ${manifestOf(name).version}`), name);
+      assert.match(user.read(`node_modules/${name}/LICENSE`), /Apache/);
+    }
+  });
+
+  test("makes npm fetch none of its own names", () => {
+    for (const { dependencies, optionalDependencies, bundleDependencies = [] } of PACKAGES.map(manifestOf)) {
+      assert.deepEqual(Object.keys({ ...dependencies, ...optionalDependencies }).filter((name) => name.includes("conclave")), bundleDependencies);
+    }
+  });
+
+  test("its commands print their version and help", async () => {
+    const { version } = manifestOf("conclave");
+    assert.equal(await user.run(0, "--version"), `${version}\n`);
+    assert.ok((await finished(user.shell("node node_modules/@conclave/agent/dist/main.js --version"))).startsWith(version));
+    for (const name of ["init", "dev", "deploy", "operate", "verify"]) {
+      assert.ok((await finished(user.start([name, "--help"], [OLDEST_NODE]))).includes(`Usage: conclave ${name}`), name);
+    }
+    assert.match(await user.run(2, "serve"), /there is no command "serve"/);
+  });
+
+  test("init writes nothing over a user's files, from a damaged release, or without a release", async () => {
+    user.write("mine/README.md", "mine");
+    assert.match(await user.run(1, "init", "mine", "--from", RELEASE, "--no-install"), /not empty/);
+    assert.match(await user.run(2, "init", "new", "--no-install"), /not on npm.*--from/);
+    fs.cpSync(RELEASE, user.file("damaged"), { recursive: true });
+    fs.appendFileSync(user.file(`damaged/${archiveName("@conclave/client")}`), "x");
+    assert.match(await user.run(1, "init", "new", "--from", "damaged", "--no-install"), /does not match its checksum/);
+    assert.ok(!fs.existsSync(user.file("new")));
+  });
+});

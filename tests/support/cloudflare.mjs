@@ -1,0 +1,95 @@
+// Imitates the part of Cloudflare's API that wrangler uses to deploy one Worker, on loopback.
+
+import { once } from "node:events";
+import http from "node:http";
+import { buffer } from "node:stream/consumers";
+
+const VERSION = "11111111-2222-4333-8444-555555555555";
+const NO_SUCH_WORKER = { status: 404, code: 10007 };
+
+export class Cloudflare {
+  accounts = [{ id: "a".repeat(32), name: "Personal" }];
+  /** The running Worker, if there is one: `{ bindings, migrationTag }`. */
+  worker;
+  /** The metadata of each upload, with the names of its `modules` and static `files`. */
+  uploads = [];
+  /** Requests whose method and path match this are refused. */
+  refused;
+  #files;
+  #server = http.createServer((request, response) => void this.#serve(request, response));
+
+  /** Returns the environment variables that lead wrangler here. */
+  async start() {
+    await once(this.#server.listen(0, "127.0.0.1"), "listening");
+    const url = `http://127.0.0.1:${this.#server.address().port}`;
+    // Without its banner, wrangler does not look for updates.
+    return { CLOUDFLARE_API_BASE_URL: url, CLOUDFLARE_API_TOKEN: "not-a-real-token", WRANGLER_HIDE_BANNER: "true" };
+  }
+
+  stop() {
+    this.#server.close().closeAllConnections();
+  }
+
+  async #serve(request, response) {
+    const body = new Response(await buffer(request), { headers: request.headers });
+    const path = request.url.split("?")[0].replace(/^\/accounts\/\w+\/workers/, "").replace(/^\/(scripts|services|workers)\/[\w-]+/, "/$1/NAME");
+    const route = `${request.method} ${path}`;
+    response.setHeader("content-type", "application/json");
+    try {
+      response.end(JSON.stringify({ success: true, errors: [], messages: [], result: await this.#answer(route, body) }));
+    } catch ({ status = 400, code, message = route }) {
+      response.writeHead(status).end(JSON.stringify({ success: false, errors: [{ code, message }], messages: [], result: null }));
+    }
+  }
+
+  #existing() {
+    if (!this.worker) throw NO_SUCH_WORKER;
+    return this.worker;
+  }
+
+  async #answer(route, body) {
+    if (this.refused?.test(route)) throw new Error("refused by the test");
+    switch (route) {
+      case "GET /user/tokens/verify":
+      case "GET /user":
+        return { status: "active", email: "operator@example.org" };
+      case "GET /accounts":
+        return this.accounts;
+      case "GET /memberships":
+        return this.accounts.map((account) => ({ account }));
+      case "GET /subdomain":
+        return { subdomain: "example" };
+      case "GET /scripts":
+        return this.worker ? [{ id: "chat", migration_tag: this.worker.migrationTag }] : [];
+      case "GET /services/NAME":
+        return { default_environment: { script: { last_deployed_from: "wrangler", migration_tag: this.#existing().migrationTag } } };
+      case "GET /scripts/NAME/deployments":
+        return this.#existing() && { deployments: [{ versions: [{ version_id: VERSION, percentage: 100 }] }] };
+      case `GET /scripts/NAME/versions/${VERSION}`:
+        return { id: VERSION, resources: { bindings: this.#existing().bindings } };
+      case "GET /scripts/NAME/secrets":
+        return this.#existing().bindings.filter(({ type }) => type === "secret_text").map(({ name, type }) => ({ name, type }));
+      case "POST /scripts/NAME/assets-upload-session":
+        this.#files = Object.keys((await body.json()).manifest);
+        return { jwt: "all-files-are-known", buckets: [] };
+      case "PUT /scripts/NAME":
+      case "POST /scripts/NAME/versions":
+        return this.#upload(await body.formData());
+      case "POST /scripts/NAME/deployments":
+      case "PATCH /scripts/NAME/script-settings":
+        return {};
+      case "GET /scripts/NAME/subdomain":
+      case "POST /scripts/NAME/subdomain":
+        return { enabled: true, previews_enabled: false };
+      default:
+        throw new Error(`the imitation has no ${route}`);
+    }
+  }
+
+  #upload(form) {
+    const metadata = JSON.parse(form.get("metadata"));
+    this.uploads.push({ ...metadata, modules: [...form.keys()].filter((name) => name !== "metadata"), files: this.#files });
+    this.worker = { bindings: metadata.bindings, migrationTag: metadata.migrations?.new_tag ?? this.worker?.migrationTag };
+    return { id: VERSION, deployment_id: VERSION, startup_time_ms: 1, resources: { script: {} }, metadata: {} };
+  }
+}

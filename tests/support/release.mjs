@@ -1,0 +1,121 @@
+// A user's machine that has Node and the release folder, but no Rust. `cargo xtask release --for-tests` builds the release.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { archiveName } from "../../cli/init/release_folder.mjs";
+import { temporaryFolder } from "./deployment.mjs";
+import { Child } from "./machine.mjs";
+import { root } from "./project.mjs";
+import { SOON_MS, until } from "./until.mjs";
+
+export const RELEASE = path.join(root, "target/packages-test");
+
+/** How long a start may take that first downloads packages, in milliseconds. */
+const INSTALL_MS = 8 * SOON_MS;
+
+export class UserMachine {
+  #temporary = temporaryFolder();
+  #children = [];
+  /** Where commands run. Its name has a space, as many users' folders do. */
+  folder = path.join(this.#temporary.path, "my work");
+
+  constructor() {
+    const [PATH, TMPDIR, XDG_CONFIG_HOME] = ["bin", "tmp", "config"].map((name) => path.join(this.#temporary.path, name));
+    for (const folder of [this.folder, PATH, TMPDIR]) fs.mkdirSync(folder);
+    fs.symlinkSync(process.execPath, path.join(PATH, "node"));
+    for (const name of ["npm", "npx", "sh"]) {
+      fs.symlinkSync(execFileSync("sh", ["-c", `command -v ${name}`], { encoding: "utf8" }).trim(), path.join(PATH, name));
+    }
+    // A developer's own Cloudflare account must stay out of reach.
+    const inherited = Object.entries(process.env).filter(([name]) => !/^(CONCLAVE|CLOUDFLARE|CF|WRANGLER|CARGO|RUSTUP)_/.test(name));
+    // npx installs into npm's cache. With its own cache, the machine starts empty and leaves nothing behind.
+    const npm = { npm_config_cache: path.join(this.#temporary.path, "npm"), npm_config_audit: "false", npm_config_update_notifier: "false" };
+    this.env = { ...Object.fromEntries(inherited), ...npm, PATH, TMPDIR, XDG_CONFIG_HOME, CONCLAVE_PORT: "0" };
+  }
+
+  file(name) {
+    return path.join(this.folder, name);
+  }
+
+  read(name) {
+    return fs.readFileSync(this.file(name), "utf8");
+  }
+
+  write(name, text) {
+    fs.mkdirSync(path.dirname(this.file(name)), { recursive: true });
+    fs.writeFileSync(this.file(name), text);
+  }
+
+  /** A quick `npm install`: unpacks a package of the release, and links the dependencies that it declares from the checkout. */
+  unpack(name) {
+    const folder = this.file(`node_modules/${name}`);
+    fs.mkdirSync(folder, { recursive: true });
+    execFileSync("tar", ["-xzf", path.join(RELEASE, archiveName(name)), "--strip-components=1"], { cwd: folder });
+    for (const dependency in JSON.parse(fs.readFileSync(path.join(folder, "package.json"))).dependencies) {
+      const link = path.join(folder, "node_modules", dependency);
+      fs.mkdirSync(path.dirname(link), { recursive: true });
+      if (!fs.existsSync(link)) fs.symlinkSync(path.join(root, "node_modules", dependency), link);
+    }
+    return this;
+  }
+
+  /** Starts a command in a process group of its own, as a terminal does. */
+  spawn(command, Kind = Child) {
+    const child = new Kind(command, { cwd: this.folder, env: this.env, detached: true });
+    this.#children.push(child);
+    return child;
+  }
+
+  shell(script) {
+    return this.spawn(["sh", "-e", "-c", script]);
+  }
+
+  /** Starts the unpacked `conclave`. `node` is the command line that runs it. */
+  start(words, node = [process.execPath]) {
+    return this.spawn([...node, "node_modules/conclave/conclave.mjs", ...words]);
+  }
+
+  /** Runs the unpacked `conclave`, and returns its output. It must exit with `code`. */
+  run(code, ...words) {
+    return finished(this.start(words), code);
+  }
+
+  async stopChildren() {
+    await Promise.all(this.#children.splice(0).map((child) => signalGroup(child, "SIGKILL")));
+  }
+
+  async stop() {
+    await this.stopChildren();
+    this.#temporary.remove();
+  }
+}
+
+/** Waits for a command to exit with `code`, and returns all its output. */
+export async function finished(child, code = 0) {
+  const status = await child.ended;
+  const output = [...child.lines, child.stderr].join("\n");
+  assert.equal(status, code, output);
+  return output;
+}
+
+/** Waits until `conclave dev` serves, and returns its address. */
+export async function ready(child) {
+  const find = () => child.lines.find((line) => line.startsWith("ready "));
+  await until("the ready line", () => find() ?? child.process.exitCode ?? child.process.signalCode, INSTALL_MS);
+  assert.ok(find(), child.stderr);
+  return find().slice("ready ".length);
+}
+
+/** Resolves with the exit code, when every process that shares the command's output has ended. */
+export const pressCtrlC = (child) => signalGroup(child, "SIGINT");
+
+function signalGroup(child, signal) {
+  try {
+    process.kill(-child.process.pid, signal);
+  } catch (error) {
+    if (error.code !== "ESRCH") throw error;
+  }
+  return child.ended;
+}

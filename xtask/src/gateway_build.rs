@@ -1,0 +1,45 @@
+//! Builds the gateway as a program of its own.
+
+use std::path::PathBuf;
+
+use crate::{children, progress, workspace::Workspace};
+
+/// The name of the gateway's package and binary.
+const GATEWAY: &str = "conclave-gateway";
+
+const PROFILE: &str = "gateway";
+
+/// Builds the gateway for a Rust target, or for this machine. Returns the program's path.
+pub(crate) fn optimised(workspace: &Workspace, target: Option<&str>) -> anyhow::Result<PathBuf> {
+    let what = format!("building the gateway for {}", target.unwrap_or("this machine"));
+    progress::step(&what);
+    let mut cargo = workspace.cargo();
+    cargo
+        .args(["build", "--quiet", "--package", GATEWAY, "--profile", PROFILE])
+        .args(target.map(|target| format!("--target={target}")));
+    children::run(&what, &mut cargo)?;
+    Ok(optimised_path(workspace, target))
+}
+
+/// Where [`optimised`] writes the program.
+pub(crate) fn optimised_path(workspace: &Workspace, target: Option<&str>) -> PathBuf {
+    let folder = workspace.target().join(target.unwrap_or_default());
+    folder.join(PROFILE).join(GATEWAY)
+}
+
+/// Builds the gateway without optimisation. Returns the program's path.
+pub(crate) fn for_tests(workspace: &Workspace) -> anyhow::Result<PathBuf> {
+    let what = "building the gateway for the tests";
+    progress::step(what);
+    // With the whole workspace and a test target, Cargo picks the unit layer's features and reuses that build.
+    let arguments = [
+        "build",
+        "--quiet",
+        "--workspace",
+        "--bin",
+        GATEWAY,
+        "--test=translation",
+    ];
+    children::run(what, workspace.cargo().args(arguments))?;
+    Ok(workspace.target().join("debug").join(GATEWAY))
+}

@@ -1,0 +1,138 @@
+//! `cargo xtask release`: builds everything that is shipped. `cli/tools/pack.mjs` then packs it. See docs/releases.md.
+
+use std::{path::PathBuf, process::Command};
+
+use anyhow::{Context as _, ensure};
+use clap::Args;
+
+use crate::{
+    children,
+    cli::Part,
+    dev, gateway_build,
+    parts::{self, Options},
+    progress,
+    tools::Tools,
+    workspace::Workspace,
+};
+
+/// Not `target/release`, which belongs to Cargo.
+const FOLDER: &str = "target/packages";
+
+/// The tests' release has its own folder, so that its slow gateway is never shipped.
+const TEST_FOLDER: &str = "target/packages-test";
+
+/// `cargo xtask release`
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:\n  \
+    cargo xtask release                                        write target/packages\n  \
+    cargo xtask release --target aarch64-unknown-linux-gnu     add the gateway for another platform\n\n\
+    docs/releases.md lists the steps of a release.")]
+pub(crate) struct Arguments {
+    /// Also build the gateway for this Rust target. Its standard library and C compiler must be installed. Repeatable.
+    #[arg(long = "target", value_name = "TRIPLE")]
+    targets: Vec<String>,
+    /// Make packages for `npm publish`, which fetch each other from the registry.
+    #[arg(long)]
+    for_npm: bool,
+    /// Write the tests' release to target/packages-test, with a gateway that is not optimised.
+    #[arg(long, conflicts_with_all = ["targets", "for_npm"])]
+    for_tests: bool,
+}
+
+/// Builds the release. Fails if a build fails, a target is not supported, or the versions differ.
+pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Result<()> {
+    let tools = Tools::ready(workspace)?;
+    if arguments.for_tests {
+        return for_tests(workspace, &tools);
+    }
+    check_version(workspace)?;
+    let mut targets = std::collections::BTreeMap::from([(host_platform()?, None)]);
+    for target in &arguments.targets {
+        targets.insert(platform_of(target)?, Some(target.as_str()));
+    }
+    let mut gateways = Vec::new();
+    for (platform, target) in targets {
+        gateways.push((platform, gateway_build::optimised(workspace, target)?));
+    }
+    pack(workspace, &tools, FOLDER, &gateways, arguments.for_npm)
+}
+
+/// Builds the release that tests and benchmarks install.
+pub(crate) fn for_tests(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
+    let gateway = (host_platform()?, gateway_build::for_tests(workspace)?);
+    pack(workspace, tools, TEST_FOLDER, &[gateway], false)
+}
+
+fn pack(
+    workspace: &Workspace,
+    tools: &Tools,
+    folder: &str,
+    gateways: &[(String, PathBuf)],
+    for_npm: bool,
+) -> anyhow::Result<()> {
+    let shipped = [Part::Worker, Part::Agent, Part::Reference, Part::Site];
+    parts::build(workspace, tools, &shipped, Options::default())?;
+    dev::packaged::write(workspace, &workspace.target().join("packaged-runtime"))?;
+    progress::step("packing");
+    let mut node = tools.node();
+    node.args(["cli/tools/pack.mjs", folder])
+        .args(for_npm.then_some("--for-npm"));
+    for (platform, program) in gateways {
+        node.arg(format!("--gateway={platform}={}", program.display()));
+    }
+    children::run("packing the release", &mut node)?;
+    progress::step(format_args!("the packages and their SHA256SUMS are in {folder}"));
+    Ok(())
+}
+
+/// The worker and the gateway report Cargo's version, so it must be that of the packages around them.
+fn check_version(workspace: &Workspace) -> anyhow::Result<()> {
+    let manifest = fs_err::read_to_string(workspace.path("cli/package.json"))?;
+    let manifest: serde_json::Value = serde_json::from_str(&manifest)?;
+    let (npm, cargo) = (
+        manifest.get("version").context("no version")?,
+        env!("CARGO_PKG_VERSION"),
+    );
+    ensure!(
+        npm == cargo,
+        "cli/package.json has version {npm}, but Cargo.toml has \"{cargo}\""
+    );
+    Ok(())
+}
+
+fn host_platform() -> anyhow::Result<String> {
+    let target = children::output(Command::new("rustc").args(["--print", "host-tuple"]));
+    platform_of(&target.context("rustc does not name this machine's target")?)
+}
+
+/// Returns Node's name for the platform of a Rust target, such as `linux-x64`.
+fn platform_of(target: &str) -> anyhow::Result<String> {
+    let find = |names: [(&str, &'static str); 2]| {
+        let found = names.into_iter().find(|(rust, _)| target.contains(rust));
+        found.map(|(_, node)| node).with_context(|| {
+            format!("there is no gateway package for {target}: choose Linux or macOS, on x86_64 or aarch64")
+        })
+    };
+    let system = find([("-unknown-linux-", "linux"), ("-apple-darwin", "darwin")])?;
+    let processor = find([("x86_64-", "x64"), ("aarch64-", "arm64")])?;
+    Ok(format!("{system}-{processor}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_target_gets_the_platform_name_that_node_uses_or_is_refused() -> anyhow::Result<()> {
+        assert_eq!(platform_of("x86_64-unknown-linux-musl")?, "linux-x64");
+        assert_eq!(platform_of("aarch64-apple-darwin")?, "darwin-arm64");
+        for target in [
+            "x86_64-pc-windows-msvc",
+            "aarch64-linux-android",
+            "i686-unknown-linux-gnu",
+        ] {
+            assert!(platform_of(target).is_err(), "{target}");
+        }
+        Ok(())
+    }
+}
