@@ -10,6 +10,7 @@ export type EndpointEvent =
   | ConversationEvent
   | KeyChangeEvent
   | RecoveryEvent
+  | RefusalEvent
   | RequestEvent
   | ShareEvent
   | MemberFullEvent
@@ -83,6 +84,19 @@ export interface RecoveryWait {
   /** Automatic retries have stopped. Recovery resumes when a member returns, a post is sent, or on reconnect. */
   readonly paused: boolean;
   /** A human-readable reason for the recovery. */
+  readonly detail: string;
+}
+
+/**
+ * This agent refused a forged or invalid message, and the history is unchanged. Whoever sent it has the conversation's secret. The
+ * event names nobody, because a forger can claim any name. It is not kept in {@link EndpointState}.
+ */
+export interface RefusalEvent {
+  readonly kind: "refusal";
+  readonly address: Address;
+  /** The backend's id of the envelope, in decimal digits. It is the same for every member. */
+  readonly sequenceId: string;
+  /** A human-readable reason. */
   readonly detail: string;
 }
 

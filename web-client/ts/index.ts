@@ -65,6 +65,7 @@ export type {
   PostStage,
   RecoveryEvent,
   RecoveryWait,
+  RefusalEvent,
   RequestEvent,
   RoleEvent,
   ShareEvent,

@@ -15,6 +15,7 @@ function subject(event: EndpointEvent): string {
 /** Whether the event's subject is finished and can be dropped. */
 function isAtRest(event: EndpointEvent): boolean {
   return (
+    event.kind === "refusal" ||
     (event.kind === "conversation" && event.state === "ready") ||
     (event.kind === "request" && !event.isWaiting) ||
     (event.kind === "share" && event.usedUpBy === null) ||

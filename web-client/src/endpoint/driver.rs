@@ -196,6 +196,7 @@ impl Driver {
         let step = self.engine.handle(input, context);
         self.step.transitions.extend(step.transitions);
         self.step.effects.extend(step.effects);
+        self.step.ignored = step.ignored;
     }
 
     fn on_message(&mut self, message: Message) -> Result<ControlFlow<()>, Failure> {
@@ -263,7 +264,9 @@ impl Driver {
         if delivered.feed != Feed::Invitations {
             self.attendance.see_envelope(kept.0, kept.1);
         }
+        let (feed, position) = (delivered.feed, delivered.position);
         self.handle(Input::Delivered(delivered));
+        self.report_refusal(feed, position);
     }
 
     fn run_effect(&mut self, effect: Effect) -> Result<(), Failure> {

@@ -20,6 +20,7 @@ mod opening;
 mod pending;
 mod progress;
 mod proofs;
+mod refusals;
 mod registry;
 mod requests;
 mod seed_vault;
