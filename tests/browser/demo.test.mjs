@@ -236,16 +236,22 @@ describe("the demo", () => {
     }
     await bob.holds(texts);
     await alice.holds(texts);
-    await alice.page.evaluate(() => window.scrollTo(0, 0));
+    const log = alice.page.getByRole("log");
+    await log.evaluate((list) => list.scrollTo(0, 0));
     await bob.say("while alice reads");
     await alice.holds([...texts, "while alice reads"]);
-    assert.equal(await alice.page.evaluate(() => window.scrollY), 0);
+    assert.equal(await log.evaluate((list) => list.scrollTop), 0);
     await bob.holds([...texts, "while alice reads"]);
     const isInView = (element) => {
       const { top, bottom } = element.getBoundingClientRect();
       return top >= 0 && bottom <= window.innerHeight;
     };
     assert.equal(await bob.page.getByTestId("post-submit").evaluate(isInView), true);
+    const showsLastPost = ({ name, page }) => until(`${name} to see the last post`, () =>
+      page.getByRole("log").evaluate((list) => list.scrollTop > 0 && list.scrollHeight - list.clientHeight - list.scrollTop < 2));
+    await showsLastPost(bob);
+    await alice.page.getByRole("button", { name: "1 new post" }).click();
+    await showsLastPost(alice);
     await bob.say("x".repeat(32_769));
     await bob.alert();
     assert.equal((await bob.page.getByTestId("post-input").inputValue()).length, 32_769, "a refused text goes back into the field");
@@ -345,7 +351,6 @@ describe("the demo", () => {
     await one.holds(["there is room to speak"]);
   });
 
-  // CONV-G18
   // CONV-G18
   test("the same agent in a second window of one browser works through the first, and goes on when that is closed", async () => {
     const [alice, bob] = await pair();

@@ -4,10 +4,10 @@
 import fs from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
+import { buildDemo } from "./demo.mjs";
 import { buildDocs } from "./docs.mjs";
 import { inCheckout } from "./files.mjs";
 import { buildHome } from "./home.mjs";
-import { buildPage } from "./page.mjs";
 import { buildReference } from "./reference.mjs";
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { out: { type: "string" } } });
@@ -19,7 +19,7 @@ const PARTS = {
   docs: () => buildDocs(site),
   reference: () => buildReference(site),
   client: () => copy("target/client-package/dist", "client"),
-  demo: () => buildPage(site, "demo"),
+  demo: () => buildDemo(site),
 };
 
 for (const file of ["_headers", "favicon.svg"]) copy(`www/${file}`, file);

@@ -15,7 +15,7 @@ export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
     sourcemap: true,
     format: "esm",
     target: "es2022",
-    alias: { "@conclave/client": "/client/index.js", "@conclave/client/verify": "/client/verify.js" },
+    alias: { "@conclave/client": "/client/index.js", "@conclave/client/verify": "/client/verify.js", "@conclave/client/worker": "/client/worker.js" },
     external: ["/client/*"],
   });
 }

@@ -5,10 +5,9 @@ export function nameOf(address: string): string {
   return address.replace(/^agent:/, "");
 }
 
-/** Returns a conversation's title: the names of the other members. */
-export function titleOf(address: Address, own: string): string {
-  const names = address.replace(/^(agent|group):/, "").split(",");
-  return names.filter((name) => name !== own).join(", ");
+/** The names of a conversation's other members. */
+export function othersIn(address: string, own: string): string[] {
+  return address.replace(/^(agent|group):/, "").split(",").filter((name) => name !== own);
 }
 
 /** The naming rule as shown to users. */

@@ -1,144 +1,125 @@
-import { type Address, type Endpoint, type HistoryEntry, type PostEvent, SendError, verify } from "@conclave/client";
+import { type Address, type Endpoint, type HistoryEntry, type PostEvent, verify } from "@conclave/client";
 
-import { titleOf } from "./addresses.js";
-import { clearFailure, showFailure } from "./alert.js";
-import { download, element, setText } from "../shared/dom.js";
+import { element, setText } from "../shared/dom.js";
+import { othersIn } from "./addresses.js";
+import { showFailure } from "./alert.js";
+import { Composer, say } from "./composer.js";
+import { hint } from "./controls.js";
+import { Details } from "./details.js";
+import { paneButton } from "./panes.js";
+import { avatar, labelOf, titleOf } from "./people.js";
+import type { Experiments } from "./playground/experiments.js";
+import { SUGGESTIONS } from "./playground/scripts.js";
 import { keyOf, ofEntry, ofEvent, type PostState, PostView } from "./post.js";
-import { safetyPanel } from "./safety.js";
+import { Timeline } from "./timeline.js";
 
-/** The `keyCode` of a key that an input method has handled (UI Events, "Legacy key models"). */
-const INPUT_METHOD_KEY_CODE = 229;
-
-/** Safari ends a composition before the `keydown` of the Enter that ended it, so `isComposing` alone misses that key. */
-function isFromInputMethod(event: KeyboardEvent): boolean {
-  return event.isComposing || event.keyCode === INPUT_METHOD_KEY_CODE;
-}
-
-/** Shows one conversation: its certified posts, its pending posts, and the form for a new post. */
+/** Shows one conversation: its posts, the form for a new post, and its details. */
 export class ConversationView {
-  readonly element: HTMLElement;
+  readonly panes: readonly HTMLElement[];
   readonly address: Address;
   readonly #endpoint: Endpoint;
+  readonly #members: readonly string[];
   readonly #views = new Map<string, PostView>();
-  readonly #list = element("ol", { class: "posts", "data-testid": "posts" });
-  readonly #empty = element("p", { class: "quiet" }, "No posts yet. Say something.");
-  readonly #note = element("p", { class: "note", hidden: true, "data-testid": "conversation-note" });
-  readonly #download = element(
-    "button",
-    { type: "button", hidden: true, "data-testid": "export" },
-    "Download the history",
-  );
-  readonly #input: HTMLTextAreaElement;
-  readonly #form: HTMLFormElement;
-  #reading = false;
-  #stale = false;
+  readonly #note = element("p", { role: "status", "data-testid": "conversation-note" });
+  readonly #announcement = element("p", { role: "status", class: "visually-hidden" });
+  readonly #timeline: Timeline;
+  readonly #composer: Composer;
+  readonly #details: Details;
+  /** The number of certified posts that are shown. */
+  #certified = 0;
+  #reading = Promise.resolve();
+  #isReadQueued = false;
 
-  constructor(endpoint: Endpoint, address: Address) {
+  /** `experiments` is given for the playground's room. */
+  constructor(endpoint: Endpoint, address: Address, experiments: Experiments | undefined) {
     this.#endpoint = endpoint;
     this.address = address;
-    this.#input = element("textarea", {
-      id: "post",
-      rows: "2",
-      required: true,
-      dir: "auto",
-      "aria-describedby": "post-hint",
-      "data-testid": "post-input",
-    });
-    this.#form = element(
-      "form",
-      { class: "composer", "data-testid": "post-form" },
-      element("label", { for: "post" }, "Your post"),
-      element("div", { class: "row" }, this.#input, element("button", { class: "main", "data-testid": "post-submit" }, "Send")),
-      element("p", { id: "post-hint", class: "hint" }, "Enter sends, Shift and Enter begin a new line."),
-    );
-    this.#form.addEventListener("submit", (event) => {
-      event.preventDefault();
-      this.#send();
-    });
-    this.#input.addEventListener("keydown", (event) => {
-      if (event.key === "Enter" && !event.shiftKey && !isFromInputMethod(event)) {
-        event.preventDefault();
-        this.#send();
-      }
-    });
-    this.#download.addEventListener("click", () => void this.#save().catch(showFailure));
-    this.element = element(
+    this.#members = [endpoint.name, ...othersIn(address, endpoint.name)];
+    this.#timeline = new Timeline(this.#introduction(experiments !== undefined));
+    this.#details = new Details(endpoint, address, this.#members, experiments);
+    const send = (text: string): Promise<void> => {
+      this.#timeline.follow();
+      return say(endpoint, address, text);
+    };
+    this.#composer = new Composer(send, experiments === undefined ? [] : SUGGESTIONS, experiments?.slowMotion);
+    if (experiments !== undefined) {
+      experiments.onRemark = (remark) => {
+        this.#timeline.remark(remark);
+        this.#timeline.follow();
+      };
+    }
+    const size = this.#members.length;
+    const quorum = size - Math.floor((size - 1) / 3);
+    const title = element("h2", { id: "conversation-title" }, titleOf(address, endpoint.name));
+    const posts = element(
       "section",
-      { class: "conversation", "aria-labelledby": "conversation-title", "data-testid": "conversation", "data-address": address },
-      element("h2", { id: "conversation-title" }, titleOf(address, endpoint.name)),
-      safetyPanel(endpoint, address),
-      this.#note,
-      this.#empty,
-      // Screen readers announce new posts, but not their progress.
-      element("div", { role: "log", "aria-label": "Posts", "aria-relevant": "additions" }, this.#list),
-      this.#form,
-      this.#download,
+      { id: "posts-pane", tabindex: "-1", "aria-labelledby": title.id, "data-testid": "conversation", "data-address": address },
+      element(
+        "div",
+        { class: "bar" },
+        paneButton("list", element("span", { class: "visually-hidden" }, "Conversations")),
+        element("div", {}, title, hint(`${quorum} of ${size} certify a post`)),
+        paneButton("details", experiments === undefined ? "Details" : "Experiments"),
+      ),
+      this.#timeline.element,
+      element("div", { class: "banner" }, this.#note),
+      experiments?.banner,
+      this.#composer.element,
+      this.#announcement,
     );
+    this.panes = [posts, this.#details.element];
   }
 
-  focus(): void {
-    this.#input.focus();
+  /** Call this when the panes are on the page. Loads the history, then adds the posts that were already pending. */
+  async open(unread: number): Promise<void> {
+    this.#composer.focus();
+    this.#timeline.follow();
+    this.#timeline.setLoading(true);
+    await this.refresh();
+    for (const post of this.#endpoint.state.posts) if (post.address === this.address) this.advance(post);
+    this.#timeline.markUnread(unread);
+    this.#timeline.setLoading(false);
   }
 
   /** Shows why the conversation is blocked. An empty list hides the note. */
   setNote(notes: readonly string[]): void {
-    this.#note.hidden = notes.length === 0;
-    setText(this.#note, notes.join("; "));
+    setText(this.#note, notes.join(" "));
   }
 
-  /** Reloads the certified history. Calls made during a reload are merged into one further reload. */
-  async refresh(): Promise<void> {
-    this.#stale = true;
-    if (this.#reading) return;
-    this.#reading = true;
-    try {
-      while (this.#stale) {
-        this.#stale = false;
-        const known = (await this.#endpoint.conversations()).some(({ address }) => address === this.address);
-        const posts: PostState[] = [];
-        if (known) for await (const entry of this.#endpoint.history(this.address)) posts.push(ofEntry(entry));
-        this.#download.hidden = posts.length === 0;
-        for (const post of posts) this.#show(post);
-        posts.forEach((post, place) => this.#put(post, place));
-      }
-    } catch (failure) {
-      showFailure(failure);
-    } finally {
-      this.#reading = false;
-    }
+  /** Reads the new certified posts. Calls made during a read are merged into one further read. */
+  refresh(): Promise<void> {
+    if (!this.#isReadQueued) this.#reading = this.#reading.then(() => this.#read()).catch(showFailure);
+    this.#isReadQueued = true;
+    return this.#reading;
   }
 
   /** Shows the progress of a post. */
   advance(event: PostEvent): void {
     this.#show(ofEvent(event));
+    if (event.author === this.#endpoint.address) setText(this.#announcement, event.stage === "certified" ? "Your post is certified." : "");
     if (event.stage === "certified") void this.refresh();
   }
 
-  #show(post: PostState): void {
-    // Scroll to the end only if the user was already there.
-    const isAtEnd = this.#form.getBoundingClientRect().top < window.innerHeight;
-    this.#place(post);
-    if (isAtEnd) this.#form.scrollIntoView({ block: "nearest" });
-  }
-
-  #place(post: PostState): void {
-    const shown = this.#views.get(keyOf(post));
-    if (shown !== undefined) {
-      // Ignore late progress events for a certified post.
-      if (post.entry !== undefined || shown.element.dataset["stage"] !== "certified") shown.update(post);
-      return;
+  async #read(): Promise<void> {
+    this.#isReadQueued = false;
+    const posts = (await this.#endpoint.conversations()).find(({ address }) => address === this.address)?.posts ?? 0;
+    if (posts <= this.#certified) return;
+    for await (const entry of this.#endpoint.history(this.address, { after: this.#certified })) {
+      this.#timeline.settle(this.#show(ofEntry(entry)).element);
+      this.#certified += 1;
     }
-    const view = new PostView(post, this.#endpoint.name, (entry) => this.#prove(entry));
-    this.#views.set(keyOf(post), view);
-    this.#empty.hidden = true;
-    this.#list.append(view.element);
+    this.#details.offerHistory();
   }
 
-  /** Moves a certified post to its position in the history, above pending posts, unless it is already there. */
-  #put(post: PostState, place: number): void {
-    const node = this.#views.get(keyOf(post))?.element;
-    const there = this.#list.children[place];
-    if (node !== undefined && there !== node) this.#list.insertBefore(node, there ?? null);
+  #show(post: PostState): PostView {
+    let view = this.#views.get(keyOf(post));
+    if (view === undefined) {
+      view = new PostView(post, this.#members, this.#endpoint.name, (entry) => this.#prove(entry));
+      this.#views.set(keyOf(post), view);
+      this.#timeline.add(view.element);
+    }
+    view.update(post);
+    return view;
   }
 
   /** Exports one post's proof and verifies it as a third party would. */
@@ -147,21 +128,11 @@ export class ConversationView {
     return verify(file, await this.#endpoint.registryKey(), { excerpt: true });
   }
 
-  async #save(): Promise<void> {
-    download(await this.#endpoint.export(this.address), `${titleOf(this.address, this.#endpoint.name)}.jsonl`);
-  }
-
-  #send(): void {
-    const text = this.#input.value;
-    if (text.trim() === "") return;
-    this.#input.value = "";
-    clearFailure();
-    this.#endpoint.send(this.address, text).catch((failure: unknown) => {
-      // Not a failure: the post is recorded and shown as pending.
-      if (failure instanceof SendError && failure.code === "delivery-pending") return;
-      // Restore the rejected text, unless the user has started typing again.
-      if (this.#input.value === "") this.#input.value = text;
-      showFailure(failure);
-    });
+  #introduction(isPlayground: boolean): HTMLElement {
+    const text = isPlayground
+      ? "Ada and Ben follow a script, and Tally is a small program. They run in this browser, each with its own key and history, and talk through the real server."
+      : "The conversation begins here. Its first post waits until every member has been online to sign it.";
+    const faces = this.#members.map((name) => avatar(name, labelOf(name, this.#endpoint.name)));
+    return element("div", { class: "introduction" }, element("div", { class: "faces" }, ...faces), hint(text));
   }
 }

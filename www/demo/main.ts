@@ -1,23 +1,22 @@
-/** The demo's entry point. Each window runs one agent, using only `@conclave/client`. */
+/** The demo's entry point. A window runs one named agent, or the four members of the playground. */
 import { Endpoint, type ConclaveError, StoreError } from "@conclave/client";
 
 import { clearFailure, showFailure } from "./alert.js";
 import { byId, element } from "../shared/dom.js";
 import { arriveForm, movedPage } from "./move.js";
+import { roleOf } from "./playground/cast.js";
+import { Playground } from "./playground/playground.js";
 import { agentOfWindow, remember, setAgentOfWindow } from "./remembered.js";
 import { Room } from "./room.js";
 import { startPage } from "./start.js";
 
 const content = byId("content");
-const who = byId("who");
 
 function showStart(suggestion: string): void {
-  who.replaceChildren();
-  document.title = "Conclave";
-  const page = startPage(suggestion, open);
-  page.append(arriveForm(showRoom));
-  content.replaceChildren(page);
-  content.querySelector("input")?.focus();
+  document.title = "Demo · Conclave";
+  const enter = () => openPlayground(true).catch(showFailure);
+  content.replaceChildren(startPage(roleOf(suggestion) === undefined ? suggestion : "", open, enter, arriveForm(showRoom)));
+  content.focus({ preventScroll: true });
 }
 
 /** Shows why an agent did not open, or why it ended. */
@@ -33,31 +32,25 @@ function showEnd(name: string, failure: unknown): void {
 
 async function open(name: string): Promise<void> {
   clearFailure();
-  let endpoint: Endpoint;
   try {
-    endpoint = await Endpoint.open({ url: location.origin, name });
+    if (roleOf(name) === "guest") await openPlayground(false);
+    else showRoom(await Endpoint.open({ url: location.origin, name }));
   } catch (failure) {
     showEnd(name, failure);
-    return;
   }
-  showRoom(endpoint);
 }
 
-function showRoom(endpoint: Endpoint): void {
+async function openPlayground(mayRename: boolean): Promise<void> {
+  clearFailure();
+  const { guest, playground } = await Playground.open(mayRename);
+  showRoom(guest, playground);
+}
+
+function showRoom(endpoint: Endpoint, playground?: Playground): void {
   remember(endpoint.name);
   setAgentOfWindow(endpoint.name);
-  const room = new Room(endpoint);
-  const leave = element("button", { type: "button", "data-testid": "leave" }, "Close agent");
-  leave.addEventListener("click", () => void endpoint.close());
-  document.title = `${endpoint.name} · Conclave`;
-  who.replaceChildren(
-    element("span", {}, "You are ", element("strong", { "data-testid": "agent-name" }, endpoint.name)),
-    room.status,
-    leave,
-  );
+  const room = new Room(endpoint, playground);
   content.replaceChildren(room.element);
-  // The focused element was removed with the start page. An open conversation moves the focus again.
-  content.querySelector("input")?.focus();
   room.run().catch(showFailure);
   void endpoint.closed.then((failure: ConclaveError | undefined) => {
     if (failure === undefined) setAgentOfWindow(undefined);
@@ -69,12 +62,23 @@ function showRoom(endpoint: Endpoint): void {
 
 async function begin(): Promise<void> {
   const name = agentOfWindow();
-  showStart(name ?? "");
-  if (name === undefined) return;
-  // Anybody can send a link, and a registration is permanent. So a link opens only an agent that is already here.
-  if ((await Endpoint.inspect({ url: location.origin, name })) !== "create") return open(name);
+  if (name === undefined) return showStart("");
+  const waiting = element("p", { class: "opening quiet", role: "status" }, "Opening…");
+  content.replaceChildren(waiting);
+  try {
+    // Anybody can send a link, and a registration is permanent. So a link opens only an agent that is already here.
+    if ((await Endpoint.inspect({ url: location.origin, name })) !== "create") return await open(name);
+  } finally {
+    if (waiting.isConnected) showStart(name);
+  }
   const question = "This link names an agent that is not in this browser. Do you want to register the name below? Then choose Open.";
   content.querySelector(".start form")?.prepend(element("p", { role: "status", "data-testid": "link-question" }, question));
 }
+
+// A phone's keyboard covers the page without making it smaller, which would push the room's top out of view.
+visualViewport?.addEventListener("resize", function () {
+  document.body.style.setProperty("--visible-height", `${this.height * this.scale}px`);
+  if (this.scale === 1 && content.querySelector(".room")) scrollTo(0, 0);
+});
 
 begin().catch(showFailure);

@@ -3,6 +3,7 @@ import { Endpoint } from "@conclave/client";
 
 import { clearFailure, showFailure } from "./alert.js";
 import { download, element } from "../shared/dom.js";
+import { hint } from "./controls.js";
 import { forget } from "./remembered.js";
 
 /** Builds the form that ends an open agent and downloads its file. */
@@ -41,8 +42,8 @@ export function movedPage(name: string, onDone: () => void): HTMLElement {
   back.addEventListener("click", onDone);
   return element(
     "div",
-    { class: "start" },
-    element("h2", {}, `${name} has left this browser`),
+    { class: "moved" },
+    element("h1", {}, `${name} has left this browser`),
     element("p", {}, "Open this page in the other browser, and choose “Bring an agent from another browser”."),
     form,
     element("div", { class: "row" }, remove, back),
@@ -72,8 +73,4 @@ function passphraseForm(id: "move" | "again" | "arrive", action: string, run: (p
 
 function folded(id: string, title: string, form: HTMLFormElement): HTMLElement {
   return element("details", { class: "move" }, element("summary", { "data-testid": `${id}-summary` }, title), form);
-}
-
-function hint(text: string): HTMLElement {
-  return element("p", { class: "hint" }, text);
 }

@@ -1,8 +1,10 @@
 import type { Content, HistoryEntry, PostEvent, PostStage } from "@conclave/client";
 
 import { nameOf } from "./addresses.js";
-import { element, setAttribute, setText } from "../shared/dom.js";
+import { element, setText } from "../shared/dom.js";
+import { avatar, labelOf, tagOf } from "./people.js";
 import { proof, type Verify } from "./proof.js";
+import { Receipt } from "./receipt.js";
 
 /** The displayed state of a certified or pending post. */
 export interface PostState {
@@ -44,65 +46,39 @@ export function keyOf(post: { readonly author: string; readonly postId: string }
 /** One post. It is updated in place, so that an open proof and the focus stay where they are. */
 export class PostView {
   readonly element: HTMLLIElement;
-  readonly #steps: Readonly<Record<PostStage, HTMLLIElement>>;
-  readonly #proof = element("div", { class: "proof" });
+  readonly #text = element("div", { class: "post-text", dir: "auto", "data-testid": "post-text" });
+  readonly #receipt: Receipt;
+  readonly #proof = element("div", { class: "proof", "aria-live": "off" }, "The proof appears when enough members have signed and stored this post.");
   readonly #details: HTMLDetailsElement;
   readonly #verify: Verify;
   #entry: HistoryEntry | undefined;
 
-  constructor(post: PostState, own: string, verify: Verify) {
+  /** Builds the frame of a post. `update` fills it. */
+  constructor(post: PostState, members: readonly string[], own: string, verify: Verify) {
     this.#verify = verify;
     const author = nameOf(post.author);
-    const step = (stage: PostStage) => element("li", { "data-testid": `step-${stage}` });
-    this.#steps = {
-      recorded: step("recorded"),
-      proposed: step("proposed"),
-      stored: step("stored"),
-      certified: step("certified"),
-    };
-    this.#details = element(
-      "details",
-      { "data-testid": "proof", hidden: true },
-      element("summary", { "data-testid": "proof-summary" }, "Proof"),
-      this.#proof,
-    );
+    this.#receipt = new Receipt(members, own);
+    this.#details = element("details", { "data-testid": "proof" }, this.#receipt.element, this.#proof);
     this.#details.addEventListener("toggle", () => this.#showProof());
     this.element = element(
       "li",
-      { class: "post", "data-testid": "post", "data-post-id": post.postId, "data-own": String(author === own) },
-      element("h3", { "data-testid": "post-author" }, author === own ? `${author} (you)` : author),
-      element("div", { class: "post-text", dir: "auto", "data-testid": "post-text" }, textOf(post.content)),
-      element("ol", { class: "travel", "aria-label": "How far this post has come" }, ...Object.values(this.#steps)),
+      { class: "post", "data-testid": "post", "data-post-id": post.postId, "data-author": author, "data-own": String(author === own) },
+      avatar(author),
+      element("h3", { "data-testid": "post-author" }, labelOf(author, own), " ", tagOf(author)),
+      this.#text,
       this.#details,
     );
-    this.update(post);
   }
 
   update(post: PostState): void {
-    const order: readonly PostStage[] = ["recorded", "proposed", "stored", "certified"];
-    const reached = order.indexOf(post.stage);
-    const done = (stage: PostStage, isDone: boolean, text: string) => {
-      const step = this.#steps[stage];
-      setAttribute(step, "data-done", String(isDone));
-      setText(step, text);
-    };
-    const { needed } = post;
-    done("recorded", reached >= 1, "proposed");
-    done(
-      "proposed",
-      reached >= 2 || (needed !== undefined && post.signedBy.length >= needed.signatures),
-      `signed by ${people(post.signedBy, needed?.signatures)}`,
-    );
-    done(
-      "stored",
-      reached >= 3 || (needed !== undefined && post.storedBy.length >= needed.votes),
-      `stored by ${people(post.storedBy, needed?.votes)}`,
-    );
-    done("certified", reached >= 3, reached >= 3 ? "certified" : "not certified yet");
+    // Ignore late progress events for a post that was read from the history.
+    if (this.#entry !== undefined) return;
+    // A dishonest author can propose two texts under one id. The certified one must be shown.
+    setText(this.#text, textOf(post.content));
+    this.#receipt.update(post);
     this.element.dataset["stage"] = post.stage;
     this.#entry = post.entry;
-    this.#details.hidden = post.entry === undefined;
-    if (this.#details.open) this.#showProof();
+    this.#showProof();
   }
 
   #showProof(): void {
@@ -112,11 +88,6 @@ export class PostView {
     this.#proof.dataset["record"] = this.#entry.recordHash;
     this.#proof.replaceChildren(...proof(this.#entry, this.#verify));
   }
-}
-
-function people(addresses: readonly string[], needed: number | undefined): string {
-  const names = addresses.length === 0 ? "nobody yet" : addresses.map(nameOf).join(", ");
-  return needed === undefined || addresses.length >= needed ? names : `${names} (${addresses.length} of ${needed})`;
 }
 
 /** A post's content as text; data parts as JSON. */

@@ -1,8 +1,9 @@
 import type { ConversationRequest, Endpoint } from "@conclave/client";
 
-import { nameOf, titleOf } from "./addresses.js";
+import { nameOf } from "./addresses.js";
 import { showFailure } from "./alert.js";
 import { element } from "../shared/dom.js";
+import { titleOf } from "./people.js";
 import { textOf } from "./post.js";
 
 /** Strangers choose how many requests there are, so only some are shown. */

@@ -1,10 +1,18 @@
 import { type Address, type Conversation, type Endpoint, type EndpointEvent, ListenError } from "@conclave/client";
 
-import { addressOf, parseOthers, titleOf } from "./addresses.js";
-import { clearFailure, showFailure } from "./alert.js";
-import { ConversationView } from "./conversation.js";
 import { element, setText } from "../shared/dom.js";
+import { addressOf, parseOthers } from "./addresses.js";
+import { clearFailure, showFailure } from "./alert.js";
+import { action, hint, section } from "./controls.js";
+import { ConversationView } from "./conversation.js";
+import { ConversationList } from "./conversation_list.js";
+import { invitation } from "./invite.js";
 import { moveForm } from "./move.js";
+import { showPane } from "./panes.js";
+import { avatar, titleOf } from "./people.js";
+import { ROLES, roomAddress } from "./playground/cast.js";
+import { Experiments } from "./playground/experiments.js";
+import type { Playground } from "./playground/playground.js";
 import { conversationOfWindow, setConversationOfWindow } from "./remembered.js";
 import { RequestList } from "./requests.js";
 import { keyWarnings } from "./safety.js";
@@ -12,33 +20,39 @@ import { keyWarnings } from "./safety.js";
 /** The page of an open agent: the conversation list and the selected conversation. */
 export class Room {
   readonly element: HTMLElement;
-  readonly status = element("span", { class: "connection", role: "status", "data-testid": "connection" }, "connecting");
+  readonly #status = element("span", { class: "connection hint", role: "status", "data-testid": "connection" }, "connecting");
   readonly #endpoint: Endpoint;
+  readonly #playground: Playground | undefined;
   readonly #requests: RequestList;
-  readonly #items = element("ul", { "data-testid": "conversations" });
-  readonly #main = element("div");
-  readonly #unread = new Map<string, number>();
+  readonly #list: ConversationList;
+  readonly #main = element("div", { class: "selected" });
+  readonly #unread = new Map<Address, number>();
+  /** The conversations that the user has opened. Each keeps its draft. */
+  readonly #views = new Map<Address, ConversationView>();
   #conversations: readonly Conversation[] = [];
   #shown: ConversationView | undefined;
   /** Aborted when the user chooses another conversation, so that a slow lookup does not replace it. */
   #lookup: AbortController | undefined;
 
-  constructor(endpoint: Endpoint) {
+  constructor(endpoint: Endpoint, playground: Playground | undefined) {
     this.#endpoint = endpoint;
+    this.#playground = playground;
     this.#requests = new RequestList(endpoint);
-    this.#main.append(
-      element("p", { class: "quiet" }, "Choose a conversation, or begin one by naming who it is with."),
-    );
+    this.#list = new ConversationList(endpoint, (address) => this.#show(address));
+    const advice = hint("Choose a conversation, enter a name under “Talk to”, or open a second window and be both people.");
+    this.#main.append(element("div", { class: "unselected" }, element("h2", {}, "Who will you talk to?"), advice));
+    const who = element("div", { class: "lines" }, element("strong", { "data-testid": "agent-name" }, endpoint.name), this.#status);
     this.element = element(
       "div",
       { class: "room" },
+      element("h1", { class: "visually-hidden" }, "Demo"),
       element(
         "nav",
-        { "aria-label": "Conversations" },
-        element("h2", {}, "Conversations"),
-        this.#items,
-        this.#beginForm(),
+        { id: "list-pane", class: "side", tabindex: "-1", "aria-label": "Conversations" },
+        element("div", { class: "bar" }, avatar(endpoint.name, "You"), who, action("Leave", "leave", () => endpoint.close())),
+        section("Conversations", this.#list.element, this.#beginForm()),
         this.#requests.element,
+        invitation(playground === undefined ? endpoint.address : roomAddress()),
         moveForm(endpoint),
       ),
       this.#main,
@@ -47,18 +61,29 @@ export class Room {
 
   /** Renders the current state and applies events until the endpoint closes. */
   async run(): Promise<void> {
-    await this.#reload();
     const address = conversationOfWindow();
-    if (address !== undefined) void this.#begin(address);
+    if (this.#playground !== undefined) this.#show(roomAddress());
+    else {
+      showPane("list");
+      this.element.querySelector("input")?.focus();
+    }
+    await this.#reload();
+    if (address !== undefined && address !== this.#shown?.address) void this.#begin(address);
+    const onVisible = (): void => {
+      if (!document.hidden && this.#shown !== undefined && this.#unread.has(this.#shown.address)) this.#show(this.#shown.address);
+    };
+    document.addEventListener("visibilitychange", onVisible);
     for await (const event of this.#endpoint.events()) this.#take(event);
+    document.removeEventListener("visibilitychange", onVisible);
   }
 
   #take(event: EndpointEvent): void {
     switch (event.kind) {
       case "connection":
-        this.status.dataset["state"] = event.state;
-        setText(this.status, event.state);
-        this.status.title = event.detail ?? "";
+        this.#status.dataset["state"] = event.state;
+        setText(this.#status, event.state);
+        this.#status.title = event.detail ?? "";
+        this.#render();
         break;
       case "role":
         // The window that was receiving the messages may have closed.
@@ -88,9 +113,9 @@ export class Room {
   async #takeMessages(): Promise<void> {
     try {
       for await (const { message, acknowledge } of this.#endpoint.messages()) {
-        if (this.#shown?.address === message.address) {
-          await this.#shown.refresh();
-        } else {
+        const isShown = this.#shown?.address === message.address;
+        if (isShown) await this.#shown?.refresh();
+        if (!isShown || document.hidden) {
           this.#unread.set(message.address, (this.#unread.get(message.address) ?? 0) + 1);
         }
         await this.#reload();
@@ -113,42 +138,25 @@ export class Room {
   }
 
   #render(): void {
-    const addresses: Address[] = this.#conversations.map((conversation) => conversation.address);
     const shown = this.#shown?.address;
-    if (shown !== undefined && !addresses.includes(shown)) addresses.unshift(shown);
-    const focused = document.activeElement?.getAttribute("data-address");
-    this.#items.replaceChildren(...addresses.map((address) => this.#item(address, address === shown)));
-    if (focused !== null && focused !== undefined) {
-      this.#items.querySelector<HTMLElement>(`[data-address="${CSS.escape(focused)}"]`)?.focus();
-    }
+    this.#list.render(this.#conversations, shown, this.#unread);
+    const unread = [...this.#unread.values()].reduce((sum, count) => sum + count, 0);
+    document.title = `${unread === 0 ? "" : `(${unread}) `}${this.#endpoint.name} · Conclave`;
     this.#shown?.setNote(shown === undefined ? [] : [...keyWarnings(this.#endpoint, shown), ...this.#notesOf(shown)]);
   }
 
   /** Returns why a conversation is blocked and which members it waits for, if any. */
   #notesOf(shown: Address): string[] {
-    const { recoveries, stalls } = this.#endpoint.state;
+    const { connection, recoveries, stalls } = this.#endpoint.state;
+    // A running experiment has its own explanation.
+    const playground = shown === roomAddress() ? this.#playground : undefined;
+    if (playground?.link.isCut) return [];
+    if (connection.state === "offline") return ["The server cannot be reached. Your posts are kept here, and sent when it is back."];
+    if (playground !== undefined && playground.present.size < ROLES.length) return [];
     const conversation = this.#conversations.find(({ address }) => address === shown);
     const waits = [...recoveries, ...stalls].find(({ address }) => address === shown)?.waits;
     const whom = waits?.missing.map((address) => titleOf(address, this.#endpoint.name)).join(", ");
-    return [conversation?.detail, whom && `it waits for ${whom}`].filter((note) => typeof note === "string");
-  }
-
-  #item(address: Address, isShown: boolean): HTMLElement {
-    const unread = this.#unread.get(address) ?? 0;
-    const badge = unread === 0 ? null : element("span", { class: "badge", "aria-label": `${unread} unread` }, String(unread));
-    const button = element(
-      "button",
-      {
-        type: "button",
-        "data-testid": "conversation-item",
-        "data-address": address,
-        "aria-current": isShown ? "true" : undefined,
-      },
-      titleOf(address, this.#endpoint.name),
-      badge,
-    );
-    button.addEventListener("click", () => this.#show(address));
-    return element("li", {}, button);
+    return [conversation?.detail && `Paused: ${conversation.detail}.`, whom && `Waiting for ${whom}.`].filter((note): note is string => Boolean(note));
   }
 
   /** Opens the conversation with the agents named in `text`, or shows an error. Returns whether it opened. */
@@ -173,23 +181,21 @@ export class Room {
 
   #show(address: Address): void {
     this.#lookup?.abort();
-    if (this.#shown?.address !== address) {
-      this.#shown = new ConversationView(this.#endpoint, address);
-      this.#main.replaceChildren(this.#shown.element);
-      setConversationOfWindow(address);
-      void this.#showOpenPosts(this.#shown);
-    }
+    const view = this.#views.get(address) ?? this.#createView(address);
+    if (view !== this.#shown) this.#main.replaceChildren(...view.panes);
+    this.#shown = view;
+    setConversationOfWindow(address);
+    showPane("posts");
+    void view.open(this.#unread.get(address) ?? 0);
     this.#unread.delete(address);
     this.#render();
-    this.#shown.focus();
   }
 
-  /** Loads the history, then adds the posts that were already pending. */
-  async #showOpenPosts(view: ConversationView): Promise<void> {
-    await view.refresh();
-    for (const post of this.#endpoint.state.posts) {
-      if (post.address === view.address) view.advance(post);
-    }
+  #createView(address: Address): ConversationView {
+    const playground = address === roomAddress() ? this.#playground : undefined;
+    const view = new ConversationView(this.#endpoint, address, playground && new Experiments(playground));
+    this.#views.set(address, view);
+    return view;
   }
 
   #beginForm(): HTMLElement {

@@ -35,7 +35,7 @@ export function safetyPanel(endpoint: Endpoint, address: Address): HTMLElement {
 export function keyWarnings(endpoint: Endpoint, address: Address): string[] {
   const members = address.split(/[:,]/).slice(1);
   const changed = endpoint.state.keyChanges.map((change) => nameOf(change.address)).filter((name) => members.includes(name));
-  return changed.map((name) => `${name} has shown another key than before, so somebody else may read and write under that name`);
+  return changed.map((name) => `${name} has shown another key than before, so somebody else may read and write under that name.`);
 }
 
 /** Draws one tile for each digit. A picture of fewer digits would be easier to forge. */

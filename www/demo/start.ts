@@ -1,9 +1,20 @@
-import { NAME_RULE } from "./addresses.js";
 import { element } from "../shared/dom.js";
-import { rememberedAgents } from "./remembered.js";
+import { NAME_RULE, othersIn } from "./addresses.js";
+import { hint } from "./controls.js";
+import { circle } from "./people.js";
+import { hasCast, PARTS, roleOf, ROLES } from "./playground/cast.js";
+import { conversationOfWindow, rememberedAgents } from "./remembered.js";
+import { listed } from "./words.js";
 
-/** Builds the page that asks for an agent name. The form is disabled until `open` settles. */
-export function startPage(suggestion: string, open: (name: string) => Promise<void>): HTMLElement {
+const TRUST =
+  "Your key and your history live only in this browser; there is no backup. Posts are signed and encrypted. At first contact you trust " +
+  "the server to give you the right key for a name: compare safety numbers to be sure. The server can see who talks to whom, can delay " +
+  "posts, and supplies this page’s code.";
+
+/** Builds the first page. `enter` opens the playground, and `open` a named agent. Only one of them runs at a time. */
+export function startPage(suggestion: string, open: (name: string) => Promise<void>, enter: () => Promise<void>, arrive: HTMLElement): HTMLElement {
+  const invited = conversationOfWindow();
+  const wantsName = invited !== undefined || suggestion !== "";
   const input = element("input", {
     id: "name",
     name: "name",
@@ -17,7 +28,7 @@ export function startPage(suggestion: string, open: (name: string) => Promise<vo
     "aria-describedby": "name-hint",
     "data-testid": "name-input",
   });
-  const submit = element("button", { class: "main", "data-testid": "name-submit" }, "Open");
+  const submit = element("button", { class: wantsName && "primary", "data-testid": "name-submit" }, "Open");
   const form = element(
     "form",
     { "data-testid": "name-form" },
@@ -25,44 +36,56 @@ export function startPage(suggestion: string, open: (name: string) => Promise<vo
     element("div", { class: "row" }, input, submit),
     element("p", { id: "name-hint", class: "hint" }, `${NAME_RULE}. It is yours from then on, in this browser.`),
   );
-  const busy = async (name: string) => {
+  let isBusy = false;
+  const busy = async (button: HTMLElement, run: () => Promise<void>) => {
     // A second click would find the store locked by the first.
-    if (submit.disabled) return;
-    submit.disabled = true;
-    submit.textContent = "Opening…";
-    try {
-      await open(name);
-    } finally {
-      submit.disabled = false;
-      submit.textContent = "Open";
-    }
+    if (isBusy) return;
+    isBusy = true;
+    const label = button.textContent;
+    button.textContent = "Opening…";
+    await run();
+    button.textContent = label;
+    isBusy = false;
   };
+  const openNamed = (name: string) => busy(submit, () => open(name));
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    void busy(input.value.trim());
+    void openNamed(input.value.trim());
   });
-  return element(
-    "div",
-    { class: "start" },
-    element("h2", {}, "Conversations that every member can prove"),
-    element(
-      "p",
-      {},
-      "Each post is proposed by its author, signed by the members, stored by them, and certified when enough of them have done so. " +
-        "Every member keeps the whole history and can verify it with the members' keys.",
-    ),
-    form,
-    remembered(busy),
-    element(
-      "p",
-      { class: "quiet" },
-      "To talk to yourself, open this page in a second window and name another agent there.",
-    ),
+  const door = element("button", { type: "button", class: !wantsName && "primary", "data-testid": "enter" }, hasCast() ? "Back to your room" : "Enter the room");
+  door.addEventListener("click", () => void busy(door, enter));
+  const [first, second] = wantsName ? (["h2", "h1"] as const) : (["h1", "h2"] as const);
+  const alone = element(
+    "section",
+    { class: "alone" },
+    seats(),
+    element(first, {}, "Take a seat. ", element("br"), "Try to break it."),
+    element("p", {}, "Watch each post get signed, stored and certified. Send a member away, cut off the server, and let somebody lie."),
+    door,
+    hint("No account needed. The first visit registers four random names."),
   );
+  const named = element(
+    "section",
+    { class: "named card" },
+    element(second, {}, invited === undefined ? "Talk to real people" : "You are invited"),
+    invited === undefined ? null : element("p", {}, `Choose a name to talk to ${listed(othersIn(invited, ""))}.`),
+    form,
+    remembered(openNamed),
+    arrive,
+  );
+  return element("div", { class: "start" }, ...(wantsName ? [named, alone] : [alone, named]), hint(TRUST));
+}
+
+function seats(): HTMLElement {
+  const items = ROLES.map((role, colour) => {
+    const { label, tag = "guest" } = PARTS[role];
+    return element("li", {}, circle(label, colour), element("strong", {}, label), element("span", { class: "tag" }, tag));
+  });
+  return element("ul", { class: "seats", "aria-label": "The room’s members" }, ...items);
 }
 
 function remembered(open: (name: string) => Promise<void>): HTMLElement | null {
-  const names = rememberedAgents();
+  const names = rememberedAgents().filter((name) => roleOf(name) === undefined);
   if (names.length === 0) return null;
   const items = names.map((name) => {
     const button = element("button", { type: "button", "data-testid": "remembered-agent" }, name);
@@ -71,8 +94,8 @@ function remembered(open: (name: string) => Promise<void>): HTMLElement | null {
   });
   return element(
     "section",
-    { class: "card", "aria-labelledby": "remembered" },
-    element("h3", { id: "remembered" }, "Agents of this browser"),
+    { "aria-labelledby": "remembered" },
+    element("strong", { id: "remembered" }, "Agents of this browser"),
     element("ul", { class: "row" }, ...items),
   );
 }

@@ -1,0 +1,177 @@
+// One visit to the demo's playground. The tests share the room, and each leaves it with all members present.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { after, before, describe, test } from "node:test";
+import { assertAccessible } from "../support/accessibility.mjs";
+import { AgentWindow } from "../support/browser.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { inBrowser } from "../support/suite.mjs";
+
+const WIDE = { width: 1400, height: 900 };
+const PHONE = { width: 360, height: 720 };
+
+describe("the demo's playground", () => {
+  const state = temporaryFolder();
+  const options = { state: state.path, shards: 1 };
+  const suite = inBrowser(options);
+  let page, guest;
+  after(() => state.remove());
+  before(async () => {
+    page = await (await suite.browser.newContext({ viewport: WIDE })).newPage();
+    guest = new AgentWindow(page, "guest");
+    await page.goto(`${suite.deployment.url}/demo/`);
+    await click("enter");
+    await certified("I’m a small program");
+    await byId("slow-motion").uncheck();
+  });
+
+  const byId = (id) => page.getByTestId(id);
+  const click = (id) => byId(id).click();
+  const shows = (id, hasText) => byId(id).filter({ hasText }).last().waitFor();
+  const post = (hasText) => byId("post").filter({ hasText });
+  const certified = (text) => post(text).and(page.locator('[data-stage="certified"]')).waitFor();
+  const receipt = (text, name) => post(text).getByRole("img", { name, exact: true }).waitFor();
+  const everybodyHasAll = async () => {
+    const { length } = await guest.posts();
+    for (const role of ["guest", "ada", "ben", "tally"]) await shows(`member-${role}`, `online · has ${length} posts`);
+  };
+  const assertAccessibleInBothThemes = async (target) => {
+    for (const colorScheme of ["dark", "light"]) {
+      await target.emulateMedia({ colorScheme });
+      await assertAccessible(target);
+    }
+  };
+
+  test("one click opens a room with labelled members, and the agent verifies its own history", async () => {
+    assert.deepEqual(await byId("post-author").allTextContents(), ["Ada scripted", "Ben scripted", "Tally agent"]);
+    await receipt("Welcome!", "Signed by You, Ada, Ben and Tally");
+    await page.getByRole("button", { name: "Tally, check", exact: true }).click();
+    await certified(/I checked 4 posts and \d+ signatures/);
+    await everybodyHasAll();
+    assert.deepEqual(guest.said, []);
+  });
+
+  test("three of four certify, two of four wait, and members catch up when they return", async () => {
+    await click("away-ben");
+    await shows("explanation", "3 of 4");
+    await guest.say("with three");
+    await certified("with three");
+    await receipt("with three", "Stored by You, Ada and Tally");
+    await click("away-ada");
+    await shows("explanation", "2 of 4");
+    await guest.say("with two");
+    await receipt("with two", "Signed by You and Tally");
+    assert.equal(await post("with two").getByTestId("outcome").textContent(), "Needs 1 more");
+    await assertAccessibleInBothThemes(page);
+    await click("end-experiment");
+    await certified("with two");
+    await shows("remark", "Ben is back, and has fetched and verified 1 missed post.");
+    await everybodyHasAll();
+  });
+
+  test("a post waits while the link is cut, and is certified afterwards", async () => {
+    await click("cut-link");
+    for (const role of ["guest", "ada", "ben", "tally"]) await shows(`member-${role}`, "offline");
+    await guest.say("over a cut link");
+    await receipt("over a cut link", "Stored by nobody yet");
+    await click("end-experiment");
+    await certified("over a cut link");
+    await everybodyHasAll();
+  });
+
+  // CONV-H12
+  test("a server that is really killed is reported, and the waiting post is certified after its restart", async () => {
+    const { port } = new URL(suite.deployment.url);
+    for (const { pid } of suite.deployment.runtimes()) process.kill(pid, "SIGKILL");
+    await suite.deployment.stop();
+    await shows("conversation-note", "The server cannot be reached");
+    await guest.say("to a dead server");
+    await receipt("to a dead server", "Stored by nobody yet");
+    suite.deployment = await Deployment.start({ ...options, port });
+    await certified("to a dead server");
+    await everybodyHasAll();
+    await byId("conversation-note").waitFor({ state: "hidden" });
+    assert.equal(await byId("dismiss").count(), 0);
+  });
+
+  test("each member refuses a forged post for its real reason, an absent one when it returns", async () => {
+    const texts = (await guest.posts()).map(({ text }) => text);
+    await click("away-ada");
+    await shows("member-ada", "away");
+    // A member finds the first reason only after it has verified, decrypted and decoded the message.
+    const reasons = { ben: "sender is not its author", guest: "signature does not verify" };
+    for (const [signer, reason] of Object.entries(reasons)) {
+      await click(`forge-as-${signer}`);
+      for (const role of ["guest", "tally"]) await shows(`verdict-${role}`, reason);
+    }
+    assert.deepEqual(await byId("verdict-ada").allTextContents(), ["no answer yet", "no answer yet"]);
+    await click("away-ada");
+    for (const reason of Object.values(reasons)) await shows("verdict-ada", reason);
+    await guest.say("after the lies");
+    await guest.holds([...texts, "after the lies"]);
+    await everybodyHasAll();
+  });
+
+  test("the history can be downloaded, and leads to the page that checks it", async () => {
+    await click("export");
+    const [download] = await Promise.all([page.waitForEvent("download"), click("save-export")]);
+    const file = fs.readFileSync(await download.path(), "utf8");
+    assert.match(file, /lights included/);
+    assert.doesNotMatch(file, /pay 1,000/);
+    assert.match(await byId("check-export").getAttribute("href"), /^\/verify\/#blob:/);
+  });
+
+  test("a phone shows one pane at a time, and the keyboard's focus follows", async (context) => {
+    await page.setViewportSize(PHONE);
+    context.after(() => page.setViewportSize(WIDE));
+    await byId("proof-summary").last().press("Enter");
+    await byId("verify").waitFor();
+    for (const pane of ["details", "posts", "list"]) {
+      await byId(`to-${pane}`).press("Enter");
+      assert.equal(await page.evaluate(() => document.activeElement.id), `${pane}-pane`);
+      assert.equal(await page.locator('[id$="-pane"]:visible').count(), 1);
+      await assertAccessibleInBothThemes(page);
+    }
+    await byId("conversation-item").press("Enter");
+  });
+
+  test("a second window joins by the link; its post is marked as unread, and a draft is kept", async () => {
+    await byId("post-input").fill("a draft");
+    const [second] = await Promise.all([page.context().waitForEvent("page"), click("second-window")]);
+    const friend = new AgentWindow(second, "friend");
+    await second.getByTestId("enter").click();
+    assert.match(await friend.alert(), /open in another window/);
+    await assertAccessibleInBothThemes(second);
+    await second.getByTestId("name-input").fill(friend.name);
+    await second.getByTestId("name-submit").click();
+    await friend.say("may I join?");
+    await friend.holds(["may I join?"]);
+    await byId("conversation-item").filter({ hasText: "1 unread" }).click();
+    await byId("unread-mark").waitFor();
+    await receipt("may I join?", "Signed by You, Ada, Ben, friend and Tally");
+    await byId("conversation-item").first().click();
+    assert.equal(await byId("post-input").inputValue(), "a draft");
+    await second.close();
+  });
+
+  test("a reload and a later visit use the same names and repeat no post", async () => {
+    const texts = (await guest.posts()).map(({ text }) => text);
+    const address = await byId("conversation").getAttribute("data-address");
+    await guest.reload();
+    await guest.holds(texts);
+    await click("leave");
+    await click("enter");
+    await guest.say("here again");
+    await guest.holds([...texts, "here again"]);
+    assert.equal(await byId("conversation").getAttribute("data-address"), address);
+  });
+
+  test("a browser that has kept the names but lost the keys gets a new room", async () => {
+    const { origins } = await page.context().storageState();
+    const other = await (await suite.browser.newContext({ storageState: { cookies: [], origins } })).newPage();
+    await other.goto(`${suite.deployment.url}/demo/`);
+    await other.getByRole("button", { name: "Back to your room" }).click();
+    assert.notEqual(await other.getByTestId("agent-name").textContent(), await byId("agent-name").textContent());
+  });
+});

@@ -1,0 +1,8 @@
+// Builds the demo's page, and the two scripts that it loads later.
+
+import { buildPage, bundle } from "./page.mjs";
+
+export async function buildDemo(site) {
+  await buildPage(site, "demo");
+  await bundle(site, "demo", ["playground/worker.ts", "forger/main.ts"]);
+}

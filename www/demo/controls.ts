@@ -1,0 +1,28 @@
+/** Small pieces that several parts of the demo use. */
+import { element } from "../shared/dom.js";
+import { clearFailure, showFailure } from "./alert.js";
+
+/** A button that shows its failure, and ignores clicks while it works. It is not disabled, because it would lose the focus. */
+export function action(label: string, testId: string, run: () => unknown): HTMLButtonElement {
+  const button = element("button", { type: "button", "data-testid": testId }, label);
+  button.addEventListener("click", async () => {
+    if (button.hasAttribute("aria-disabled")) return;
+    button.setAttribute("aria-disabled", "true");
+    clearFailure();
+    try {
+      await run();
+    } catch (failure) {
+      showFailure(failure);
+    }
+    button.removeAttribute("aria-disabled");
+  });
+  return button;
+}
+
+export function section(title: string, ...children: readonly (HTMLElement | null)[]): HTMLElement {
+  return element("section", {}, element("h2", {}, title), ...children);
+}
+
+export function hint(text: string): HTMLElement {
+  return element("p", { class: "hint" }, text);
+}

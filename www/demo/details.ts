@@ -1,0 +1,47 @@
+import type { Address, Endpoint } from "@conclave/client";
+
+import { element } from "../shared/dom.js";
+import { action, hint, section } from "./controls.js";
+import { paneButton } from "./panes.js";
+import { memberRow, titleOf } from "./people.js";
+import type { Experiments } from "./playground/experiments.js";
+import { safetyPanel } from "./safety.js";
+
+/** The pane beside a conversation: its members, the experiments, the export and the safety numbers. */
+export class Details {
+  readonly element: HTMLElement;
+  readonly #export: HTMLButtonElement;
+  readonly #result = element("div", { class: "exported", role: "status", "data-testid": "exported" });
+  /** The address of the latest exported file. */
+  #href = "";
+
+  constructor(endpoint: Endpoint, address: Address, members: readonly string[], experiments: Experiments | undefined) {
+    this.#export = action("Export the history", "export", () => this.#makeFile(endpoint, address));
+    this.#export.disabled = true;
+    const rows = members.map((name) => memberRow(name, endpoint.name));
+    this.element = element(
+      "aside",
+      { id: "details-pane", class: "side", tabindex: "-1", "aria-label": "About this conversation" },
+      element("div", { class: "bar" }, paneButton("posts", "Back to the posts")),
+      ...(experiments?.panel ?? [section("Members", element("ul", { class: "members" }, ...rows))]),
+      section("Evidence", hint("Anybody can check the file, without this server."), this.#export, this.#result),
+      safetyPanel(endpoint, address),
+    );
+  }
+
+  /** Call this when the conversation has a certified post. */
+  offerHistory(): void {
+    this.#export.disabled = false;
+  }
+
+  async #makeFile(endpoint: Endpoint, address: Address): Promise<void> {
+    const file = await endpoint.export(address);
+    URL.revokeObjectURL(this.#href);
+    const href = (this.#href = URL.createObjectURL(file));
+    // Links, because a browser blocks a window that opens long after the click.
+    const check = element("a", { class: "button primary", href: `/verify/#${href}`, target: "_blank", "data-testid": "check-export" }, "Check it");
+    const save = element("a", { class: "button", href, download: `${titleOf(address, endpoint.name)}.jsonl`, "data-testid": "save-export" }, "Download");
+    this.#result.replaceChildren(element("div", { class: "row" }, check, save));
+    this.#result.scrollIntoView({ block: "nearest" });
+  }
+}

@@ -1,0 +1,49 @@
+/** The two layers of encryption around a forged post. Both must be right, or the members would never get to see the lie. */
+import { aeskw, gcm } from "@noble/ciphers/aes";
+import { chacha20poly1305 } from "@noble/ciphers/chacha";
+import { x25519 } from "@noble/curves/ed25519";
+import { expand } from "@noble/hashes/hkdf";
+import { hmac } from "@noble/hashes/hmac";
+import { sha256 } from "@noble/hashes/sha2";
+import { randomBytes } from "@noble/hashes/utils";
+
+import type { Member } from "../../../web-client/ts/certified.js";
+import { agree, encode, join, keyInfo, uint32 } from "./bytes.js";
+
+const KEY_WRAP = "ECDH-ES+A256KW";
+const TAG_BYTES = 16;
+const BLOCK_BYTES = 256;
+
+/** Encrypts a text to two or more members, in the format of `crates/crypto/src/sealed_body`. */
+export function sealBody(text: string, members: readonly Member[], senderId: string, messageId: string): string {
+  const [salted, key, iv] = [join(randomBytes(32), text), randomBytes(32), randomBytes(12)];
+  const header = encode(JSON.stringify({
+    alg: KEY_WRAP,
+    enc: "A256GCM",
+    "org.social-harness/commitment": encode(sha256(salted)),
+    "org.social-harness/message-id": messageId,
+    "org.social-harness/sender": senderId,
+  }));
+  const recipients = members.map((member) => {
+    const ephemeral = randomBytes(32);
+    // Concat KDF (RFC 7518, section 4.6).
+    const wrapping = sha256(join(uint32(1), agree(ephemeral, member), uint32(KEY_WRAP.length), KEY_WRAP, uint32(0), uint32(0), uint32(256)));
+    const epk = { crv: "X25519", kty: "OKP", x: encode(x25519.getPublicKey(ephemeral)) };
+    return { encrypted_key: encode(aeskw(wrapping).encrypt(key)), header: { epk } };
+  });
+  const sealed = gcm(key, iv, join(header)).encrypt(salted);
+  const [ciphertext, tag] = [sealed.subarray(0, -TAG_BYTES), sealed.subarray(-TAG_BYTES)].map(encode);
+  return JSON.stringify({ ciphertext, iv: encode(iv), protected: header, recipients, tag });
+}
+
+/** Encrypts up to 15 KiB as an envelope of the conversation's topic, in the format of `crates/conversation/src/binding/framing.rs`. */
+export function sealEnvelope(content: Uint8Array, secret: Uint8Array, conversationId: string): Uint8Array {
+  const keys = expand(sha256, secret, keyInfo("conversation-keys", conversationId), 80);
+  const [groupId, cipherKey, nonceKey] = [keys.slice(0, 16), keys.slice(16, 48), keys.slice(48)];
+  const mlsPrefix = join([0, 1, 0, 2, groupId.length], groupId, new Uint8Array(8), [1, 0, 0]);
+  const nonce = hmac(sha256, nonceKey, sha256(content)).slice(0, 12);
+  const padded = new Uint8Array(Math.ceil((4 + content.length) / BLOCK_BYTES) * BLOCK_BYTES);
+  padded.set(join(uint32(content.length), content));
+  const sealed = join(nonce, chacha20poly1305(cipherKey, nonce, mlsPrefix).encrypt(padded));
+  return join(mlsPrefix, uint32(0x4000 | sealed.length).subarray(2), sealed);
+}

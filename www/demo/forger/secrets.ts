@@ -1,0 +1,26 @@
+/** Reads the liar's secrets from the liar's own store. The package has no API for that, so this imports its internals. */
+import type { Endpoint } from "@conclave/client";
+import { edwardsToMontgomeryPriv } from "@noble/curves/ed25519";
+import { hkdf } from "@noble/hashes/hkdf";
+import { sha256 } from "@noble/hashes/sha2";
+
+import { fromBase64url } from "../../../web-client/ts/base64url.js";
+import type { Member } from "../../../web-client/ts/certified.js";
+import { browser } from "../../../web-client/ts/host/browser.js";
+import { singleRow } from "../../../web-client/ts/host/rows.js";
+import { agree, keyInfo } from "./bytes.js";
+
+/** Returns the seed of the liar's key, and the secret of one of its conversations. `members` are in the membership's order. */
+export async function readSecrets(store: string, liar: Endpoint, conversationId: string, members: readonly Member[]) {
+  const read = async (table: string, key: string, field: string): Promise<string> =>
+    JSON.parse(new TextDecoder().decode((await singleRow(browser, store, table, [key]).read()) as Uint8Array))[field];
+  const unwrapped = await browser.vault(store).unwrap(await read("local", "agent", "seed"));
+  if (unwrapped === undefined) throw new Error(`The key of ${liar.name} cannot be read.`);
+  const seed = fromBase64url(unwrapped);
+  // The first two members compute the secret from each other's keys. The others were told it, and store it.
+  const partner = members[1 - members.findIndex(({ agent }) => agent === liar.address)];
+  const secret = partner === undefined
+    ? fromBase64url(await read("watched_conversations", conversationId, "secret"))
+    : hkdf(sha256, agree(edwardsToMontgomeryPriv(seed), partner), undefined, keyInfo("conversation-secret", conversationId), 32);
+  return { seed, secret };
+}

@@ -1,0 +1,18 @@
+import type { Address } from "@conclave/client";
+
+import { element } from "../shared/dom.js";
+import { action, hint, section } from "./controls.js";
+
+/** Offers a link that lets another person begin a conversation with the agents in `address`. */
+export function invitation(address: Address): HTMLElement {
+  const href = `${location.origin}/demo/#${address}`;
+  const outcome = element("p", { class: "hint", role: "status" });
+  const copy = action("Copy link", "copy-invitation", async () => {
+    outcome.textContent = await navigator.clipboard.writeText(href).then(() => "Copied. Keep this window open.", () => `Copy this address: ${href}`);
+  });
+  const second = element("a", { class: "button", href, target: "_blank", "data-testid": "second-window" }, "Second window");
+  const text = address.startsWith("group:")
+    ? "A room’s members are fixed, so your friend begins a new room with all four of you."
+    : "Send a friend the link, or be both people.";
+  return section("Invite a real person", hint(text), element("div", { class: "row" }, copy, second), outcome);
+}

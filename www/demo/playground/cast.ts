@@ -1,0 +1,50 @@
+/** Names the four members of this browser's playground. A registration is permanent and rate-limited, so the names are used again. */
+import type { AgentAddress, GroupAddress } from "@conclave/client";
+
+/** The registered names say who is no person, because other windows and exported files show only those. */
+export const PARTS = {
+  guest: { prefix: "guest", label: "You", tag: undefined },
+  ada: { prefix: "ada-script", label: "Ada", tag: "scripted" },
+  ben: { prefix: "ben-script", label: "Ben", tag: "scripted" },
+  tally: { prefix: "tally-agent", label: "Tally", tag: "agent" },
+} as const;
+
+export type Role = keyof typeof PARTS;
+export const ROLES = Object.keys(PARTS) as readonly Role[];
+
+const KEY = "conclave-playground";
+const LETTERS = "abcdefghijkmnpqrstuvwxyz23456789";
+
+/** The random end of all four names. */
+let suffix = storedSuffix();
+
+function storedSuffix(): string | undefined {
+  try {
+    return localStorage.getItem(KEY)?.match(/^[a-z0-9]{6}$/)?.[0];
+  } catch {
+    // Opening an agent reports blocked storage.
+    return undefined;
+  }
+}
+
+/** Whether this browser has names. Another window may have drawn them since this page loaded. */
+export function hasCast(): boolean {
+  suffix = storedSuffix();
+  return suffix !== undefined;
+}
+
+/** Draws and stores new names. */
+export function drawCast(): void {
+  suffix = Array.from(crypto.getRandomValues(new Uint8Array(6)), (byte) => LETTERS[byte % LETTERS.length]).join("");
+  localStorage.setItem(KEY, suffix);
+}
+
+export const nameFor = (role: Role): string => `${PARTS[role].prefix}-${suffix}`;
+export const addressFor = (role: Role): AgentAddress => `agent:${nameFor(role)}`;
+export const storeFor = (role: Role): string => `conclave playground ${nameFor(role)}`;
+export const roomAddress = (): GroupAddress => `group:${ROLES.map(nameFor).sort().join(",")}`;
+
+/** The role of a name in this browser's own playground. A stranger with a similar name has none. */
+export function roleOf(name: string): Role | undefined {
+  return suffix === undefined ? undefined : ROLES.find((role) => nameFor(role) === name);
+}

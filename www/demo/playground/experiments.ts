@@ -1,0 +1,137 @@
+/** The playground's controls, and the sentences that explain what the visitor sees. Every number comes from a member's endpoint. */
+import { element, setAttribute, setText } from "../../shared/dom.js";
+import { action, section } from "../controls.js";
+import { showPane } from "../panes.js";
+import { memberRow } from "../people.js";
+import { counted, listed } from "../words.js";
+import { nameFor, PARTS, type Role, ROLES } from "./cast.js";
+import { Forgeries } from "./forgery.js";
+import type { Playground } from "./playground.js";
+
+export class Experiments {
+  /** The members and the controls, for the side of the room. */
+  readonly panel: readonly HTMLElement[];
+  /** Explains the running experiment and can end it. It stands above the field for a post, where a phone shows it too. */
+  readonly banner: HTMLElement;
+  readonly slowMotion: HTMLElement;
+  /** Adds a remark to the room's posts. */
+  onRemark: ((remark: HTMLElement | string) => void) | undefined;
+  readonly #playground: Playground;
+  readonly #renderers: (() => void)[] = [];
+  /** The members that are catching up: how many posts each had on its return, and how many the room had. */
+  readonly #returning = new Map<Role, { had: number; target: number }>();
+
+  constructor(playground: Playground) {
+    this.#playground = playground;
+    this.panel = [section("Members", element("ul", { class: "members" }, ...ROLES.map((role) => this.#member(role)))), this.#controls()];
+    const explanation = this.#live(element("p", { role: "status", "data-testid": "explanation" }), () => this.#explanation());
+    const end = this.#button("end-experiment", () => (playground.link.isCut ? "Reconnect" : "Bring back"), () => this.#end());
+    this.#renderers.push(() => (end.hidden = explanation.textContent === ""));
+    this.banner = element("div", { class: "banner" }, explanation, end);
+    const slow = element("input", { type: "checkbox", checked: playground.link.isSlow, "data-testid": "slow-motion" });
+    slow.addEventListener("change", () => playground.setLink({ isSlow: slow.checked }));
+    this.slowMotion = element("label", { class: "hint" }, slow, "Slow the network down, to see each step");
+    playground.onChange = () => this.#render();
+    this.#render();
+  }
+
+  #member(role: Role): HTMLElement {
+    const state = () => this.#playground.present.get(role)?.state.connection.state ?? "away";
+    const status = element("span", { class: "connection hint", "data-testid": `member-${role}` });
+    this.#renderers.push(() => setAttribute(status, "data-state", state()));
+    return memberRow(nameFor(role), nameFor("guest"), this.#live(status, () => `${state()} · has ${counted(this.#posts(role), "post")}`));
+  }
+
+  #controls(): HTMLElement {
+    const playground = this.#playground;
+    const forgeries = new Forgeries(playground);
+    const absences = (["ben", "ada"] as const).map((role) => {
+      const label = () => (playground.present.has(role) ? `Send ${PARTS[role].label} away` : `Bring ${PARTS[role].label} back`);
+      return this.#button(`away-${role}`, label, () => (playground.present.has(role) ? this.#sendAway(role) : this.#bringBack(role)));
+    });
+    const cut = this.#button("cut-link", () => (playground.link.isCut ? "Reconnect" : "Cut the link"), () => this.#setCut(!playground.link.isCut));
+    const lies = ([["ben", "Forge a post"], ["guest", "Forge a signature"]] as const).map(([signer, label]) =>
+      this.#button(`forge-as-${signer}`, () => label, async () => {
+        if (playground.link.isCut) throw new Error("Ben cannot reach the server either. Reconnect first.");
+        this.onRemark?.(await forgeries.forge(signer));
+      }));
+    return section(
+      "Experiments",
+      experiment("Somebody is away", "A post needs 3 of the 4 members. Try it with one missing, then with two.", absences),
+      experiment("The server dies", "Others use this server, so we only cut your link. To the members it looks the same.", [cut]),
+      experiment("Somebody lies", "Ben sends a post in your name, through the real server.", lies),
+    );
+  }
+
+  #explanation(): string {
+    if (this.#playground.link.isCut) return "The link to the server is cut. Write a post anyway: it is kept here, and sent when the server is back.";
+    const away = this.#away().map((role) => PARTS[role].label);
+    if (away.length === 0) return "";
+    if (away.length === 1) return `${listed(away)} is away. 3 of 4 members are enough: write a post, and it is certified all the same.`;
+    return `${listed(away)} are away. 2 of 4 are too few, so new posts wait. Otherwise two halves could certify different histories.`;
+  }
+
+  async #sendAway(role: Role): Promise<void> {
+    if (ROLES.some((member) => this.#posts(member) === 0)) throw new Error("The first post needs all four members. Wait until it is certified.");
+    this.#returning.delete(role);
+    await this.#playground.leave(role);
+    this.onRemark?.(`${PARTS[role].label} went away.`);
+  }
+
+  async #bringBack(role: Role): Promise<void> {
+    if (this.#returning.has(role)) return;
+    this.#returning.set(role, { had: this.#posts(role), target: this.#posts("guest") });
+    await this.#playground.enter(role).catch((failure: unknown) => {
+      this.#returning.delete(role);
+      throw failure;
+    });
+  }
+
+  #setCut(isCut: boolean): void {
+    this.#playground.setLink({ isCut });
+    this.onRemark?.(isCut ? "You cut the link to the server." : "The link is back.");
+  }
+
+  async #end(): Promise<void> {
+    if (this.#playground.link.isCut) this.#setCut(false);
+    else await Promise.all(this.#away().map((role) => this.#bringBack(role)));
+    this.#render();
+  }
+
+  #render(): void {
+    for (const render of this.#renderers) render();
+    for (const [role, { had, target }] of this.#returning) {
+      if (!this.#playground.present.has(role) || this.#posts(role) < target) continue;
+      this.#returning.delete(role);
+      this.onRemark?.(`${PARTS[role].label} is back${target > had ? `, and has fetched and verified ${counted(target - had, "missed post")}` : ""}.`);
+    }
+  }
+
+  #away(): Role[] {
+    return ROLES.filter((role) => !this.#playground.present.has(role));
+  }
+
+  #posts(role: Role): number {
+    return this.#playground.posts.get(role) ?? 0;
+  }
+
+  /** Keeps an element's text up to date. */
+  #live(target: HTMLElement, text: () => string): HTMLElement {
+    this.#renderers.push(() => setText(target, text()));
+    return target;
+  }
+
+  /** A button whose effect is seen among the posts. */
+  #button(testId: string, label: () => string, run: () => unknown): HTMLElement {
+    const button = action("", testId, async () => {
+      await run();
+      showPane("posts");
+    });
+    return this.#live(button, label);
+  }
+}
+
+function experiment(title: string, text: string, buttons: readonly HTMLElement[]): HTMLElement {
+  const controls = element("div", { class: "row" }, ...buttons);
+  return element("div", { class: "experiment" }, element("h3", {}, title), element("p", { class: "hint" }, text), controls);
+}

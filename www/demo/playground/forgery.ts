@@ -1,0 +1,67 @@
+/** Lets Ben forge a post in the visitor's name, and shows what each member's endpoint reports about it. */
+import type { RefusalEvent } from "@conclave/client";
+
+import { element, setText } from "../../shared/dom.js";
+import { avatar } from "../people.js";
+import { addressFor, nameFor, PARTS, type Role, ROLES, roomAddress, storeFor } from "./cast.js";
+import type { Playground } from "./playground.js";
+
+const FORGER = "/demo/forger/main.js";
+const TEXT = "I’ll pay 1,000 for the bike.";
+
+const EXPLANATIONS = {
+  ben: "Ben named you as the author, and signed as himself.",
+  guest: "Ben also named you as the signer, but he has only his own key.",
+};
+
+/** Whom the forged message names as its signer. */
+export type Signer = keyof typeof EXPLANATIONS;
+
+/** A refusal can arrive before the response to the publish, so the latest ones are kept. So are cards that wait for a member. */
+const KEPT_MAX = 64;
+
+export class Forgeries {
+  readonly #playground: Playground;
+  #refusals: { role: Role; event: RefusalEvent }[] = [];
+  #rows: { role: Role; sequenceId: string; verdict: HTMLElement }[] = [];
+
+  constructor(playground: Playground) {
+    this.#playground = playground;
+    playground.onRefusal = (role, event) => {
+      this.#refusals = [...this.#refusals, { role, event }].slice(-KEPT_MAX);
+      this.#render();
+    };
+  }
+
+  /** Publishes a forgery. Returns a card that fills in as the members refuse it. */
+  async forge(signer: Signer): Promise<HTMLElement> {
+    const ben = this.#playground.present.get("ben");
+    if (ben === undefined) throw new Error("Ben is away. Bring him back first.");
+    const { forge } = (await import(FORGER)) as typeof import("../forger/main.js");
+    const sequenceId = await forge(ben, storeFor("ben"), roomAddress(), { author: addressFor("guest"), sender: addressFor(signer), text: TEXT });
+    const rows = ROLES.filter((role) => role !== "ben").map((role) => {
+      const verdict = element("span", { "data-testid": `verdict-${role}` }, "no answer yet");
+      return { role, sequenceId, verdict };
+    });
+    this.#rows = [...this.#rows, ...rows].slice(-KEPT_MAX);
+    this.#render();
+    const items = rows.map(({ role, verdict }) =>
+      element("li", { "aria-atomic": "true" }, avatar(nameFor(role), PARTS[role].label), element("p", {}, element("strong", {}, PARTS[role].label), ": ", verdict)));
+    return element(
+      "div",
+      { class: "forgery", "data-testid": "forgery" },
+      element("strong", {}, "Forged in your name"),
+      element("s", {}, TEXT),
+      element("p", {}, `${EXPLANATIONS[signer]} The server cannot read posts, so it passed this one on as envelope ${sequenceId}.`),
+      element("ul", { "aria-live": "polite" }, ...items),
+      element("p", { class: "hint" }, "Each member checks for itself. A refused post gets no signature, and enters no history."),
+    );
+  }
+
+  #render(): void {
+    for (const { role, sequenceId, verdict } of this.#rows) {
+      const refusal = this.#refusals.find((one) => one.role === role && one.event.sequenceId === sequenceId);
+      if (refusal !== undefined) setText(verdict, `refused, because ${refusal.event.detail}.`);
+    }
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * The playground: a room of four for a visitor who came alone. Each member is an ordinary endpoint with its own key, store and
+ * connection, and they talk only through the server. Start at `Playground.open`.
+ */
+import { ConclaveError, Endpoint, type Message, type RefusalEvent } from "@conclave/client";
+
+import { showFailure } from "../alert.js";
+import { say } from "../composer.js";
+import { addressFor, drawCast, hasCast, nameFor, type Role, ROLES, roomAddress, storeFor } from "./cast.js";
+import { answer, FIRST_POST } from "./scripts.js";
+import type { Link } from "./worker.js";
+
+/** After these errors the stored names are of no use: the browser or the server has lost its data, or the guest has moved. */
+const LOST_NAMES = ["name-taken", "registry-untrusted", "store-evicted", "key-lost", "moved"];
+
+/** How long to wait for the page before a reload to release the playground. */
+const LOCK_WAIT_MS = 3_000;
+
+export class Playground {
+  /** The members whose endpoints are open. */
+  readonly present = new Map<Role, Endpoint>();
+  /** How many posts of the room each member had in its store when it was last open. */
+  readonly posts = new Map<Role, number>();
+  link: Link = { isCut: false, isSlow: false };
+  onChange: (() => void) | undefined;
+  onRefusal: ((role: Role, event: RefusalEvent) => void) | undefined;
+  readonly #worker = new Worker("/demo/playground/worker.js", { type: "module" });
+  #isClosed = false;
+
+  /** Opens all four members, and closes them when the guest closes. With `mayRename`, draws new names if the old ones are lost. */
+  static async open(mayRename: boolean): Promise<{ playground: Playground; guest: Endpoint }> {
+    const release = await lock();
+    const playground = new Playground();
+    const close = () => playground.#close().finally(release);
+    try {
+      if (!hasCast()) drawCast();
+      // The guest goes first, so that a refusal by the Registry costs one attempt and not four.
+      const guest = await playground.enter("guest");
+      const others = ROLES.filter((role) => role !== "guest").map((role) => playground.enter(role));
+      await Promise.allSettled(others);
+      await Promise.all(others);
+      await playground.#begin();
+      void guest.closed.then(close);
+      return { playground, guest };
+    } catch (failure) {
+      await close();
+      if (!(mayRename && failure instanceof ConclaveError && LOST_NAMES.includes(failure.code))) throw failure;
+      drawCast();
+      return Playground.open(false);
+    }
+  }
+
+  /** Opens a member's endpoint. It fetches the posts that it has missed by itself. */
+  async enter(role: Role): Promise<Endpoint> {
+    // The guest has a default store, like any agent that a link can open.
+    const store = role === "guest" ? {} : { storageName: storeFor(role) };
+    const endpoint = await Endpoint.open({ url: location.origin, name: nameFor(role), worker: this.#worker, ...store });
+    if (this.#isClosed) return endpoint.close().then(() => endpoint);
+    this.present.set(role, endpoint);
+    const report = (failure: unknown): void => {
+      // Leaving interrupts a member's calls.
+      if (role !== "guest" && this.present.get(role) === endpoint) showFailure(failure);
+    };
+    this.#watch(role, endpoint).catch(report);
+    if (role !== "guest") this.#play(role, endpoint, report).catch(report);
+    return endpoint;
+  }
+
+  /** Closes a member's endpoint, as closing a laptop would. */
+  async leave(role: Role): Promise<void> {
+    const endpoint = this.present.get(role);
+    this.present.delete(role);
+    await endpoint?.close();
+    this.onChange?.();
+  }
+
+  setLink(change: Partial<Link>): void {
+    this.link = { ...this.link, ...change };
+    this.#worker.postMessage({ link: this.link });
+    // A browser sends this event when its network returns. Endpoints then retry at once.
+    if (change.isCut === false) dispatchEvent(new Event("online"));
+    this.onChange?.();
+  }
+
+  /** Introduces the members to each other and sends the first post, unless an earlier visit did. */
+  async #begin(): Promise<void> {
+    const ada = this.present.get("ada");
+    if (ada !== undefined && (await roomAt(ada)) === undefined) {
+      const members = [...this.present.values()];
+      await Promise.all(members.flatMap((one) => members.filter((other) => other !== one).map((other) => one.accept(other.address))));
+      say(ada, roomAddress(), FIRST_POST).catch((failure: unknown) => this.present.get("ada") === ada && showFailure(failure));
+    }
+    this.setLink({ isSlow: true });
+  }
+
+  async #watch(role: Role, endpoint: Endpoint): Promise<void> {
+    for await (const event of endpoint.events()) {
+      if (event.kind === "refusal") this.onRefusal?.(role, event);
+      if (event.kind === "post" && event.stage !== "certified") continue;
+      this.posts.set(role, (await roomAt(endpoint))?.posts ?? 0);
+      this.onChange?.();
+    }
+  }
+
+  async #play(role: Role, endpoint: Endpoint, report: (failure: unknown) => void): Promise<void> {
+    for await (const { message, acknowledge } of endpoint.messages()) {
+      const text = (await this.#isWelcome(message)) ? await answer(role, endpoint, message) : undefined;
+      // Both are stored at once. Waiting for the certificate first would repeat the answer after a reload.
+      await Promise.all([acknowledge(), text !== undefined && say(endpoint, message.address, text).catch(report)]);
+    }
+  }
+
+  /** An answer gives every member room in the store. So the scripts answer only where the guest knows everybody. */
+  async #isWelcome(message: Message): Promise<boolean> {
+    const contacts = (await this.present.get("guest")?.contacts()) ?? [];
+    const known = [addressFor("guest"), ...contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent)];
+    return (message.kind === "group" ? message.members : [message.sender]).every((member) => known.includes(member));
+  }
+
+  async #close(): Promise<void> {
+    this.#isClosed = true;
+    this.onChange = undefined;
+    await Promise.allSettled(ROLES.map((role) => this.leave(role)));
+    this.#worker.terminate();
+  }
+}
+
+async function roomAt(endpoint: Endpoint) {
+  return (await endpoint.conversations()).find(({ address }) => address === roomAddress());
+}
+
+/** Keeps the playground in one window. A second window would take over each member that the first sends away. */
+function lock(): Promise<() => void> {
+  return new Promise((resolve, reject) => {
+    if (!isSecureContext) throw new Error("This page must be opened over https or on localhost.");
+    const signal = AbortSignal.timeout(LOCK_WAIT_MS);
+    const taken = new Error("Your room is open in another window. Close it there, or choose a name here to be a second person.");
+    navigator.locks
+      .request("conclave-playground", { signal }, () => new Promise<void>((release) => resolve(release)))
+      .catch((failure: unknown) => reject(signal.aborted ? taken : failure));
+  });
+}

@@ -1,0 +1,42 @@
+/** Everything that Ada, Ben and Tally say. Ada and Ben have fixed lines. Tally computes its answers from its own copy of the history. */
+import { type Address, type Endpoint, type Message, verify } from "@conclave/client";
+
+import { textOf } from "../post.js";
+import { counted } from "../words.js";
+import { addressFor, type Role, roomAddress } from "./cast.js";
+
+export const FIRST_POST = "Welcome! Ben is selling his bike. Let’s agree on the price here, so that nobody can deny it later.";
+const OFFER = "It’s yours for 120, lights included.";
+const HELP = "I’m a small program, and a member like you. Write “Tally, check” and I’ll verify my copy of this history.";
+
+/** Posts that the visitor can send with one tap. */
+export const SUGGESTIONS = ["Would you take 100?", "Tally, check", "Deal!"] as const;
+
+/** Returns a member's answer to a post, if it has one. */
+export async function answer(role: Role, endpoint: Endpoint, { address, sender, content, kind }: Message): Promise<string | undefined> {
+  const text = textOf(content);
+  if (sender === addressFor("ada")) return role === "ben" && text === FIRST_POST ? OFFER : undefined;
+  if (sender === addressFor("ben")) return role === "tally" && text === OFFER ? HELP : undefined;
+  if (sender === addressFor("tally")) return undefined;
+  const isAddressed = kind === "direct" || new RegExp(`\\b${role}\\b`, "i").test(text);
+  if (role === "tally") return !isAddressed ? undefined : /\bcheck\b/i.test(text) ? check(endpoint, address) : HELP;
+  if (role === "ben" && text === SUGGESTIONS[0]) return "All right, 100. You have that in writing now.";
+  if (role === "ada" && text === SUGGESTIONS[2]) return "Witnessed. Now try the experiments: can Ben make it look as if you had offered more?";
+  if (isAddressed) return "I only know a few lines, but my signatures are real. Invite a friend for better talk.";
+  if (role === "ada" && address === roomAddress() && !SUGGESTIONS.some((known) => known === text) && (await isFirstWord(endpoint))) {
+    return "That’s on the record. The circles under your post show who signed it and who stored it. Open them for the proof.";
+  }
+  return undefined;
+}
+
+/** Whether the room has just one post after the three that open it. */
+async function isFirstWord(endpoint: Endpoint): Promise<boolean> {
+  return (await endpoint.history(roomAddress(), { limit: 1 })).total === 4;
+}
+
+async function check(endpoint: Endpoint, address: Address): Promise<string> {
+  const result = await verify(await endpoint.export(address), await endpoint.registryKey());
+  if (!result.verified) return `My copy does not verify: ${result.reason}.`;
+  const signatures = result.posts.flatMap((post) => [...post.actionSigners, ...post.durabilitySigners]);
+  return `I checked ${counted(result.posts.length, "post")} and ${signatures.length} signatures in my own copy. All are valid, and no post is missing in between.`;
+}

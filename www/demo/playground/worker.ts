@@ -1,0 +1,56 @@
+/**
+ * Runs the playground's endpoints behind a network link that the page can slow down or cut. The endpoints know nothing of this: they
+ * see late messages and failed connections.
+ */
+import "@conclave/client/worker";
+
+export interface Link {
+  readonly isCut: boolean;
+  readonly isSlow: boolean;
+}
+
+/** The delays of a slow link. Each socket has another, so that the members answer one after the other. */
+const DELAYS_MS = [150, 300, 450, 600];
+
+let link: Link = { isCut: false, isSlow: false };
+let cutting = new AbortController();
+let socketsOpened = 0;
+
+addEventListener("message", ({ data }: MessageEvent<{ link?: Link }>) => {
+  link = data.link ?? link;
+  if (link.isCut) cutting.abort(new TypeError("the link to the server is cut"));
+  else if (cutting.signal.aborted) cutting = new AbortController();
+});
+
+const realFetch = fetch;
+globalThis.fetch = (input, init) => realFetch(input, { ...init, signal: AbortSignal.any([cutting.signal, init?.signal ?? cutting.signal]) });
+
+globalThis.WebSocket = class extends WebSocket {
+  readonly #delayMs = DELAYS_MS[socketsOpened++ % DELAYS_MS.length];
+  #delivered: Promise<unknown> = Promise.resolve();
+
+  constructor(url: string | URL, protocols?: string | string[]) {
+    const { signal } = cutting;
+    signal.throwIfAborted();
+    super(url, protocols);
+    const cut = (): void => {
+      this.close();
+      // A dead server does not confirm the close, so do not wait for that.
+      this.dispatchEvent(new CloseEvent("close", { code: 1006 }));
+    };
+    signal.addEventListener("abort", cut);
+    this.addEventListener("message", (event) => this.#delay(event, new MessageEvent("message", { data: event.data }), signal));
+    this.addEventListener("close", (event) => {
+      signal.removeEventListener("abort", cut);
+      this.#delay(event, new CloseEvent("close", event), signal);
+    });
+  }
+
+  /** Holds back an event from the network, and dispatches its copy later. The order stays the same when the speed changes. */
+  #delay(event: Event, copy: Event, cut: AbortSignal): void {
+    if (!event.isTrusted) return;
+    event.stopImmediatePropagation();
+    const due = link.isSlow && new Promise((resolve) => setTimeout(resolve, this.#delayMs));
+    this.#delivered = Promise.all([this.#delivered, due]).then(() => cut.aborted || this.dispatchEvent(copy));
+  }
+};

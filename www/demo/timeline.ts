@@ -1,0 +1,102 @@
+/** The scrolling list of a conversation: certified posts and remarks in their order, then the pending posts. */
+import { element } from "../shared/dom.js";
+import { counted } from "./words.js";
+
+/** A reader this close to the end follows new posts. */
+const END_PIXELS = 40;
+
+export class Timeline {
+  readonly element: HTMLElement;
+  readonly #list = element("ol", { class: "posts", "data-testid": "posts" });
+  readonly #scroller: HTMLElement;
+  readonly #jump = element("button", { type: "button", class: "jump primary", hidden: true, "data-testid": "jump" });
+  readonly #unreadMark = element("li", { class: "unread-mark", "data-testid": "unread-mark" }, "New");
+  /** The last item whose place is final. */
+  #settled: Element | undefined;
+  #isFollowing = true;
+  #lastTop = 0;
+  #unseen = 0;
+
+  constructor(introduction: HTMLElement) {
+    const content = element("div", {}, introduction, this.#list);
+    this.#scroller = element("div", { class: "scroller", role: "log", tabindex: "0", "aria-label": "Posts" }, content);
+    this.element = element("div", { class: "timeline" }, this.#scroller, this.#jump);
+    this.#scroller.addEventListener("scroll", () => this.#onScroll());
+    this.#jump.addEventListener("click", () => {
+      this.follow();
+      this.#scroller.focus();
+    });
+    // A proof that opens must not push its own post out of view.
+    this.#list.addEventListener("click", ({ target }) => {
+      if ((target as Element).closest("details:not([open])")) this.#isFollowing = false;
+    });
+    const sizes = new ResizeObserver(() => (this.#isFollowing ? this.follow() : this.#onScroll()));
+    for (const box of [content, this.#scroller]) sizes.observe(box);
+  }
+
+  /** Scrolls to the end, and stays there as posts arrive. */
+  follow(): void {
+    this.#isFollowing = true;
+    this.#scroller.scrollTop = this.#scroller.scrollHeight;
+    this.#onScroll();
+  }
+
+  /** Keeps screen readers from reading out a whole history while it loads. */
+  setLoading(isLoading: boolean): void {
+    this.#scroller.setAttribute("aria-live", isLoading ? "off" : "polite");
+  }
+
+  /** Adds a post at the end. */
+  add(post: HTMLElement): void {
+    this.#onScroll();
+    this.#list.append(post);
+    group(post);
+    if (this.#isFollowing) return;
+    this.#unseen += 1;
+    this.#jump.textContent = `${counted(this.#unseen, "new post")} ↓`;
+    this.#jump.hidden = false;
+  }
+
+  /** Gives an item its final place, above all pending posts. */
+  settle(item: HTMLElement): void {
+    const there = this.#settled === undefined ? this.#list.firstElementChild : this.#settled.nextElementSibling;
+    const follower = item.nextElementSibling;
+    if (there !== item) this.#list.insertBefore(item, there);
+    this.#settled = item;
+    for (const changed of [item, there, follower]) group(changed);
+  }
+
+  /** Adds something that is no part of the history. */
+  remark(content: HTMLElement | string): void {
+    this.settle(element("li", { class: "remark", "data-testid": "remark" }, content));
+  }
+
+  /** Draws a line above the last `count` certified posts of others, and scrolls to it. */
+  markUnread(count: number): void {
+    const first = count === 0 ? undefined : [...this.#list.querySelectorAll('[data-own="false"][data-stage="certified"]')].at(-count);
+    this.#unreadMark.remove();
+    if (first === undefined) return;
+    first.before(this.#unreadMark);
+    group(first);
+    this.follow();
+    this.#unreadMark.scrollIntoView({ block: "nearest" });
+    this.#onScroll();
+  }
+
+  #onScroll(): void {
+    const { scrollTop, scrollHeight, clientHeight } = this.#scroller;
+    // Only a move upwards ends following. The end also moves away when the list grows.
+    if (scrollHeight - clientHeight - scrollTop <= END_PIXELS) this.#isFollowing = true;
+    else if (scrollTop < this.#lastTop) this.#isFollowing = false;
+    this.#lastTop = scrollTop;
+    if (!this.#isFollowing) return;
+    this.#unseen = 0;
+    this.#jump.hidden = true;
+  }
+}
+
+/** Marks a post that follows one of the same author, so that the name is shown once. */
+function group(item: Element | null): void {
+  const author = item?.getAttribute("data-author");
+  if (author) item?.toggleAttribute("data-continues", item.previousElementSibling?.getAttribute("data-author") === author);
+}
