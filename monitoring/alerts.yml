@@ -32,6 +32,21 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations: { summary: "Shard {{ $labels.shard }} will be full within a week." }
+      - alert: ConclaveNeedsMoreShards
+        expr: conclave_more_shards_advised == 1
+        for: 6h
+        labels: { severity: warning }
+        annotations: { summary: "Shard {{ $labels.shard }} stays half full although its archive keeps up." }
+      - alert: ConclaveArchiveBehind
+        expr: conclave_archive_lag_seconds > 3600
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: "Old bodies are not leaving shard {{ $labels.shard }}." }
+      - alert: ConclaveArchiveAlmostFull
+        expr: conclave_archive_bytes / on (job, instance) group_left (conclave_archive_capacity_bytes > 0) >= 0.8
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "The archive of shard {{ $labels.shard }} is 80 % full." }
       - alert: ConclaveBoundaryStuck
         expr: changes(conclave_closed_boundary_sequence_id[5m]) == 0 and conclave_last_sequence_id > conclave_closed_boundary_sequence_id
         for: 5m

@@ -16,6 +16,7 @@ const FILES: &[&str] = &[
     "conclave/registry/v1/registry.proto",
     "conclave/router/v1/router.proto",
     "conclave/operator/v1/operator.proto",
+    "conclave/internal/v1/archive.proto",
     "conclave/internal/v1/backup.proto",
     "conclave/internal/v1/internal.proto",
     "conclave/internal/v1/registry.proto",

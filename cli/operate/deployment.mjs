@@ -6,7 +6,8 @@ import { Failure, exchange, httpFailure, secureUrl, withRetries } from "../share
 const PARALLEL_OBJECTS = 4;
 
 /**
- * @typedef {{ name: string, state: string, bytes: number | null, error: string | null }} ObjectStatus
+ * @typedef {{ name: string, state: string, bytes: number | null, error: string | null,
+ *   archive?: { bytes: number, advice: string[] } }} ObjectStatus
  * @typedef {{ identifier: string, version: string, shards: number, shardCapacityBytes: number, routerInstance: string | null,
  *   lastSequenceId: number | null, closedBoundary: number | null, error: string | null, objects: ObjectStatus[] }} Status
  * @typedef {{ backup: string, identifier: string, shards: number, version: string, schemaVersion: number, takenMs: number,

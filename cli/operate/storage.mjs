@@ -12,12 +12,13 @@ const TOPIC_KINDS = ["group messages", "welcomes", "identity updates", "key pack
 export async function status(/** @type {Context} */ { deployment }) {
   const found = await deployment.call("status");
   const warnings = new Set(found.error === null ? [] : [found.error]);
-  const rows = found.objects.map(({ name, state, bytes, error }) => {
+  const rows = found.objects.map(({ name, state, bytes, error, archive }) => {
     if (state === "restoring") warnings.add("a restore has not finished; if it was interrupted, run it again");
     else if (error !== null) warnings.add(error.startsWith(name) ? error : `${name}: ${error}`);
     const used = bytes !== null && name.startsWith("shard-") ? bytes / found.shardCapacityBytes : undefined;
     if (used !== undefined && used >= 0.5) warnings.add(`${name} has used half or more of its ${size(found.shardCapacityBytes)}`);
-    return [name, state, bytes === null ? "unknown" : size(bytes), used === undefined ? "" : `${Math.floor(100 * used)} %`];
+    for (const advice of archive?.advice ?? []) warnings.add(`${name} ${advice}`);
+    return [name, state, bytes === null ? "unknown" : size(bytes), used === undefined ? "" : `${Math.floor(100 * used)} %`, archive ? size(archive.bytes) : ""];
   });
   const facts = [
     ["Deployment", `${found.identifier} at ${deployment.origin}, version ${found.version}`],
@@ -25,7 +26,7 @@ export async function status(/** @type {Context} */ { deployment }) {
     ["Last sequence id", found.lastSequenceId ?? "unknown"],
     ["Closed boundary", found.closedBoundary ?? "unknown"],
   ];
-  const parts = [table(facts, 2), table([["OBJECT", "STATE", "SIZE", "USED"], ...rows], 2), [...warnings].map((text) => `warning: ${text}`).join("\n")];
+  const parts = [table(facts, 2), table([["OBJECT", "STATE", "SIZE", "USED", "ARCHIVED"], ...rows], 2), [...warnings].map((text) => `warning: ${text}`).join("\n")];
   return { json: { ...found, warnings: [...warnings] }, text: parts.join("\n\n").trimEnd(), hasWarnings: warnings.size > 0 };
 }
 

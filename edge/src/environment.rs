@@ -70,7 +70,8 @@ pub(crate) fn warn_of_address(settings: &Settings, arrival: &Arrival<'_>) {
 pub(crate) fn namespace(env: &Env, object: ObjectName) -> Result<ObjectNamespace, CallError> {
     let binding = match object {
         ObjectName::Sequencer => "SEQUENCER",
-        ObjectName::Shard(_) => "SHARD",
+        // Archive objects use the class of the shards, so they need no binding or migration of their own.
+        ObjectName::Shard(_) | ObjectName::Archive { .. } => "SHARD",
         ObjectName::Registry => "REGISTRY",
     };
     let namespace = env
@@ -102,6 +103,13 @@ pub(crate) fn to_name(object: ObjectName) -> String {
 
 /// Parses an object's name. Returns `None` for an unknown name.
 pub(crate) fn from_name(name: &str) -> Option<ObjectName> {
+    if let Some(numbers) = name.strip_prefix("archive-") {
+        let (shard, volume) = numbers.split_once('-')?;
+        return Some(ObjectName::Archive {
+            shard: shard.parse().ok()?,
+            volume: volume.parse().ok()?,
+        });
+    }
     match name {
         "sequencer" => Some(ObjectName::Sequencer),
         "registry" => Some(ObjectName::Registry),
@@ -124,6 +132,7 @@ mod tests {
             ObjectName::Registry,
             ObjectName::Shard(0),
             ObjectName::Shard(1023),
+            ObjectName::Archive { shard: 3, volume: 12 },
         ] {
             assert_eq!(from_name(&to_name(object)), Some(object));
         }
@@ -131,7 +140,7 @@ mod tests {
 
     #[test]
     fn a_name_of_no_object_is_refused() {
-        for name in ["", "shard-", "shard--1", "shard-x", "Sequencer"] {
+        for name in ["", "shard-", "shard--1", "shard-x", "archive-1", "Sequencer"] {
             assert_eq!(from_name(name), None, "{name}");
         }
     }

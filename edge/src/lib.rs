@@ -7,7 +7,7 @@
 //! - [`body`] produces the frames that a stream sends. [`requests`] takes the frames that it receives.
 //! - [`caller`] decides whether a caller is served. [`authentication`] checks its credential.
 //! - [`recording`] logs and counts requests. [`metrics`] serves the counts.
-//! - [`platform`] and [`object_platform`] implement `topiclog`'s traits with [`sql`], [`time`] and [`upstream`].
+//! - [`platform`] and [`object_platform`] implement `topiclog`'s traits with [`bucket`], [`sql`], [`time`] and [`upstream`].
 //! - [`operator`] serves the operator's commands.
 //! - [`outbound`] sends HTTP requests to token issuers and chain nodes.
 //! - [`environment`] reads the Worker's variables and bindings.
@@ -19,6 +19,7 @@
 mod authentication;
 mod bindings;
 mod body;
+mod bucket;
 mod call;
 mod call_socket;
 mod caller;

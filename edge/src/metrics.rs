@@ -12,7 +12,7 @@ use conclave_proto::{
     conclave::operator::v1::operator_service::GetStatus,
     grpc::health::v1::{health::Check, health_check_response::ServingStatus},
 };
-use conclave_topiclog::{Backend, CallContext, SERVER_VERSION};
+use conclave_topiclog::{Backend, CallContext, SERVER_VERSION, archive::report::ShardStorage};
 use prost::Message as _;
 use worker::{Request, web_sys::Response};
 
@@ -28,7 +28,7 @@ const SIZES_LIFETIME_MS: u64 = 5 * 60 * 1_000;
 
 thread_local! {
     /// When the sizes of the shards were read, and the sizes.
-    static SIZES: RefCell<(u64, Vec<Option<u64>>)> = RefCell::default();
+    static SIZES: RefCell<(u64, Vec<Option<ShardStorage>>)> = RefCell::default();
 }
 
 /// Answers a request for the metrics.
@@ -53,8 +53,9 @@ async fn gauges(platform: &WorkerPlatform, settings: &Settings) -> Gauges {
     let status = ask::<GetStatus>(&backend).await;
     Gauges {
         version: SERVER_VERSION,
-        shard_bytes: shard_sizes(&backend).await,
+        shards: shard_sizes(&backend).await,
         shard_capacity_bytes: backend.shard_capacity_bytes(),
+        archive_capacity_bytes: settings.backend.archive.capacity_bytes(),
         activity: backend.activity(),
         is_ready: health.is_some_and(|health| health.status() == ServingStatus::Serving),
         key_count: settings.credentials.as_ref().map_or(0, authentication::key_count),
@@ -64,7 +65,7 @@ async fn gauges(platform: &WorkerPlatform, settings: &Settings) -> Gauges {
     }
 }
 
-async fn shard_sizes(backend: &Backend<WorkerPlatform>) -> Vec<Option<u64>> {
+async fn shard_sizes(backend: &Backend<WorkerPlatform>) -> Vec<Option<ShardStorage>> {
     let now_ms = time::now_ms();
     if SIZES.with_borrow(|(read_ms, _)| now_ms.abs_diff(*read_ms) >= SIZES_LIFETIME_MS) {
         SIZES.set((now_ms, backend.shard_sizes().await));

@@ -13,6 +13,7 @@ use wasm_bindgen_futures::spawn_local;
 use worker::{ScheduledTime, State, WebSocket, console_error};
 
 use crate::{
+    bucket::Folder,
     platform::{Runtime, Scope, outcome_unknown},
     sql::Database,
 };
@@ -85,7 +86,12 @@ impl Scope for Rc<ObjectScope> {
 }
 
 impl ObjectPlatform for DurableObject {
+    type Bucket = Folder;
     type Sql = Database;
+
+    fn bucket(&self) -> Option<Folder> {
+        Folder::of(&self.env, &self.scope.state)
+    }
 
     fn sql(&self) -> &Database {
         &self.scope.database

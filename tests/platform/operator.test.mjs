@@ -49,7 +49,10 @@ describe("the operator's commands", () => {
     assert.deepEqual(topics.map(({ topic, envelopes }) => [topic, envelopes]), [[hexOf(large), 150], [hexOf(small), 3]]);
     const status = await runOperator(url, ["status"]);
     assert.equal(status.code, 3);
-    assert.deepEqual(status.stdout.match(/^warning.*/gm), [`warning: ${topics[0].shard} has used half or more of its 4.0 MiB`]);
+    assert.deepEqual(status.stdout.match(/^warning.*/gm), [
+      `warning: ${topics[0].shard} has used half or more of its 4.0 MiB`,
+      `warning: ${topics[0].shard} is filling up; shorten retention or plan for more shards (docs/archive.md)`,
+    ]);
     assert.match((await runOperator(url, ["callers", "--limit", "1"])).stdout, /^CALLER.*\napi_key:app .* MiB\n$/);
 
     assert.match((await runOperator(url, ["delete-topic", hexOf(large)])).stderr, /needs confirmation/);

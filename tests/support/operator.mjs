@@ -23,3 +23,10 @@ export async function operate(url, ...words) {
   assert.equal(code, 0, stdout + stderr);
   return JSON.parse(stdout);
 }
+
+/** Returns the entry of shard 0 in `status`. Starts no process, so it suits polling. */
+export async function shardReport(url) {
+  const headers = { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` };
+  const { objects } = await (await fetch(`${url}/operator/status`, { method: "POST", headers })).json();
+  return objects.find(({ name }) => name === "shard-0");
+}

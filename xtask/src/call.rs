@@ -7,7 +7,7 @@ use bytes::{Bytes, BytesMut};
 use conclave_grpc_web::{Encoding, Frame, FrameDecoder, FrameError, Status, frame};
 use conclave_proto::Rpc;
 use http_body_util::{BodyExt as _, Full, Limited};
-use hyper::{Request, Response};
+use hyper::{Request, Response, http::request::Builder};
 use hyper_util::{client::legacy::Client, rt::TokioExecutor};
 use prost::Message;
 
@@ -105,20 +105,45 @@ pub(crate) fn unary<R: Rpc>(
 ) -> anyhow::Result<R::Response> {
     let mut body = BytesMut::new();
     frame::put_message(&mut body, request);
-    let mut head = Request::post(format!("{origin}{}", R::PATH))
+    let head = Request::post(format!("{origin}{}", R::PATH))
         .header("content-type", Encoding::Binary.content_type())
         .header("x-grpc-web", "1")
         .header("grpc-timeout", format!("{}m", timeout.as_millis()));
+    let response = exchange(origin, head, body.freeze(), timeout)?;
+    read_message(&response).map_err(|status| Refused(format!("{} answers {status}", R::PATH)).into())
+}
+
+/// Runs the operator's command "status". Fails unless the credential is the operator's token.
+pub(crate) fn operator_status(origin: &Origin, timeout: Duration) -> anyhow::Result<serde_json::Value> {
+    let response = exchange(
+        origin,
+        Request::post(format!("{origin}/operator/status")),
+        Bytes::new(),
+        timeout,
+    )?;
+    ensure!(
+        response.status().is_success(),
+        "HTTP status {}",
+        response.status()
+    );
+    Ok(serde_json::from_slice(response.body())?)
+}
+
+fn exchange(
+    origin: &Origin,
+    mut head: Builder,
+    body: Bytes,
+    timeout: Duration,
+) -> anyhow::Result<Response<Bytes>> {
     if let Some(credential) = &origin.credential {
         head = head.header("authorization", format!("Bearer {credential}"));
     }
-    let request = head.body(Full::new(body.freeze()))?;
-    let response = tokio::runtime::Builder::new_current_thread()
+    let request = head.body(Full::new(body))?;
+    tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?
         .block_on(async { tokio::time::timeout(timeout, send(request)).await? })
-        .with_context(|| format!("{origin} does not answer"))?;
-    read_message(&response).map_err(|status| Refused(format!("{} answers {status}", R::PATH)).into())
+        .with_context(|| format!("{origin} does not answer"))
 }
 
 async fn send(request: Request<Full<Bytes>>) -> anyhow::Result<Response<Bytes>> {

@@ -271,6 +271,8 @@ pub(crate) enum Family {
     Limits,
     /// Publish and query cost with up to a million rows. Takes several minutes.
     Growth,
+    /// What an archived envelope leaves in its shard, and how fast bodies move.
+    Archive,
     /// Delivering envelopes to streams.
     Streams,
     /// A well-behaved client's latency during each attack on a deployment. Linux only.

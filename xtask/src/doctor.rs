@@ -94,6 +94,12 @@ fn deployment(origin: &Origin) -> String {
         ANSWER_WITHIN,
     );
     said += &configuration.map_or_else(failure, |configuration| described_configuration(&configuration));
+    said += &match call::operator_status(origin, ANSWER_WITHIN) {
+        Ok(status) => described_storage(&status),
+        Err(error) => format!(
+            "  storage           not shown ({error:#}); it needs the operator's token in {CREDENTIAL_VARIABLE}\n"
+        ),
+    };
     let status = call::unary::<operator_service::GetStatus>(origin, &GetStatusRequest {}, ANSWER_WITHIN);
     said += &status.map_or_else(
         |error| {
@@ -131,6 +137,23 @@ fn described_configuration(configuration: &GetConfigurationResponse) -> String {
         "  server version    {} ({same})\n  credentials       {credentials}\n",
         configuration.server_version
     )
+}
+
+/// Reports the fullest shard, the size of all archives, and each shard's advice for the operator.
+fn described_storage(status: &serde_json::Value) -> String {
+    let mib = |bytes: &serde_json::Value| bytes.as_u64().unwrap_or(0).div_ceil(1 << 20);
+    let (mut fullest, mut archived, mut warnings) = (0, 0, String::new());
+    let objects = status["objects"].as_array().into_iter().flatten();
+    for shard in objects.filter(|object| object["archive"].is_object()) {
+        fullest = fullest.max(mib(&shard["bytes"]));
+        archived += mib(&shard["archive"]["bytes"]);
+        for advice in shard["archive"]["advice"].as_array().into_iter().flatten() {
+            let [name, advice] = [&shard["name"], advice].map(|text| text.as_str().unwrap_or_default());
+            warnings += &format!("  warning           {name} {advice}\n");
+        }
+    }
+    let capacity = mib(&status["shardCapacityBytes"]);
+    format!("  fullest shard     {fullest} of {capacity} MiB\n  archived          {archived} MiB\n{warnings}")
 }
 
 fn survey(workspace: &Workspace) -> Vec<Found> {
@@ -192,6 +215,19 @@ fn described(status: &GetStatusResponse) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_storage_report_has_the_fullest_shard_and_its_advice() {
+        let status = serde_json::json!({ "shardCapacityBytes": 8 << 20, "objects": [
+            { "name": "shard-0", "bytes": 5 << 20, "archive": { "bytes": 9 << 20, "advice": ["is filling up"] } },
+            { "name": "shard-1", "bytes": 1 << 20, "archive": { "bytes": 1 << 20, "advice": [] } },
+            { "name": "registry", "bytes": 7 << 20 },
+        ] });
+        assert_eq!(
+            described_storage(&status),
+            "  fullest shard     5 of 8 MiB\n  archived          10 MiB\n  warning           shard-0 is filling up\n"
+        );
+    }
 
     #[test]
     fn a_boundary_that_is_not_known_is_not_shown_as_zero() {

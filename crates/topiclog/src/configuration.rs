@@ -6,7 +6,9 @@ use conclave_identity::HandlePolicy;
 use conclave_limits::{RateSettings, Scale};
 use conclave_proto::xmtp::backend::v1 as wire;
 
-use crate::{budgets::Budgets, chain_routes::ChainRoutes, session::output::OUTPUT_BYTES_MAX};
+use crate::{
+    archive::ArchiveSettings, budgets::Budgets, chain_routes::ChainRoutes, session::output::OUTPUT_BYTES_MAX,
+};
 
 /// The shard count of a new deployment if `CONCLAVE_SHARDS` is unset.
 const DEFAULT_SHARD_COUNT: u32 = 1;
@@ -46,6 +48,8 @@ pub struct Configuration {
     pub retention: RetentionSeconds,
     /// The limits on storage and memory.
     pub budgets: Budgets,
+    /// When old bodies leave their shard.
+    pub archive: ArchiveSettings,
     /// Idle time before a stream sends a keepalive, in milliseconds.
     pub keepalive_interval_ms: u32,
     /// How long a Ping to a client may go unanswered, in milliseconds (API-257). Longer than the interval above.
@@ -101,6 +105,7 @@ impl Default for Configuration {
             limit_scale: Scale::default(),
             retention: RetentionSeconds::default(),
             budgets: Budgets::default(),
+            archive: ArchiveSettings::default(),
             keepalive_interval_ms: DEFAULT_KEEPALIVE_INTERVAL_MS,
             max_pong_wait_ms: DEFAULT_MAX_PONG_WAIT_MS,
             socket_calls: DEFAULT_SOCKET_CALLS,

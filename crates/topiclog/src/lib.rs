@@ -14,6 +14,7 @@
 //! - [`evm`]: verifies wallet signatures on the nodes of EVM chains;
 //! - [`session`]: a client's stream, run by the Worker over message streams to the shards;
 //! - [`shard`]: the object that stores and orders topics;
+//! - [`archive`]: stores old bodies outside their shard;
 //! - [`sequencer`]: the object that allocates sequence ids;
 //! - [`host`]: runs an object, and backs up and restores its database; [`command`]: the operator's requests;
 //! - [`activity`]: counts events for the metrics;
@@ -25,6 +26,7 @@
 
 pub mod activity;
 pub mod answer;
+pub mod archive;
 pub mod backend;
 pub mod budgets;
 mod callers;

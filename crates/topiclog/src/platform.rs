@@ -25,6 +25,13 @@ pub enum ObjectName {
     Shard(u32),
     /// Registers agents.
     Registry,
+    /// Stores old bodies of one shard, where no bucket is bound.
+    Archive {
+        /// The number of the shard.
+        shard: u32,
+        /// The number among that shard's archive objects, from 0.
+        volume: u32,
+    },
 }
 
 impl ObjectName {
@@ -44,6 +51,7 @@ impl fmt::Display for ObjectName {
             Self::Sequencer => out.write_str("sequencer"),
             Self::Shard(index) => write!(out, "shard-{index}"),
             Self::Registry => out.write_str("registry"),
+            Self::Archive { shard, volume } => write!(out, "archive-{shard}-{volume}"),
         }
     }
 }
@@ -162,6 +170,24 @@ pub trait Upstream: 'static {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct SocketId(pub u64);
 
+/// One object's own folder in a store of files, such as R2.
+///
+/// Every method has a deadline. It fails with a [`CallError`], and may then still take effect.
+#[allow(async_fn_in_trait, reason = "as for Platform")]
+pub trait Bucket {
+    /// Writes a file, and resolves when it is durable.
+    async fn put(&self, name: &str, data: Bytes) -> Result<(), CallError>;
+
+    /// Reads `length` bytes from `start`. `None` if there is no such file.
+    async fn get(&self, name: &str, start: u64, length: u64) -> Result<Option<Bytes>, CallError>;
+
+    /// Deletes a file, if it exists.
+    async fn delete(&self, name: &str) -> Result<(), CallError>;
+
+    /// Lists up to `limit` names above `after`, in ascending order. Empty only at the end.
+    async fn list(&self, after: &str, limit: u32) -> Result<Vec<String>, CallError>;
+}
+
 /// The extra runtime services of an object: storage, alarms and sockets.
 ///
 /// The platform delays all output (answers, calls, stream messages) until every earlier write is durable, like a
@@ -173,6 +199,12 @@ pub trait ObjectPlatform: Platform {
 
     /// The object's database.
     fn sql(&self) -> &Self::Sql;
+
+    /// The object's folder in the deployment's bucket.
+    type Bucket: Bucket;
+
+    /// The object's folder, or `None` if no bucket is bound.
+    fn bucket(&self) -> Option<Self::Bucket>;
 
     /// Returns the pool of all objects that share this object's memory. The first of them supplies it as `own`.
     fn shared_memory(&self, own: Pool) -> Pool {

@@ -53,6 +53,7 @@ impl Family {
             Self::Query => "query",
             Self::Limits => "limits",
             Self::Growth => "growth",
+            Self::Archive => "archive",
             Self::Streams => "streams",
             Self::Attacks => "attacks",
             Self::Verification => "verification",
@@ -74,9 +75,13 @@ impl Family {
     fn parts(self) -> &'static [Part] {
         match self {
             Self::Conversation | Self::Verification | Self::Start => &[],
-            Self::Publish | Self::Query | Self::Limits | Self::Growth | Self::Streams | Self::Attacks => {
-                &[Part::Worker]
-            }
+            Self::Publish
+            | Self::Query
+            | Self::Limits
+            | Self::Growth
+            | Self::Archive
+            | Self::Streams
+            | Self::Attacks => &[Part::Worker],
             Self::Browser | Self::Strangers | Self::Trips | Self::Node => {
                 &[Part::Worker, Part::Client, Part::Site]
             }

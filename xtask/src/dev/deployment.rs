@@ -27,6 +27,8 @@ const OF_NO_CONCERN: &[&str] = &[
     "placement",
     "preserve_file_names",
     "preview_urls",
+    // workerd has no R2. Without the binding, old bodies go to archive objects.
+    "r2_buckets",
     "ratelimits",
     "route",
     "routes",

@@ -17,6 +17,7 @@ use conclave_proto::xmtp::backend::v1::{AuthConfiguration, auth_configuration::S
 use conclave_registry::{AdmissionToken, NamePolicy, RegistryConfiguration};
 use conclave_topiclog::{
     Configuration,
+    archive::KEEP_DELETED_DAYS_MIN,
     chain_routes::ChainRoutes,
     configuration::{KEEPALIVE_INTERVAL_MS_MIN, MAX_CALL_DURATION_MS_MIN},
     routing::SHARD_COUNT_MAX,
@@ -167,6 +168,27 @@ const NAMED: &[(&str, Set)] = &[
             &mut builder.backend.budgets.shard_mib,
             parse::number(value, 1, u32::MAX),
         )
+    }),
+    ("ARCHIVE_AFTER_SECONDS", |builder, value| {
+        set(
+            &mut builder.backend.archive.after_seconds,
+            parse::number(value, 1, u32::MAX),
+        )
+    }),
+    ("ARCHIVE_CAPACITY_MIB", |builder, value| {
+        set(
+            &mut builder.backend.archive.capacity_mib,
+            parse::number(value, 0, u32::MAX),
+        )
+    }),
+    ("ARCHIVE_KEEP_DELETED_DAYS", |builder, value| {
+        set(
+            &mut builder.backend.archive.keep_deleted_days,
+            parse::number(value, KEEP_DELETED_DAYS_MIN, 365),
+        )
+    }),
+    ("ARCHIVE_READS", |builder, value| {
+        set(&mut builder.backend.archive.reads, parse::from_text(value))
     }),
     ("MEMORY_MIB", |builder, value| {
         set(

@@ -7,7 +7,10 @@
 use std::fmt::{self, Display, Write as _};
 
 use conclave_limits::LimitCounters;
-use conclave_topiclog::activity::{Count, Family};
+use conclave_topiclog::{
+    activity::{Count, Family},
+    archive::report::ShardStorage,
+};
 
 use crate::telemetry::{
     Counters,
@@ -33,10 +36,12 @@ pub struct Gauges {
     pub last_sequence_id: Option<u64>,
     /// The closed allocation boundary of the deployment (API-203), when it is known.
     pub closed_boundary: Option<u64>,
-    /// The bytes that each shard stores, by shard number. `None` if the shard did not answer.
-    pub shard_bytes: Vec<Option<u64>>,
+    /// What each shard stores, by shard number. `None` if the shard did not answer.
+    pub shards: Vec<Option<ShardStorage>>,
     /// The most bytes that one shard can store.
     pub shard_capacity_bytes: u64,
+    /// The most bytes in the archive of one shard.
+    pub archive_capacity_bytes: u64,
     /// The publishes, streams and wallet verifications of this process.
     pub activity: Vec<Count>,
 }
@@ -145,17 +150,51 @@ fn shards(text: &mut Text, gauges: &Gauges) {
     text.sample(name, &[], gauges.shard_capacity_bytes);
     let name = "conclave_shard_up";
     text.family(name, "gauge", "1 if the shard reported its size.");
-    for (shard, bytes) in gauges.shard_bytes.iter().enumerate() {
-        text.sample(name, &[("shard", &shard.to_string())], u8::from(bytes.is_some()));
+    for (shard, storage) in gauges.shards.iter().enumerate() {
+        text.sample(
+            name,
+            &[("shard", &shard.to_string())],
+            u8::from(storage.is_some()),
+        );
     }
-    let name = "conclave_shard_storage_bytes";
-    text.family(name, "gauge", "The size of the shard's database.");
-    for (shard, bytes) in gauges.shard_bytes.iter().enumerate() {
-        if let Some(bytes) = bytes {
-            text.sample(name, &[("shard", &shard.to_string())], bytes);
+    let name = "conclave_archive_capacity_bytes";
+    text.family(name, "gauge", "The most bytes in the archive of one shard.");
+    text.sample(name, &[], gauges.archive_capacity_bytes);
+    for (name, help, value) in SHARD_FAMILIES {
+        text.family(name, "gauge", help);
+        for (shard, storage) in gauges.shards.iter().enumerate() {
+            if let Some(storage) = storage {
+                text.sample(name, &[("shard", &shard.to_string())], value(storage));
+            }
         }
     }
 }
+
+/// A gauge with one sample per shard: name, help text and value getter.
+type ShardFamily = (&'static str, &'static str, fn(&ShardStorage) -> u64);
+
+const SHARD_FAMILIES: [ShardFamily; 4] = [
+    (
+        "conclave_shard_storage_bytes",
+        "The size of the shard's database.",
+        |shard| shard.bytes,
+    ),
+    (
+        "conclave_archive_bytes",
+        "The size of the shard's archive.",
+        |shard| shard.archive_bytes,
+    ),
+    (
+        "conclave_archive_lag_seconds",
+        "How long ago the shard's oldest waiting body should have moved.",
+        |shard| shard.archive_lag_seconds,
+    ),
+    (
+        "conclave_more_shards_advised",
+        "1 if the shard is half full although its archive keeps up.",
+        |shard| shard.needs_more_shards.into(),
+    ),
+];
 
 /// Each family with its name, type, label and help text.
 const ACTIVITY_FAMILIES: [(Family, &str, &str, &str, &str); 5] = [

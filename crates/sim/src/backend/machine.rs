@@ -5,6 +5,7 @@ use std::{future::Future, rc::Rc};
 use conclave_topiclog::platform::{CallError, ObjectName, ObjectPlatform, Platform, SocketId};
 
 use super::{
+    bucket::Folder,
     bugs::Bug,
     edge::Connection,
     object::Object,
@@ -79,7 +80,15 @@ impl Platform for Machine {
 }
 
 impl ObjectPlatform for Machine {
+    type Bucket = Folder;
     type Sql = View;
+
+    fn bucket(&self) -> Option<Folder> {
+        self.world.bucket.is_bound.get().then(|| Folder {
+            world: Rc::clone(&self.world),
+            owner: self.object.name,
+        })
+    }
 
     fn sql(&self) -> &View {
         assert!(!self.run.life.is_over(), "a run that is over touches its storage");

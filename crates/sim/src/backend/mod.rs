@@ -3,6 +3,7 @@
 //!
 //! - `world`, `object`, `run`, `alarm`, `sockets`, `storage`, `machine`, `pipe`: the simulated platform and its
 //!   faults; `edge`: the Workers;
+//! - `bucket`, `archive`: the simulated bucket, and the settings and checks for moving old bodies;
 //! - [`faults`], [`bugs`], `planted`, `chaos`: injected faults and planted bugs;
 //! - [`scripted`], `script`: the same machine, driven by a test; [`recorded`]: checks histories of a real deployment;
 //! - `client`, `reader`, `subscriber`, `workload`, `contest`, `sweep`, `envelopes`: the clients and their requests;
@@ -10,6 +11,8 @@
 //! - [`simulation`]: runs one seed; `timeline`: formats its history.
 
 mod alarm;
+mod archive;
+mod bucket;
 pub mod bugs;
 mod chaos;
 pub mod checkers;

@@ -10,6 +10,7 @@ use conclave_sql::{Row, Sql as _};
 use conclave_topiclog::{Configuration, platform::ObjectName};
 
 pub use super::{
+    bucket::{Files, SimulatedBucket},
     edge::{Connection, Worker},
     script::{CallFate, Fate},
 };
@@ -178,6 +179,16 @@ impl Deployment {
 
 /// Looking inside.
 impl Deployment {
+    /// The deployment's bucket. It is not bound at first.
+    pub fn bucket(&self) -> &SimulatedBucket {
+        &self.world.bucket
+    }
+
+    /// Describes bodies that have not moved yet, and bytes that the archive lacks or does not need.
+    pub fn archive_flaws(&self) -> Vec<String> {
+        super::archive::flaws(&self.world)
+    }
+
     /// Whether the object is in memory.
     pub fn is_awake(&self, name: ObjectName) -> bool {
         self.world.object(name).run.borrow().is_some()

@@ -12,6 +12,7 @@ use conclave_topiclog::Configuration;
 use futures_util::FutureExt as _;
 
 use super::{
+    archive,
     bugs::Bug,
     chaos, checkers,
     checkers::{facts::Facts, subscriptions},
@@ -112,6 +113,10 @@ fn run(seed: u64, options: &Options) -> Outcome {
         configuration.limits.max_envelope_bytes = 500;
         configuration.limits.max_response_bytes = SHORT_RESPONSE_BYTES;
     }
+    let moves_bodies = archive::is_simulated(seed);
+    if moves_bodies {
+        configuration.archive = archive::settings(&random);
+    }
     let mut history = History::default();
     if has_streams {
         configuration.keepalive_interval_ms = KEEPALIVE_INTERVAL_MS;
@@ -134,6 +139,7 @@ fn run(seed: u64, options: &Options) -> Outcome {
         history: Rc::clone(&history),
         plan: Rc::new(plan),
         workload: options.workload,
+        moves_bodies,
     };
     // Catch a panic here, so that the report still has the history that led to it.
     let ran = catch_unwind(AssertUnwindSafe(|| scenario.run()));
@@ -166,6 +172,7 @@ struct Scenario {
     history: Rc<RefCell<History>>,
     plan: Rc<Plan>,
     workload: Workload,
+    moves_bodies: bool,
 }
 
 impl Scenario {
@@ -183,6 +190,9 @@ impl Scenario {
         world
             .executor
             .spawn(chaos::run(Rc::clone(world), Rc::clone(&self.edges)));
+        if self.moves_bodies {
+            world.executor.spawn(archive::bind_bucket(Rc::clone(world)));
+        }
         let running = Rc::new(Cell::new(0_usize));
         let clients = 2 + world.random.below(4);
         for index in 0..clients {
@@ -240,6 +250,7 @@ impl Scenario {
 
     /// Checks that, without faults, topics accept publishes, the boundary reaches the last id, and streams catch up.
     fn conclude(&self, index: usize) {
+        let moves_bodies = self.moves_bodies;
         let is_over = Rc::new(Cell::new(false));
         let (client, plan, over) = (self.client(index), Rc::clone(&self.plan), Rc::clone(&is_over));
         self.world.executor.spawn(async move {
@@ -256,9 +267,15 @@ impl Scenario {
             publish_to_each(&client, &plan).await;
             read_logs(&client, &plan).await;
             come_to_rest(&client).await;
+            if moves_bodies {
+                archive::come_to_rest(&client).await;
+            }
             if plan.is_swept {
                 sweep::run(&client, &plan).await;
                 come_to_rest(&client).await;
+                if moves_bodies {
+                    archive::come_to_rest(&client).await;
+                }
             }
             over.set(true);
         });

@@ -68,6 +68,17 @@ impl Disk {
         self.database.rows_written()
     }
 
+    /// Runs a query without disturbing the current run.
+    pub(super) fn read(&self, statement: &str) -> Vec<Row> {
+        self.database.query(statement, &[]).expect("the query runs")
+    }
+
+    pub(super) fn has_table(&self, name: &str) -> bool {
+        !self
+            .read(&format!("SELECT 1 FROM sqlite_master WHERE name = '{name}'"))
+            .is_empty()
+    }
+
     /// Begins a run and locks out the previous run, which must have ended or been detached.
     pub(super) fn begin_run(self: &Rc<Self>, steps: Rc<dyn Fn() -> u64>) -> View {
         self.owner.set(self.owner.get() + 1);

@@ -15,6 +15,7 @@ use futures_channel::oneshot;
 use futures_util::future::{Either, select};
 
 use super::{
+    bucket::SimulatedBucket,
     bugs::Bug,
     faults::{Fault, Rates},
     object::Object,
@@ -33,6 +34,7 @@ pub(super) struct World {
     pub(super) executor: Executor,
     pub(super) random: Random,
     pub(super) configuration: RefCell<Rc<Configuration>>,
+    pub(super) bucket: SimulatedBucket,
     pub(super) script: Script,
     pub(super) bug: Option<Bug>,
     pub(super) plants: Plants,
@@ -65,6 +67,7 @@ impl World {
             executor: Executor::default(),
             random,
             configuration: RefCell::new(Rc::new(configuration)),
+            bucket: SimulatedBucket::default(),
             script: Script::default(),
             bug,
             plants: Plants::default(),

@@ -1,5 +1,7 @@
 //! Tests the backend through its RPCs on a deterministic platform, with one shard and with four.
 
+mod archive;
+mod archive_restore;
 mod associations;
 mod backup;
 mod boundary;

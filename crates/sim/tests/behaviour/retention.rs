@@ -3,7 +3,7 @@
 use conclave_topiclog::{
     Configuration,
     platform::ObjectName,
-    shard::retention::{EXPIRY_SLACK_MS, PASS_INTERVAL_MS, SWEEP_PAUSE_MS, SWEEP_ROWS},
+    shard::retention::{EXPIRY_SLACK_MS, PASS_INTERVAL_MS, SKIP_ROWS, SWEEP_PAUSE_MS, SWEEP_ROWS},
 };
 
 use crate::{client::*, world::World};
@@ -179,4 +179,20 @@ fn the_commits_of_an_idle_group_end_only_if_the_operator_says_so() {
     assert_eq!((commits(&idle), commits(&active)), (0, 1));
     world.advance_ms(3 * PASS_INTERVAL_MS);
     assert_eq!(commits(&active), 0);
+}
+
+// OPS-002
+#[test]
+fn a_pass_skips_unexpired_rows_in_one_step_and_returns_when_they_expire() {
+    let world = world_with(1);
+    for thousand in 0..SKIP_ROWS / 1_000 {
+        let welcomes = (0..1_000).map(|n| welcome([1; 32], &format!("{thousand} {n}")));
+        world.publish(welcomes.collect()).expect("published");
+    }
+    world.say(&group(0), "expires");
+    let head = world.say(&group(0), "head");
+    world.advance_ms(HOUR_S * 1_000 + EXPIRY_SLACK_MS + SWEEP_PAUSE_MS / 2);
+    assert_eq!(stored_ids(&world.read_all(&group_topic(&group(0)))), [head]);
+    world.advance_ms(92 * PASS_INTERVAL_MS);
+    assert_eq!(world.read_all(&[1; 33]).len(), 1);
 }

@@ -16,7 +16,10 @@ use conclave_proto::{
 use futures_util::future::try_join_all;
 use prost::Message as _;
 
-use super::{Backend, CallContext, decode_message, shares::SMALL_READ_BYTES};
+use super::{
+    Backend, CallContext, decode_message,
+    shares::{SMALL_READ_BYTES, reader},
+};
 use crate::{
     meta::topic_of,
     platform::{ObjectName, Platform},
@@ -85,6 +88,7 @@ impl<P: Platform> Backend<P> {
                 limit: PAGE_ENTRIES,
                 max_bytes,
                 whole: false,
+                reader: reader(context),
             };
             let answer = self
                 .call(ObjectName::Shard(shard), "page", request.encode_to_vec(), context)

@@ -13,6 +13,7 @@ use super::{Backend, CallContext, decode_message};
 use crate::{
     SERVER_VERSION,
     activity::Count,
+    archive::report::ShardStorage,
     command::{self, Body, METHOD_PREFIX, invalid},
     deployment_record,
     host::{self, Layout},
@@ -88,15 +89,11 @@ impl<P: Platform> Backend<P> {
         self.command(object, command, request, COMMAND_DEADLINE_MS).await
     }
 
-    /// The bytes that each shard stores, by shard number. `None` for a shard that does not answer. Wakes every shard.
-    pub async fn shard_sizes(&self) -> Vec<Option<u64>> {
+    /// What each shard stores, by shard number. `None` for a shard that does not answer. Wakes every shard.
+    pub async fn shard_sizes(&self) -> Vec<Option<ShardStorage>> {
         let count = self.routed_for_report().await.routing.shard_count();
         let shards = Vec::from_iter((0..count).map(ObjectName::Shard));
-        self.inspect(&shards)
-            .await
-            .iter()
-            .map(|report| report["bytes"].as_u64())
-            .collect()
+        self.inspect(&shards).await.iter().map(ShardStorage::of).collect()
     }
 
     /// The most bytes that one shard can store.

@@ -15,7 +15,7 @@ use conclave_proto::{
 use futures_util::future::try_join_all;
 use prost::Message as _;
 
-use super::{Backend, CallContext, decode_message};
+use super::{Backend, CallContext, decode_message, shares::reader};
 use crate::{
     platform::{ObjectName, Platform},
     shard::too_long,
@@ -63,6 +63,7 @@ impl<P: Platform> Backend<P> {
                 limit,
                 max_bytes,
                 whole,
+                reader: reader(context),
             }
             .encode_to_vec()
         };
@@ -129,6 +130,7 @@ impl<P: Platform> Backend<P> {
                 topics: by_shard[shard].clone(),
                 include_full_envelope: plan.include_full_envelope,
                 max_bytes: bytes.min(max_response_bytes),
+                reader: reader(context),
             };
             self.call(
                 ObjectName::Shard(*shard),

@@ -53,6 +53,27 @@ pub(crate) struct Shares {
     wide_publishes: RefCell<Table<CallerId>>,
 }
 
+/// The caller whose share a call uses.
+fn holder(context: &CallContext) -> Option<CallerId> {
+    let Caller { account, address, .. } = &context.caller;
+    // All users of an app may share one API key, and one of them must not take the others' memory.
+    let is_shared = account
+        .as_ref()
+        .is_some_and(|account| account.kind() == CallerKind::ApiKey);
+    address
+        .as_ref()
+        .filter(|_| is_shared)
+        .or(account.as_ref())
+        .map(whole_site)
+}
+
+/// The caller that a shard charges for loading archived bodies, as text. Empty for nobody.
+pub(super) fn reader(context: &CallContext) -> String {
+    holder(context)
+        .map(|caller| caller.to_string())
+        .unwrap_or_default()
+}
+
 impl<P: Platform> Backend<P> {
     /// Starts an empty lease on the isolate's memory, in bytes, for the caller.
     #[must_use]
@@ -64,6 +85,7 @@ impl<P: Platform> Backend<P> {
         Memory::new(
             self.memory(context),
             self.lease(&self.shares().history_reads, context),
+            reader(context),
         )
     }
 
@@ -200,13 +222,7 @@ impl<P: Platform> Backend<P> {
     }
 
     fn lease(&self, pool: &Pool, context: &CallContext) -> Lease {
-        let Caller { account, address, .. } = &context.caller;
-        // All users of an app may share one API key, and one of them must not take the others' memory.
-        let is_shared = account
-            .as_ref()
-            .is_some_and(|account| account.kind() == CallerKind::ApiKey);
-        let holder = address.as_ref().filter(|_| is_shared).or(account.as_ref());
-        pool.lease(holder.map(whole_site).as_ref(), self.platform.now_ns())
+        pool.lease(holder(context).as_ref(), self.platform.now_ns())
     }
 
     fn shares(&self) -> &Shares {

@@ -4,6 +4,7 @@
 //! another snapshot lacks. Together they are a state that a crash of all objects at one moment could leave, and the usual
 //! recovery finishes the publishes that were under way.
 
+use bytes::Bytes;
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::{BackupCursor, BackupPage};
 use prost::Message as _;
@@ -70,7 +71,8 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     /// Reads one page of the snapshot, with its checksum and the cursor of the next page.
-    pub(super) fn read_page(&self, request: &Body) -> Result<Body, Status> {
+    pub(super) async fn read_page(&self, request: Bytes) -> Result<Body, Status> {
+        let request = &Body::decode(request)?;
         let (job, sql) = (self.backup_of(request)?, self.platform.sql());
         if job.phase != Phase::Readable {
             return Err(no_backup());
@@ -82,11 +84,12 @@ impl<P: ObjectPlatform> Host<P> {
         }
         let mut cursor =
             BackupCursor::decode(&request.hex("cursor")?[..]).map_err(|error| invalid("cursor", &error))?;
-        let page = BackupPage {
+        let mut page = BackupPage {
             backup: job.id,
             object: self.name.to_string(),
             ..pages::read(sql, &mut cursor).map_err(from_sql_error)?
         };
+        self.add_segment(&mut page, &mut cursor).await?;
         let data = page.encode_to_vec();
         let next = (!page.is_last).then(|| hex::encode(cursor.encode_to_vec()));
         Ok(Body {

@@ -178,7 +178,12 @@ impl<P: ObjectPlatform> Platform for Gate<P> {
     reason = "a default would hide the platform's own method"
 )]
 impl<P: ObjectPlatform> ObjectPlatform for Gate<P> {
+    type Bucket = P::Bucket;
     type Sql = P::Sql;
+
+    fn bucket(&self) -> Option<P::Bucket> {
+        self.platform.bucket()
+    }
 
     fn sql(&self) -> &P::Sql {
         self.platform.sql()

@@ -1,8 +1,9 @@
-//! Runs one object's *program*: a shard, the Sequencer or the Registry. The host backs up and restores the object's
-//! database, so that the programs need no code for that (docs/decisions/0030-backup-and-operator-commands.md).
+//! Runs one object's *program*: a shard, the Sequencer, the Registry or an archive object. The host backs up and restores
+//! the object's database, so that the programs need no code for that (docs/decisions/0030-backup-and-operator-commands.md).
 //!
 //! - `backup`, `restore`: the steps that the Worker asks for. Start here;
 //! - `job`: their stored progress; `layout`: the shard count that they work with;
+//! - `segments`: copies a shard's archive;
 //! - `gate`: pauses and stops the program;
 //! - `snapshot`, `pages`, `tables`: copy any database in pieces while it is in use.
 
@@ -12,6 +13,7 @@ mod job;
 mod layout;
 mod pages;
 mod restore;
+mod segments;
 mod snapshot;
 mod tables;
 
@@ -25,10 +27,12 @@ use serde_json::json;
 
 use crate::{
     Configuration, Sequencer, Shard, answer,
+    archive::{report, store::Store, volume},
     command::{Body, METHOD_PREFIX},
     platform::{ObjectName, ObjectPlatform, SocketId},
     shard,
     status::from_sql_error,
+    storage,
 };
 pub use backup::{SNAPSHOT_LIFETIME_MS, pause_ms_max};
 use gate::Gate;
@@ -45,6 +49,7 @@ enum Program<P: ObjectPlatform> {
     Shard(Rc<Shard<P>>),
     Sequencer(Rc<Sequencer<P>>),
     Registry(RegistryProgram),
+    Archive,
 }
 
 struct Running<P: ObjectPlatform> {
@@ -58,6 +63,8 @@ pub struct Host<P: ObjectPlatform> {
     name: ObjectName,
     configuration: Rc<Configuration>,
     open_registry: OpenRegistry<P>,
+    /// Only a shard has one.
+    archive: Option<Store<P>>,
     /// A cache of the stored job.
     job: RefCell<Option<Job>>,
     running: RefCell<Option<Rc<Running<P>>>>,
@@ -71,7 +78,16 @@ impl<P: ObjectPlatform> Host<P> {
         configuration: Rc<Configuration>,
         open_registry: OpenRegistry<P>,
     ) -> Self {
+        let archive = match name {
+            ObjectName::Shard(index) => Some(Store::new(
+                platform.clone(),
+                index,
+                configuration.archive.volume_bytes,
+            )),
+            _ => None,
+        };
         Self {
+            archive,
             platform,
             name,
             configuration,
@@ -95,10 +111,10 @@ impl<P: ObjectPlatform> Host<P> {
             Some("inspect") => Self::inspect,
             Some("backup-pause") => Self::pause,
             Some("backup-resume") => Self::resume,
-            Some("backup-page") => Self::read_page,
+            Some("backup-page") => return encode_response(self.read_page(request).await),
             Some("backup-end") => Self::end_backup,
             Some("restore-stop") => Self::stop,
-            Some("restore-page") => Self::write_page,
+            Some("restore-page") => return encode_response(self.write_page(request).await),
             Some("restore-check") => Self::check_restored,
             Some("restore-start") => Self::start,
             None if method == LAYOUT_METHOD => {
@@ -165,11 +181,15 @@ impl<P: ObjectPlatform> Host<P> {
         let (running, bytes) = (self.running()?, request.len());
         let work = pin!(async {
             match (&running.program, method.strip_prefix(METHOD_PREFIX)) {
+                (Program::Archive, _) => {
+                    answer::finish(volume::handle(self.platform.sql(), method, request), None)
+                }
                 (Program::Registry(registry), _) => answer::encode(registry(method, request), None),
                 (Program::Shard(shard), None) => Rc::clone(shard).handle(method, request).await,
                 (Program::Sequencer(sequencer), _) => Rc::clone(sequencer).handle(method, &request).await,
-                (Program::Shard(_), Some(command)) => answer_command(request, &|request| {
+                (Program::Shard(shard), Some(command)) => answer_command(request, &|request| {
                     shard::operator::run(self.platform.sql(), command, request)
+                        .inspect(|_| shard.arm_archiving())
                 }),
             }
         });
@@ -186,7 +206,13 @@ impl<P: ObjectPlatform> Host<P> {
             None => "serving",
         };
         let bytes = self.platform.sql().size_bytes().map_err(from_sql_error)?;
-        Ok(json!({ "name": self.name.to_string(), "state": state, "bytes": bytes, "error": error }).into())
+        let mut fields =
+            json!({ "name": self.name.to_string(), "state": state, "bytes": bytes, "error": error });
+        if self.archive.is_some() && error.is_none() {
+            fields["archive"] = report::describe(self.platform.sql(), &self.configuration, self.now_ms())
+                .map_err(from_sql_error)?;
+        }
+        Ok(fields.into())
     }
 
     fn running(&self) -> Result<Rc<Running<P>>, Status> {
@@ -212,6 +238,10 @@ impl<P: ObjectPlatform> Host<P> {
             ObjectName::Shard(index) => Program::Shard(Shard::open(gate.clone(), index, configuration)?),
             ObjectName::Sequencer => Program::Sequencer(Sequencer::open(gate.clone(), configuration)?),
             ObjectName::Registry => Program::Registry((self.open_registry)(&self.platform)?),
+            ObjectName::Archive { .. } => {
+                storage::migrate(self.platform.sql(), volume::MIGRATIONS)?;
+                Program::Archive
+            }
         };
         Ok(Running { program, gate })
     }
@@ -240,7 +270,10 @@ impl<P: ObjectPlatform> Host<P> {
 }
 
 fn answer_command(request: Bytes, run: &dyn Fn(&Body) -> Result<Body, Status>) -> Vec<u8> {
-    let response = Body::decode(request).and_then(|request| run(&request));
+    encode_response(Body::decode(request).and_then(|request| run(&request)))
+}
+
+fn encode_response(response: Result<Body, Status>) -> Vec<u8> {
     answer::encode(response.map(|response| response.encode()), None)
 }
 

@@ -3,6 +3,7 @@
 //! The object stays stopped across restarts. The Worker sends no page before all objects have stopped, and starts no
 //! object before all have passed the check. So callers never see old and restored data together.
 
+use bytes::Bytes;
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::BackupPage;
 use prost::Message as _;
@@ -14,6 +15,7 @@ use super::{
     pages, snapshot,
 };
 use crate::{
+    archive::catalog,
     command::{Body, invalid},
     deployment_record,
     platform::{ObjectName, ObjectPlatform},
@@ -47,7 +49,8 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     /// Writes the next page. A repeated page changes nothing.
-    pub(super) fn write_page(&self, request: &Body) -> Result<Body, Status> {
+    pub(super) async fn write_page(&self, request: Bytes) -> Result<Body, Status> {
+        let request = &Body::decode(request)?;
         let (job, sql) = (self.restore_of(request)?, self.platform.sql());
         if checksum(&request.data) != request.text("sha256")? {
             return Err(Status::data_loss("the page does not match its checksum"));
@@ -68,6 +71,11 @@ impl<P: ObjectPlatform> Host<P> {
                 &format!("number {} arrived after {} pages", page.number, job.pages),
             ));
         }
+        let segment = self.put_segment(&page).await?;
+        // A repeat of this call, or another restore, may have come in between.
+        if self.restore_of(request)?.pages != job.pages {
+            return Ok(Body::default());
+        }
         let phase = if page.is_last {
             Phase::Restored
         } else {
@@ -81,6 +89,9 @@ impl<P: ObjectPlatform> Host<P> {
             },
             &|| {
                 pages::write(sql, &page)?;
+                if let Some((id, place, name)) = &segment {
+                    catalog::relocate(sql, *id, *place, name)?;
+                }
                 if page.is_last && self.name != ObjectName::Registry {
                     deployment_record::replace_router_instance(sql, &job.id)?;
                 }
@@ -113,7 +124,10 @@ impl<P: ObjectPlatform> Host<P> {
                     phase: Phase::Over,
                     ..job
                 },
-                &|| Ok(()),
+                &|| match self.archive {
+                    Some(_) => catalog::finish_restore(self.platform.sql()),
+                    None => Ok(()),
+                },
             )?;
             // A backup has no alarms. This one finishes the publishes that were under way, and schedules retention.
             self.platform.set_alarm(self.now_ms());

@@ -42,6 +42,12 @@ impl Session {
     pub(super) fn take_page(&mut self, place: usize, page: Page) -> Result<(), Status> {
         // Ignore a duplicate page or the answer to an abandoned read. Its envelopes were queued or will be reread.
         let is_answer = |read: &mut PendingRead| (read.id, read.place) == (page.id, place);
+        if let Some(delay_ms) = page.delay_ms
+            && self.read.as_mut().is_some_and(is_answer)
+        {
+            self.give_read_up(place);
+            self.charges.read_delay_ms = Some(u32::try_from(delay_ms).unwrap_or(u32::MAX));
+        }
         let Some(read) = self.read.take_if(is_answer) else {
             return Ok(());
         };
@@ -175,6 +181,7 @@ impl Session {
                 max_envelopes: FRAME_ENVELOPES_MAX,
                 max_topic_bytes: TURN_BYTES,
                 max_bytes: READ_BYTES,
+                reader: self.memory.holder.clone(),
             }),
         );
     }

@@ -26,6 +26,8 @@ pub(crate) struct Memory {
     lease: Lease,
     read: Lease,
     read_pause_ms: u32,
+    /// The caller that holds the leases. A shard charges the same one for archived bodies.
+    pub(super) holder: String,
     /// The last frame that the transport took. It is sent when the transport asks for the next one.
     pub(super) sending_bytes: usize,
     /// The part of a request frame that the transport has received.
@@ -34,10 +36,11 @@ pub(crate) struct Memory {
 
 impl Memory {
     /// Takes empty leases on the isolate's memory and on its history reads.
-    pub(crate) fn new(lease: Lease, read: Lease) -> Self {
+    pub(crate) fn new(lease: Lease, read: Lease, holder: String) -> Self {
         Self {
             lease,
             read,
+            holder,
             ..Self::default()
         }
     }

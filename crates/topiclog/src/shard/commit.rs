@@ -269,6 +269,7 @@ impl<P: ObjectPlatform> Shard<P> {
             self.arm();
         }
         self.note_expiries(&committed.fresh);
+        self.note_bodies(&committed.fresh);
         if let Err(error) = self.platform.sync().await {
             self.commit.break_off();
             return Err(outcome_unknown(&format!("what was stored may be lost: {error}")));

@@ -5,6 +5,7 @@
 //! - `holds`, `conditions`: locks and precondition checks;
 //! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes;
 //! - `operator`: measures and deletes topics for the operator;
+//! - `archiving`: moves old bodies to the archive, and loads them for reads;
 //! - `usage`: the storage budgets of callers;
 //! - `ids`: requests sequence ids;
 //! - `read`, `joined`: read pages, newest envelopes and heads;
@@ -12,9 +13,10 @@
 //! - `subscribers`, `interests`: the streams and their topics; `runs`: reads their history;
 //! - `schema`: the tables.
 //!
-//! A shard uses no timers, so that it can hibernate. The platform delays its output (answers, calls, messages) until
+//! A shard has no timers while it is idle, so that it can hibernate. The platform delays its output (answers, calls, messages) until
 //! every earlier write is durable.
 
+mod archiving;
 mod associations;
 mod batch;
 mod commit;
@@ -82,7 +84,8 @@ pub struct Shard<P: ObjectPlatform> {
     retention: retention::Retention,
     subscribers: subscribers::Subscribers,
     usage: usage::Usage,
-    /// The memory for publishes that wait in this isolate.
+    archiving: archiving::Archiving<P>,
+    /// The memory for publishes and archive reads that wait in this isolate.
     memory: Pool,
     /// The places for cross-shard publishes that this shard coordinates.
     spanning: Pool,
@@ -111,6 +114,7 @@ impl<P: ObjectPlatform> Shard<P> {
             retention: restored.retention,
             subscribers: subscribers::Subscribers::default(),
             usage: usage::Usage::default(),
+            archiving: archiving::Archiving::open(platform.clone(), index, &configuration.archive)?,
             memory: platform.shared_memory(configuration.budgets.memory(&configuration.limits)),
             spanning: Pool::new(
                 configuration
@@ -143,8 +147,10 @@ impl<P: ObjectPlatform> Shard<P> {
         };
         match record.await {
             Ok(record) => {
+                let read = async |request| self.read_runs(&request).await;
                 self.subscribers
-                    .message(&self.platform, socket, message, &record.router_instance);
+                    .message(&self.platform, socket, message, &record.router_instance, read)
+                    .await;
             }
             Err(refusal) => subscribers::Subscribers::refuse(&self.platform, socket, refusal),
         }
@@ -155,9 +161,10 @@ impl<P: ObjectPlatform> Shard<P> {
         self.subscribers.closed(socket);
     }
 
-    /// Handles the alarm: resumes work that a failure left unfinished.
+    /// Handles the alarm: resumes work that a failure left unfinished, and archives old bodies.
     pub async fn alarm(self: Rc<Self>) {
         self.recover().await;
+        self.run_archiving().await;
     }
 
     async fn dispatch(self: &Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Status> {
@@ -189,11 +196,13 @@ impl<P: ObjectPlatform> Shard<P> {
             limit: request.limit,
             max_bytes: request.max_bytes,
         };
-        let page =
+        let mut page =
             read::page(self.platform.sql(), &request.positions, bounds).map_err(status::from_sql_error)?;
         if request.whole && page.cut_by_bytes {
             return Err(too_long(self.configuration.limits.max_response_bytes));
         }
+        self.fill_envelopes(page.envelopes.iter_mut(), &request.reader)
+            .await?;
         Ok(PageResponse {
             envelopes: page.envelopes,
             continuation: Some(Continuation {
@@ -206,10 +215,14 @@ impl<P: ObjectPlatform> Shard<P> {
     async fn newest(&self, request: NewestRequest) -> Result<StoredNewest, Status> {
         self.deployment_record.ensure().await?;
         let (full, max_bytes) = (request.include_full_envelope, request.max_bytes);
-        read::newest(self.platform.sql(), &request.topics, full, max_bytes)
+        let mut results = read::newest(self.platform.sql(), &request.topics, full, max_bytes)
             .map_err(status::from_sql_error)?
-            .map(|results| StoredNewest { results })
-            .ok_or_else(|| too_long(self.configuration.limits.max_response_bytes))
+            .ok_or_else(|| too_long(self.configuration.limits.max_response_bytes))?;
+        let mut bodies = results
+            .iter_mut()
+            .filter_map(|result| result.meta.as_ref().zip(result.envelope.as_mut()));
+        self.fill_bodies(&mut bodies, &request.reader).await?;
+        Ok(StoredNewest { results })
     }
 
     /// Reports this shard's open ids to the Sequencer.

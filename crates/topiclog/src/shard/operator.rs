@@ -20,8 +20,10 @@ const DELETE_ROWS: u32 = 100;
 
 /// Sums the envelopes after a position, by topic. `length` does not load a body.
 const SCAN: &str = "SELECT topic_id, max(seq), count(*), sum(size), (SELECT topic FROM topic WHERE id = topic_id) FROM (\
-     SELECT topic_id, seq, length(body) AS size FROM envelope WHERE topic_id = ?1 AND seq > ?2 UNION ALL \
-     SELECT topic_id, seq, length(body) FROM envelope WHERE topic_id > ?1 ORDER BY topic_id, seq LIMIT ?3) \
+     SELECT topic_id, seq, coalesce(archived_bytes, length(body)) AS size FROM envelope \
+     WHERE topic_id = ?1 AND seq > ?2 UNION ALL \
+     SELECT topic_id, seq, coalesce(archived_bytes, length(body)) FROM envelope \
+     WHERE topic_id > ?1 ORDER BY topic_id, seq LIMIT ?3) \
      GROUP BY topic_id ORDER BY topic_id";
 
 /// The topic's own row stays, because a batch that waits for its ids may refer to it.

@@ -210,6 +210,7 @@ impl<P: ObjectPlatform> Shard<P> {
             .map_err(from_sql_error)?;
         self.participant.prepared.borrow_mut().remove(&transaction);
         self.note_expiries(&fresh);
+        self.note_bodies(&fresh);
         if let Err(error) = self.platform.sync().await {
             self.commit.break_off();
             return Err(outcome_unknown(&format!("what was applied may be lost: {error}")));

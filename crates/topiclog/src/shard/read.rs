@@ -1,5 +1,5 @@
 //! A shard's read queries: pages after cursors, newest envelopes and heads. Each read is synchronous, so it sees one
-//! snapshot. Start at `page`.
+//! snapshot. Start at `page`. An archived envelope counts with its true size, but comes with an empty body.
 //!
 //! A page joins a JSON list of topics to the tables. It needs no ORDER BY: order matters only within a topic, and the
 //! index provides that. Its size is queried first, so that the object never loads more bodies than it may send.
@@ -55,7 +55,7 @@ pub(super) const PAGE: &str = concat!(
 macro_rules! sizes {
     () => {
         concat!(
-            " FROM (SELECT length(envelope.body) AS size",
+            " FROM (SELECT coalesce(envelope.archived_bytes, length(envelope.body)) AS size",
             eligible!(),
             "LIMIT +?2)"
         )
@@ -97,7 +97,10 @@ pub(super) const NEWEST_FULL: &str = concat!(
     newest!()
 );
 
-pub(super) const NEWEST_BYTES: &str = concat!("SELECT coalesce(sum(length(envelope.body)), 0)", newest!());
+pub(super) const NEWEST_BYTES: &str = concat!(
+    "SELECT coalesce(sum(coalesce(envelope.archived_bytes, length(envelope.body))), 0)",
+    newest!()
+);
 
 /// Selects the head of each listed topic that exists.
 pub(super) const HEADS: &str = "SELECT asked.key, \
@@ -153,8 +156,7 @@ pub(super) fn page(
                 // Too long for one value, so read row by row.
                 false => to_envelopes(sql.query(PAGE, &parameters)?, chunk)?,
             };
-            let bytes: usize = envelopes.iter().map(|stored| stored.envelope.len()).sum();
-            bytes_left = bytes_left.saturating_sub(bytes as u64);
+            bytes_left = bytes_left.saturating_sub(size.unsigned(2)?);
             page.envelopes.extend(envelopes);
         }
         page.has_more = eligible > room;

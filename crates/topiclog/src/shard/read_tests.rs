@@ -35,7 +35,7 @@ fn fill(database: &Database, topics: u32, envelopes: u32) {
             database.execute(
                 "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?2) \
                  INSERT INTO envelope SELECT i, 1 + i % ?1, unhex(printf('%064x', i)), \
-                 unhex('0000000000000001'), unhex('0000000000000000'), 0, x'07' FROM n",
+                 unhex('0000000000000001'), unhex('0000000000000000'), 0, x'07', NULL, NULL, NULL FROM n",
                 &[topics.into(), envelopes.into()],
             )
         })
@@ -242,7 +242,7 @@ fn a_page_is_the_same_joined_and_row_by_row() {
     for (index, body) in (1_u32..).zip(&bodies) {
         database
             .execute(
-                "INSERT INTO envelope VALUES (?1, 1 + ?1 % 2, ?2, ?3, ?4, ?1 % 2, ?5)",
+                "INSERT INTO envelope VALUES (?1, 1 + ?1 % 2, ?2, ?3, ?4, ?1 % 2, ?5, NULL, NULL, NULL)",
                 &[
                     (index * 1_000_003).into(),
                     vec![u8::try_from(index).expect("small"); 32].into(),
@@ -301,6 +301,7 @@ fn runs_read_together_equal_pages_read_topic_by_topic() {
             max_envelopes,
             max_topic_bytes,
             max_bytes,
+            ..Read::default()
         };
         let runs = runs::read(&database, &request).expect("runs");
         assert_eq!(runs.len(), reached);
@@ -336,6 +337,7 @@ fn runs_too_long_for_one_value_are_read_row_by_row() {
         max_envelopes: 9,
         max_topic_bytes: 9,
         max_bytes: 1 << 20,
+        ..Read::default()
     };
     let runs = runs::read(&database, &request).expect("runs");
     let envelopes: Vec<_> = runs.into_iter().flat_map(|run| run.envelopes).collect();

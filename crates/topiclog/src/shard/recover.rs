@@ -67,6 +67,7 @@ impl<P: ObjectPlatform> Shard<P> {
             return;
         }
         self.arm_retention();
+        self.arm_archiving();
         if self.is_finished() {
             return;
         }

@@ -21,6 +21,8 @@ pub(super) const TABLE: &str =
 
 /// Rows scanned in one step of a pass.
 pub const SWEEP_ROWS: u32 = 500;
+/// Rows that one step skips if none of them has expired. A shard with an archive can have 60 million rows.
+pub const SKIP_ROWS: u32 = 10_000;
 /// Pause between the steps of a pass, in milliseconds.
 pub const SWEEP_PAUSE_MS: u64 = 1_000;
 /// How long an envelope is kept after its expiry, in milliseconds. Lets a pass collect a day's envelopes, and prevents
@@ -38,8 +40,15 @@ const DELETE_LARGE: &str = "DELETE FROM envelope WHERE seq = ?";
 
 const LAST_PUBLISH: &str = "SELECT server_ns FROM envelope WHERE topic_id = ? ORDER BY seq DESC LIMIT 1";
 
-const SWEEP: &str = "SELECT seq, topic_id, expiry_ns, is_commit_or_proposal, length(body), server_ns \
-     FROM envelope WHERE seq > ? ORDER BY seq LIMIT ?";
+const SWEEP: &str = "SELECT seq, topic_id, expiry_ns, is_commit_or_proposal, \
+     coalesce(archived_bytes, length(body)), server_ns FROM envelope WHERE seq > ? ORDER BY seq LIMIT ?";
+
+/// Selects the last id and the earliest expiry of the next `?2` envelopes, if there are that many and none has expired
+/// before `?3`. The expiry is 0 if all are exempt.
+const SKIP: &str = "SELECT last, coalesce(earliest, zeroblob(8)) FROM (\
+     SELECT count(*) AS found, max(seq) AS last, min(nullif(expiry_ns, zeroblob(8))) AS earliest \
+     FROM (SELECT seq, expiry_ns FROM envelope WHERE seq > ?1 ORDER BY seq LIMIT ?2)) \
+     WHERE found = ?2 AND coalesce(earliest >= ?3, 1)";
 
 /// Deletes an envelope unless it is the newest of its topic.
 const DELETE: &str =
@@ -59,6 +68,25 @@ struct Pass {
     after: u64,
     /// The earliest expiry among rows that are not yet due for deletion, in nanoseconds since the Unix epoch.
     earliest_ns: Option<u64>,
+}
+
+impl Pass {
+    fn keep_until(&mut self, expiry_ns: u64) {
+        self.earliest_ns = Some(self.earliest_ns.map_or(expiry_ns, |known| known.min(expiry_ns)));
+    }
+
+    /// Skips the next [`SKIP_ROWS`] rows if none is due for deletion. That is far cheaper than passing them out of SQLite.
+    fn skip_unexpired(&mut self, sql: &impl Sql, now_ns: u64) -> Result<(), SqlError> {
+        let due_ns = now_ns.saturating_sub(EXPIRY_SLACK_MS * NS_PER_MS).to_be_bytes();
+        let parameters = [Value::integer(self.after)?, SKIP_ROWS.into(), due_ns[..].into()];
+        if let Some(row) = sql.query(SKIP, &parameters)?.first() {
+            self.after = row.unsigned(0)?;
+            if let expiry_ns @ 1.. = rows::nanos(row, 1)? {
+                self.keep_until(expiry_ns);
+            }
+        }
+        Ok(())
+    }
 }
 
 impl Retention {
@@ -104,6 +132,10 @@ impl Retention {
     /// `idle_ns` after the last publish to their group.
     fn sweep(&self, sql: &impl Sql, now_ns: u64, idle_ns: Option<u64>) -> Result<Option<u64>, SqlError> {
         let mut pass = self.pass.get();
+        // The end of an idle group's commits is not stored in their rows.
+        if idle_ns.is_none() {
+            pass.skip_unexpired(sql, now_ns)?;
+        }
         let rows = sql.query(SWEEP, &[Value::integer(pass.after)?, SWEEP_ROWS.into()])?;
         sql.transaction(|| {
             for row in &rows {
@@ -129,7 +161,7 @@ impl Retention {
                         sql.execute(DELETE, &key)?;
                     }
                 } else {
-                    pass.earliest_ns = Some(pass.earliest_ns.map_or(expiry_ns, |known| known.min(expiry_ns)));
+                    pass.keep_until(expiry_ns);
                 }
             }
             Ok::<(), SqlError>(())
@@ -185,6 +217,7 @@ impl<P: ObjectPlatform> Shard<P> {
         {
             self.arm_at(next);
         }
+        self.arm_archiving();
     }
 
     fn idle_group_ns(&self) -> Option<u64> {

@@ -16,7 +16,7 @@ const ROWS_MAX: u32 = 2_048;
 /// Lists the envelopes above each `[topic, cursor]` as one value: at most `?2` of a topic and `?3` in all.
 pub(super) const CANDIDATES: &str = "SELECT \
      CAST(coalesce(group_concat(printf('%08x%016x%08x', place, seq, size), ''), '') AS BLOB) \
-     FROM (SELECT asked.key AS place, envelope.seq, length(envelope.body) AS size \
+     FROM (SELECT asked.key AS place, envelope.seq, coalesce(envelope.archived_bytes, length(envelope.body)) AS size \
      FROM json_each(?1) AS asked \
      CROSS JOIN topic ON topic.topic = unhex(json_extract(asked.value, '$[0]')) \
      CROSS JOIN envelope ON envelope.seq IN (SELECT own.seq FROM envelope AS own \

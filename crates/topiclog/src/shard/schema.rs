@@ -1,11 +1,12 @@
 //! The tables of a shard.
 //!
 //! An envelope is one row and two index entries: (topic, sequence id), which also finds a topic's head in one seek, and
-//! (topic, hash), the idempotency key. The body is the last column, so that reading metadata skips its pages.
+//! (topic, hash), the idempotency key. Only the archive's columns follow the body, and they are NULL until the body
+//! has moved. So reading metadata skips the body's pages.
 //! Nanosecond timestamps are 8-byte big-endian blobs, because they exceed the SQL interface's integer range.
 
 use super::{associations, conditions, decide, prepared, retention, usage};
-use crate::{deployment_record, sequencer::allocator, storage::Migration};
+use crate::{archive::catalog, deployment_record, sequencer::allocator, storage::Migration};
 
 pub(super) const MIGRATIONS: &[Migration] = &[
     &[
@@ -38,4 +39,5 @@ pub(super) const MIGRATIONS: &[Migration] = &[
         prepared::ASSOCIATION_TABLE,
     ],
     &[usage::TABLE, usage::BLOCKED_INDEX],
+    catalog::MIGRATION,
 ];

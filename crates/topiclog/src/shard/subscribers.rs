@@ -20,7 +20,7 @@ use conclave_proto::conclave::internal::v1::{
 use conclave_sql::SqlError;
 use prost::Message as _;
 
-use super::{batch::Fresh, interests::Interests, read, runs};
+use super::{batch::Fresh, interests::Interests, read};
 use crate::{
     answer, meta,
     platform::{ObjectPlatform, SocketId},
@@ -48,12 +48,13 @@ impl Subscribers {
     }
 
     /// Answers a message from a stream. Closes the stream if the message is malformed.
-    pub(super) fn message<P: ObjectPlatform>(
+    pub(super) async fn message<P: ObjectPlatform>(
         &self,
         platform: &P,
         socket: SocketId,
         message: Bytes,
         router_instance: &str,
+        read: impl AsyncFnOnce(to_shard::Read) -> Result<Page, Status>,
     ) {
         let Ok(ToShard {
             message: Some(message),
@@ -63,13 +64,12 @@ impl Subscribers {
             return;
         };
         let answer = match message {
-            Incoming::Register(register) => self.register(platform, socket, register, router_instance),
-            Incoming::Read(request) => {
-                runs::read(platform.sql(), &request).map(|runs| Outgoing::Page(Page { id: request.id, runs }))
-            }
+            Incoming::Register(register) => self
+                .register(platform, socket, register, router_instance)
+                .map_err(status::from_sql_error),
+            Incoming::Read(request) => read(request).await.map(Outgoing::Page),
         };
-        let outgoing = answer
-            .unwrap_or_else(|error| Outgoing::Failure(answer::to_failure(status::from_sql_error(error))));
+        let outgoing = answer.unwrap_or_else(|failure| Outgoing::Failure(answer::to_failure(failure)));
         send(platform, socket, outgoing);
     }
 

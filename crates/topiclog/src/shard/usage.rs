@@ -54,7 +54,7 @@ const ROW_KEPT_MS: u64 = 7 * DAY_MS;
 /// The shard measures its size again after it has stored this many bytes.
 const MEASURE_AFTER_BYTES: u64 = 64 << 10;
 /// Each tenth of the shard that is filled beyond this many halves the budgets.
-const FREE_TENTHS: u64 = 3;
+pub(super) const FREE_TENTHS: u64 = 3;
 /// How long a caller is told to wait for a full shard, in milliseconds.
 const FULL_DELAY_MS: u64 = 10 * 60 * 1_000;
 
@@ -68,6 +68,13 @@ pub(super) struct Usage {
     pruned_ms: Cell<u64>,
     /// The bills of prepared publishes. One that is applied only after a restart is free.
     pub(super) prepared: RefCell<BTreeMap<Transaction, Bill>>,
+}
+
+impl Usage {
+    /// Makes the shard measure its size again.
+    pub(super) fn forget_size(&self) {
+        self.size_bytes.set(None);
+    }
 }
 
 /// One of a caller's budgets.
@@ -138,7 +145,7 @@ impl<P: ObjectPlatform> Shard<P> {
         }
         if self.filled_tenths()? >= 10 {
             // Measure again next time, to notice a deletion at once.
-            self.usage.size_bytes.set(None);
+            self.usage.forget_size();
             return Ok(Some(rate_limited("shard_capacity", FULL_DELAY_MS)));
         }
         let Some(payer) = &bill.payer else { return Ok(None) };
@@ -269,7 +276,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     /// How many whole tenths of its capacity the shard uses.
-    fn filled_tenths(&self) -> Result<u64, SqlError> {
+    pub(super) fn filled_tenths(&self) -> Result<u64, SqlError> {
         let bytes = match self.usage.size_bytes.get() {
             Some(bytes) if self.usage.unmeasured_bytes.get() < MEASURE_AFTER_BYTES => bytes,
             _ => {

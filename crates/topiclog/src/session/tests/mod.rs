@@ -88,6 +88,7 @@ fn page(id: u64, runs: &[(u8, &[u64], bool)]) -> Incoming {
     Incoming::Page(Page {
         id,
         runs: runs.collect(),
+        delay_ms: None,
     })
 }
 

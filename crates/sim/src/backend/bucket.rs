@@ -1,0 +1,100 @@
+//! Simulates the deployment's bucket. A request to it can be lost, late or repeated, like a call to an object.
+
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeMap,
+    pin::pin,
+    rc::Rc,
+};
+
+use bytes::Bytes;
+use conclave_topiclog::platform::{Bucket, CallError, ObjectName};
+use futures_channel::oneshot;
+use futures_util::future::{Either, select};
+
+use super::{faults::Fault, world::World};
+
+const DEADLINE_MS: u32 = 10_000;
+
+/// The files of one folder, by name.
+pub type Files = BTreeMap<String, Bytes>;
+
+/// The bucket's contents. A test may read and change them.
+#[derive(Debug, Default)]
+pub struct SimulatedBucket {
+    /// Whether the objects see the bucket.
+    pub is_bound: Cell<bool>,
+    /// Each object's folder.
+    pub folders: RefCell<BTreeMap<ObjectName, Files>>,
+    /// How many requests were sent.
+    pub requests: Cell<usize>,
+}
+
+/// One object's view of the bucket.
+pub(super) struct Folder {
+    pub(super) world: Rc<World>,
+    pub(super) owner: ObjectName,
+}
+
+impl Folder {
+    async fn request<T: 'static>(&self, run: impl Fn(&mut Files) -> T + 'static) -> Result<T, CallError> {
+        let (sender, answer) = oneshot::channel();
+        let (world, owner) = (Rc::clone(&self.world), self.owner);
+        world.bucket.requests.update(|count| count + 1);
+        // A task of its own, so that the request outlives a crash of its sender.
+        self.world.executor.spawn(async move {
+            let run = || run(world.bucket.folders.borrow_mut().entry(owner).or_default());
+            world.travel().await;
+            if world.strikes(Fault::Lose) {
+                return;
+            }
+            let output = run();
+            world.travel().await;
+            if !world.strikes(Fault::Lose) {
+                let _ = sender.send(output);
+            }
+            if world.strikes(Fault::Repeat) {
+                world.travel().await;
+                run();
+            }
+        });
+        match select(answer, pin!(self.world.sleep_ms(DEADLINE_MS.into()))).await {
+            Either::Left((Ok(output), _)) => Ok(output),
+            _ => Err(CallError::DeadlineExceeded {
+                deadline_ms: DEADLINE_MS,
+            }),
+        }
+    }
+}
+
+impl Bucket for Folder {
+    async fn put(&self, name: &str, data: Bytes) -> Result<(), CallError> {
+        let name = name.to_owned();
+        self.request(move |files| drop(files.insert(name.clone(), data.clone())))
+            .await
+    }
+
+    async fn get(&self, name: &str, start: u64, length: u64) -> Result<Option<Bytes>, CallError> {
+        let name = name.to_owned();
+        self.request(move |files| Some(files.get(&name)?.slice(start as usize..(start + length) as usize)))
+            .await
+    }
+
+    async fn delete(&self, name: &str) -> Result<(), CallError> {
+        let name = name.to_owned();
+        self.request(move |files| drop(files.remove(&name))).await
+    }
+
+    async fn list(&self, after: &str, limit: u32) -> Result<Vec<String>, CallError> {
+        let after = after.to_owned();
+        self.request(move |files| {
+            files
+                .keys()
+                .filter(|name| **name > after)
+                .take(limit as usize)
+                .cloned()
+                .collect()
+        })
+        .await
+    }
+}

@@ -1,0 +1,365 @@
+//! Tests that old bodies leave their shard, that reads do not notice, and that the archive keeps nothing else.
+
+use bytes::Bytes;
+use conclave_grpc_web::Code;
+use conclave_limits::{CallerId, Rate, Rates, limited_category};
+use conclave_proto::{
+    Rpc as _,
+    xmtp::backend::v1::{
+        ClientEnvelope, QueryRequest, ServerEnvelope, query_service::Query, subscription_service::Subscribe,
+    },
+};
+use conclave_topiclog::{CallContext, Configuration, platform::ObjectName};
+use serde_json::{Value, json};
+
+use crate::{
+    client::*,
+    subscribe::delivered,
+    world::{CallFate, World},
+};
+
+pub(crate) const SHARD: ObjectName = ObjectName::Shard(0);
+const VOLUME: ObjectName = ObjectName::Archive { shard: 0, volume: 0 };
+const HOUR_MS: u64 = 3_600_000;
+pub(crate) const DAY_MS: u64 = 24 * HOUR_MS;
+
+pub(crate) fn world_with(has_bucket: bool, change: impl FnOnce(&mut Configuration)) -> World {
+    let mut configuration = Configuration {
+        shard_count: 1,
+        ..Configuration::default()
+    };
+    change(&mut configuration);
+    let world = World::with(configuration);
+    world.bucket().is_bound.set(has_bucket);
+    world
+}
+
+fn sized(topic: u32, kind: u8, number: u32, bytes: usize) -> ClientEnvelope {
+    message_of(&group(topic), kind, &number.to_be_bytes().repeat(bytes / 4))
+}
+
+/// Publishes 30 KB for each number, in turn to the groups 0, 1 and 2.
+pub(crate) fn fill(world: &World, numbers: std::ops::Range<u32>) {
+    let envelopes = numbers.map(|number| sized(number % 3, APPLICATION, number, 30_000));
+    world.publish(envelopes.collect()).expect("published");
+}
+
+fn topics() -> [Vec<u8>; 3] {
+    [0, 1, 2].map(|n| group_topic(&group(n)))
+}
+
+pub(crate) fn logs(world: &World) -> [Vec<ServerEnvelope>; 3] {
+    topics().map(|topic| world.read_all(&topic))
+}
+
+pub(crate) fn delete_topic(world: &World, n: usize) {
+    world
+        .operate("delete-topic", &json!({ "topic": hex::encode(&topics()[n]) }))
+        .expect("deleted");
+}
+
+/// Lets `days` pass. Every body must then have moved, and the archive must have no other byte.
+#[track_caller]
+pub(crate) fn assert_at_rest(world: &World, days: u64) {
+    world.advance_ms(days * DAY_MS);
+    assert_eq!(world.archive_flaws(), [""; 0]);
+}
+
+fn report(world: &World) -> Value {
+    world.operate("status", &Value::Null).expect("a status")["objects"][0].take()
+}
+
+fn shard_bytes(world: &World) -> u64 {
+    report(world)["bytes"].as_u64().expect("a size")
+}
+
+fn on_method(world: &World, wanted: &'static str, fate: CallFate) {
+    world.on_call(move |_, method| if method == wanted { fate } else { CallFate::Answer });
+}
+
+fn context_of(name: &str) -> CallContext {
+    let mut context = CallContext::default();
+    context.caller.account = Some(CallerId::api_key(name));
+    context
+}
+
+// API-222, API-240, API-254
+#[test]
+fn reads_and_duplicates_are_the_same_after_the_bodies_have_moved() {
+    for has_bucket in [false, true] {
+        let world = world_with(has_bucket, |_| {});
+        fill(&world, 0..45);
+        world.say(&group(0), "too short to move");
+        let observe = || {
+            let mut stream = world
+                .subscribe(vec![query_of(&topics()[0], 0)])
+                .expect("a stream");
+            let duplicate = world.publish(vec![sized(1, APPLICATION, 1, 30_000)]);
+            let sizes = world.operate("largest-topics", &json!({ "object": "shard-0", "limit": 3 }));
+            (
+                logs(&world),
+                world.newest(&topics(), true),
+                world.frames(&mut stream),
+                duplicate,
+                sizes,
+            )
+        };
+        world.advance_ms(DAY_MS - 1);
+        let before = observe();
+        assert!(!world.is_awake(VOLUME) && world.bucket().requests.get() == 0);
+        assert_at_rest(&world, 1);
+        assert!(shard_bytes(&world) < 200_000);
+        assert!(observe() == before);
+        assert_eq!(world.is_awake(VOLUME), !has_bucket);
+        assert!(
+            world.alarm_in_ms(SHARD) > Some(80 * DAY_MS),
+            "the shard sleeps until retention"
+        );
+    }
+}
+
+// API-283
+#[test]
+fn a_response_that_would_be_too_long_loads_nothing_and_neighbours_load_together() {
+    let world = world_with(true, |configuration| {
+        configuration.limits.max_response_bytes = 80_000
+    });
+    fill(&world, 0..9);
+    assert_at_rest(&world, 2);
+    world.bucket().requests.set(0);
+    let page = |limit| {
+        world
+            .query(vec![query_of(&topics()[0], 0)], limit)
+            .err()
+            .map(|status| status.code)
+    };
+    assert_eq!(page(3), Some(Code::OutOfRange));
+    assert!(world.newest(&topics(), true).is_err() && world.newest(&topics(), false).is_ok());
+    assert_eq!(page(2), None);
+    assert_eq!(world.bucket().requests.get(), 1);
+}
+
+#[test]
+fn full_volumes_are_followed_by_new_ones_and_a_bucket_can_be_bound_later() {
+    let world = world_with(false, |configuration| {
+        configuration.archive.volume_bytes = 500_000
+    });
+    fill(&world, 0..60);
+    assert_at_rest(&world, 2);
+    assert_eq!(
+        [0, 1].map(|volume| world.calls(ObjectName::Archive { shard: 0, volume }, "put")),
+        [1, 1]
+    );
+    world.bucket().is_bound.set(true);
+    fill(&world, 60..63);
+    let before = logs(&world);
+    assert_at_rest(&world, 2);
+    assert!(logs(&world) == before);
+    world.bucket().is_bound.set(false);
+    assert_eq!(
+        world.newest(&topics(), true).expect_err("no bucket").code,
+        Code::Unavailable
+    );
+}
+
+// OPS-001, OPS-002
+#[test]
+fn expired_bodies_leave_the_archive_although_their_neighbours_stay() {
+    for has_bucket in [false, true] {
+        let world = world_with(has_bucket, |_| {});
+        fill(&world, 0..9);
+        let kept = vec![sized(0, COMMIT, 0, 5_000), sized(1, APPLICATION, 0, 1_000)];
+        world.publish(kept.clone()).expect("published");
+        assert_at_rest(&world, 95);
+        assert!(
+            Vec::from_iter(
+                logs(&world)
+                    .into_iter()
+                    .flatten()
+                    .filter_map(|stored| stored.envelope)
+            ) == kept
+        );
+        assert_eq!(world.alarm_in_ms(SHARD), None);
+    }
+}
+
+#[test]
+fn a_topic_that_is_deleted_during_a_move_or_a_rewrite_leaves_the_archive() {
+    let world = world_with(false, |_| {});
+    fill(&world, 0..9);
+    let [_, _, kept] = logs(&world);
+    on_method(&world, "put", CallFate::HoldAnswer);
+    for topic in [0, 1] {
+        world.advance_ms(2 * DAY_MS);
+        assert_eq!(world.calls(VOLUME, "put"), topic + 1);
+        delete_topic(&world, topic);
+        world.let_answers_go();
+    }
+    world.without_faults();
+    assert_at_rest(&world, 3);
+    assert!(logs(&world) == [Vec::new(), Vec::new(), kept]);
+    delete_topic(&world, 2);
+    assert_at_rest(&world, 3);
+}
+
+#[test]
+fn a_crash_at_any_step_of_a_move_loses_nothing_and_leaves_nothing_behind() {
+    for steps in 0..80 {
+        let world = world_with(steps % 2 == 0, |_| {});
+        fill(&world, 0..3);
+        let before = logs(&world);
+        world.set_clock_ns(world.now_ns() + 2 * DAY_MS * 1_000_000);
+        world.step(steps / 2);
+        world.crash(SHARD);
+        assert_at_rest(&world, 1);
+        assert!(logs(&world) == before);
+    }
+}
+
+#[test]
+fn a_changed_or_missing_segment_fails_the_read() {
+    let world = world_with(true, |_| {});
+    fill(&world, 0..3);
+    assert_at_rest(&world, 2);
+    let failure = || world.newest(&topics(), true).expect_err("damage").code;
+    for (_, data) in world.bucket().folders.borrow_mut().values_mut().flatten() {
+        *data = Bytes::from(vec![7; data.len()]);
+    }
+    assert_eq!(failure(), Code::Internal);
+    world.bucket().folders.take();
+    assert_eq!(failure(), Code::Internal);
+}
+
+#[test]
+fn a_caller_that_loads_too_many_ranges_is_refused_and_its_stream_waits() {
+    let world = world_with(true, |configuration| {
+        configuration.archive.segment_bytes = 1;
+        configuration.archive.reads = Rates::of(&[Rate::new(4, 10)]);
+    });
+    fill(&world, 0..9);
+    assert_at_rest(&world, 2);
+    let [topic, ..] = topics();
+    let request = QueryRequest {
+        queries: vec![query_of(&topic, 0)],
+        limit: 10,
+    };
+    let read = |name| world.run(call::<Query>(&world.client(), &request, context_of(name)));
+    let page = read("stranger").expect("a page");
+    world.bucket().requests.set(0);
+    assert_eq!(
+        limited_category(&read("stranger").expect_err("a limit")).as_deref(),
+        Some("archive_read")
+    );
+    let backend = world.client();
+    let opened = world.run(async move { backend.duplex(Subscribe::PATH, &context_of("stranger")).await });
+    let mut stream = opened
+        .map(|(stream, requests)| Duplex { stream, requests })
+        .expect("a stream");
+    stream.update(1, request.queries.clone(), &[]);
+    assert!(delivered(&stream.frames(&world).0).is_empty());
+    assert_eq!(world.bucket().requests.get(), 0);
+    assert!(read("other").is_ok());
+    world.advance_ms(10_000);
+    assert_eq!(
+        delivered(&stream.frames(&world).0)[&topic],
+        stored_ids(&page.envelopes)
+    );
+}
+
+#[test]
+fn reads_that_wait_for_a_slow_archive_use_only_their_callers_share_of_the_shards_memory() {
+    let world = world_with(false, |_| {});
+    fill(&world, 0..60);
+    assert_at_rest(&world, 2);
+    on_method(&world, "get", CallFate::HoldAnswer);
+    let request = QueryRequest {
+        queries: topics().map(|topic| query_of(&topic, 0)).into(),
+        limit: 100,
+    };
+    // Each read comes from another isolate, so only the shard can count them.
+    let read = |name| world.try_run(call::<Query>(&world.client(), &request, context_of(name)));
+    let refusal = (0..6)
+        .find_map(|_| read("stranger"))
+        .expect("an answer")
+        .expect_err("no room");
+    assert_eq!(limited_category(&refusal).as_deref(), Some("memory"));
+    assert!(read("other").is_none());
+    world.say(&group(0), "publishes do not wait");
+}
+
+#[test]
+fn a_shard_that_is_short_of_room_moves_sooner_until_its_archive_is_full() {
+    let world = world_with(false, |configuration| {
+        (
+            configuration.budgets.shard_mib,
+            configuration.archive.capacity_mib,
+        ) = (4, 1);
+    });
+    fill(&world, 0..70);
+    assert_eq!(report(&world)["archive"]["needsMoreShards"], true);
+    world.advance_ms(HOUR_MS);
+    assert_eq!(report(&world)["archive"]["needsMoreShards"], false);
+    fill(&world, 70..190);
+    world.advance_ms(3 * DAY_MS);
+    let archive = report(&world)["archive"].take();
+    assert!(archive["bytes"].as_u64() < Some(2 << 20) && archive["lagSeconds"].as_u64() > Some(86_400));
+    assert!(
+        archive["advice"]
+            .to_string()
+            .contains("CONCLAVE_ARCHIVE_CAPACITY_MIB")
+    );
+    assert_eq!(archive["needsMoreShards"], false, "a larger archive would do");
+    assert!(world.alarm_in_ms(SHARD) > Some(80 * DAY_MS));
+}
+
+#[test]
+fn the_operator_sees_why_bodies_do_not_move() {
+    let world = world_with(false, |_| {});
+    fill(&world, 0..3);
+    on_method(&world, "put", CallFate::LoseAnswer);
+    world.advance_ms(27 * HOUR_MS + 150_000);
+    assert_eq!(world.calls(VOLUME, "put"), 3, "one attempt a minute");
+    assert!(
+        report(&world)["archive"]["advice"]
+            .to_string()
+            .contains("the call was lost")
+    );
+    world.without_faults();
+    assert_at_rest(&world, 1);
+    assert_eq!(report(&world)["archive"]["advice"], json!([]));
+}
+
+#[test]
+fn fifty_thousand_posts_a_day_move_in_time_and_fit_one_shard_for_ninety_days() {
+    const POSTS_A_DAY: u64 = 50_000;
+    const POSTS: u32 = 1_000;
+    /// The 14 envelopes of a post, 75 KiB in all.
+    const BYTES: [usize; 14] = [
+        6_000, 1_500, 1_500, 1_500, 1_500, 12_000, 12_000, 12_000, 12_000, 1_500, 1_500, 1_500, 1_500, 10_800,
+    ];
+    let world = world_with(true, |configuration| configuration.archive.after_seconds = 240);
+    world.say(&group(0), "first");
+    // Numbers take as many bytes as in a full shard.
+    for statement in [
+        "UPDATE sequencer SET mark = 60000000",
+        "INSERT INTO topic VALUES (10000, x'')",
+        "INSERT INTO segment (id, name, bytes) VALUES (300000, '', 0)",
+    ] {
+        world.run_sql(SHARD, statement);
+    }
+    let empty = shard_bytes(&world);
+    for post in 0..POSTS {
+        let envelopes = (post * 14..)
+            .zip(BYTES)
+            .map(|(number, bytes)| sized(post % 50, APPLICATION, number, bytes));
+        world.publish(envelopes.collect()).expect("published");
+        world.advance_ms(DAY_MS / POSTS_A_DAY);
+    }
+    assert_eq!(report(&world)["archive"]["lagSeconds"], 0);
+    assert_at_rest(&world, 1);
+    let post_bytes = (shard_bytes(&world) - empty) / u64::from(POSTS);
+    println!("{post_bytes} bytes stay of a post");
+    // Retention deletes up to two days late, and the bodies of the last 34 minutes are still in the shard.
+    let full_bytes = POSTS_A_DAY * (92 * post_bytes + 75 * 1_024 * 34 / 1_440);
+    assert!(full_bytes <= 10_000_000_000, "{full_bytes}");
+}

@@ -1,0 +1,76 @@
+//! Tells the operator how full a shard and its archive are. `status`, `doctor` and `/metrics` all show this report.
+
+use conclave_sql::{Sql, SqlError};
+use serde_json::{Value, json};
+
+use super::{catalog::Progress, move_at_ms};
+use crate::Configuration;
+
+/// The archive counts as behind when a body is this late, in seconds.
+const BEHIND_SECONDS: u64 = 60 * 60;
+
+/// What one shard stores.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ShardStorage {
+    /// The size of its database, in bytes.
+    pub bytes: u64,
+    /// The size of its archive, in bytes.
+    pub archive_bytes: u64,
+    /// How long ago its oldest waiting body should have moved, in seconds.
+    pub archive_lag_seconds: u64,
+    /// Whether it is half full although its archive keeps up. Archiving will then not make room.
+    pub needs_more_shards: bool,
+}
+
+impl ShardStorage {
+    /// Reads a shard's answer to the command "inspect". `None` if the shard gave no size.
+    pub(crate) fn of(report: &Value) -> Option<Self> {
+        let archive = &report["archive"];
+        Some(Self {
+            bytes: report["bytes"].as_u64()?,
+            archive_bytes: archive["bytes"].as_u64().unwrap_or(0),
+            archive_lag_seconds: archive["lagSeconds"].as_u64().unwrap_or(0),
+            needs_more_shards: archive["needsMoreShards"] == true,
+        })
+    }
+}
+
+/// Builds the field `archive` of a shard's report. Each piece of advice continues a sentence that names the shard.
+pub(crate) fn describe(
+    sql: &impl Sql,
+    configuration: &Configuration,
+    now_ms: u64,
+) -> Result<Value, SqlError> {
+    let (progress, settings) = (Progress::load(sql)?, &configuration.archive);
+    let is_on = settings.capacity_mib > 0;
+    // Right after an upgrade, the time of the oldest body is not known and is stored as 0.
+    let oldest_ms = progress.oldest_ms.filter(|oldest_ms| is_on && *oldest_ms > 0);
+    let lag_seconds = oldest_ms.map_or(0, |oldest_ms| {
+        now_ms.saturating_sub(move_at_ms(oldest_ms, settings.after_ms())) / 1_000
+    });
+    let is_behind = lag_seconds >= BEHIND_SECONDS;
+    let needs_more_shards = !is_behind && 2 * sql.size_bytes()? >= configuration.budgets.shard_bytes();
+    let mut advice = Vec::new();
+    if !progress.failure.is_empty() {
+        advice.push(format!("cannot use its archive: {}", progress.failure));
+    }
+    if is_on && 10 * progress.bytes >= 8 * settings.capacity_bytes() {
+        advice.push("has used 80 % or more of its archive; raise CONCLAVE_ARCHIVE_CAPACITY_MIB".to_owned());
+    }
+    if is_behind {
+        advice.push(format!(
+            "is {} h behind in moving bodies to its archive",
+            lag_seconds / 3_600
+        ));
+    }
+    if needs_more_shards {
+        advice.push("is filling up; shorten retention or plan for more shards (docs/archive.md)".to_owned());
+    }
+    Ok(json!({
+        "bytes": progress.bytes,
+        "hasWaitingBodies": progress.oldest_ms.is_some(),
+        "lagSeconds": lag_seconds,
+        "needsMoreShards": needs_more_shards,
+        "advice": advice,
+    }))
+}

@@ -1,0 +1,178 @@
+//! Writes, reads, lists and deletes the segments of one shard, in the bucket or in the shard's volumes.
+
+use std::cell::Cell;
+
+use bytes::Bytes;
+use conclave_grpc_web::Status;
+use conclave_proto::conclave::internal::v1::{
+    GetRangesRequest, GetRangesResponse, ListSegmentsRequest, ListSegmentsResponse, NamedSegment,
+    SegmentRange,
+};
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use prost::Message;
+
+use crate::{
+    answer::{self, decode_message},
+    platform::{Bucket as _, ObjectName, ObjectPlatform},
+};
+
+/// How long a call to a volume may take, in milliseconds.
+const DEADLINE_MS: u32 = 10_000;
+/// The requests that one read has under way. Cloudflare queues further ones.
+const REQUESTS_AT_ONCE: usize = 6;
+/// The most names in one listing.
+const LISTED_NAMES: u32 = 500;
+
+/// Where a segment lies.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Place {
+    #[default]
+    Bucket,
+    Volume(u32),
+}
+
+/// The places of one shard's segments.
+#[derive(Debug)]
+pub(crate) struct Store<P> {
+    platform: P,
+    shard: u32,
+    volume_bytes: u64,
+    /// The volumes below this number were full when they were last asked.
+    first_with_room: Cell<u32>,
+}
+
+impl<P: ObjectPlatform> Store<P> {
+    pub(crate) fn new(platform: P, shard: u32, volume_bytes: u64) -> Self {
+        Self {
+            platform,
+            shard,
+            volume_bytes,
+            first_with_room: Cell::new(0),
+        }
+    }
+
+    /// Chooses the place and the name of a new segment. No name is used twice, even after a restore. So a late write
+    /// or deletion cannot harm another segment.
+    pub(crate) async fn choose(&self) -> Result<(Place, String), Status> {
+        let mut random = [0; 16];
+        self.platform.random(&mut random);
+        let name = hex::encode(random);
+        if self.platform.bucket().is_some() {
+            return Ok((Place::Bucket, name));
+        }
+        loop {
+            let number = self.first_with_room.get();
+            let volume: ListSegmentsResponse =
+                self.call(number, "list", ListSegmentsRequest::default()).await?;
+            if !volume.was_used || volume.bytes < self.volume_bytes {
+                return Ok((Place::Volume(number), name));
+            }
+            self.first_with_room.set(number + 1);
+        }
+    }
+
+    /// Writes a segment, and resolves when it is durable.
+    pub(crate) async fn put(&self, place: Place, name: &str, data: Bytes) -> Result<(), Status> {
+        match place {
+            Place::Bucket => Ok(self.bucket()?.put(name, data).await?),
+            Place::Volume(number) => {
+                self.call(
+                    number,
+                    "put",
+                    NamedSegment {
+                        name: name.to_owned(),
+                        data,
+                    },
+                )
+                .await
+            }
+        }
+    }
+
+    /// Deletes a segment, if it exists.
+    pub(crate) async fn delete(&self, place: Place, name: &str) -> Result<(), Status> {
+        let Place::Volume(number) = place else {
+            return Ok(self.bucket()?.delete(name).await?);
+        };
+        self.first_with_room.update(|first| first.min(number));
+        self.call(
+            number,
+            "delete",
+            NamedSegment {
+                name: name.to_owned(),
+                data: Bytes::new(),
+            },
+        )
+        .await
+    }
+
+    /// Reads ranges, in order. Those that follow each other and lie in one volume share a call.
+    pub(crate) async fn get(&self, ranges: &[(Place, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
+        let requests = ranges.chunk_by(|one, next| one.0 == next.0 && one.0 != Place::Bucket);
+        let answers = stream::iter(requests).map(|ranges| self.get_together(ranges));
+        let parts = answers.buffered(REQUESTS_AT_ONCE).try_concat().await?;
+        for (index, (_, range)) in ranges.iter().enumerate() {
+            if parts
+                .get(index)
+                .is_none_or(|part| part.len() as u64 != range.length)
+            {
+                return Err(damaged(&range.name));
+            }
+        }
+        Ok(parts)
+    }
+
+    async fn get_together(&self, ranges: &[(Place, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
+        let (place, first) = &ranges[0];
+        let Place::Volume(number) = *place else {
+            let part = self.bucket()?.get(&first.name, first.start, first.length).await?;
+            return Ok(vec![part.unwrap_or_default()]);
+        };
+        let ranges = ranges.iter().map(|(_, range)| range.clone()).collect();
+        let response: GetRangesResponse = self.call(number, "get", GetRangesRequest { ranges }).await?;
+        Ok(response.parts)
+    }
+
+    /// Lists the next names in a place, in ascending order. `None` for a volume beyond the last one.
+    pub(crate) async fn list(&self, place: Place, after: &str) -> Result<Option<Vec<String>>, Status> {
+        match (place, self.platform.bucket()) {
+            (Place::Bucket, None) => Ok(Some(Vec::new())),
+            (Place::Bucket, Some(bucket)) => Ok(Some(bucket.list(after, LISTED_NAMES).await?)),
+            (Place::Volume(number), _) => {
+                let request = ListSegmentsRequest {
+                    after: after.to_owned(),
+                    limit: LISTED_NAMES,
+                };
+                let volume: ListSegmentsResponse = self.call(number, "list", request).await?;
+                Ok(volume.was_used.then_some(volume.names))
+            }
+        }
+    }
+
+    fn bucket(&self) -> Result<P::Bucket, Status> {
+        let unbound =
+            || Status::unavailable("old envelopes are in a bucket that is no longer bound as ARCHIVE");
+        self.platform.bucket().ok_or_else(unbound)
+    }
+
+    async fn call<R: Message + Default>(
+        &self,
+        volume: u32,
+        method: &str,
+        request: impl Message,
+    ) -> Result<R, Status> {
+        let object = ObjectName::Archive {
+            shard: self.shard,
+            volume,
+        };
+        let answered = self
+            .platform
+            .call(object, method, request.encode_to_vec(), DEADLINE_MS)
+            .await?;
+        decode_message(answer::decode(answered).result?)
+    }
+}
+
+pub(crate) fn damaged(name: &str) -> Status {
+    Status::internal(format!("the segment {name} of the archive is missing or damaged"))
+}

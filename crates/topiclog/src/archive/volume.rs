@@ -1,0 +1,95 @@
+//! The program of an archive object. It stores segments by name, and has no state in memory and no alarm.
+//!
+//! SQLite loads a whole value to read any part of it. So a segment is stored in chunks, and a short read stays cheap.
+
+use bytes::Bytes;
+use conclave_grpc_web::Status;
+use conclave_proto::conclave::internal::v1::{
+    GetRangesRequest, GetRangesResponse, ListSegmentsRequest, ListSegmentsResponse, NamedSegment,
+    SegmentRange,
+};
+use conclave_sql::{Sql, SqlError, Value};
+
+use crate::{
+    answer::{Encoded, decode_message},
+    status::from_sql_error,
+    storage::Migration,
+};
+
+pub(crate) const MIGRATIONS: &[Migration] = &[&[
+    "CREATE TABLE chunk (name TEXT NOT NULL, start INTEGER NOT NULL, data BLOB NOT NULL, PRIMARY KEY (name, start))",
+    "CREATE TABLE was_used (id INTEGER PRIMARY KEY CHECK (id = 1))",
+]];
+
+/// Part of the stored format.
+const CHUNK_BYTES: usize = 64 << 10;
+
+/// Selects the bytes from `?2` up to `?3`, beginning in the chunk at `?4`.
+const READ: &str = "SELECT substr(data, max(?2, start) - start + 1, ?3 - max(?2, start)) FROM chunk \
+     WHERE name = ?1 AND start >= ?4 AND start < ?3 ORDER BY start";
+
+/// Runs a method. Each one is safe to run twice.
+pub(crate) fn handle(sql: &impl Sql, method: &str, request: Bytes) -> Result<Encoded, Status> {
+    let response = match method {
+        "put" => put(sql, &decode_message(request)?).map(|()| Encoded::of(&())),
+        "get" => {
+            let GetRangesRequest { ranges } = decode_message(request)?;
+            let parts: Result<_, _> = ranges.iter().map(|range| read(sql, range)).collect();
+            parts.map(|parts| Encoded::of(&GetRangesResponse { parts }))
+        }
+        "list" => list(sql, decode_message(request)?).map(|response| Encoded::of(&response)),
+        "delete" => {
+            let NamedSegment { name, .. } = decode_message(request)?;
+            sql.execute("DELETE FROM chunk WHERE name = ?", &[name.into()])
+                .map(|()| Encoded::of(&()))
+        }
+        _ => {
+            return Err(Status::unimplemented(format!(
+                "an archive object has no method {method:?}"
+            )));
+        }
+    };
+    response.map_err(from_sql_error)
+}
+
+fn put(sql: &impl Sql, NamedSegment { name, data }: &NamedSegment) -> Result<(), SqlError> {
+    sql.transaction(|| {
+        for (start, chunk) in (0_u32..).step_by(CHUNK_BYTES).zip(data.chunks(CHUNK_BYTES)) {
+            let values = [
+                name.as_str().into(),
+                start.into(),
+                Value::Blob(data.slice_ref(chunk)),
+            ];
+            sql.execute("INSERT OR IGNORE INTO chunk VALUES (?, ?, ?)", &values)?;
+        }
+        sql.execute("INSERT OR IGNORE INTO was_used VALUES (1)", &[])
+    })
+}
+
+fn read(sql: &impl Sql, range: &SegmentRange) -> Result<Bytes, SqlError> {
+    let parameters = [
+        range.name.as_str().into(),
+        Value::integer(range.start)?,
+        Value::integer(range.start.saturating_add(range.length))?,
+        Value::integer(range.start - range.start % CHUNK_BYTES as u64)?,
+    ];
+    let pieces: Result<Vec<_>, _> = sql
+        .query(READ, &parameters)?
+        .iter()
+        .map(|row| row.blob(0))
+        .collect();
+    Ok(pieces?.concat().into())
+}
+
+fn list(sql: &impl Sql, request: ListSegmentsRequest) -> Result<ListSegmentsResponse, SqlError> {
+    let statement = "SELECT name FROM chunk WHERE name > ? AND start = 0 ORDER BY name LIMIT ?";
+    let rows = sql.query(statement, &[request.after.into(), request.limit.into()])?;
+    Ok(ListSegmentsResponse {
+        names: rows
+            .iter()
+            .map(|row| row.text(0).map(str::to_owned))
+            .collect::<Result<_, _>>()?,
+        bytes: sql.size_bytes()?,
+        was_used: !sql.query("SELECT 1 FROM was_used", &[])?.is_empty(),
+    })
+}

@@ -1,0 +1,90 @@
+//! Removes the bodies of deleted envelopes from the archive. Start at `Shard::clean_segment`.
+//!
+//! A segment that has lost an envelope is replaced by one with the remaining bodies. So one envelope that never expires
+//! cannot keep its neighbours' bytes stored. The old segment stays for some days, because a read or a backup that began
+//! earlier may still need it.
+
+use conclave_grpc_web::Status;
+use conclave_sql::{Sql as _, SqlError};
+
+use super::{ABANDONED_MS, loading, moving::Entry};
+use crate::{
+    archive::{
+        catalog::{self, Segment, integers},
+        store::Place,
+    },
+    platform::ObjectPlatform,
+    shard::Shard,
+    status::from_sql_error,
+};
+
+const RELINK: &str = "UPDATE envelope SET segment = ?, archived_start = ? WHERE seq = ?";
+
+impl<P: ObjectPlatform> Shard<P> {
+    /// Rewrites or deletes one segment that is due.
+    pub(super) async fn clean_segment(&self) -> Result<(), Status> {
+        let sql = self.platform.sql();
+        match catalog::take_due(sql, self.archive_now_ms(), self.retry_at_ms()).map_err(from_sql_error)? {
+            None => Ok(()),
+            Some(segment) if segment.is_used => self.rewrite(&segment).await,
+            Some(segment) => {
+                // Fails in a run that has been replaced, whose list may be out of date.
+                self.platform.sync().await?;
+                self.archiving.store.delete(segment.place, &segment.name).await?;
+                catalog::remove(sql, &segment).map_err(from_sql_error)
+            }
+        }
+    }
+
+    async fn rewrite(&self, old: &Segment) -> Result<(), Status> {
+        let sql = self.platform.sql();
+        let remaining = loading::locate_in(sql, old).map_err(from_sql_error)?;
+        // The bodies lie in one segment, so one range with any gaps is the cheapest way to read them.
+        let bodies = self.load(&remaining, u64::MAX).await?;
+        let relink = |new: u64, entries: &[Entry]| {
+            entries
+                .iter()
+                .try_for_each(|entry| sql.execute(RELINK, &integers([new, entry.start, entry.sequence_id])?))
+        };
+        self.write_segment(bodies, &relink).await?;
+        let due_ms = self.archive_now_ms() + self.configuration.archive.keep_deleted_ms();
+        catalog::mark_unused(sql, old.id, due_ms).map_err(from_sql_error)
+    }
+
+    /// Lists the next stored segments, and schedules the deletion of those that the shard does not know. They exist
+    /// only after its database was replaced by an earlier one.
+    pub(super) async fn search_unlisted(&self) -> Result<(), Status> {
+        let (place, after) = self.archiving.searched.borrow().clone();
+        let Some(mut names) = self.archiving.store.list(place, &after).await? else {
+            let statement = "UPDATE archive SET is_restored = 0, restore_label = ?";
+            let label = self.configuration.restored.as_str();
+            return self
+                .platform
+                .sql()
+                .execute(statement, &[label.into()])
+                .map_err(from_sql_error);
+        };
+        self.add_unlisted(place, &names).map_err(from_sql_error)?;
+        self.archiving.searched.replace(match (names.pop(), place) {
+            (Some(last), _) => (place, last),
+            (None, Place::Bucket) => (Place::Volume(0), String::new()),
+            (None, Place::Volume(number)) => (Place::Volume(number + 1), String::new()),
+        });
+        Ok(())
+    }
+
+    fn add_unlisted(&self, place: Place, names: &[String]) -> Result<(), SqlError> {
+        // Restoring a backup cannot be undone, but returning to an earlier point in time can.
+        let keep_ms = match self.archiving.progress.borrow().is_restored {
+            true => ABANDONED_MS,
+            false => self.configuration.archive.keep_deleted_ms(),
+        };
+        let sql = self.platform.sql();
+        for name in names {
+            if !catalog::is_listed(sql, name)? {
+                catalog::add(sql, place, name, 0, self.archive_now_ms() + keep_ms)?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,199 @@
+//! Puts archived bodies back into the result of a read. Start at `Shard::fill_bodies`.
+//!
+//! A read returns an archived envelope with an empty body, and has already counted the true size against its limits.
+//! The places of the bodies are looked up before the first await, so the result still shows one moment.
+
+use bytes::Bytes;
+use conclave_grpc_web::Status;
+use conclave_limits::{CallerId, Lease, rate_limited, retry_delay_ms};
+use conclave_proto::{
+    conclave::internal::v1::{SegmentRange, StoredEnvelope, from_shard::Page, to_shard::Read},
+    xmtp::backend::v1::EnvelopeMeta,
+};
+use conclave_sql::{Sql, SqlError, Value};
+use sha2::{Digest as _, Sha256};
+
+use crate::{
+    archive::{
+        catalog::{COLUMNS, Segment},
+        store::{Place, damaged},
+    },
+    platform::ObjectPlatform,
+    shard::{Shard, read::json_list, runs},
+    status::{self, from_sql_error},
+};
+
+/// A stream's read begins no further topic once it has this many archived envelopes.
+const STREAM_BODIES: usize = 128;
+/// The memory of an envelope in a result, apart from its body, in bytes.
+const ENVELOPE_BYTES: u64 = 256;
+
+/// Where an archived body lies.
+#[derive(Debug)]
+pub(super) struct Location {
+    segment: Segment,
+    sequence_id: u64,
+    start: u64,
+    end: u64,
+    hash: Bytes,
+}
+
+impl<P: ObjectPlatform> Shard<P> {
+    /// Reads history for a stream. A reader at a limit is told to wait, and its stream stays open.
+    pub(in crate::shard) async fn read_runs(&self, request: &Read) -> Result<Page, Status> {
+        let mut runs = runs::read(self.platform.sql(), request).map_err(from_sql_error)?;
+        let mut archived = 0;
+        runs.retain(|run| {
+            let has_room = archived < STREAM_BODIES;
+            archived += run
+                .envelopes
+                .iter()
+                .filter(|stored| stored.envelope.is_empty())
+                .count();
+            has_room
+        });
+        let envelopes = runs.iter_mut().flat_map(|run| &mut run.envelopes);
+        let (runs, delay_ms) = match self.fill_envelopes(envelopes, &request.reader).await {
+            Ok(()) => (runs, None),
+            Err(refusal) => (Vec::new(), Some(retry_delay_ms(&refusal).ok_or(refusal)?)),
+        };
+        Ok(Page {
+            id: request.id,
+            runs,
+            delay_ms,
+        })
+    }
+
+    /// Like [`Shard::fill_bodies`], for the envelopes of a page.
+    pub(in crate::shard) async fn fill_envelopes(
+        &self,
+        envelopes: impl Iterator<Item = &mut StoredEnvelope>,
+        reader: &str,
+    ) -> Result<(), Status> {
+        let mut bodies = envelopes.filter_map(|stored| Some((stored.meta.as_ref()?, &mut stored.envelope)));
+        self.fill_bodies(&mut bodies, reader).await
+    }
+
+    /// Loads the empty ones of `bodies` from the archive, and charges `reader`. Without any, it neither reads nor waits.
+    pub(in crate::shard) async fn fill_bodies(
+        &self,
+        bodies: &mut dyn Iterator<Item = (&EnvelopeMeta, &mut Bytes)>,
+        reader: &str,
+    ) -> Result<(), Status> {
+        let (mut empty, mut bytes) = (Vec::new(), 0);
+        for (meta, body) in bodies {
+            bytes += ENVELOPE_BYTES + body.len() as u64;
+            if body.is_empty()
+                && let Some(cursor) = &meta.cursor
+            {
+                empty.push((cursor.sequence_id, body));
+            }
+        }
+        if empty.is_empty() {
+            return Ok(());
+        }
+        let list = json_list(&empty, |json, (id, _)| json.push_str(&id.to_string()));
+        let from = "envelope CROSS JOIN segment ON id = envelope.segment WHERE seq IN (SELECT value FROM json_each(?))";
+        let locations = locate(self.platform.sql(), from, list.into()).map_err(from_sql_error)?;
+        let _memory = self.charge_reader(reader.parse().ok(), &locations, bytes)?;
+        let mut loaded = self.load(&locations, 0).await?;
+        loaded.sort_unstable_by_key(|(id, _)| *id);
+        for (id, body) in empty {
+            let index = loaded.binary_search_by_key(&id, |(id, _)| *id);
+            *body = loaded[index.map_err(|_| Status::internal("a stored envelope has no body"))?]
+                .1
+                .clone();
+        }
+        Ok(())
+    }
+
+    /// Charges one unit for each range, which costs about as much as a call. Borrows the memory for the wait.
+    fn charge_reader(
+        &self,
+        reader: Option<CallerId>,
+        locations: &[Location],
+        held_bytes: u64,
+    ) -> Result<Lease, Status> {
+        let now_ns = self.platform.now_ns();
+        let mut memory = self.memory.lease(reader.as_ref(), now_ns);
+        // A loaded body is copied once on its way.
+        let loaded_bytes: u64 = locations.iter().map(|body| 2 * (body.end - body.start)).sum();
+        if !memory.try_resize(held_bytes + loaded_bytes, 0) {
+            return Err(status::busy("memory"));
+        }
+        if let Some(reader) = reader {
+            let rates = self
+                .configuration
+                .limit_scale
+                .rates(self.configuration.archive.reads);
+            let spend = (reader, rates, neighbours(locations, 0).count() as u64);
+            let spent = self.archiving.readers.borrow_mut().spend(&[spend], now_ns);
+            spent.map_err(|denied| rate_limited("archive_read", denied.delay_ms))?;
+        }
+        Ok(memory)
+    }
+
+    /// Loads bodies and checks their hashes. Those at most `gap_bytes` apart are read as one range.
+    pub(super) async fn load(
+        &self,
+        locations: &[Location],
+        gap_bytes: u64,
+    ) -> Result<Vec<(u64, Bytes)>, Status> {
+        let ranges = Vec::from_iter(neighbours(locations, gap_bytes).map(range_of));
+        let parts = self.archiving.store.get(&ranges).await?;
+        let mut bodies = Vec::with_capacity(locations.len());
+        for (group, part) in neighbours(locations, gap_bytes).zip(parts) {
+            let within = |position: u64| (position - group[0].start) as usize;
+            for location in group {
+                let body = part.slice(within(location.start)..within(location.end));
+                if Sha256::digest(&body)[..] != location.hash[..] {
+                    return Err(damaged(&location.segment.name));
+                }
+                bodies.push((location.sequence_id, body));
+            }
+        }
+        Ok(bodies)
+    }
+}
+
+/// Finds the bodies in `segment` whose envelopes still exist.
+pub(super) fn locate_in(sql: &impl Sql, segment: &Segment) -> Result<Vec<Location>, SqlError> {
+    let from = "segment CROSS JOIN envelope ON seq BETWEEN first_seq AND last_seq AND envelope.segment = id WHERE id = ?";
+    locate(sql, from, Value::integer(segment.id)?)
+}
+
+fn locate(sql: &impl Sql, from: &str, parameter: Value) -> Result<Vec<Location>, SqlError> {
+    let statement = format!(
+        "SELECT {COLUMNS}, seq, archived_start, archived_bytes, hash FROM {from} ORDER BY volume, id, archived_start"
+    );
+    let locations = sql.query(&statement, &[parameter])?.into_iter().map(|row| {
+        Ok(Location {
+            segment: Segment::of(&row)?,
+            sequence_id: row.unsigned(5)?,
+            start: row.unsigned(6)?,
+            end: row.unsigned(6)? + row.unsigned(7)?,
+            hash: row.blob(8)?,
+        })
+    });
+    locations.collect()
+}
+
+fn neighbours(locations: &[Location], gap_bytes: u64) -> impl Iterator<Item = &[Location]> {
+    locations.chunk_by(move |one, next| {
+        one.segment.id == next.segment.id
+            && next
+                .start
+                .checked_sub(one.end)
+                .is_some_and(|gap| gap <= gap_bytes)
+    })
+}
+
+fn range_of(neighbours: &[Location]) -> (Place, SegmentRange) {
+    let (first, last) = (&neighbours[0], &neighbours[neighbours.len() - 1]);
+    let range = SegmentRange {
+        name: first.segment.name.clone(),
+        start: first.start,
+        length: last.end - first.start,
+    };
+    (first.segment.place, range)
+}

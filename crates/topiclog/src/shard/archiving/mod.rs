@@ -1,0 +1,158 @@
+//! A shard's use of its [archive](crate::archive). This file runs the background work from the alarm, one limited step
+//! at a time. It sets no alarm when no work is left. Start at `Shard::run_archiving`.
+//!
+//! - `moving`: moves old bodies into segments;
+//! - `cleaning`: rewrites and deletes segments, and finds those that a restore has left behind;
+//! - `loading`: puts archived bodies back into the results of reads.
+
+mod cleaning;
+mod loading;
+mod moving;
+
+use std::cell::{Cell, RefCell};
+
+use conclave_grpc_web::Status;
+use conclave_limits::{CallerId, Table};
+use conclave_sql::{Sql as _, SqlError};
+
+use super::{Shard, commit::Running, recover::NS_PER_MS};
+use crate::{
+    archive::{
+        ArchiveSettings,
+        catalog::{self, Progress},
+        store::{Place, Store},
+    },
+    platform::ObjectPlatform,
+    status::from_sql_error,
+};
+
+/// The pause between two steps, in milliseconds. Leaves most of the shard's time to its callers.
+const STEP_PAUSE_MS: u64 = 100;
+/// The longest wait before a failed step is tried again, in milliseconds.
+const RETRY_MS_MAX: u64 = 60_000;
+/// How long a segment stays if no envelope needs it, in milliseconds. A write that timed out has ended by then.
+const ABANDONED_MS: u64 = 60 * 60 * 1_000;
+/// The callers whose reads of the archive a shard remembers.
+const READERS_MAX: usize = 1_024;
+
+#[derive(Clone, Copy, Debug)]
+enum Task {
+    Search,
+    Clean,
+    Move,
+}
+
+const TASKS: [Task; 3] = [Task::Search, Task::Clean, Task::Move];
+
+/// The state in memory. Losing it only repeats some work.
+#[derive(Debug)]
+pub(super) struct Archiving<P> {
+    store: Store<P>,
+    /// A copy of the stored row, so that a publish need not read it.
+    progress: RefCell<Progress>,
+    /// Only one step runs at a time, so no segment is deleted while it is written.
+    is_running: Cell<bool>,
+    /// For each task, when it may run again after a failure.
+    retry_at_ms: [Cell<u64>; TASKS.len()],
+    /// The place and the last name that the search for unlisted segments has reached.
+    searched: RefCell<(Place, String)>,
+    readers: RefCell<Table<CallerId>>,
+}
+
+impl<P: ObjectPlatform> Archiving<P> {
+    pub(super) fn open(platform: P, shard: u32, settings: &ArchiveSettings) -> Result<Self, SqlError> {
+        Ok(Self {
+            progress: RefCell::new(Progress::load(platform.sql())?),
+            store: Store::new(platform, shard, settings.volume_bytes),
+            is_running: Cell::default(),
+            retry_at_ms: Default::default(),
+            searched: RefCell::default(),
+            readers: RefCell::new(Table::new(READERS_MAX)),
+        })
+    }
+}
+
+impl<P: ObjectPlatform> Shard<P> {
+    /// Runs one step of each task that is due, and sets the alarm for the next.
+    pub(super) async fn run_archiving(&self) {
+        let (archiving, sql) = (&self.archiving, self.platform.sql());
+        if self.commit.check().is_err() || archiving.is_running.replace(true) {
+            return;
+        }
+        let _running = Running(&archiving.is_running);
+        for task in TASKS {
+            if self
+                .due_ms(task)
+                .is_none_or(|due_ms| due_ms > self.archive_now_ms())
+            {
+                continue;
+            }
+            // Set the retry alarm first, in case the shard crashes during the step.
+            self.arm_at(self.retry_at_ms());
+            let failure = self.step(task).await.err().map(|status| status.message);
+            let retry_at_ms = failure.as_ref().map_or(0, |_| self.retry_at_ms());
+            archiving.retry_at_ms[task as usize].set(retry_at_ms);
+            if failure.is_some()
+                || archiving
+                    .retry_at_ms
+                    .iter()
+                    .all(|at_ms| at_ms.get() <= self.archive_now_ms())
+            {
+                // The text only informs the operator, so an error may be ignored.
+                let _ = sql.execute(
+                    "UPDATE archive SET failure = ?1 WHERE failure != ?1",
+                    &[failure.unwrap_or_default().into()],
+                );
+            }
+            // After an error, the old copy makes the next step repeat a scan.
+            let _ = self.reload_progress();
+        }
+        self.arm_archiving();
+    }
+
+    /// Sets the alarm for the next step, if any work is left. Call it after deleting envelopes.
+    pub(crate) fn arm_archiving(&self) {
+        TASKS.into_iter().for_each(|task| self.arm_task(task));
+    }
+
+    async fn step(&self, task: Task) -> Result<(), Status> {
+        match task {
+            Task::Search => self.search_unlisted().await,
+            Task::Clean => self.clean_segment().await,
+            Task::Move => self.move_bodies().await,
+        }
+    }
+
+    fn arm_task(&self, task: Task) {
+        if let Some(due_ms) = self.due_ms(task) {
+            self.arm_at(due_ms.max(self.archive_now_ms() + STEP_PAUSE_MS));
+        }
+    }
+
+    fn due_ms(&self, task: Task) -> Option<u64> {
+        let progress = self.archiving.progress.borrow();
+        let due_ms = match task {
+            Task::Search => {
+                (progress.is_restored || progress.restore_label != self.configuration.restored).then_some(0)
+            }
+            // After an error, the step reports the failure and waits.
+            Task::Clean => catalog::next_due_ms(self.platform.sql()).unwrap_or(Some(0)),
+            Task::Move => self.move_due_ms(&progress),
+        };
+        Some(due_ms?.max(self.archiving.retry_at_ms[task as usize].get()))
+    }
+
+    fn reload_progress(&self) -> Result<(), Status> {
+        let progress = Progress::load(self.platform.sql()).map_err(from_sql_error)?;
+        self.archiving.progress.replace(progress);
+        Ok(())
+    }
+
+    fn retry_at_ms(&self) -> u64 {
+        self.archive_now_ms() + self.configuration.archive.after_ms().min(RETRY_MS_MAX)
+    }
+
+    fn archive_now_ms(&self) -> u64 {
+        self.platform.now_ns() / NS_PER_MS
+    }
+}

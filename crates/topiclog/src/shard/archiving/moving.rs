@@ -1,0 +1,226 @@
+//! Moves old bodies out of the shard, in the order of their sequence ids. Start at `Shard::move_bodies`.
+//!
+//! A step lists a new segment, writes it, and then replaces the rows in one transaction. Until that transaction, the
+//! bodies are still in the shard and the segment is due for deletion.
+
+use bytes::Bytes;
+use conclave_envelope::topic::TopicKind;
+use conclave_grpc_web::Status;
+use conclave_sql::{Sql, SqlError, Value};
+
+use super::{ABANDONED_MS, Task};
+use crate::{
+    archive::{
+        catalog::{self, Progress, integers},
+        move_at_ms,
+    },
+    platform::ObjectPlatform,
+    shard::{Shard, batch::Fresh, read::json_list, recover::NS_PER_MS, rows, usage::FREE_TENTHS},
+    status::from_sql_error,
+};
+
+/// The envelopes that one step looks at.
+const STEP_ROWS: u64 = 500;
+/// A shard that is short of room moves bodies at this part of the usual age: after half an hour instead of a day.
+const HURRIED_PART: u64 = 48;
+/// Rows are inserted again in this many interleaved rounds. Ascending inserts in the middle of a table would leave its
+/// pages a third empty.
+const INSERT_ROUNDS: usize = 8;
+
+const SCAN: &str = "SELECT seq, server_ns, expiry_ns, length(body), topic.topic \
+     FROM envelope CROSS JOIN topic ON topic.id = topic_id WHERE seq > ? ORDER BY seq LIMIT ?";
+
+const BODIES: &str = "SELECT seq, body FROM json_each(?) AS asked CROSS JOIN envelope ON seq = asked.value";
+
+/// Emptying a body in place would free no page of the table.
+const TAKE_OUT: &str = "DELETE FROM envelope WHERE seq IN (SELECT value FROM json_each(?)) \
+     RETURNING seq, topic_id, hash, server_ns, expiry_ns, is_commit_or_proposal";
+
+const PUT_BACK: &str = "INSERT INTO envelope (seq, topic_id, hash, server_ns, expiry_ns, is_commit_or_proposal, \
+     body, segment, archived_start, archived_bytes) VALUES (?, ?, ?, ?, ?, ?, x'', ?, ?, ?)";
+
+/// Where one envelope's body lies in a new segment.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Entry {
+    pub(super) sequence_id: u64,
+    pub(super) start: u64,
+    pub(super) bytes: u64,
+}
+
+/// Makes envelopes point to their entries in the segment with this id. The entries ascend by sequence id.
+type Link<'a> = &'a dyn Fn(u64, &[Entry]) -> Result<(), SqlError>;
+
+impl<P: ObjectPlatform> Shard<P> {
+    /// Schedules the move of new envelopes. Runs no statement while older bodies wait.
+    pub(in crate::shard) fn note_bodies(&self, fresh: &[Fresh]) {
+        let may_move = |new: &&Fresh| self.may_move(&new.envelope.topic, new.envelope.body.len() as u64);
+        let Some(first) = fresh.iter().find(may_move) else {
+            return;
+        };
+        let (before, stored_ms) = (first.receipt.sequence_id - 1, first.receipt.server_ns / NS_PER_MS);
+        let progress = self.archiving.progress.borrow();
+        // A cross-shard publish can be applied after envelopes with higher ids have moved.
+        let is_covered = progress.oldest_ms.is_some() && progress.moved_through <= before;
+        drop(progress);
+        if !is_covered {
+            let statement = "UPDATE archive SET moved_through = min(moved_through, ?), oldest_ms = ?";
+            // After an error, a later envelope schedules the move.
+            let _ = integers([before, stored_ms])
+                .and_then(|values| self.platform.sql().execute(statement, &values));
+            let _ = self.reload_progress();
+        }
+        self.arm_task(Task::Move);
+    }
+
+    pub(super) fn move_due_ms(&self, progress: &Progress) -> Option<u64> {
+        let has_room = progress.bytes < self.configuration.archive.capacity_bytes();
+        let oldest_ms = progress.oldest_ms.filter(|_| has_room)?;
+        // An envelope that a wrong clock has dated far ahead must not hold up all later ones.
+        let is_misdated = oldest_ms >= self.archive_now_ms() + self.age_ms();
+        Some(if is_misdated {
+            0
+        } else {
+            move_at_ms(oldest_ms, self.age_ms())
+        })
+    }
+
+    /// Moves the oldest bodies into one segment.
+    pub(super) async fn move_bodies(&self) -> Result<(), Status> {
+        let sql = self.platform.sql();
+        let bodies = self.oldest_bodies().map_err(from_sql_error)?;
+        let written = self
+            .write_segment(bodies, &|segment, entries| replace_rows(sql, segment, entries))
+            .await;
+        self.usage.forget_size();
+        self.advance().map_err(from_sql_error).and(written)
+    }
+
+    /// Writes `bodies`, each with its sequence id, as a new segment, unless there are none. Runs `link` when the segment
+    /// is durable.
+    pub(super) async fn write_segment(
+        &self,
+        bodies: Vec<(u64, Bytes)>,
+        link: Link<'_>,
+    ) -> Result<(), Status> {
+        let (sql, store) = (self.platform.sql(), &self.archiving.store);
+        let mut data = Vec::with_capacity(bodies.iter().map(|(_, body)| body.len()).sum());
+        let mut entries = Vec::new();
+        for (sequence_id, body) in bodies {
+            entries.push(Entry {
+                sequence_id,
+                start: data.len() as u64,
+                bytes: body.len() as u64,
+            });
+            data.extend_from_slice(&body);
+        }
+        entries.sort_unstable_by_key(|entry| entry.sequence_id);
+        let (Some(first), Some(last)) = (entries.first(), entries.last()) else {
+            return Ok(());
+        };
+        let (place, name) = store.choose().await?;
+        let (bytes, due_ms) = (data.len() as u64, self.archive_now_ms() + ABANDONED_MS);
+        let id = catalog::add(sql, place, &name, bytes, due_ms).map_err(from_sql_error)?;
+        self.platform.sync().await?;
+        store.put(place, &name, data.into()).await?;
+        let linked = sql.transaction(|| {
+            link(id, &entries)?;
+            catalog::mark_used(sql, id, first.sequence_id, last.sequence_id)
+        });
+        linked.map_err(from_sql_error)
+    }
+
+    /// Loads the bodies for the next segment, topic by topic, so that a read of one topic needs one range.
+    fn oldest_bodies(&self) -> Result<Vec<(u64, Bytes)>, SqlError> {
+        let (now_ms, age_ms) = (self.archive_now_ms(), self.age_ms());
+        let (mut chosen, mut bytes) = (Vec::new(), 0);
+        for next in self.scan()?.into_iter().filter(|next| next.may_move) {
+            bytes += next.bytes;
+            let is_full = !chosen.is_empty() && bytes > self.configuration.archive.segment_bytes;
+            if is_full || next.stored_ms.abs_diff(now_ms) < age_ms {
+                break;
+            }
+            chosen.push((next.topic, next.sequence_id));
+        }
+        chosen.sort_unstable();
+        let list = json_list(&chosen, |json, (_, id)| json.push_str(&id.to_string()));
+        let rows = self.platform.sql().query(BODIES, &[list.into()])?;
+        rows.iter()
+            .map(|row| Ok((row.unsigned(0)?, row.blob(1)?)))
+            .collect()
+    }
+
+    /// Stores how far no body is left to move. Scans again, because envelopes may have arrived during the step.
+    fn advance(&self) -> Result<(), SqlError> {
+        let scanned = self.scan()?;
+        let (through, oldest_ms) = match (scanned.iter().find(|next| next.may_move), scanned.last()) {
+            (Some(next), _) => (Some(next.sequence_id - 1), Some(next.stored_ms)),
+            (None, Some(last)) => (
+                Some(last.sequence_id),
+                (scanned.len() as u64 == STEP_ROWS).then_some(last.stored_ms),
+            ),
+            (None, None) => (None, None),
+        };
+        let to_value = |number: Option<u64>| number.map_or(Ok(Value::Null), Value::integer);
+        let statement = "UPDATE archive SET moved_through = coalesce(?, moved_through), oldest_ms = ?";
+        self.platform
+            .sql()
+            .execute(statement, &[to_value(through)?, to_value(oldest_ms)?])
+    }
+
+    /// Lists the next envelopes without loading their bodies.
+    fn scan(&self) -> Result<Vec<Scanned>, SqlError> {
+        let (after, now_ns) = (
+            self.archiving.progress.borrow().moved_through,
+            self.platform.now_ns(),
+        );
+        let mut scanned = Vec::new();
+        for row in self.platform.sql().query(SCAN, &integers([after, STEP_ROWS])?)? {
+            let (receipt, bytes, topic) = (rows::to_receipt(&row, 0)?, row.unsigned(3)?, row.blob(4)?);
+            let is_expired = (1..now_ns).contains(&receipt.expiry_ns);
+            scanned.push(Scanned {
+                sequence_id: receipt.sequence_id,
+                stored_ms: receipt.server_ns / NS_PER_MS,
+                may_move: !is_expired && self.may_move(&topic, bytes),
+                topic,
+                bytes,
+            });
+        }
+        Ok(scanned)
+    }
+
+    /// Identity logs stay. Each update is checked against its whole log, and no publish should depend on the archive.
+    fn may_move(&self, topic: &[u8], body_bytes: u64) -> bool {
+        body_bytes >= self.configuration.archive.body_bytes_min
+            && topic.first() != Some(&(TopicKind::IdentityUpdate as u8))
+    }
+
+    /// The age at which a body may move. It drops shortly before the shard would lower its callers' budgets.
+    fn age_ms(&self) -> u64 {
+        let is_short_of_room = self.filled_tenths().is_ok_and(|tenths| tenths >= FREE_TENTHS);
+        self.configuration.archive.after_ms() / if is_short_of_room { HURRIED_PART } else { 1 }
+    }
+}
+
+struct Scanned {
+    sequence_id: u64,
+    stored_ms: u64,
+    topic: Bytes,
+    bytes: u64,
+    may_move: bool,
+}
+
+/// Replaces each envelope's row with one that has no body. An envelope that was deleted meanwhile stays deleted.
+fn replace_rows(sql: &impl Sql, segment: u64, entries: &[Entry]) -> Result<(), SqlError> {
+    let list = json_list(entries, |json, entry| {
+        json.push_str(&entry.sequence_id.to_string())
+    });
+    let rows = sql.query(TAKE_OUT, &[list.into()])?;
+    for row in (0..INSERT_ROUNDS).flat_map(|round| rows.iter().skip(round).step_by(INSERT_ROUNDS)) {
+        let sequence_id = row.unsigned(0)?;
+        let entry = entries[entries.partition_point(|entry| entry.sequence_id < sequence_id)];
+        let mut values = row.clone().into_values();
+        values.extend(integers([segment, entry.start, entry.bytes])?);
+        sql.execute(PUT_BACK, &values)?;
+    }
+    Ok(())
+}

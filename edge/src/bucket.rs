@@ -1,0 +1,87 @@
+//! One shard's folder in the R2 bucket that is bound as `ARCHIVE`.
+
+use bytes::Bytes;
+use conclave_topiclog::platform::{Bucket, CallError};
+use worker::{Env, Range, State};
+
+use crate::{platform::outcome_unknown, time};
+
+const BINDING: &str = "ARCHIVE";
+/// How long one request to the bucket may take, in milliseconds.
+const DEADLINE_MS: u32 = 10_000;
+
+/// The keys that begin with a shard's object id. Deployments that share a bucket have different ids, even if one was
+/// restored from the other's backup.
+pub(crate) struct Folder {
+    bucket: worker::Bucket,
+    prefix: String,
+}
+
+impl Folder {
+    /// `None` if no bucket is bound.
+    pub(crate) fn of(env: &Env, state: &State) -> Option<Self> {
+        Some(Self {
+            bucket: env.bucket(BINDING).ok()?,
+            prefix: format!("segments/{}/", state.id()),
+        })
+    }
+
+    fn key(&self, name: &str) -> String {
+        format!("{}{name}", self.prefix)
+    }
+}
+
+impl Bucket for Folder {
+    async fn put(&self, name: &str, data: Bytes) -> Result<(), CallError> {
+        in_time(self.bucket.put(self.key(name), Vec::from(data)).execute())
+            .await
+            .map(drop)
+    }
+
+    async fn get(&self, name: &str, offset: u64, length: u64) -> Result<Option<Bytes>, CallError> {
+        let request = self
+            .bucket
+            .get(self.key(name))
+            .range(Range::OffsetWithLength { offset, length });
+        in_time(async {
+            let object = request.execute().await?;
+            let Some(body) = object.as_ref().and_then(|object| object.body()) else {
+                return Ok(None);
+            };
+            Ok(Some(body.bytes().await?.into()))
+        })
+        .await
+    }
+
+    async fn delete(&self, name: &str) -> Result<(), CallError> {
+        in_time(self.bucket.delete(self.key(name))).await
+    }
+
+    async fn list(&self, after: &str, limit: u32) -> Result<Vec<String>, CallError> {
+        let request = || self.bucket.list().prefix(&self.prefix).limit(limit);
+        in_time(async {
+            let mut listed = request().start_after(self.key(after)).execute().await?;
+            // R2 may return a page without keys although more follow.
+            while listed.objects().is_empty()
+                && let Some(cursor) = listed.cursor().filter(|_| listed.truncated())
+            {
+                listed = request().cursor(cursor).execute().await?;
+            }
+            Ok(listed
+                .objects()
+                .iter()
+                .map(|object| object.key().split_off(self.prefix.len()))
+                .collect())
+        })
+        .await
+    }
+}
+
+async fn in_time<T>(request: impl Future<Output = worker::Result<T>>) -> Result<T, CallError> {
+    let answer = time::timeout(DEADLINE_MS, request).await;
+    answer
+        .ok_or(CallError::DeadlineExceeded {
+            deadline_ms: DEADLINE_MS,
+        })?
+        .map_err(outcome_unknown)
+}
