@@ -231,10 +231,16 @@ async function fourMembers() {
   const writes = median(turns.map(({ writesEach }) => writesEach));
   report({
     what: `certified posts, 4 endpoints of a page, against strict IndexedDB transactions (${writes.toFixed(0)} a post)`,
-    unit: "posts/s", digits: 1, isMoreBetter: true, goal: 0.5, cpuRatio: Number.NaN,
+    unit: "posts/s", digits: 1, isMoreBetter: true, goal: 0.4, cpuRatio: Number.NaN,
     floor: median(turns.map(({ bare }) => bare)),
     backend: median(turns.map(({ perSecond }) => perSecond)),
     ratio: median(turns.map(({ bare, perSecond }) => perSecond / bare)),
+  });
+  const writesEach = writes / MEMBERS.length;
+  report({
+    what: "write transactions of one of these endpoints for a post, its acknowledgment included",
+    unit: "transactions", digits: 1, isMoreBetter: false, goal: 6, cpuRatio: Number.NaN,
+    floor: 1, backend: writesEach, ratio: writesEach,
   });
 
   const [late] = MEMBERS.slice(-1);

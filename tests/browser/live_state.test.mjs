@@ -134,14 +134,14 @@ describe("live state", () => {
     alice.page.on("requestfinished", (request) => (published += /Publish/.test(request.url())));
     await stopClock(alice);
     await alice.send(alice.name, bob.address, "are you there?");
-    // The head, the proposal, and the author's own signature.
-    await until("the proposal to be out", () => published === 3);
+    // The head with the proposal, and the author's own signature.
+    await until("the proposal to be out", () => published === 2);
     for (let sleep = 1; sleep <= 3; sleep += 1) {
       const said = alice.framesSent;
       await alice.page.clock.fastForward(HOUR_MS);
       await until("a question whether the stream still lives", () => alice.framesSent > said);
-      await until("the proposal to be out again", () => published >= 3 + 2 * sleep);
-      assert.equal(published, 3 + 2 * sleep, "the head and the proposal, once a sleep");
+      await until("the proposal to be out again", () => published >= 2 + sleep);
+      assert.equal(published, 2 + sleep, "the head and the proposal, once a sleep");
     }
     const { stalls } = await alice.evaluate((name) => window.agents[name].endpoint.state, alice.name);
     const waits = { for: "signatures", missing: [bob.address], behindAnother: false };

@@ -11,13 +11,13 @@ import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
 /**
- * The number of pairs per side. A post takes about 13 commits per member, and a recovery with a post 25; a few more if
- * messages arrive one by one.
+ * The number of pairs per side. A post takes 4 to 6 commits per member, and a recovery with a post about twice as many.
+ * It takes fewer if messages arrive together.
  */
 const PAIRS = 14;
 
-/** The minimum number of crash points per side for a meaningful test. */
-const PLACES_MIN = 10;
+/** The minimum number of crash points per side for a meaningful test. No post takes fewer commits. */
+const PLACES_MIN = 3;
 
 const AGENTS_A_PAGE = 14;
 

@@ -91,6 +91,13 @@ fn members_that_begin_at_the_same_moment_end_on_one_topic_and_one_first_post() {
 }
 
 #[test]
+fn a_later_post_takes_three_trips_and_a_first_post_at_most_five() {
+    for members in [2, 4, 10] {
+        run_scenario(Scenario::Steady, members, 0);
+    }
+}
+
+#[test]
 fn strangers_find_no_topic_and_stop_nobody() {
     run_scenario(Scenario::Strangers, 3, 0);
 }

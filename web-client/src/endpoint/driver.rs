@@ -8,7 +8,8 @@ use std::rc::Rc;
 
 use conclave_conversation::binding::Attendance;
 use conclave_conversation::engine::{
-    Choice, Context, Effect, Engine, Feed, Input, ReadId, SendOutcome, SendRequest, Step, Transmit,
+    Batch, Choice, Context, Effect, Engine, Feed, Input, ReadId, SendOutcome, SendRequest, Step, TimerId,
+    Transmit,
 };
 use conclave_conversation::store::Read;
 use conclave_conversation::values::DeliveryToken;
@@ -31,7 +32,7 @@ use crate::platform::{BrowserRandomness, Scope, now_ms};
 use crate::store::HostStore;
 use crate::transport::{FeedEnvelope, FeedEvent, Feeds, Transport, publish};
 
-/// The maximum number of messages per commit. Limits how long the first message waits for the last.
+/// The maximum number of messages per batch. Limits how long the first message waits for the last.
 const BATCH_MAX: usize = 64;
 
 /// How long the driver works before it yields, in milliseconds. One turn of the thread can take twice as long, plus one message.
@@ -78,7 +79,7 @@ impl Inbox {
 pub(super) struct Driver {
     pub(super) engine: Engine,
     /// The transitions and effects since the last commit.
-    pub(super) step: Step,
+    pub(super) batch: Batch,
     pub(super) store: Rc<HostStore>,
     pub(super) transport: Transport,
     pub(super) registry: Rc<Registry>,
@@ -137,12 +138,13 @@ impl Driver {
                 }
             }
             // A commit that writes waits for the store in a later turn.
-            busy_ms = if self.step.transitions.is_empty() {
+            let step = self.end_batch();
+            busy_ms = if step.transitions.is_empty() {
                 busy_ms + now_ms().abs_diff(started_ms)
             } else {
                 0
             };
-            self.commit().await?;
+            self.carry_out(step).await?;
             if busy_ms >= SLICE_MS {
                 busy_ms = 0;
                 self.observer.next_task().await;
@@ -160,9 +162,18 @@ impl Driver {
             .or_else(|| (self.timers.next_ms()? <= now_ms()).then_some(Message::Alarm))
     }
 
-    /// Stores the collected transitions, then runs their effects.
+    /// Stores all collected transitions, then runs their effects.
     pub(super) async fn commit(&mut self) -> Result<(), Failure> {
-        let step = std::mem::take(&mut self.step);
+        self.batch.hurry();
+        let step = self.end_batch();
+        self.carry_out(step).await
+    }
+
+    fn end_batch(&mut self) -> Step {
+        self.batch.end(&mut self.engine, context(&mut BrowserRandomness))
+    }
+
+    async fn carry_out(&mut self, step: Step) -> Result<(), Failure> {
         let have_requests_changed = changes_requests(&step);
         let new_posts = self.progress.see_transitions(&step.transitions);
         if !step.transitions.is_empty() {
@@ -189,14 +200,8 @@ impl Driver {
 
     /// Gives the engine an input, and collects its output for the next commit.
     pub(super) fn handle(&mut self, input: Input) {
-        let context = Context {
-            now_ms: now_ms(),
-            randomness: &mut BrowserRandomness,
-        };
-        let step = self.engine.handle(input, context);
-        self.step.transitions.extend(step.transitions);
-        self.step.effects.extend(step.effects);
-        self.step.ignored = step.ignored;
+        self.batch
+            .add(self.engine.handle(input, context(&mut BrowserRandomness)));
     }
 
     fn on_message(&mut self, message: Message) -> Result<ControlFlow<()>, Failure> {
@@ -216,6 +221,7 @@ impl Driver {
             Message::Envelope(envelope) => self.on_envelope(envelope),
             Message::Choose(choice, answer) => {
                 self.pending.choices.push(answer);
+                self.batch.hurry();
                 self.handle(Input::Choice(choice));
             }
             Message::Send(request, answer) => {
@@ -230,7 +236,11 @@ impl Driver {
                 self.pending.acknowledgments.push((delivery_token, answer));
                 self.handle(Input::Acknowledge { delivery_token });
             }
-            Message::Query(query) => query(self),
+            Message::Query(query) => {
+                // The host may read the store next, and must find there what the engine knows.
+                self.batch.hurry();
+                query(self);
+            }
             Message::Ended(failure) => return Err(failure),
             Message::Close => return Ok(ControlFlow::Break(())),
         }
@@ -265,8 +275,11 @@ impl Driver {
             self.attendance.see_envelope(kept.0, kept.1);
         }
         let (feed, position) = (delivered.feed, delivered.position);
-        self.handle(Input::Delivered(delivered));
-        self.report_refusal(feed, position);
+        let mut step = self
+            .engine
+            .handle(Input::Delivered(delivered), context(&mut BrowserRandomness));
+        self.report_refusal(step.ignored.take(), feed, position);
+        self.batch.add(step);
     }
 
     fn run_effect(&mut self, effect: Effect) -> Result<(), Failure> {
@@ -367,7 +380,7 @@ impl Driver {
 
     fn transmit(&self, transmit: Transmit) {
         let (transport, inbox, feeds) = (self.transport.clone(), self.inbox.clone(), self.feeds.clone());
-        let outbound_id = transmit.outbound_id;
+        let attempt = transmit.attempt;
         self.scope.spawn(async move {
             let outcome = match publish(&transport, transmit).await {
                 Ok(outcome) => outcome,
@@ -380,7 +393,7 @@ impl Driver {
                 // The stream may still be connected to the old instance.
                 feeds.saw_instance(router_instance_id);
             }
-            inbox.send(Message::Input(Input::SendOutcome { outbound_id, outcome }));
+            inbox.send(Message::Input(Input::SendOutcome { attempt, outcome }));
         });
     }
 
@@ -388,7 +401,10 @@ impl Driver {
         // Set the browser's timer again after the commit, because its clock may have been paused.
         self.alarm = None;
         for id in self.timers.due(now_ms()) {
-            self.handle(Input::Timer(id));
+            match id {
+                TimerId::Commit => self.batch.hurry(),
+                _ => self.handle(Input::Timer(id)),
+            }
         }
     }
 
@@ -409,5 +425,12 @@ impl Driver {
             let inbox = self.inbox.clone();
             (at_ms, Timeout::new(delay_ms, move || inbox.send(Message::Alarm)))
         });
+    }
+}
+
+fn context(randomness: &mut BrowserRandomness) -> Context<'_> {
+    Context {
+        now_ms: now_ms(),
+        randomness,
     }
 }

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use conclave_conversation::binding::Attendance;
-use conclave_conversation::engine::{Local, OpenError};
+use conclave_conversation::engine::{Batch, Local, OpenError};
 use conclave_crypto::AgentName;
 use futures_channel::mpsc;
 use futures_util::StreamExt as _;
@@ -103,7 +103,7 @@ pub(crate) async fn open(
     let feeds = Rc::new(Feeds::open(&transport, on_feed_event));
     let mut driver = Driver {
         engine,
-        step,
+        batch: Batch::new(step),
         store,
         transport,
         registry: Rc::new(registry),

@@ -8,8 +8,8 @@ use super::driver::Driver;
 
 impl Driver {
     /// Reports the envelope that the engine has just handled, if it was invalid.
-    pub(super) fn report_refusal(&mut self, feed: Feed, position: u64) {
-        if let Some(reason) = self.step.ignored.take().filter(is_invalid)
+    pub(super) fn report_refusal(&self, ignored: Option<Ignored>, feed: Feed, position: u64) {
+        if let Some(reason) = ignored.filter(is_invalid)
             && let Feed::Conversation(id) = feed
             && let Some(membership) = self.engine.membership(&id)
         {

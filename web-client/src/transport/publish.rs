@@ -1,4 +1,4 @@
-//! Publishes an envelope to the Router and interprets the response (design "conversation binding", Router).
+//! Publishes a bundle to the Router and interprets the response (design "conversation binding", Router).
 
 use conclave_conversation::binding::Publication;
 use conclave_conversation::engine::{SendOutcome, Transmit};
@@ -18,7 +18,7 @@ const WELCOME_KIND: u8 = 0x01;
 
 /// Makes one attempt. Fails only if the deployment refuses the credential: the engine would blame the message for that.
 ///
-/// The envelope and its invitations are one atomic publish (API-220), and a repetition is the same publish again (API-222).
+/// The envelopes are one atomic publish (API-220), and a repetition is the same publish again (API-222).
 pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result<SendOutcome, CallError> {
     let expected = transmit.expected_router_instance_id;
     let envelopes = transmit.envelopes.iter().map(envelope_of).collect();
@@ -29,29 +29,29 @@ pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result
         Err(error) if error.kind == ErrorKind::CredentialRefused => return Err(error),
         Err(error) => return Ok(outcome_of_failure(&error, &expected)),
     };
-    let (Some(meta), Some(Publication { topic, .. }), Some(envelope)) =
-        (metas.last(), transmit.envelopes.last(), request.envelopes.last())
-    else {
+    if metas.len() != request.envelopes.len() {
         return Ok(SendOutcome::TransportFailure);
-    };
-    let digest = match judge_receipt(meta, topic, envelope) {
-        Receipt::Ours => Some(transmit.digest),
-        Receipt::Stored { at } => read_back(transport, topic, at).await.map(|stored| {
-            if stored == envelope.encode_to_vec() {
-                transmit.digest
-            } else {
-                // Any other digest tells the engine that the Router changed the envelope.
-                SignedMessageDigest::from_bytes([0; 32])
-            }
-        }),
-        Receipt::Foreign => None,
-    };
-    Ok(match digest {
-        Some(digest) => SendOutcome::Accepted {
-            router_instance_id,
-            digest,
-        },
-        None => SendOutcome::TransportFailure,
+    }
+    let mut digests = Vec::new();
+    for (index, message) in (transmit.first_message_index()..).zip(&transmit.messages) {
+        let (topic, envelope) = (&transmit.envelopes[index].topic, &request.envelopes[index]);
+        let is_unchanged = match judge_receipt(&metas[index], topic, envelope) {
+            Receipt::Ours => Some(true),
+            Receipt::Stored { at } => read_back(transport, topic, at)
+                .await
+                .map(|stored| stored == envelope.encode_to_vec()),
+            Receipt::Foreign => None,
+        };
+        digests.push(match is_unchanged {
+            Some(true) => message.digest(),
+            // Any other digest tells the engine that the Router changed the envelope.
+            Some(false) => SignedMessageDigest::from_bytes([0; 32]),
+            None => return Ok(SendOutcome::TransportFailure),
+        });
+    }
+    Ok(SendOutcome::Accepted {
+        router_instance_id,
+        digests,
     })
 }
 

@@ -78,6 +78,7 @@ fn a_refusal_of_another_router_instance_is_its_restart() {
 fn only_the_deployments_own_refusal_of_the_message_is_final() {
     for (kind, outcome) in [
         (ErrorKind::Refusal, SendOutcome::MessageInvalid),
+        (ErrorKind::RateLimited, SendOutcome::TransportFailure),
         (ErrorKind::Fault, SendOutcome::TransportFailure),
         (ErrorKind::Retryable, SendOutcome::TransportFailure),
     ] {

@@ -1,6 +1,6 @@
 //! The benchmark's baseline: only the cryptography of the engines' messages, without JSON, store or protocol rules.
 //!
-//! Each outer message is sealed and signed once, then verified and opened by every member. Each statement inside is
+//! Each outer message is sealed and signed once, then verified and opened by every other member. Each statement inside is
 //! signed once and verified by every other member.
 
 use std::hint::black_box;
@@ -24,7 +24,7 @@ struct Signing {
     verifications: usize,
 }
 
-/// One body, sealed once and opened by every member.
+/// One body, sealed once and opened by every other member.
 struct Sealing {
     message: SignedMessage,
     plaintext: Vec<u8>,
@@ -59,7 +59,7 @@ impl Floor {
             let plaintext = sealed_body::open(&sender.card, &sender.key, &verified).expect("a plaintext");
             let bytes = message.to_canonical_bytes();
             floor.bytes += bytes.len();
-            floor.sign(&sender.key, bytes, true, recipients.len());
+            floor.sign(&sender.key, bytes, true, recipients.len() - 1);
             if let Ok(statement) = EncodedSignedMessage::from_canonical_bytes(&plaintext) {
                 let signer = &room.members[room.place_of(&statement.sender())].agent;
                 floor.sign(&signer.key, plaintext.clone(), true, recipients.len() - 1);
@@ -70,6 +70,7 @@ impl Floor {
                 members: recipients.iter().map(|agent| agent.card.clone()).collect(),
                 openers: recipients
                     .iter()
+                    .filter(|agent| agent.id() != sender.id())
                     .map(|agent| (agent.card.clone(), agent.key.clone()))
                     .collect(),
             });

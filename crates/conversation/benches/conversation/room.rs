@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use conclave_conversation::engine::{
-    Context, ConversationStatus, Delivered, Effect, Engine, Feed, Input, Local, RequestId, SendOutcome,
-    SendRequest, Step,
+    Context, ConversationStatus, Delivered, Effect, Engine, Feed, Input, Local, RequestId, SendRequest, Step,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{MemoryStore, Snapshot};
@@ -163,7 +162,13 @@ impl Room {
                 randomness: &mut member.randomness,
             };
             let step = member.engine.handle(input, context);
+            let context = Context {
+                now_ms: 0,
+                randomness: &mut member.randomness,
+            };
+            let begun = member.engine.begin(context);
             self.carry_out(place, step);
+            self.carry_out(place, begun);
         }
     }
 
@@ -175,14 +180,10 @@ impl Room {
         for effect in step.effects {
             match effect {
                 Effect::Transmit(transmit) => {
-                    self.log.extend(transmit.message);
-                    let outcome = SendOutcome::Accepted {
-                        router_instance_id: self.instance,
-                        digest: transmit.digest,
-                    };
-                    let outbound_id = transmit.outbound_id;
+                    let (attempt, outcome) = (transmit.attempt, transmit.accepted());
+                    self.log.extend(transmit.messages);
                     self.inputs
-                        .push_back((place, Input::SendOutcome { outbound_id, outcome }));
+                        .push_back((place, Input::SendOutcome { attempt, outcome }));
                     for envelope in transmit.envelopes {
                         let topic = self.topics.entry(envelope.topic).or_default();
                         // Only a conversation's first envelopes are ever repeated: the topic signatures.

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use conclave_crypto::identifiers::SignedMessageDigest;
 use litemap::LiteMap;
 
+use super::VerifiedEvidence;
 use crate::values::EvidenceStatement;
 
 /// A size-limited cache of fully verified evidence messages and their statements.
@@ -48,6 +49,11 @@ impl EvidenceMemory {
 
     pub(super) fn statement(&self, message: &SignedMessageDigest) -> Option<&EvidenceStatement> {
         self.known.get(message)
+    }
+
+    /// Caches evidence that the local agent has just signed.
+    pub(crate) fn add(&mut self, evidence: &VerifiedEvidence) {
+        self.remember(evidence.encoded().digest(), evidence.statement());
     }
 
     pub(super) fn remember(&mut self, message: SignedMessageDigest, statement: &EvidenceStatement) {

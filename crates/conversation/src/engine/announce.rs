@@ -3,12 +3,10 @@
 //! They bypass the outbox, because they are due before a conversation is stored or has a topic. Only the fact that they
 //! are due is kept. A failed attempt is repeated with new envelopes.
 
-use conclave_crypto::randomness::random_array;
-use conclave_crypto::{AgentId, MessageId, SignedMessageDigest};
-use sha2::{Digest, Sha256};
+use conclave_crypto::AgentId;
 
 use super::effect::{Effect, SendMode, Transmit};
-use super::input::{SendOutcome, TimerId};
+use super::input::{AttemptId, SendOutcome, TimerId};
 use super::run::Engine;
 use super::step_builder::StepBuilder;
 use super::timing::{SEND_ATTEMPTS_MAX, answer_interval, reconnect_delay};
@@ -55,6 +53,8 @@ pub(super) struct Announcing {
     pub(super) due: Due,
     /// How often the secret was asked for on the current schedule.
     pub(super) asks: u32,
+    /// When the secret was last asked for.
+    pub(super) asked_ms: Option<u64>,
     /// All members were just invited without a proposal, so the first proposal needs no invitations.
     pub(super) has_invited: bool,
     /// How often the secret was named since the topic was opened.
@@ -68,7 +68,8 @@ pub(super) struct Announcing {
 /// An announcement that waits for its outcome. A conversation has at most one.
 #[derive(Debug)]
 pub(super) struct Announcement {
-    outbound_id: MessageId,
+    attempt: AttemptId,
+    since_ms: u64,
     conversation_id: ConversationId,
     due: Due,
 }
@@ -111,26 +112,26 @@ impl Engine {
         }
         announcing.has_invited |= due.ask && watched.keys.is_none() && self.conversations.contains_key(&id);
         let envelopes = self.announcement(&id, &due, builder);
-        let Some(last) = envelopes.last() else {
+        if envelopes.is_empty() {
             return self.announced(&id, builder);
-        };
+        }
         if is_paced {
             self.pace.charge_announcing(envelopes.len(), now_ms);
         }
-        let outbound_id = MessageId::from_bytes(random_array(builder.randomness));
+        let attempt = self.shared.outbox.new_attempt();
         self.announcements.push(Announcement {
-            outbound_id,
+            attempt,
+            since_ms: now_ms,
             conversation_id: id,
             due,
         });
         builder.effect(Effect::Transmit(Box::new(Transmit {
-            outbound_id,
+            attempt,
             mode: SendMode::Initial,
             expected_router_instance_id: instance,
             conversation_id: id,
-            digest: SignedMessageDigest::from_bytes(Sha256::digest(&last.data).into()),
             envelopes,
-            message: None,
+            messages: Vec::new(),
         })));
     }
 
@@ -163,27 +164,25 @@ impl Engine {
         envelopes
     }
 
-    /// Handles the outcome of an announcement. Returns false if `outbound_id` is not one.
+    /// Handles the outcome of an announcement. Returns false if `attempt` is not one.
     pub(super) fn on_announcement_outcome(
         &mut self,
-        outbound_id: &MessageId,
-        outcome: SendOutcome,
+        attempt: AttemptId,
+        outcome: &SendOutcome,
         builder: &mut StepBuilder<'_>,
     ) -> bool {
-        let Some(place) = self
-            .announcements
-            .iter()
-            .position(|sent| sent.outbound_id == *outbound_id)
-        else {
+        let Some(place) = self.announcements.iter().position(|sent| sent.attempt == attempt) else {
             return false;
         };
         let Announcement {
             conversation_id: id,
             due,
+            since_ms,
             ..
         } = self.announcements.swap_remove(place);
         // Repeating a refused announcement cannot help, and no promise of the protocol depends on one.
         if let SendOutcome::Accepted { .. } | SendOutcome::MessageInvalid = outcome {
+            self.shared.outbox.trip.measure(since_ms, builder.now_ms);
             self.announced(&id, builder);
             self.to_announce.push(id);
         } else if let Some(watched) = self.shared.watched.get_mut(&id) {
@@ -196,7 +195,7 @@ impl Engine {
                 self.stop_waiting(&id, builder);
             }
         }
-        if let SendOutcome::RouterRestarted { router_instance_id } = outcome {
+        if let SendOutcome::RouterRestarted { router_instance_id } = *outcome {
             self.attach(router_instance_id, builder);
         }
         true

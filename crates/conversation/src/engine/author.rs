@@ -90,6 +90,8 @@ impl Conversation {
             action_hash,
             plaintext: packet.encode(),
             resends: 0,
+            queued_below: shared.numbers.outbound,
+            waits_since_ms: None,
         })
     }
 
@@ -98,12 +100,35 @@ impl Conversation {
         if !self.is_recovered() || shared.instance.is_none() {
             return;
         }
-        match &mut self.proposal {
-            Some(open) if open.resends < RESENDS_MAX => open.resends += 1,
-            _ => return,
+        let id = *self.membership.conversation_id();
+        let Some(open) = self.proposal.as_mut().filter(|open| open.resends < RESENDS_MAX) else {
+            return;
+        };
+        // A second copy could only queue behind the first.
+        if shared.outbox.has_below(&id, open.queued_below) {
+            open.waits_since_ms = None;
+            return;
         }
+        if let Some(since_ms) = open.waits_since_ms
+            && let Some(at_ms) = shared.outbox.trip.postponed(since_ms, builder.now_ms)
+        {
+            return builder.set_timer(TimerId::Resend(id), at_ms);
+        }
+        open.resends += 1;
         self.send_proposal(shared, builder);
         self.schedule_resend(builder);
+    }
+
+    /// Sets the resend timer again if it fired while the proposal was still in the outbox.
+    pub(super) fn resume_resends(&mut self, builder: &mut StepBuilder<'_>) {
+        if self.is_recovered()
+            && self
+                .proposal
+                .as_ref()
+                .is_some_and(|open| open.waits_since_ms.is_none())
+        {
+            self.schedule_resend(builder);
+        }
     }
 
     /// Drops the open proposal and its resend timer, after its certificate completed or the head changed.
@@ -113,8 +138,15 @@ impl Conversation {
         }
     }
 
-    /// Queues the head's certified record, then the proposal. A GENESIS has no head and carries invitations.
     fn send_proposal(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        self.queue_proposal(shared, builder);
+        if let Some(open) = &mut self.proposal {
+            open.queued_below = shared.numbers.outbound;
+        }
+    }
+
+    /// Queues the head's certified record, then the proposal. A GENESIS has no head and carries invitations.
+    fn queue_proposal(&self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         assert!(self.is_recovered(), "a fenced conversation proposes nothing");
         let Some(open) = &self.proposal else { return };
         let Some(head) = self.head_action() else {
@@ -129,8 +161,9 @@ impl Conversation {
         shared.enqueue(&self.membership, &open.plaintext, None, builder);
     }
 
-    fn schedule_resend(&self, builder: &mut StepBuilder<'_>) {
-        let Some(open) = &self.proposal else { return };
+    fn schedule_resend(&mut self, builder: &mut StepBuilder<'_>) {
+        let Some(open) = &mut self.proposal else { return };
+        open.waits_since_ms = Some(builder.now_ms);
         if open.resends < RESENDS_MAX {
             let at_ms = builder.now_ms + jittered(RESEND_BASE_MS, open.resends, builder.randomness);
             builder.set_timer(TimerId::Resend(*self.membership.conversation_id()), at_ms);

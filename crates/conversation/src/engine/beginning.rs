@@ -102,7 +102,7 @@ impl Engine {
         Ok(())
     }
 
-    /// The topic signatures to publish before each message: our own once we have signed a GENESIS, all once we have
+    /// The topic signatures to publish before each bundle: our own once we have signed a GENESIS, all once we have
     /// staged one, and none once it is certified.
     pub(super) fn signatures_to_show(&self, watched: &Watched, keys: &TopicKeys) -> Vec<TopicSignature> {
         let mut signatures = Vec::new();
@@ -186,8 +186,22 @@ impl Engine {
         }
     }
 
+    /// Handles the resend timer while the secret is missing.
+    pub(super) fn ask_again(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
+        let lacking = self
+            .shared
+            .watched
+            .get(&id)
+            .filter(|watched| watched.keys.is_none());
+        let asked_ms = lacking.and_then(|watched| watched.announcing.asked_ms);
+        match asked_ms.and_then(|asked_ms| self.shared.outbox.trip.postponed(asked_ms, builder.now_ms)) {
+            Some(at_ms) => builder.set_timer(TimerId::Resend(id), at_ms),
+            None => self.ask_for_secret(id, builder),
+        }
+    }
+
     /// Asks for the secret, if it is still missing.
-    pub(super) fn ask_for_secret(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
+    fn ask_for_secret(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
         let Some(watched) = self
             .shared
             .watched
@@ -198,6 +212,7 @@ impl Engine {
         };
         let announcing = &mut watched.announcing;
         announcing.due.ask = true;
+        announcing.asked_ms = Some(builder.now_ms);
         self.to_announce.push(id);
         if self.conversations.contains_key(&id) && announcing.asks < RESENDS_MAX {
             schedule_ask(id, announcing.asks, builder);

@@ -40,6 +40,10 @@ pub(super) struct Proposal {
     pub(super) plaintext: Vec<u8>,
     /// The number of resends so far.
     pub(super) resends: u32,
+    /// The latest copy's sequence in the outbox is lower than this.
+    pub(super) queued_below: u64,
+    /// When the wait for the next resend began. `None` while that wait is suspended until the Router's next receipt.
+    pub(super) waits_since_ms: Option<u64>,
 }
 
 /// The in-memory state of a stored conversation.

@@ -1,10 +1,10 @@
 //! The engine's output: the transitions and effects that the shell must carry out. Start at `Step` and `Effect`.
 
-use conclave_crypto::{AgentId, EncodedSignedMessage, MessageId, RouterInstanceId, SignedMessageDigest};
+use conclave_crypto::{AgentId, EncodedSignedMessage, RouterInstanceId};
 
 use super::error::{AcknowledgeError, Fatal, SendError};
 use super::ignored::Ignored;
-use super::input::{Feed, ReadId, RequestId, TimerId};
+use super::input::{AttemptId, Feed, ReadId, RequestId, SendOutcome, TimerId};
 use crate::binding::Publication;
 use crate::store::{Read, Transition};
 use crate::values::{ConversationId, DeliveryToken, PostId, RecordHash};
@@ -33,11 +33,11 @@ pub enum SendMode {
     Retry,
 }
 
-/// One attempt to send, answered by one [`SendOutcome`](super::SendOutcome).
+/// One attempt to send, answered by one [`SendOutcome`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Transmit {
-    /// The envelope.
-    pub outbound_id: MessageId,
+    /// The id to return with the outcome.
+    pub attempt: AttemptId,
     /// Whether this is an initial send or a retry.
     pub mode: SendMode,
     /// The Router instance that must order the envelope.
@@ -46,10 +46,23 @@ pub struct Transmit {
     pub conversation_id: ConversationId,
     /// The envelopes to publish in this order, all or none. Never empty.
     pub envelopes: Vec<Publication>,
-    /// The digest to report in the outcome if the Router stored the last envelope unchanged.
-    pub digest: SignedMessageDigest,
-    /// The signed message in the last envelope, exactly as stored; `None` if there are only invitations or notices.
-    pub message: Option<EncodedSignedMessage>,
+    /// The signed messages in the last envelopes, exactly as stored. Empty if there are only invitations or notices.
+    pub messages: Vec<EncodedSignedMessage>,
+}
+
+impl Transmit {
+    /// The index in `envelopes` of the first message.
+    pub fn first_message_index(&self) -> usize {
+        self.envelopes.len() - self.messages.len()
+    }
+
+    /// The outcome if the expected Router instance stores every message unchanged.
+    pub fn accepted(&self) -> SendOutcome {
+        SendOutcome::Accepted {
+            router_instance_id: self.expected_router_instance_id,
+            digests: self.messages.iter().map(EncodedSignedMessage::digest).collect(),
+        }
+    }
 }
 
 /// A finished post.
@@ -196,7 +209,7 @@ pub struct Stall {
 /// A task or notification for the shell.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Send an envelope to the Router.
+    /// Send envelopes to the Router.
     Transmit(Box<Transmit>),
     /// Read a feed after a position (`None`: from the start). Repeating this does not start a second reader.
     Watch {

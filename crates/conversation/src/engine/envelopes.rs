@@ -1,9 +1,10 @@
-//! Turns a message of the outbox into the envelopes of one publish, and chooses the topics for invitations.
+//! Turns messages of the outbox into the envelopes of one publish, and chooses the topics for invitations.
 //!
 //! Envelopes are made when a message is sent and are not stored, because the secret can change until a GENESIS is signed.
 
 use conclave_crypto::AgentId;
 
+use super::bundle::Bundle;
 use super::input::Feed;
 use super::run::Engine;
 use super::step_builder::StepBuilder;
@@ -15,16 +16,17 @@ use crate::values::{ConversationId, GROUP_MEMBERS_MIN};
 const SENT_TWICE_BYTES_MAX: usize = 8 * 1_024;
 
 impl Engine {
-    /// Makes the envelopes for the first message of a conversation's queue. Returns `None` while the secret is missing.
-    pub(super) fn wrap_first(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) -> Option<()> {
-        let watched = self.shared.watched.get(id)?;
-        let (keys, first) = (watched.keys.as_ref()?, self.shared.outbox.first(id)?);
+    /// Makes the bundle that a conversation sends next. Returns `None` if it must wait, as for a missing secret.
+    pub(super) fn make_bundle(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) -> Option<()> {
+        let (watched, front) = (self.shared.watched.get(id)?, self.shared.outbox.front(id));
+        let (keys, first) = (watched.keys.as_ref()?, front.first()?);
         // A retry publishes the same envelopes, which the backend stores once.
-        if first
-            .publications
-            .last()
-            .is_some_and(|last| last.topic == keys.topic().as_bytes())
-        {
+        let last = self
+            .shared
+            .outbox
+            .bundle(id)
+            .and_then(|bundle| bundle.envelopes.last());
+        if last.is_some_and(|last| last.topic == keys.topic().as_bytes()) {
             return Some(());
         }
         let mut envelopes = Vec::new();
@@ -34,16 +36,17 @@ impl Engine {
         for signature in self.signatures_to_show(watched, keys) {
             envelopes.push(keys.publication(&signature.encode()));
         }
-        envelopes.push(keys.publication(&first.message.to_canonical_bytes()));
+        let bundle = Bundle::cut(envelopes, &front, keys, self.shared.local.router)?;
         // A stranger's short catch-up request can cause a long answer.
         if self.is_paced(Feed::Conversation(*id)) {
-            let bytes = envelopes.iter().map(|envelope| envelope.data.len()).sum();
-            self.pace.charge_bytes(bytes, builder.now_ms);
+            for envelope in &bundle.envelopes {
+                self.pace.charge_bytes(envelope.data.len(), builder.now_ms);
+            }
             if first.answer_to.is_some() {
-                self.pace.charge_catch_up(bytes, builder.now_ms);
+                self.pace.charge_catch_up(bundle.bytes(), builder.now_ms);
             }
         }
-        self.shared.outbox.first_mut(id)?.publications = envelopes;
+        self.shared.outbox.set_bundle(id, bundle);
         self.shared.watched.get_mut(id)?.announcing.has_invited = false;
         Some(())
     }

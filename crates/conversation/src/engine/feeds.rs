@@ -2,8 +2,10 @@
 
 use conclave_crypto::{EncodedSignedMessage, RouterInstanceId};
 
+use super::bundle::RouterKind;
 use super::conversation::Conversation;
 use super::dormancy::Dormant;
+use super::echoes::Echo;
 use super::effect::{Effect, RecoveryReason};
 use super::error::Fatal;
 use super::ignored::Ignored;
@@ -12,10 +14,17 @@ use super::limits::{REMEMBERED_NONCES_MAX, UNSTORED_INVITATIONS_MAX};
 use super::run::Engine;
 use super::step_builder::StepBuilder;
 use crate::binding::{FullNotice, TopicContent, open_invitation};
-use crate::outer_message::open_outer_message;
+use crate::outer_message::{OuterMessage, OuterMessageError, open_outer_message};
 use crate::store::rows::TransportCursorRow;
 use crate::store::transition::AdvanceCursor;
 use crate::values::{ConversationId, DirectPacket, Plaintext};
+
+/// The content of an envelope on a conversation's topic.
+enum Opened {
+    /// A message that this engine sealed and signed.
+    Own(Echo),
+    Unverified(TopicContent),
+}
 
 impl Engine {
     pub(super) fn deliver(&mut self, delivered: Delivered, builder: &mut StepBuilder<'_>) {
@@ -26,6 +35,13 @@ impl Engine {
         if self.shared.instance != Some(delivered.router_instance_id) {
             // The new reader delivers the envelope again.
             return self.attach(delivered.router_instance_id, builder);
+        }
+        // A change of the instance drops every bundle, so this one was sent to the instance that delivers.
+        if let Feed::Conversation(id) = delivered.feed
+            && let Some(bundle) = self.shared.outbox.bundle(&id)
+            && bundle.is_proved_by(&delivered.data)
+        {
+            self.on_receipt(&id, builder);
         }
         if self.is_paced(delivered.feed) {
             self.deliver_paced(delivered, builder);
@@ -89,7 +105,10 @@ impl Engine {
         self.wake(&id, builder);
         let is_recovered = self.conversations.get(&id).map(Conversation::is_recovered);
         let before = builder.step.transitions.len();
-        let taken = self.dispatch(id, content, delivered.router_instance_id, builder);
+        let taken = match content {
+            Opened::Own(echo) => self.take_echo(id, &echo, delivered.router_instance_id, builder),
+            Opened::Unverified(content) => self.dispatch(id, content, delivered.router_instance_id, builder),
+        };
         // Do not store the cursor during recovery: after a crash, rereading the feed must find the gap again. Before the
         // conversation is stored, only a change is worth a commit.
         if is_recovered.unwrap_or(builder.step.transitions.len() > before) {
@@ -121,18 +140,26 @@ impl Engine {
         }
     }
 
-    fn open_envelope(&mut self, id: &ConversationId, delivered: &Delivered) -> Result<TopicContent, Ignored> {
-        let keys = self.topic_keys(id).ok_or(Ignored::UnknownConversation)?;
+    fn open_envelope(&mut self, id: &ConversationId, delivered: &Delivered) -> Result<Opened, Ignored> {
+        let keys = self
+            .shared
+            .watched
+            .get(id)
+            .and_then(|watched| watched.keys.as_ref());
+        let keys = keys.ok_or(Ignored::UnknownConversation)?;
         let identity = (delivered.reading, keys.nonce_of(&delivered.data)?);
         if self.opened.contains(&identity) {
             return Err(Ignored::Duplicate);
         }
-        let content = keys.open(&delivered.data)?;
+        let content = match self.shared.outbox.echoes.take(&delivered.data) {
+            Some(echo) => Ok(Opened::Own(echo)),
+            None => TopicContent::parse(&keys.open(&delivered.data)?).map(Opened::Unverified),
+        };
         if self.opened.len() >= REMEMBERED_NONCES_MAX {
             self.opened.pop_front();
         }
         self.opened.push_back(identity);
-        Ok(TopicContent::parse(&content)?)
+        Ok(content?)
     }
 
     fn on_full_notice(
@@ -193,6 +220,23 @@ impl Engine {
         conversation.show_status(builder);
     }
 
+    fn take_echo(
+        &mut self,
+        id: ConversationId,
+        echo: &Echo,
+        instance: RouterInstanceId,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let membership = self.membership(&id).ok_or(Ignored::UnknownConversation)?;
+        let plaintext = Plaintext::decode_over(membership.history(), &echo.plaintext);
+        let outer = OuterMessage {
+            sender: self.shared.local_id,
+            message_id: echo.message_id,
+            plaintext: plaintext.map_err(OuterMessageError::from)?,
+        };
+        self.take_verified(id, outer, instance, builder)
+    }
+
     fn take_message(
         &mut self,
         conversation_id: ConversationId,
@@ -209,6 +253,16 @@ impl Engine {
             self.shared.fail(Fatal::KeyUsedElsewhere);
             return Ok(());
         }
+        self.take_verified(conversation_id, outer, router_instance_id, builder)
+    }
+
+    fn take_verified(
+        &mut self,
+        conversation_id: ConversationId,
+        outer: OuterMessage,
+        router_instance_id: RouterInstanceId,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
         let asks = matches!(
             outer.plaintext,
             Plaintext::Packet(DirectPacket::CatchUpRequest(_))
@@ -253,6 +307,7 @@ impl Engine {
             .get(&conversation_id)
             .ok_or(Ignored::UnknownConversation)?;
         let membership = watched.membership.clone();
+        let is_invited_pair = watched.is_strangers && membership.len() == 2;
         let conversation = Conversation::from_genesis(
             outer.sender,
             *proposal,
@@ -261,6 +316,14 @@ impl Engine {
             shared,
             builder,
         )?;
+        // The author signed while we subscribed, so its signature is about to arrive. If ours left now, our vote would
+        // wait a whole trip behind it.
+        if is_invited_pair
+            && shared.local.router == RouterKind::Backend
+            && let Some(queue) = shared.outbox.queue(&conversation_id)
+        {
+            queue.gather(builder);
+        }
         self.conversations.insert(conversation_id, conversation);
         Ok(())
     }

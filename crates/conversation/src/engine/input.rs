@@ -1,6 +1,6 @@
 //! The events that the shell passes to the engine. Start at `Input`.
 
-use conclave_crypto::{AgentId, MessageId, Randomness, RouterInstanceId, SignedMessageDigest};
+use conclave_crypto::{AgentId, Randomness, RouterInstanceId, SignedMessageDigest};
 
 use super::contacts::Choice;
 use crate::membership::Membership;
@@ -54,7 +54,7 @@ pub struct SendRequest {
 pub enum TimerId {
     /// The next resend of a conversation's open proposal, or of its request for the secret.
     Resend(ConversationId),
-    /// The next attempt to send a conversation's first envelope.
+    /// The next attempt to send a conversation's bundle.
     Drain(ConversationId),
     /// The timeout of a send that waits for a connection to the Router.
     Attach(RequestId),
@@ -72,17 +72,23 @@ pub enum TimerId {
     Room,
     /// The time to store the invitation feed's cursor, after many envelopes that changed nothing.
     InvitationCursor,
+    /// The time to commit the held steps. The shell calls [`Batch::hurry`](super::Batch::hurry).
+    Commit,
 }
 
-/// The result of one [`Transmit`](super::Transmit).
+/// Identifies one [`Transmit`](super::Transmit). Unique for the engine's lifetime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AttemptId(pub u64);
+
+/// The result of one [`Transmit`](super::Transmit). It applies to all of its messages.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SendOutcome {
-    /// The Router ordered the message.
+    /// The Router ordered the messages.
     Accepted {
         /// The Router's instance.
         router_instance_id: RouterInstanceId,
-        /// The digest of the ordered message.
-        digest: SignedMessageDigest,
+        /// The digest of each ordered message, in the order of the request.
+        digests: Vec<SignedMessageDigest>,
     },
     /// The Router is not the expected instance and did not order the message.
     RouterRestarted {
@@ -93,9 +99,9 @@ pub enum SendOutcome {
     RetryIdentityUnknown,
     /// The Router has already ordered a message with this id.
     IdempotencyConflict,
-    /// The Router rejected the message as invalid.
+    /// The Router rejected the publish as invalid or too large.
     MessageInvalid,
-    /// The outcome is unknown: a lost connection, a timeout, or a temporary Router error.
+    /// The outcome is unknown: a lost connection, a timeout, a rate limit, or a temporary Router error.
     TransportFailure,
 }
 
@@ -143,8 +149,8 @@ pub enum Input {
     Timer(TimerId),
     /// A transmission ended.
     SendOutcome {
-        /// Which envelope.
-        outbound_id: MessageId,
+        /// Which transmission.
+        attempt: AttemptId,
         /// The result.
         outcome: SendOutcome,
     },

@@ -5,8 +5,8 @@
 //! and the timers, and runs this loop:
 //!
 //! 1. call [`Engine::open`] with all rows of the store, and treat the returned step like any other;
-//! 2. take one input and call [`Engine::handle`];
-//! 3. commit the step's transitions in **one strict transaction**, in order;
+//! 2. call [`Engine::handle`] for each input that is ready, and add the steps to a [`Batch`];
+//! 3. call [`Batch::end`], and commit its transitions in **one strict transaction**, in order;
 //! 4. carry out the effects in order, and go to 2.
 //!
 //! **If a commit fails, drop the engine**: its memory is ahead of the store. Skip the step's effects and open a new
@@ -36,7 +36,9 @@
 //! | `durability` | stages, votes for and certifies records, and creates deliveries |
 //! | `recovery` | catches up and re-anchors each conversation separately |
 //! | `stall` | reports the messages and members that a conversation waits for |
-//! | `outbox` | sends and retries envelopes |
+//! | `outbox`, `bundle`, `drain` | queue messages, join them into one publish, and send and retry it |
+//! | `echoes` | recognizes the engine's own messages when they come back |
+//! | `batch` | joins steps into one commit |
 //! | `startup`, `stored`, `stored_evidence` | load and verify the store |
 //! | [`history`] | reads verified pages of history |
 //! | `memory_use` | reports memory used because of other agents' messages |
@@ -44,12 +46,16 @@
 mod action_progress;
 mod announce;
 mod author;
+mod batch;
 mod beginning;
+mod bundle;
 mod chain;
 mod contacts;
 mod conversation;
 mod dormancy;
+mod drain;
 mod durability;
+mod echoes;
 mod effect;
 mod envelopes;
 mod error;
@@ -83,6 +89,8 @@ mod watched;
 
 use conclave_crypto::{AgentCard, AgentKey, RegistryKeys, WireVersion, WireVersions};
 
+pub use batch::Batch;
+pub use bundle::RouterKind;
 pub use contacts::{Choice, ContactView, RequestView, Standing};
 pub use effect::{
     ConversationStatus, Delivery, Effect, RecoveryPhase, RecoveryReason, RecoveryState, SendMode, SentPost,
@@ -90,7 +98,9 @@ pub use effect::{
 };
 pub use error::{AcknowledgeError, Corruption, Fatal, OpenError, RouterFault, SendError};
 pub use ignored::Ignored;
-pub use input::{Context, Delivered, Feed, Input, ReadId, RequestId, SendOutcome, SendRequest, TimerId};
+pub use input::{
+    AttemptId, Context, Delivered, Feed, Input, ReadId, RequestId, SendOutcome, SendRequest, TimerId,
+};
 pub use memory_use::MemoryUse;
 pub use policy::{Accept, Policy};
 pub use run::{ConversationView, Engine, LockedPost};
@@ -113,6 +123,8 @@ pub struct Local {
     pub history: WireVersions,
     /// The owner's settings for requests and shares.
     pub policy: Policy,
+    /// What the Router promises about a publish.
+    pub router: RouterKind,
 }
 
 impl Engine {
@@ -135,6 +147,7 @@ impl Local {
             live: WireVersions::live(),
             history: WireVersions::history(),
             policy: Policy::default(),
+            router: RouterKind::default(),
         }
     }
 }

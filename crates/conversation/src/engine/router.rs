@@ -1,12 +1,13 @@
 //! Handles Router connections and restarts (`attach`), send outcomes and timers.
 
-use conclave_crypto::{MessageId, RouterInstanceId};
+use conclave_crypto::RouterInstanceId;
 
-use super::input::{Feed, SendOutcome, TimerId};
-use super::outbox::Drained;
+use super::drain::Drained;
+use super::input::{AttemptId, Feed, SendOutcome, TimerId};
 use super::pacing::Backlog;
 use super::run::Engine;
 use super::step_builder::StepBuilder;
+use crate::values::ConversationId;
 
 impl Engine {
     /// Handles a connection to the Router or a change of its instance. Starts recovery where needed.
@@ -48,37 +49,37 @@ impl Engine {
 
     pub(super) fn outcome(
         &mut self,
-        outbound_id: MessageId,
-        outcome: SendOutcome,
+        attempt: AttemptId,
+        outcome: &SendOutcome,
         builder: &mut StepBuilder<'_>,
     ) {
-        if self.on_announcement_outcome(&outbound_id, outcome, builder) {
+        if self.on_announcement_outcome(attempt, outcome, builder) {
             return;
         }
-        if self.shared.outbox.settle(&outbound_id) {
-            return;
-        }
-        // Ignore a late outcome: after a timer or a reconnect, the envelope is no longer in flight.
-        let Some(conversation_id) = self.shared.outbox.conversation_of(&outbound_id) else {
+        let Some(conversation_id) = self.shared.outbox.settle(attempt) else {
             return;
         };
-        let Some(instance) = self.shared.instance else {
+        let (Some(instance), Some(queue)) =
+            (self.shared.instance, self.shared.outbox.queue(&conversation_id))
+        else {
             return;
         };
-        let Some(conversation) = self.conversations.get(&conversation_id) else {
-            return;
-        };
-        let drained = self
-            .shared
-            .outbox
-            .outcome(&conversation.membership, instance, outcome, builder);
-        match drained {
+        match queue.outcome(instance, outcome, builder) {
+            Ok(Drained::Stored) => self.on_receipt(&conversation_id, builder),
             Ok(Drained::GoesOn) => {}
             Ok(Drained::RanOut) => self.stop_waiting(&conversation_id, builder),
             Err(reason) => return self.shared.fail(reason),
         }
-        if let SendOutcome::RouterRestarted { router_instance_id } = outcome {
+        if let SendOutcome::RouterRestarted { router_instance_id } = *outcome {
             self.attach(router_instance_id, builder);
+        }
+    }
+
+    /// Handles the proof that the Router stored a conversation's bundle: its answer, or an echo.
+    pub(super) fn on_receipt(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+        self.shared.outbox.complete(id, builder);
+        if let Some(conversation) = self.conversations.get_mut(id) {
+            conversation.resume_resends(builder);
         }
     }
 
@@ -91,13 +92,12 @@ impl Engine {
             self.announce(conversation_id, builder);
         }
         for conversation_id in self.shared.outbox.to_begin() {
-            if self.wrap_first(&conversation_id, builder).is_none() {
+            if self.make_bundle(&conversation_id, builder).is_none() {
                 continue;
             }
-            if let Some(conversation) = self.conversations.get(&conversation_id) {
-                self.shared
-                    .outbox
-                    .begin(&conversation.membership, instance, builder);
+            let attempt = self.shared.outbox.new_attempt();
+            if let Some(queue) = self.shared.outbox.queue(&conversation_id) {
+                queue.attempt(attempt, instance, builder);
             }
         }
     }
@@ -111,7 +111,7 @@ impl Engine {
             TimerId::InvitationCursor => self.keep_invitation_cursor(builder),
             TimerId::Room => self.needs_review = true,
             TimerId::Resend(conversation_id) => {
-                self.ask_for_secret(conversation_id, builder);
+                self.ask_again(conversation_id, builder);
                 if let Some(conversation) = self.conversations.get_mut(&conversation_id) {
                     conversation.resend(&mut self.shared, builder);
                 }
@@ -127,14 +127,11 @@ impl Engine {
                 }
             }
             TimerId::Drain(conversation_id) => {
-                if let (Some(conversation), Some(instance)) =
-                    (self.conversations.get(&conversation_id), self.shared.instance)
-                {
-                    self.shared
-                        .outbox
-                        .timer(&conversation.membership, instance, builder);
+                if let Some(queue) = self.shared.outbox.queue(&conversation_id) {
+                    queue.timer();
                 }
             }
+            TimerId::Commit => {}
         }
     }
 }

@@ -40,7 +40,7 @@ pub struct Engine {
     pub(super) needs_review: bool,
     pub(super) pace: Pace,
     pub(super) backlog: Backlog,
-    /// Conversations that may have something to announce at the end of the step.
+    /// Conversations that may have something to announce at the end of the batch.
     pub(super) to_announce: Vec<ConversationId>,
     pub(super) announcements: Vec<Announcement>,
     /// Sends that wait for the Router, in order.
@@ -132,7 +132,6 @@ impl Engine {
             self.take(input, &mut builder);
             self.keep_recovered_cursors(&mut builder);
             self.review(&mut builder);
-            self.begin_sending(&mut builder);
             // Junk causes no commit, but its cursor is stored with any other change.
             if !builder.step.transitions.is_empty() {
                 self.keep_invitation_cursor(&mut builder);
@@ -161,6 +160,15 @@ impl Engine {
         }
     }
 
+    /// Starts the publishes that are due. Call it after each batch of inputs, so that their messages share a publish.
+    pub fn begin(&mut self, context: Context<'_>) -> Step {
+        let mut builder = StepBuilder::new(context);
+        if self.shared.fatal.is_none() {
+            self.begin_sending(&mut builder);
+        }
+        builder.step
+    }
+
     fn take(&mut self, input: Input, builder: &mut StepBuilder<'_>) {
         match input {
             Input::RouterInstance { router_instance_id } => self.attach(router_instance_id, builder),
@@ -175,7 +183,7 @@ impl Engine {
             Input::Send(request) => self.send(*request, builder),
             Input::Acknowledge { delivery_token } => self.acknowledge(delivery_token, builder),
             Input::Timer(timer) => self.timer(timer, builder),
-            Input::SendOutcome { outbound_id, outcome } => self.outcome(outbound_id, outcome, builder),
+            Input::SendOutcome { attempt, outcome } => self.outcome(attempt, &outcome, builder),
         }
     }
 

@@ -7,6 +7,7 @@ use litemap::LiteMap;
 
 use super::Local;
 use super::error::Fatal;
+use super::limits::ECHO_BYTES_MAX;
 use super::outbox::{Envelope, Outbox};
 use super::step_builder::StepBuilder;
 use super::watched::Watched;
@@ -129,10 +130,10 @@ impl Shared {
         let envelope = Envelope {
             sequence: take(&mut self.numbers.outbound),
             outbound_id: message.message_id(),
-            digest: message.digest(),
             message: message.into_encoded(),
             invites,
-            publications: Vec::new(),
+            plaintext: (plaintext.len() <= ECHO_BYTES_MAX).then(|| plaintext.to_vec()),
+            is_split_off: false,
             attempted: false,
             answer_to,
         };
@@ -150,8 +151,10 @@ impl Shared {
     /// Signs a statement as the local agent. A failure stops the engine.
     pub(super) fn sign(&mut self, statement: EvidenceStatement) -> Option<VerifiedEvidence> {
         let signed = VerifiedEvidence::sign(statement, &self.local.card, &self.local.key);
-        if signed.is_none() {
-            self.fail_own_value("a statement could not be signed");
+        match &signed {
+            // The statement comes back in its echo and in other members' certificates.
+            Some(evidence) => self.memory.add(evidence),
+            None => self.fail_own_value("a statement could not be signed"),
         }
         signed
     }

@@ -52,6 +52,7 @@ impl Touched {
                 | TimerId::Announce(_)
                 | TimerId::Backlog
                 | TimerId::Room
+                | TimerId::Commit
                 | TimerId::InvitationCursor,
             )
             | Input::Choice(_)

@@ -7,6 +7,33 @@ use conclave_crypto::randomness::random_array;
 pub const RESEND_BASE_MS: u64 = 1_000;
 /// Maximum resends of a proposal. The delay doubles each time.
 pub const RESENDS_MAX: u32 = 8;
+/// A resend also waits for this many measured trips. The signatures of a first post take three.
+pub const RESEND_TRIPS: u64 = 4;
+/// A longer trip counts as this long: it probably includes a rate limit's delay, or a computer's sleep.
+pub const TRIP_MS_MAX: u64 = 2_500;
+
+/// How long a [`Batch`](super::Batch) delays a commit that nobody waits for.
+pub const HOLD_MS: u64 = 250;
+
+/// How long an invited member of a pair delays its first signature, so that its vote can share the publish.
+pub const GATHER_MS: u64 = 250;
+
+/// The smoothed time from a publish to its receipt; `None` before the first.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Trip(Option<u64>);
+
+impl Trip {
+    pub(super) fn measure(&mut self, since_ms: u64, now_ms: u64) {
+        let taken_ms = now_ms.saturating_sub(since_ms).min(TRIP_MS_MAX);
+        self.0 = Some(self.0.unwrap_or(taken_ms).midpoint(taken_ms));
+    }
+
+    /// Returns when to resend a message of `since_ms`, if now is too early. A clock that went back postpones nothing.
+    pub(super) fn postponed(self, since_ms: u64, now_ms: u64) -> Option<u64> {
+        let at_ms = since_ms + RESEND_TRIPS * self.0?;
+        (since_ms..at_ms).contains(&now_ms).then_some(at_ms)
+    }
+}
 
 /// The shortest time between two answers that name one conversation's secret.
 pub const ANSWER_INTERVAL_MS: u64 = 1_000;
@@ -21,7 +48,7 @@ pub const CATCH_UP_BASE_MS: u64 = 1_000;
 /// Maximum retries of a catch-up request. The delay doubles each time.
 pub const CATCH_UP_RETRIES_MAX: u32 = 8;
 
-/// Maximum attempts in one drain of an envelope. Transport failures and lost retry identities both count.
+/// Maximum attempts in one drain of a bundle. Transport failures and lost retry identities both count.
 pub const SEND_ATTEMPTS_MAX: u32 = 3;
 /// Delay between two attempts of one drain.
 pub const SEND_ATTEMPT_SPACING_MS: u64 = 25;

@@ -79,7 +79,11 @@ fn heal(world: &mut World) {
 }
 
 fn run(seed: u64, members: usize) {
-    let mut world = World::new(members);
+    let mut world = if seed.is_multiple_of(2) {
+        World::with_backend(members)
+    } else {
+        World::new(members)
+    };
     let mut dice = Dice(SeededRandomness::new(seed));
     let mut conversations = vec![world.everyone()];
     if members > 2 {

@@ -1,7 +1,7 @@
 //! Tests a fenced (recovering) conversation: how it handles answers, which traffic waits, and that recovery ends.
 
 use conclave_conversation::engine::timing::RESENDS_MAX;
-use conclave_conversation::engine::{ConversationStatus, Ignored, Input, SendOutcome};
+use conclave_conversation::engine::{ConversationStatus, Ignored, Input};
 use conclave_conversation::store::rows::ReanchorRow;
 use conclave_conversation::test_support::router_instance;
 use conclave_conversation::values::CertifiedRecord;
@@ -229,12 +229,9 @@ fn a_send_whose_outcome_begins_a_recovery_and_one_that_outlasts_it_both_finish()
     world.lose_unread(1, &everyone);
     world.settle();
     assert!(recovered(&world, &[1], &everyone));
-    let outcome = SendOutcome::Accepted {
-        router_instance_id: out.expected_router_instance_id,
-        digest: out.digest,
-    };
-    let outbound_id = out.outbound_id;
-    world.handle(1, Input::SendOutcome { outbound_id, outcome });
+    let (attempt, outcome) = (out.attempt, out.accepted());
+    let outbound_id = out.messages[0].message_id();
+    world.handle(1, Input::SendOutcome { attempt, outcome });
     world.run_out();
     assert!(world.members[1].sent[&post].is_ok());
     let ordered = |ordered: &&crate::world::Ordered| ordered.message_id() == Some(outbound_id);

@@ -2,7 +2,9 @@
 
 mod answering;
 mod authoring;
+mod batches;
 mod beginnings;
+mod bundles;
 mod byhand;
 mod certification;
 mod contacts;

@@ -35,10 +35,7 @@ fn drain_timer(world: &World) -> TimerId {
 }
 
 fn accepted(transmit: &Transmit) -> SendOutcome {
-    SendOutcome::Accepted {
-        router_instance_id: transmit.expected_router_instance_id,
-        digest: transmit.digest,
-    }
+    transmit.accepted()
 }
 
 fn lost(_: &Transmit) -> SendOutcome {
@@ -57,7 +54,7 @@ fn an_envelope_is_offered_as_initial_once_and_as_retry_ever_after_across_restart
         world.restart(0);
         let again = world.answer(0, lost);
         assert_eq!(again.mode, SendMode::Retry);
-        assert_eq!(again.message, first.message, "never signed again");
+        assert_eq!(again.messages, first.messages, "never signed again");
         assert_eq!(again.envelopes.last(), first.envelopes.last());
         assert_eq!(
             again.envelopes[0].topic, first.envelopes[0].topic,
@@ -81,7 +78,7 @@ fn an_envelope_is_offered_as_initial_once_and_as_retry_ever_after_across_restart
     world.handle(
         0,
         Input::SendOutcome {
-            outbound_id: last.outbound_id,
+            attempt: last.attempt,
             outcome,
         },
     );
@@ -94,11 +91,11 @@ fn an_acceptance_of_other_bytes_or_by_another_instance_stops_the_engine_and_keep
     let cases: [(RouterFault, Answer); 2] = [
         (RouterFault::OtherDigest, |transmit| SendOutcome::Accepted {
             router_instance_id: transmit.expected_router_instance_id,
-            digest: SignedMessageDigest::from_bytes([1; 32]),
+            digests: vec![SignedMessageDigest::from_bytes([1; 32])],
         }),
         (RouterFault::OtherInstance, |transmit| SendOutcome::Accepted {
             router_instance_id: router_instance(9),
-            digest: transmit.digest,
+            digests: vec![transmit.messages[0].digest()],
         }),
     ];
     for (fault, outcome) in cases {
@@ -112,7 +109,7 @@ fn an_acceptance_of_other_bytes_or_by_another_instance_stops_the_engine_and_keep
 
 fn expect_breach(world: &mut World, sent: &Transmit, fault: RouterFault) {
     let reason = Fatal::RouterContract {
-        outbound_id: sent.outbound_id,
+        outbound_id: sent.messages[0].message_id(),
         what: fault,
     };
     assert_eq!(world.members[0].fatal, Some(reason.clone()));
@@ -132,7 +129,7 @@ fn a_lost_retry_identity_is_answered_with_the_same_bytes_as_initial() {
     assert_eq!(retry.mode, SendMode::Retry);
     let again = world.answer(0, accepted);
     assert_eq!(again.mode, SendMode::Initial);
-    assert_eq!(again.message, first.message);
+    assert_eq!(again.messages, first.messages);
     assert!(outbound(&world).is_empty());
 }
 
@@ -201,19 +198,19 @@ fn one_envelope_of_a_conversation_is_in_flight_and_order_is_kept() {
     let pair = world.everyone();
     world.send(0, &pair, "next");
     assert_eq!(world.members[0].transmits.len(), 1, "the head first");
-    let head = world.members[0].transmits[0].outbound_id;
+    let head = world.members[0].transmits[0].attempt;
     // A reconnect or a timer does not send the in-flight envelope twice.
     let router_instance_id = world.router.instance;
     world.handle(0, Input::RouterInstance { router_instance_id });
     world.handle(0, Input::Timer(drain_timer(&world)));
     assert_eq!(world.members[0].transmits.len(), 1);
-    assert_eq!(world.answer(0, accepted).outbound_id, head);
+    assert_eq!(world.answer(0, accepted).attempt, head);
     assert_eq!(world.members[0].transmits.len(), 1, "then the proposal");
     // A late outcome of the head does not end the proposal.
     world.handle(
         0,
         Input::SendOutcome {
-            outbound_id: head,
+            attempt: head,
             outcome: SendOutcome::MessageInvalid,
         },
     );
@@ -474,7 +471,7 @@ fn every_outcome_of_every_mode_goes_on_or_ends_as_the_chapter_says() {
         let out = world.members[0]
             .transmits
             .front()
-            .filter(|out| out.message == first.message);
+            .filter(|out| out.messages == first.messages);
         assert_eq!(out.map(|out| out.mode), next, "case {number}");
         assert_eq!(world.members[0].fatal.is_some(), stops, "case {number}");
     }
@@ -499,8 +496,8 @@ fn the_outcome_of_an_attempt_that_a_fence_interrupted_is_not_taken_for_that_of_t
         1,
         "nothing is offered before it is known"
     );
-    let (outbound_id, outcome) = (interrupted.outbound_id, SendOutcome::RetryIdentityUnknown);
-    world.handle(0, Input::SendOutcome { outbound_id, outcome });
+    let (attempt, outcome) = (interrupted.attempt, SendOutcome::RetryIdentityUnknown);
+    world.handle(0, Input::SendOutcome { attempt, outcome });
     world.settle();
     assert_eq!(world.members[0].fatal, None);
     assert_eq!(world.chain(1, &pair).len(), 2);

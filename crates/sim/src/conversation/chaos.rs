@@ -46,6 +46,14 @@ impl World {
         self.schedule(delay, Future::Chaos);
     }
 
+    /// Sometimes restarts the Router when the first member has staged a record, so that no other member has it. Recovery
+    /// has special rules for that member, and a restart at a random time almost never meets them.
+    pub(super) fn isolate_holder(&mut self) {
+        if self.rates.of(Fault::Restart) > 0 && self.random.chance(150) {
+            self.schedule(0, Future::Restart);
+        }
+    }
+
     pub(super) fn restart_router(&mut self) {
         self.router.restart();
         self.disturb("the Router is another instance");

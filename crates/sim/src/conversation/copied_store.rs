@@ -19,7 +19,12 @@ impl World {
             format!("the store of {original} is copied to {copy}"),
         );
         let source = &self.members[original];
-        let mut twin = Member::new(Rc::clone(&source.agent), source.policy, self.random.next());
+        let mut twin = Member::new(
+            Rc::clone(&source.agent),
+            source.policy,
+            source.router,
+            self.random.next(),
+        );
         twin.store = MemoryStore::from_snapshot(source.store.snapshot());
         self.history.agents.push(twin.agent.id());
         self.history.honest.push(true);

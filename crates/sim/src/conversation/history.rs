@@ -80,6 +80,10 @@ pub(super) enum Event {
     Crashed,
     /// Transitions are durable.
     Durable(Vec<Transition>),
+    /// A publish began. Its messages follow as `Left`.
+    Published,
+    /// The Router accepted a message.
+    Ordered(MessageId),
     /// An envelope was sent or resent.
     Left {
         id: MessageId,
@@ -220,6 +224,8 @@ pub(super) struct History {
     /// Whether there were no faults or delays before the event `exact_until`, so that message counts are exact.
     pub(super) is_exact: bool,
     pub(super) exact_until: usize,
+    /// The time to the Router and back, if it is the same for every message.
+    pub(super) trip_us: Option<u64>,
     pub(super) events: Vec<Happened>,
     pub(super) actions: BTreeMap<ActionHash, Action>,
     pub(super) records: BTreeMap<RecordHash, (ActionHash, Place)>,

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, rc::Rc};
 
 use conclave_conversation::{
-    engine::{Engine, Feed, Local, Policy, TimerId},
+    engine::{Batch, Engine, Feed, Local, Policy, RouterKind, TimerId},
     store::{MemoryStore, Snapshot, Transition},
     test_support::{self, Agent},
 };
@@ -37,6 +37,8 @@ pub(super) struct Reader {
     pub(super) reading: u64,
     pub(super) instance: RouterInstanceId,
     pub(super) last: u64,
+    /// When the member subscribed.
+    pub(super) since_us: u64,
     /// Whether the next delivery is on its way.
     pub(super) is_due: bool,
 }
@@ -46,6 +48,10 @@ pub(super) struct Member {
     pub(super) policy: Policy,
     pub(super) store: MemoryStore,
     pub(super) engine: Option<Engine>,
+    pub(super) router: RouterKind,
+    pub(super) batch: Batch,
+    /// Whether the end of the batch is scheduled.
+    pub(super) is_batch_open: bool,
     /// How often the endpoint has been opened. Events scheduled for an earlier life are dropped.
     pub(super) life: u32,
     pub(super) randomness: Bytes,
@@ -67,12 +73,15 @@ pub(super) struct Member {
 const CLOCK_START_MS: i64 = 1_000_000_000;
 
 impl Member {
-    pub(super) fn new(agent: Rc<Agent>, policy: Policy, seed: u64) -> Self {
+    pub(super) fn new(agent: Rc<Agent>, policy: Policy, router: RouterKind, seed: u64) -> Self {
         Self {
             agent,
             policy,
             store: MemoryStore::new(),
             engine: None,
+            router,
+            batch: Batch::default(),
+            is_batch_open: false,
             life: 0,
             randomness: Bytes::new(seed),
             is_online: true,
@@ -90,6 +99,7 @@ impl Member {
         let Agent { card, key } = &*self.agent;
         Local {
             policy: self.policy,
+            router: self.router,
             ..Local::new(card.clone(), key.clone(), test_support::registry())
         }
     }

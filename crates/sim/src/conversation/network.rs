@@ -11,18 +11,24 @@ use super::{
 };
 use conclave_conversation::{
     binding::Publication,
-    engine::{Delivered, Feed, Input, SendOutcome, Transmit},
+    engine::{AttemptId, Delivered, Feed, Input, SendOutcome, Transmit},
     outer_message::open_outer_message,
     test_support,
-    values::Plaintext,
+    values::{ConversationId, Plaintext},
 };
-use conclave_crypto::{EncodedSignedMessage, MessageId, WireVersions};
+use conclave_crypto::{EncodedSignedMessage, WireVersions};
 use std::rc::Rc;
+
+/// The time that the Router takes to store a publish on a steady link. So a subscription overtakes a publish that left
+/// at the same moment, as it does at a real backend.
+const WRITE_US: u64 = 100;
 
 impl World {
     pub(super) fn transmit(&mut self, member: usize, transmit: Transmit) {
-        let (life, id) = (self.members[member].life, transmit.outbound_id);
-        if let Some(said) = self.said(&transmit) {
+        let (life, id) = (self.members[member].life, transmit.attempt);
+        self.record(member, Event::Published);
+        for message in &transmit.messages {
+            let said = self.said(message, &transmit.conversation_id);
             if self.withholds(member, said) {
                 return self.pretend(member, life, &transmit);
             }
@@ -30,7 +36,7 @@ impl World {
             self.record(
                 member,
                 Event::Left {
-                    id,
+                    id: message.message_id(),
                     conversation,
                     said,
                 },
@@ -79,7 +85,7 @@ impl World {
         }
     }
 
-    pub(super) fn fail(&mut self, member: usize, life: u32, id: MessageId) {
+    pub(super) fn fail(&mut self, member: usize, life: u32, id: AttemptId) {
         let delay = self.random.between(50 * MS, 10 * SECOND);
         let outcome = SendOutcome::TransportFailure;
         self.schedule(
@@ -100,17 +106,24 @@ impl World {
         } else {
             self.router.send(transmit)
         };
+        if let SendOutcome::Accepted { .. } = outcome {
+            for message in &transmit.messages {
+                self.record(member, Event::Ordered(message.message_id()));
+            }
+        }
         for envelope in &stored {
             self.ordered(&envelope.topic);
             self.carry_over_bridge(envelope);
             self.read_as_stranger(envelope);
         }
-        if stored.len() > usize::from(transmit.message.is_some()) {
+        if stored.len() > transmit.messages.len() {
             self.lure_victims();
         }
         if is_answered {
-            let delay = self.latency();
-            let id = transmit.outbound_id;
+            // On a steady link only answers can be late: no post may wait for one.
+            let late_us = self.history.trip_us.filter(|_| self.random.chance(500));
+            let delay = self.latency() + late_us.unwrap_or(0);
+            let id = transmit.attempt;
             self.schedule(
                 delay,
                 Future::Outcome {
@@ -150,20 +163,20 @@ impl World {
         }
     }
 
-    /// Summarizes a transmission's message, if it has one. Opens it with the key of its sender, who is also a recipient.
-    pub(super) fn said(&mut self, transmit: &Transmit) -> Option<Said> {
-        if let Some(said) = self.said.get(&transmit.outbound_id) {
-            return Some(*said);
+    /// Summarizes a message of an engine. Opens it with the key of its sender, who is also a recipient.
+    pub(super) fn said(&mut self, message: &EncodedSignedMessage, conversation: &ConversationId) -> Said {
+        if let Some(said) = self.said.get(&message.message_id()) {
+            return *said;
         }
-        let said = self.read_message(transmit.message.as_ref()?, &transmit.conversation_id);
-        self.said.insert(transmit.outbound_id, said);
-        Some(said)
+        let said = self.read_message(message, conversation);
+        self.said.insert(message.message_id(), said);
+        said
     }
 
     pub(super) fn read_message(
         &mut self,
         message: &EncodedSignedMessage,
-        conversation: &conclave_conversation::values::ConversationId,
+        conversation: &ConversationId,
     ) -> Said {
         let membership = self.membership(conversation);
         let sender = self.history.number(&message.sender());
@@ -229,6 +242,7 @@ impl World {
                     reading,
                     instance,
                     last,
+                    since_us: self.now_us,
                     is_due: false,
                 },
             );
@@ -239,13 +253,30 @@ impl World {
     /// Schedules the next delivery of a feed to a member, unless one is already scheduled.
     pub(super) fn due(&mut self, member: usize, feed: Feed) {
         let life = self.members[member].life;
-        let delay = self.latency();
+        let Some(delay) = self.delivery_delay(member, feed) else {
+            return;
+        };
         if let Some(reader) = self.members[member].readers.get_mut(&feed)
             && !reader.is_due
         {
             reader.is_due = true;
             self.schedule(delay, Future::Hand { member, life, feed });
         }
+    }
+
+    /// On a steady link an entry arrives half a trip after it was stored, and a subscription takes a whole trip.
+    fn delivery_delay(&self, member: usize, feed: Feed) -> Option<u64> {
+        let reader = self.members[member].readers.get(&feed)?;
+        let Some(trip_us) = self
+            .history
+            .trip_us
+            .filter(|_| reader.instance == self.router.instance())
+        else {
+            return Some(self.latency());
+        };
+        let next = self.router.log(&reader.topic)?.after(reader.last)?;
+        let at_us = (next.at_us + WRITE_US + trip_us / 2).max(reader.since_us + trip_us);
+        Some(at_us.saturating_sub(self.now_us))
     }
 
     pub(super) fn read_on(&mut self, member: usize) {

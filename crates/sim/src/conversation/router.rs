@@ -10,7 +10,7 @@ use std::{
 
 use conclave_conversation::{
     binding::Publication,
-    engine::{SendMode, SendOutcome, Transmit},
+    engine::{RouterKind, SendMode, SendOutcome, Transmit},
     test_support::router_instance,
 };
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId, SignedMessageDigest};
@@ -22,6 +22,8 @@ pub(super) type Topic = Vec<u8>;
 #[derive(Clone, Debug)]
 pub(super) struct Entry {
     pub(super) position: u64,
+    /// When the entry reached the Router.
+    pub(super) at_us: u64,
     pub(super) data: Rc<[u8]>,
     /// Whether the simulation made it as junk or as a forgery. Engines do not see this.
     pub(super) is_junk: bool,
@@ -46,18 +48,12 @@ impl Log {
     }
 }
 
-/// How the Router detects duplicates.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Dialect {
-    /// By topic and bytes.
-    Backend,
-    /// By sender and id, in two modes.
-    Chapter,
-}
-
 pub(super) struct Router {
+    pub(super) now_us: u64,
+    /// A publish with more messages is refused.
+    messages_max: usize,
     number: u8,
-    dialect: Dialect,
+    dialect: RouterKind,
     topics: BTreeMap<Topic, Log>,
     known: BTreeMap<(AgentId, MessageId), SignedMessageDigest>,
 }
@@ -66,8 +62,10 @@ pub(super) struct Router {
 const INSTANCES_MAX: u8 = 250;
 
 impl Router {
-    pub(super) fn new(dialect: Dialect) -> Self {
+    pub(super) fn new(dialect: RouterKind, messages_max: usize) -> Self {
         Self {
+            now_us: 0,
+            messages_max,
             number: 0,
             dialect,
             topics: BTreeMap::new(),
@@ -112,6 +110,7 @@ impl Router {
         log.held.insert(Rc::clone(&data));
         log.entries.push_back(Entry {
             position: log.last,
+            at_us: self.now_us,
             data,
             is_junk,
         });
@@ -128,20 +127,22 @@ impl Router {
 
     /// Handles a transmission. Returns its outcome and the envelopes that were stored.
     pub(super) fn send<'a>(&mut self, transmit: &'a Transmit) -> (SendOutcome, Vec<&'a Publication>) {
-        let (router_instance_id, digest) = (self.instance(), transmit.digest);
+        let router_instance_id = self.instance();
         let mut stored = Vec::new();
         if transmit.expected_router_instance_id != router_instance_id {
             return (SendOutcome::RouterRestarted { router_instance_id }, stored);
         }
-        let accepted = SendOutcome::Accepted {
-            router_instance_id,
-            digest,
-        };
+        if transmit.messages.len() > self.messages_max {
+            return (SendOutcome::MessageInvalid, stored);
+        }
+        let accepted = transmit.accepted();
         let identified = transmit
-            .message
-            .as_ref()
-            .filter(|_| self.dialect == Dialect::Chapter);
+            .messages
+            .first()
+            .filter(|_| self.dialect == RouterKind::Specification);
         if let Some(message) = identified {
+            assert_eq!(transmit.messages.len(), 1, "this dialect takes no bundles");
+            let digest = message.digest();
             let key = (message.sender(), message.message_id());
             match (self.known.get(&key), transmit.mode) {
                 (Some(known), SendMode::Retry) if *known == digest => return (accepted, stored),

@@ -1,12 +1,12 @@
-//! Runs each engine: one input, one commit, then the effects in order, with a possible crash at each point. Also
+//! Runs each engine: a batch of inputs, one commit, then the effects in order, with a possible crash at each point. Also
 //! simulates the host and the timers.
 
 use super::world::{Future, MS, SECOND, World};
 use super::{bugs::Bug, faults::Fault, history::Event};
 use conclave_conversation::{
     engine::{
-        Choice, Context, ConversationStatus, Effect, Engine, Fatal, Ignored, Input, OpenError, RequestId,
-        SendRequest, Step, TimerId,
+        Batch, Choice, Context, ConversationStatus, Effect, Engine, Fatal, Ignored, Input, OpenError,
+        RequestId, SendRequest, Step, TimerId,
     },
     store::{MemoryStore, Transition, rows::StagedRecordRow},
     values::{Content, ConversationId},
@@ -73,6 +73,7 @@ impl World {
         }
         this.readers.clear();
         this.timers.clear();
+        (this.batch, this.is_batch_open) = (Batch::default(), false);
         if let Some(synced) = this.synced.take() {
             this.store = MemoryStore::from_snapshot(synced);
             this.unsynced.clear();
@@ -86,7 +87,7 @@ impl World {
         self.schedule(delay, Future::Open { member });
     }
 
-    /// Handles an input, commits its step and runs its effects, unless a crash interrupts.
+    /// Handles an input, and adds its step to the member's batch.
     pub(super) fn input(&mut self, member: usize, input: Input) {
         self.handle(member, input, false);
     }
@@ -105,17 +106,48 @@ impl World {
         };
         let step = engine.handle(input, context);
         // Junk that waited in the backlog is handled on a timer.
-        if is_junk || matches!(step.ignored, Some(Ignored::InvalidInvitation(_))) {
-            let is_call = |effect: &&Effect| matches!(effect, Effect::Transmit(_) | Effect::Read { .. });
-            let (transitions, calls) = (
-                step.transitions.len(),
-                step.effects.iter().filter(is_call).count(),
-            );
-            self.record(member, Event::Junk { transitions, calls });
+        let is_junk = is_junk || matches!(step.ignored, Some(Ignored::InvalidInvitation(_)));
+        let (transitions, mut calls) = (step.transitions.len(), calls_of(&step));
+        this.batch.add(step);
+        if !is_junk {
+            return self.open_batch(member);
         }
-        self.finish(member, step);
+        // Publishes begin at the end of a batch. They are the junk's fault only if it is alone in the batch.
+        if !this.is_batch_open {
+            let step = self.end_batch(member);
+            calls = calls_of(&step);
+            self.finish(member, step);
+        }
+        self.record(member, Event::Junk { transitions, calls });
     }
 
+    /// Schedules the end of a member's batch. The inputs that arrive until then join it.
+    fn open_batch(&mut self, member: usize) {
+        if std::mem::replace(&mut self.members[member].is_batch_open, true) {
+            return;
+        }
+        let is_busy = !self.history.is_exact && self.random.chance(250);
+        let delay = if is_busy {
+            self.random.between(MS, 60 * MS)
+        } else {
+            1
+        };
+        let life = self.members[member].life;
+        self.schedule(delay, Future::EndBatch { member, life });
+    }
+
+    pub(super) fn end_batch(&mut self, member: usize) -> Step {
+        let this = &mut self.members[member];
+        this.is_batch_open = false;
+        let context = Context {
+            now_ms: this.clock(self.now_us),
+            randomness: &mut this.randomness,
+        };
+        this.batch
+            .end(this.engine.as_mut().expect("a running member"), context)
+    }
+
+    /// Commits a step and runs its effects, unless a crash interrupts.
     pub(super) fn finish(&mut self, member: usize, step: Step) {
         let Step {
             transitions, effects, ..
@@ -193,6 +225,9 @@ impl World {
                 }
                 _ => continue,
             };
+            if !self.history.records.contains_key(&row.record_hash) {
+                self.isolate_holder();
+            }
             self.history.learn_row(row);
             if is_certified && self.history.honest[member] {
                 self.learn_tip(row);
@@ -354,6 +389,9 @@ impl World {
             _ => return,
         }
         self.members[member].timers.remove(&id);
+        if id == TimerId::Commit {
+            self.members[member].batch.hurry();
+        }
         self.input(member, Input::Timer(id));
     }
 
@@ -401,6 +439,12 @@ impl World {
         };
         self.input(member, Input::Send(Box::new(request)));
     }
+}
+
+/// Counts a step's calls to the Router and the store.
+fn calls_of(step: &Step) -> usize {
+    let is_call = |effect: &&Effect| matches!(effect, Effect::Transmit(_) | Effect::Read { .. });
+    step.effects.iter().filter(is_call).count()
 }
 
 /// The text of a send.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use conclave_conversation::{
     certificates::faults as faults_of,
-    engine::{Accept, Policy},
+    engine::{Accept, Policy, RouterKind},
     membership::Membership,
     test_support,
 };
@@ -17,7 +17,7 @@ use super::{
     faults::{Fault, FaultSet, Rates},
     history::{History, Known},
     member::Member,
-    router::{Dialect, Router},
+    router::Router,
     strangers::Strangers,
     world::{Future, MS, SECOND, World},
 };
@@ -58,12 +58,15 @@ pub enum Scenario {
     Bridge,
     /// At the end a store is copied, and both endpoints run. Only without Byzantine members.
     Copy,
+    /// Every trip takes the same time, and trips are counted exactly. Only without faults and Byzantine members.
+    Steady,
 }
 
 impl Options {
     /// Decides whether a seed has a scenario.
     fn draws(&self, scenario: Scenario, random: &Random) -> bool {
         let thousandths = match scenario {
+            Scenario::Steady => 500,
             Scenario::Together | Scenario::Friends => 350,
             Scenario::Owners | Scenario::Strangers | Scenario::Bridge | Scenario::Copy => 200,
         };
@@ -132,7 +135,7 @@ fn run(seed: u64, options: &Options) -> Outcome {
         }
     }
     world.record_true_topics();
-    if options.draws(Scenario::Strangers, &world.random) {
+    if world.history.trip_us.is_none() && options.draws(Scenario::Strangers, &world.random) {
         world.strangers = Some(Strangers::draw(&world));
         world.schedule(world.random.between(0, 2 * SECOND), Future::Flood);
     }
@@ -178,7 +181,14 @@ fn draw_size(sampled: usize) -> usize {
 
 fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &Options) -> World {
     let agents = agents(members);
-    let is_quiet = random.chance(QUIET) || options.faults == FaultSet::none();
+    let is_quiet = random.chance(QUIET)
+        || options.faults == FaultSet::none()
+        || options.scenario == Some(Scenario::Steady);
+    let is_steady = is_quiet
+        && byzantine == 0
+        && options.bug.is_none()
+        && matches!(options.scenario, None | Some(Scenario::Steady))
+        && options.draws(Scenario::Steady, &random);
     let likely = if options.faults == FaultSet::default() {
         FAULT_LIKELY
     } else {
@@ -189,10 +199,15 @@ fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &
     } else {
         Rates::draw(&options.faults, likely, &random)
     };
-    let dialect = if random.chance(700) {
-        Dialect::Backend
+    let dialect = if is_steady || random.chance(700) {
+        RouterKind::Backend
     } else {
-        Dialect::Chapter
+        RouterKind::Specification
+    };
+    let messages_max = if !is_quiet && random.chance(250) {
+        1 + random.below(3)
+    } else {
+        usize::MAX
     };
     let mut honest = vec![true; members];
     while honest.iter().filter(|is_honest| !**is_honest).count() < byzantine {
@@ -220,7 +235,7 @@ fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &
         .collect();
     let are_friends = options.draws(Scenario::Friends, &random) && options.scenario != Some(Scenario::Owners);
     let mut policy = Policy::default();
-    if !are_friends && options.draws(Scenario::Owners, &random) {
+    if !are_friends && !is_steady && options.draws(Scenario::Owners, &random) {
         policy.accept = Accept::Nobody;
         policy.contact_bytes = random.between(1, 30_000);
     }
@@ -237,15 +252,24 @@ fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &
             })
             .collect(),
         is_exact: is_quiet,
+        trip_us: is_steady.then(|| *random.pick(&[40 * MS, 500 * MS])),
         ..History::default()
     };
     let members = agents
         .into_iter()
         .enumerate()
         .map(|(number, agent)| {
+            // A member that withholds messages takes them from its engine one at a time.
+            let withholds = !history.honest[number] || options.bug == Some(Bug::OnlyAuthorShares);
+            let router = if withholds {
+                RouterKind::Specification
+            } else {
+                dialect
+            };
             Member::new(
                 agent,
                 policy,
+                router,
                 seed.wrapping_mul(1_000).wrapping_add(number as u64),
             )
         })
@@ -253,7 +277,7 @@ fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &
     World::new(
         random,
         rates,
-        Router::new(dialect),
+        Router::new(dialect, messages_max),
         members,
         conversations,
         history,
@@ -297,7 +321,9 @@ fn begin(world: &mut World, options: &Options) {
             } else {
                 world.random.between(SECOND, longest)
             };
-            world.schedule(delay, Future::Post { member, conversation });
+            // Trips are counted only after every member has connected and subscribed.
+            let connecting_us = 2 * world.history.trip_us.unwrap_or(0);
+            world.schedule(connecting_us + delay, Future::Post { member, conversation });
         }
     }
     if world.rates.of(Fault::Restart) > 0 && world.random.chance(400) {

@@ -44,7 +44,8 @@ fn describe(event: &Event) -> Option<String> {
         } => {
             format!("sends {} of {} {said}", short(id), short(conversation))
         }
-        Event::Handed { .. } | Event::Junk { .. } => return None,
+        Event::Published => "publishes".to_owned(),
+        Event::Ordered(_) | Event::Handed { .. } | Event::Junk { .. } => return None,
         Event::Reads { conversation, topic } => {
             format!("reads {} on {}", short(conversation), short(&hex::encode(topic)))
         }

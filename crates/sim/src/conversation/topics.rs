@@ -6,7 +6,7 @@ use conclave_conversation::{
     membership::Membership,
     values::ConversationId,
 };
-use conclave_crypto::EncodedSignedMessage;
+use conclave_crypto::{EncodedSignedMessage, MessageId};
 use sha2::{Digest, Sha256};
 
 use super::{
@@ -65,6 +65,12 @@ impl World {
         if !self.history.honest[member] {
             return;
         }
+        // An announcement has no message and is never retried, so any new id will do.
+        let new_id = MessageId::from_bytes((self.history.envelopes.len() as u128).to_le_bytes());
+        let id = transmit
+            .messages
+            .first()
+            .map_or(new_id, EncodedSignedMessage::message_id);
         for envelope in &transmit.envelopes {
             let Some(keys) = self.keys.get(&envelope.topic) else {
                 continue;
@@ -73,7 +79,7 @@ impl World {
                 return self.broken(member, "envelope", "its own envelope does not open".to_owned());
             };
             self.history.envelopes.push(Envelope {
-                id: transmit.outbound_id,
+                id,
                 topic: envelope.topic.clone(),
                 nonce,
                 content: Sha256::digest(&content).into(),

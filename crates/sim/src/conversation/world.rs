@@ -13,7 +13,7 @@ use super::{
 use crate::random::Random;
 use conclave_conversation::{
     binding::TopicKeys,
-    engine::{Feed, Input, SendOutcome, TimerId, Transmit},
+    engine::{AttemptId, Feed, Input, SendOutcome, TimerId, Transmit},
     membership::Membership,
     values::{AnchorHash, ConversationId, DeliveryToken, RecordHash},
 };
@@ -43,8 +43,13 @@ pub(super) enum Future {
     Outcome {
         member: usize,
         life: u32,
-        id: MessageId,
+        id: AttemptId,
         outcome: SendOutcome,
+    },
+    /// A member has taken the inputs of a batch.
+    EndBatch {
+        member: usize,
+        life: u32,
     },
     Hand {
         member: usize,
@@ -161,7 +166,7 @@ impl World {
                 break;
             }
             let ((at_us, _), future) = next.remove_entry();
-            self.now_us = at_us;
+            (self.now_us, self.router.now_us) = (at_us, at_us);
             self.happen(future);
             if self.inputs > last {
                 return false;
@@ -184,8 +189,11 @@ impl World {
         self.random.chance(self.rates.of(fault))
     }
 
-    /// Returns a random network latency, in microseconds.
+    /// Returns the latency of one way, in microseconds.
     pub(super) fn latency(&self) -> u64 {
+        if let Some(trip_us) = self.history.trip_us {
+            return trip_us / 2;
+        }
         let usual = self.random.between(MS, 40 * MS);
         if self.rolls(Fault::Delay) {
             usual + self.random.between(0, 20 * SECOND)
@@ -215,11 +223,17 @@ impl World {
             Future::Outcome {
                 member,
                 life,
-                id: outbound_id,
+                id: attempt,
                 outcome,
             } => {
                 if self.is_alive(member, life) {
-                    self.input(member, Input::SendOutcome { outbound_id, outcome });
+                    self.input(member, Input::SendOutcome { attempt, outcome });
+                }
+            }
+            Future::EndBatch { member, life } => {
+                if self.is_alive(member, life) {
+                    let step = self.end_batch(member);
+                    self.finish(member, step);
                 }
             }
             Future::Hand { member, life, feed } => {

@@ -47,6 +47,25 @@ fn a_publish_answers_one_entry_per_envelope_in_order_duplicates_included() {
     }
 }
 
+/// The contract does not promise this order, but a conversation's bundles need it: a vote must follow its copy.
+#[test]
+fn the_ids_of_one_topic_follow_the_order_of_the_request() {
+    for shards in SHARD_COUNTS {
+        let world = World::new(shards);
+        let groups = [group_on(&world, 0, 1), group_on(&world, shards - 1, 2)];
+        // With two topics and four shards, the publish crosses shards.
+        for topics in [1, 2] {
+            let envelope = |index: usize| message(&groups[index % topics], &format!("{index} of {topics}"));
+            // The first is a duplicate, as when a bundle is cut anew after a crash.
+            world.publish(vec![envelope(0)]).expect("published");
+            let metas = world.publish((0..16).map(envelope).collect()).expect("published");
+            for (earlier, later) in metas.iter().zip(&metas[topics..]) {
+                assert!(id_of(earlier) < id_of(later));
+            }
+        }
+    }
+}
+
 // API-210, API-211, API-212
 #[test]
 fn stored_envelopes_carry_the_metadata_the_backend_assigns() {

@@ -95,10 +95,10 @@ pub(super) fn load_outbox(
             Envelope {
                 sequence: row.outbound_sequence,
                 outbound_id,
-                digest: message.digest(),
                 message,
                 invites,
-                publications: Vec::new(),
+                plaintext: None,
+                is_split_off: false,
                 attempted: row.attempted,
                 answer_to: None,
             },

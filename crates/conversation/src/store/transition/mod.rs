@@ -9,6 +9,8 @@ mod reanchor;
 mod record;
 mod transport;
 
+use std::collections::BTreeSet;
+
 use super::rows::{ConversationStateRow, Sequence, SequenceRow};
 use super::{Decision, Key, Outcome, Read, ReadSet, Refusal, Row, Table, Write};
 use crate::values::ConversationId;
@@ -94,7 +96,18 @@ pub fn decide_batch(
         outcomes.push(decision.outcome);
         writes.extend(decision.writes);
     }
-    Ok((outcomes, writes))
+    Ok((outcomes, last_of_each_row(writes)))
+}
+
+/// Drops the writes that a later one replaces. A batch moves its cursor once for each message, for example.
+fn last_of_each_row(mut writes: Vec<Write>) -> Vec<Write> {
+    let mut rows = BTreeSet::new();
+    writes.reverse();
+    writes.retain(|(Write::Put { table, key, .. } | Write::Delete { table, key })| {
+        rows.insert(Read::Row(*table, key.clone()))
+    });
+    writes.reverse();
+    writes
 }
 
 fn row_of<R: Row>(row: &R) -> Read {

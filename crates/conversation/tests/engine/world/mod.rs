@@ -18,7 +18,7 @@ mod transport;
 use std::collections::BTreeMap;
 
 use conclave_conversation::engine::{
-    Choice, Context, Delivery, Engine, Input, Policy, RequestId, SendRequest, Step,
+    Choice, Context, Delivery, Engine, Input, Policy, RequestId, RouterKind, SendRequest, Step,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::{self, Agent, router_instance};
@@ -58,12 +58,24 @@ impl World {
         world
     }
 
+    /// Like [`new`](Self::new), with a Router that takes bundles.
+    pub(crate) fn with_backend(members: usize) -> Self {
+        let mut world = Self::detached(members);
+        world.router.kind = RouterKind::Backend;
+        for member in 0..members {
+            world.restart(member);
+        }
+        world
+    }
+
     /// Like [`new`](Self::new), but not attached yet.
     pub(crate) fn detached(members: usize) -> Self {
         let router = Router {
             instance: router_instance(0),
             log: Vec::new(),
             known: BTreeMap::new(),
+            // It takes one message at a time, so a test can stop between any two.
+            kind: RouterKind::Specification,
         };
         let mut numbers: Vec<usize> = (0..members).collect();
         numbers.sort_by_cached_key(|number| Agent::new(*number).id());
@@ -102,7 +114,8 @@ impl World {
         this.feeds.clear();
         this.readers.clear();
         this.timers.clear();
-        let local = this.local();
+        let mut local = this.local();
+        local.router = self.router.kind;
         let context = Context {
             now_ms: self.now_ms,
             randomness: &mut this.randomness,
@@ -151,17 +164,27 @@ impl World {
         }
     }
 
-    /// Handles one input without committing the step.
+    /// Handles one input and begins its publishes, without committing the step.
     pub(crate) fn step(&mut self, member: usize, input: Input) -> Step {
+        let mut step = self.drive(member, |engine, context| engine.handle(input, context));
+        let begun = self.drive(member, Engine::begin);
+        step.transitions.extend(begun.transitions);
+        step.effects.extend(begun.effects);
+        step
+    }
+
+    /// Calls a member's engine with the world's time.
+    pub(crate) fn drive(
+        &mut self,
+        member: usize,
+        call: impl FnOnce(&mut Engine, Context<'_>) -> Step,
+    ) -> Step {
         let this = &mut self.members[member];
         let context = Context {
             now_ms: self.now_ms,
             randomness: &mut this.randomness,
         };
-        this.engine
-            .as_mut()
-            .expect("an open engine")
-            .handle(input, context)
+        call(this.engine.as_mut().expect("an open engine"), context)
     }
 
     /// Commits a step and carries out its effects.

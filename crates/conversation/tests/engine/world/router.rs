@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use conclave_conversation::binding::Publication;
-use conclave_conversation::engine::{SendMode, SendOutcome, Transmit};
+use conclave_conversation::engine::{RouterKind, SendMode, SendOutcome, Transmit};
 use conclave_conversation::test_support::router_instance;
 use conclave_crypto::{EncodedSignedMessage, MessageId, RouterInstanceId};
 
@@ -24,11 +24,12 @@ impl Ordered {
     }
 }
 
-/// Orders envelopes, and deduplicates transmissions by their ids until it forgets those ids.
+/// Orders envelopes, and stores equal ones once. The specification's kind knows a message by its id, until it forgets it.
 pub(crate) struct Router {
     pub(crate) instance: RouterInstanceId,
     pub(crate) log: Vec<Ordered>,
-    pub(super) known: BTreeMap<MessageId, Option<EncodedSignedMessage>>,
+    pub(super) known: BTreeMap<MessageId, EncodedSignedMessage>,
+    pub(super) kind: RouterKind,
 }
 
 impl Router {
@@ -55,36 +56,30 @@ impl Router {
     }
 
     /// Takes one transmission and answers it.
-    pub(super) fn send(&mut self, transmit: &Transmit) -> SendOutcome {
+    pub(crate) fn send(&mut self, transmit: &Transmit) -> SendOutcome {
         if transmit.expected_router_instance_id != self.instance {
             return SendOutcome::RouterRestarted {
                 router_instance_id: self.instance,
             };
         }
-        let key = transmit.outbound_id;
-        let accepted = SendOutcome::Accepted {
-            router_instance_id: self.instance,
-            digest: transmit.digest,
-        };
-        match (self.known.get(&key), transmit.mode) {
-            (Some(known), SendMode::Retry) if *known == transmit.message => accepted,
-            (Some(_), _) => SendOutcome::IdempotencyConflict,
-            (None, SendMode::Retry) => SendOutcome::RetryIdentityUnknown,
-            (None, SendMode::Initial) => {
-                self.known.insert(key, transmit.message.clone());
-                let (last, others) = transmit.envelopes.split_last().expect("an envelope");
-                for envelope in others {
-                    // The backend stores an equal envelope once.
-                    let is_it = |ordered: &Ordered| {
-                        ordered.instance == self.instance && ordered.envelope == *envelope
-                    };
-                    if !self.log.iter().any(is_it) {
-                        self.append(envelope.clone(), None);
-                    }
-                }
-                self.append(last.clone(), transmit.message.clone());
-                accepted
+        let has_identities = self.kind == RouterKind::Specification;
+        for message in transmit.messages.iter().filter(|_| has_identities) {
+            match (self.known.get(&message.message_id()), transmit.mode) {
+                (Some(known), SendMode::Retry) if known == message => return transmit.accepted(),
+                (Some(_), _) => return SendOutcome::IdempotencyConflict,
+                (None, SendMode::Retry) => return SendOutcome::RetryIdentityUnknown,
+                (None, SendMode::Initial) => self.known.insert(message.message_id(), message.clone()),
+            };
+        }
+        for (index, envelope) in transmit.envelopes.iter().enumerate() {
+            let place = index.checked_sub(transmit.first_message_index());
+            let message = place.map(|place| transmit.messages[place].clone());
+            let is_it =
+                |ordered: &Ordered| ordered.instance == self.instance && ordered.envelope == *envelope;
+            if (has_identities && message.is_some()) || !self.log.iter().any(is_it) {
+                self.append(envelope.clone(), message);
             }
         }
+        transmit.accepted()
     }
 }

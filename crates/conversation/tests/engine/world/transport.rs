@@ -45,7 +45,7 @@ impl World {
         self.handle(
             member,
             Input::SendOutcome {
-                outbound_id: transmit.outbound_id,
+                attempt: transmit.attempt,
                 outcome,
             },
         );
@@ -63,7 +63,7 @@ impl World {
         self.handle(
             member,
             Input::SendOutcome {
-                outbound_id: transmit.outbound_id,
+                attempt: transmit.attempt,
                 outcome,
             },
         );
@@ -83,7 +83,7 @@ impl World {
         self.handle(
             member,
             Input::SendOutcome {
-                outbound_id: transmit.outbound_id,
+                attempt: transmit.attempt,
                 outcome,
             },
         );
@@ -92,9 +92,18 @@ impl World {
 
     /// Hands a member the next message of one of its feeds. False when it has read everything.
     pub(crate) fn deliver_one(&mut self, member: usize) -> bool {
+        let Some(input) = self.take_unread(member) else {
+            return false;
+        };
+        self.handle(member, input);
+        true
+    }
+
+    /// Returns the next message of one of a member's feeds, and counts it as read.
+    pub(crate) fn take_unread(&mut self, member: usize) -> Option<Input> {
         let this = &self.members[member];
         if !this.online || this.engine.is_none() {
-            return false;
+            return None;
         }
         let next = self.router.log.iter().find(|ordered| {
             ordered.instance == self.router.instance
@@ -105,19 +114,20 @@ impl World {
                         this.feeds.get(feed).is_some_and(|read| ordered.position > *read)
                     })
         });
-        let Some(ordered) = next.cloned() else {
-            return false;
-        };
-        self.deliver(member, &ordered);
-        true
+        let ordered = next?.clone();
+        Some(self.read(member, &ordered))
     }
 
     /// Delivers one message to a member, regardless of its position.
     pub(crate) fn deliver(&mut self, member: usize, ordered: &Ordered) {
+        let input = self.read(member, ordered);
+        self.handle(member, input);
+    }
+
+    fn read(&mut self, member: usize, ordered: &Ordered) -> Input {
         let (feed, _) = self.members[member].readers[&ordered.envelope.topic];
         self.members[member].feeds.insert(feed, ordered.position);
-        let input = self.input(member, ordered);
-        self.handle(member, input);
+        self.input(member, ordered)
     }
 
     /// Converts an ordered message to an engine input.

@@ -110,7 +110,7 @@ impl World {
         let agent = &self.members[member].agent;
         let live = WireVersions::live();
         let outer = conclave_conversation::outer_message::open_outer_message(
-            transmit.message.as_ref()?,
+            transmit.messages.first()?,
             membership,
             &agent.card,
             &agent.key,

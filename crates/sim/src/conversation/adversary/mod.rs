@@ -13,7 +13,7 @@ mod split;
 use std::rc::Rc;
 
 use conclave_conversation::{
-    engine::{Delivered, SendOutcome, Transmit},
+    engine::{Delivered, Transmit},
     outer_message::open_outer_message,
     values::{ConversationId, DirectPacket, Plaintext},
 };
@@ -136,10 +136,8 @@ impl World {
         }
         let holds_back = adversary.holds_back;
         if holds_back
-            && matches!(
-                self.said(&transmit),
-                Some(Said::Signature { .. } | Said::Vote { .. })
-            )
+            && let Some(message) = transmit.messages.first()
+            && let Said::Signature { .. } | Said::Vote { .. } = self.said(message, &transmit.conversation_id)
         {
             return None;
         }
@@ -158,11 +156,7 @@ impl World {
 
     /// Falsely reports to an engine that the Router accepted its message.
     pub(super) fn pretend(&mut self, member: usize, life: u32, transmit: &Transmit) {
-        let outcome = SendOutcome::Accepted {
-            router_instance_id: transmit.expected_router_instance_id,
-            digest: transmit.digest,
-        };
-        let id = transmit.outbound_id;
+        let (id, outcome) = (transmit.attempt, transmit.accepted());
         self.schedule(
             20 * MS,
             Future::Outcome {

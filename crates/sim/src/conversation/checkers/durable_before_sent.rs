@@ -16,6 +16,7 @@ use crate::conversation::history::{Event, History, Said};
 #[derive(Default)]
 struct Made {
     envelopes: BTreeSet<MessageId>,
+    begun: BTreeSet<MessageId>,
     intents: BTreeSet<PostId>,
     locks: BTreeSet<ActionHash>,
     staged: BTreeSet<RecordHash>,
@@ -64,6 +65,9 @@ impl Made {
             }
             Transition::Enqueue(enqueue) => {
                 self.envelopes.insert(enqueue.outbound.outbound_id);
+            }
+            Transition::BeginOutbound(begin) => {
+                self.begun.insert(begin.outbound_id);
             }
             Transition::AttachObligation(attach) => {
                 self.envelopes.insert(attach.outbound.outbound_id);
@@ -129,6 +133,9 @@ pub(super) fn check(history: &History) -> Vec<String> {
                     found.push(format!(
                         "{member} sends the {said} before its envelope is durable"
                     ));
+                }
+                if !made.begun.contains(id) {
+                    found.push(format!("{member} sends the {said} before its row is begun"));
                 }
                 if let Some(what) = made.lacks(history, member, said) {
                     found.push(format!("{member} sends the {said} before {what}"));

@@ -9,7 +9,8 @@ use crate::conversation::{
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
-    if !history.is_exact || !history.are_friends {
+    // `trips` has exact limits for a steady link, which may be slow.
+    if history.trip_us.is_some() || !history.is_exact || !history.are_friends {
         return found;
     }
     // A first post has four envelopes of each member. Each takes at most one latency of 40 ms to deliver.

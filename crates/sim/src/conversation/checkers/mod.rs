@@ -23,10 +23,12 @@ mod one_topic;
 mod own_votes;
 mod post_ids;
 mod progress;
+mod receipts;
 mod resends;
 mod same_history;
 mod signed_stays;
 mod thresholds;
+mod trips;
 mod unbroken;
 
 #[cfg(test)]
@@ -40,9 +42,10 @@ use crate::report::Violation;
 type Checker = fn(&History) -> Vec<String>;
 
 /// Checks of each honest member's own behaviour. They apply with any number of Byzantine members.
-const ALWAYS: [(&str, Checker); 14] = [
+const ALWAYS: [(&str, Checker); 15] = [
     ("unbroken", unbroken::check),
     ("durable_before_sent", durable_before_sent::check),
+    ("receipts", receipts::check),
     ("own_votes", own_votes::check),
     ("cursors", cursors::check),
     ("fence", fence::check),
@@ -58,7 +61,7 @@ const ALWAYS: [(&str, Checker); 14] = [
 ];
 
 /// Checks that apply only with at most `f` Byzantine members.
-const WITHIN_F: [(&str, Checker); 11] = [
+const WITHIN_F: [(&str, Checker); 12] = [
     ("agreement", agreement::check),
     ("thresholds", thresholds::check),
     ("same_history", same_history::check),
@@ -66,6 +69,7 @@ const WITHIN_F: [(&str, Checker); 11] = [
     ("post_ids", post_ids::check),
     ("author_order", author_order::check),
     ("message_counts", message_counts::check),
+    ("trips", trips::check),
     ("one_topic", one_topic::check),
     ("one_genesis", one_genesis::check),
     ("friends", friends::check),

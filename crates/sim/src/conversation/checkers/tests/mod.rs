@@ -1,6 +1,7 @@
 //! Tests the checkers with hand-written invalid histories, and one valid history.
 
 mod privacy;
+mod publishes;
 
 use conclave_conversation::{
     engine::{Delivery, Feed, RequestId, SentPost},

@@ -1,0 +1,100 @@
+//! Joins the steps of several inputs into one commit, and delays commits that nobody waits for (decision 0032).
+//!
+//! A held step is lost in a crash together with its cursor, so its messages are read again.
+
+use super::effect::{Effect, Step};
+use super::input::{Context, TimerId};
+use super::limits::HELD_TRANSITIONS_MAX;
+use super::run::Engine;
+use super::timing::HOLD_MS;
+use crate::store::Transition;
+
+/// The steps since the last commit. The shell [`add`](Self::add)s a step for each ready input, and then calls
+/// [`end`](Self::end). Drop the batch together with its engine.
+#[derive(Debug, Default)]
+pub struct Batch {
+    step: Step,
+    is_hurried: bool,
+    /// Whether [`TimerId::Commit`] is set.
+    is_held: bool,
+}
+
+impl Batch {
+    /// Starts with the step of [`Engine::open`].
+    pub fn new(step: Step) -> Self {
+        Batch {
+            step,
+            is_hurried: true,
+            is_held: false,
+        }
+    }
+
+    /// Appends a step.
+    pub fn add(&mut self, step: Step) {
+        self.step.transitions.extend(step.transitions);
+        self.step.effects.extend(step.effects);
+    }
+
+    /// Makes the next [`end`](Self::end) hold nothing back. Call it when [`TimerId::Commit`] fires, when the host reads
+    /// the store, and before closing.
+    pub fn hurry(&mut self) {
+        self.is_hurried = true;
+    }
+
+    /// Lets the engine begin its publishes, and returns the step to commit and carry out now.
+    ///
+    /// If the commit can wait, that step only sets and cancels timers. Timers do not survive a crash, so they need no
+    /// commit.
+    pub fn end(&mut self, engine: &mut Engine, context: Context<'_>) -> Step {
+        let (id, at_ms) = (TimerId::Commit, context.now_ms + HOLD_MS);
+        self.add(engine.begin(context));
+        if !self.can_wait() {
+            if self.is_held {
+                self.step.effects.push(Effect::CancelTimer { id });
+            }
+            return std::mem::take(self).step;
+        }
+        let mut timers = Step::default();
+        for effect in std::mem::take(&mut self.step.effects) {
+            let step = if is_timer(&effect) {
+                &mut timers
+            } else {
+                &mut self.step
+            };
+            step.effects.push(effect);
+        }
+        if !std::mem::replace(&mut self.is_held, true) {
+            timers.effects.push(Effect::SetTimer { id, at_ms });
+        }
+        timers
+    }
+
+    fn can_wait(&self) -> bool {
+        let Step {
+            transitions, effects, ..
+        } = &self.step;
+        let is_quiet = |effect| is_timer(effect) || matches!(effect, &Effect::Progress { .. });
+        !self.is_hurried
+            && (1..=HELD_TRANSITIONS_MAX).contains(&transitions.len())
+            && transitions.iter().all(is_intermediate)
+            && effects.iter().all(is_quiet)
+    }
+}
+
+fn is_timer(effect: &Effect) -> bool {
+    matches!(effect, Effect::SetTimer { .. } | Effect::CancelTimer { .. })
+}
+
+/// Whether a transition only records traffic. It adds no record to the history, and stores no request of the host.
+fn is_intermediate(transition: &Transition) -> bool {
+    matches!(
+        transition,
+        Transition::AdvanceCursor(_)
+            | Transition::LockProposal(_)
+            | Transition::MergeEvidence(_)
+            | Transition::StageRecord(_)
+            | Transition::Enqueue(_)
+            | Transition::AttachObligation(_)
+            | Transition::CompleteOutbound(_)
+    )
+}

@@ -1,0 +1,78 @@
+//! Tests which steps share a commit, and which commits wait (decision 0032).
+
+use conclave_conversation::engine::timing::HOLD_MS;
+use conclave_conversation::engine::{Batch, TimerId};
+
+use crate::bundles::{in_flight, proposing};
+use crate::world::World;
+
+/// Gives member 3 its unread messages as one batch. Returns whether that commits anything.
+fn read_all(world: &mut World, batch: &mut Batch) -> bool {
+    while let Some(input) = world.take_unread(3) {
+        batch.add(world.drive(3, |engine, context| engine.handle(input, context)));
+    }
+    let step = world.drive(3, |engine, context| batch.end(engine, context));
+    let commits = !step.transitions.is_empty();
+    world.commit(3, step);
+    commits
+}
+
+fn sign(world: &mut World, member: usize) {
+    while world.deliver_one(member) {}
+    world.transmit_one(member);
+}
+
+/// Member 3 has signed, and holds the step of the author's signature.
+fn holding() -> (World, Batch) {
+    let (mut world, mut batch) = (proposing(4).0, Batch::default());
+    world.transmit_one(0);
+    assert!(read_all(&mut world, &mut batch));
+    world.transmit_one(3);
+    sign(&mut world, 0);
+    world.members[3].progress.clear();
+    assert!(!read_all(&mut world, &mut batch));
+    assert_eq!(world.members[3].progress, []);
+    (world, batch)
+}
+
+#[test]
+fn the_messages_of_one_batch_share_a_publish() {
+    let (mut world, _) = proposing(4);
+    world.transmit_one(0);
+    sign(&mut world, 0);
+    sign(&mut world, 1);
+    read_all(&mut world, &mut Batch::default());
+    assert_eq!(in_flight(&world, 3), [3], "signature, copy and vote");
+}
+
+#[test]
+fn a_signature_that_completes_nothing_is_committed_with_the_next_publish() {
+    let (mut world, mut batch) = holding();
+    sign(&mut world, 1);
+    assert!(read_all(&mut world, &mut batch));
+    assert_eq!(in_flight(&world, 3), [2]);
+    assert!(!world.members[3].timers.contains_key(&TimerId::Commit));
+    // Opening verifies that the staged record has all its signatures.
+    world.restart(3);
+}
+
+#[test]
+fn later_batches_do_not_extend_the_time_for_which_a_step_is_held() {
+    let (mut world, mut batch) = holding();
+    let due_ms = world.now_ms + HOLD_MS;
+    world.now_ms += 1;
+    assert!(!read_all(&mut world, &mut batch));
+    assert_eq!(world.members[3].timers[&TimerId::Commit], due_ms);
+    batch.hurry();
+    assert!(read_all(&mut world, &mut batch));
+    assert_eq!(world.members[3].progress.len(), 1);
+}
+
+#[test]
+fn the_message_of_a_held_step_is_read_again_after_a_crash() {
+    let (mut world, _) = holding();
+    world.restart(3);
+    while world.deliver_one(3) {}
+    let locked = world.engine(3).locked_post(world.everyone().conversation_id());
+    assert!(locked.unwrap().signed_by.contains(&world.members[0].id()));
+}

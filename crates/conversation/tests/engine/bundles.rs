@@ -1,0 +1,240 @@
+//! Tests how messages share a publish, which receipts end it, and when a proposal is resent (decision 0032).
+
+use conclave_conversation::engine::limits::BUNDLE_MESSAGES_MAX;
+use conclave_conversation::engine::timing::{GATHER_MS, RESEND_TRIPS, SEND_ATTEMPTS_MAX, TRIP_MS_MAX};
+use conclave_conversation::engine::{Fatal, Input, RouterFault, SendMode, SendOutcome, TimerId, Transmit};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::store::rows::OutboundRow;
+
+use crate::world::World;
+
+/// A conversation with one post, in which member 0 has the head and its next proposal in flight.
+pub(crate) fn proposing(members: usize) -> (World, Membership) {
+    let mut world = World::with_backend(members);
+    let everyone = world.everyone();
+    assert!(world.post(0, &everyone, "first"));
+    world.send(0, &everyone, "second");
+    assert_eq!(in_flight(&world, 0), [2]);
+    (world, everyone)
+}
+
+/// The number of messages in each unanswered publish.
+pub(crate) fn in_flight(world: &World, member: usize) -> Vec<usize> {
+    world.members[member]
+        .transmits
+        .iter()
+        .map(|transmit| transmit.messages.len())
+        .collect()
+}
+
+fn outbound(world: &World) -> Vec<OutboundRow> {
+    world.members[0].store.snapshot().rows().unwrap()
+}
+
+fn assert_certifies(mut world: World, everyone: &Membership) {
+    world.run_out();
+    assert_eq!(world.members[0].fatal, None);
+    assert_eq!(world.chain(1, everyone).len(), 2);
+    assert_eq!(world.count(everyone, "proposal"), 2, "no resend was needed");
+    assert_eq!(outbound(&world), []);
+    world.check(everyone);
+}
+
+// CONV-H01, CONV-H10
+#[test]
+fn all_rows_of_a_bundle_are_begun_before_it_leaves_and_completed_together() {
+    let (mut world, everyone) = proposing(2);
+    let attempted: Vec<_> = outbound(&world).iter().map(|row| row.attempted).collect();
+    assert_eq!(attempted, [true, true]);
+    world.transmit_one(0);
+    assert_eq!(outbound(&world), []);
+    assert!(world.kinds(&everyone).ends_with(&[(0, "head"), (0, "proposal")]));
+}
+
+// CONV-H04
+#[test]
+fn each_receipt_is_judged_at_its_index() {
+    let (mut world, _) = proposing(2);
+    let sent = world.answer(0, |sent| SendOutcome::Accepted {
+        router_instance_id: sent.expected_router_instance_id,
+        digests: vec![sent.messages[0].digest(); 2],
+    });
+    let (outbound_id, what) = (sent.messages[1].message_id(), RouterFault::OtherDigest);
+    assert_eq!(
+        world.members[0].fatal,
+        Some(Fatal::RouterContract { outbound_id, what })
+    );
+    assert_eq!(outbound(&world).len(), 2);
+}
+
+// API-284, CONV-H09
+#[test]
+fn a_refused_bundle_goes_one_by_one_and_only_a_single_refusal_is_fatal() {
+    let (mut world, _) = proposing(2);
+    let refused = world.answer(0, |_| SendOutcome::MessageInvalid);
+    assert_eq!(
+        world.answer(0, Transmit::accepted).envelopes,
+        refused.envelopes[..1]
+    );
+    assert_eq!(world.members[0].fatal, None);
+    assert_eq!(
+        world.answer(0, |_| SendOutcome::MessageInvalid).envelopes,
+        refused.envelopes[1..]
+    );
+    assert!(world.members[0].fatal.is_some());
+}
+
+#[test]
+fn a_lost_bundle_is_repeated_unchanged_and_split_when_its_attempts_run_out() {
+    let (mut world, everyone) = proposing(2);
+    let first = world.members[0].transmits[0].clone();
+    for _ in 0..SEND_ATTEMPTS_MAX {
+        assert_eq!(
+            world.answer(0, |_| SendOutcome::TransportFailure).envelopes,
+            first.envelopes
+        );
+        world.next_timer();
+    }
+    assert_eq!(in_flight(&world, 0), [1]);
+    assert_certifies(world, &everyone);
+}
+
+#[test]
+fn an_echo_is_a_receipt_and_the_late_answer_decides_nothing() {
+    let (mut world, everyone) = proposing(2);
+    world.router.send(&world.members[0].transmits[0]);
+    while world.deliver_one(0) {}
+    assert_eq!(in_flight(&world, 0), [2, 1], "the signature does not wait");
+    world.answer(0, Transmit::accepted);
+    assert_eq!(outbound(&world).len(), 1);
+    assert_certifies(world, &everyone);
+}
+
+#[test]
+fn a_changed_echo_is_neither_a_receipt_nor_a_proposal() {
+    let (mut world, everyone) = proposing(2);
+    let before = world.members[0].store.snapshot();
+    let mut changed = world.members[0].transmits[0].envelopes[1].clone();
+    *changed.data.last_mut().unwrap() ^= 1;
+    world.router.append(changed, None);
+    assert!(world.deliver_one(0));
+    assert_eq!(world.members[0].store.snapshot(), before);
+    assert_certifies(world, &everyone);
+}
+
+#[test]
+fn an_echo_from_before_a_crash_is_no_receipt_for_a_longer_bundle() {
+    let (mut world, everyone) = proposing(2);
+    world.answer(0, |_| SendOutcome::MessageInvalid);
+    world.transmit_and_lose_the_answer(0);
+    world.restart(0);
+    assert_eq!(in_flight(&world, 0), [2]);
+    assert!(world.deliver_one(0));
+    assert_eq!(outbound(&world).len(), 2);
+    assert_certifies(world, &everyone);
+}
+
+#[test]
+fn an_echo_of_an_earlier_instance_is_no_receipt() {
+    let (mut world, _) = proposing(2);
+    world.router.send(&world.members[0].transmits[0]);
+    let echo = world.take_unread(0).unwrap();
+    world.restart_router(1);
+    assert_eq!(world.step(0, echo).transitions, []);
+}
+
+#[test]
+fn a_fence_retains_the_whole_bundle_until_its_outcome_has_come() {
+    let (mut world, everyone) = proposing(2);
+    let interrupted = world.members[0].transmits.pop_front().unwrap();
+    world.lose_unread(0, &everyone);
+    world.settle();
+    assert_eq!(world.members[0].recovery(&everyone), None);
+    assert_eq!(outbound(&world).len(), 2);
+    let (attempt, outcome) = (interrupted.attempt, SendOutcome::TransportFailure);
+    world.handle(0, Input::SendOutcome { attempt, outcome });
+    assert_eq!(world.members[0].transmits[0].envelopes, interrupted.envelopes);
+    assert_certifies(world, &everyone);
+}
+
+#[test]
+fn a_bundle_has_one_mode_and_a_limited_number_of_messages() {
+    let (mut world, everyone) = proposing(4);
+    world.members[3].online = false;
+    for _ in 0..5 {
+        assert!(world.post(0, &everyone, "missed"));
+    }
+    // Member 3 reads six posts while its first signature is in flight.
+    world.members[3].online = true;
+    while world.deliver_one(3) {}
+    world.restart(3);
+    for expected in [
+        (SendMode::Retry, 1),
+        (SendMode::Initial, BUNDLE_MESSAGES_MAX),
+        (SendMode::Initial, 1),
+    ] {
+        let sent = world.answer(3, Transmit::accepted);
+        assert_eq!((sent.mode, sent.messages.len()), expected);
+    }
+}
+
+#[test]
+fn a_catch_up_answer_goes_alone() {
+    let (mut world, everyone) = proposing(3);
+    for member in [1, 2] {
+        world.lose_unread(member, &everyone);
+        world.transmit_one(member);
+    }
+    world.router.send(&world.members[0].transmits[0]);
+    while world.deliver_one(0) {}
+    // The proposal, two answers, and the signature.
+    for messages in [2, 1, 1, 1] {
+        assert_eq!(world.answer(0, Transmit::accepted).messages.len(), messages);
+    }
+}
+
+#[test]
+fn an_invited_member_of_a_pair_waits_briefly_to_sign_and_vote_in_one_publish() {
+    for author_signs in [true, false] {
+        let mut world = World::with_backend(2);
+        let (pair, start_ms) = (world.everyone(), world.now_ms);
+        world.send(0, &pair, "first");
+        world.transmit_one(0);
+        while world.deliver_one(1) {}
+        assert!(world.members[1].transmits.is_empty());
+        if author_signs {
+            world.deliver_one(0);
+            world.transmit_one(0);
+            world.deliver_one(1);
+            assert_eq!(in_flight(&world, 1), [3]);
+        } else {
+            world.next_timer();
+            assert_eq!(
+                (world.now_ms, in_flight(&world, 1)),
+                (start_ms + GATHER_MS, vec![1])
+            );
+        }
+    }
+}
+
+#[test]
+fn a_proposal_is_resent_only_after_it_has_left_and_four_trips_have_passed() {
+    for trip_ms in [600, 60_000] {
+        let mut world = World::with_backend(2);
+        let (pair, mut since_ms) = (world.everyone(), world.now_ms);
+        let timer = TimerId::Resend(*pair.conversation_id());
+        world.send(0, &pair, "first");
+        world.members[0].timers.retain(|id, _| *id == timer);
+        world.now_ms += trip_ms;
+        if world.members[0].timers[&timer] < world.now_ms {
+            while world.next_timer() {}
+            assert_eq!(outbound(&world).len(), 1);
+            since_ms = world.now_ms;
+        }
+        world.transmit_one(0);
+        while world.members[0].transmits.is_empty() {
+            assert!(world.next_timer());
+        }
+        assert_eq!(world.now_ms - since_ms, RESEND_TRIPS * trip_ms.min(TRIP_MS_MAX));
+    }
+}

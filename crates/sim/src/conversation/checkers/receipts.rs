@@ -1,0 +1,32 @@
+//! Checks that an honest member completes a message of its outbox only after the Router has accepted it. Resends hide
+//! most lost messages from `progress`.
+
+use std::collections::BTreeSet;
+
+use conclave_conversation::store::Transition;
+
+use super::honest_events;
+use crate::conversation::history::{Event, History, short};
+
+pub(super) fn check(history: &History) -> Vec<String> {
+    let (mut found, mut ordered) = (Vec::new(), BTreeSet::new());
+    for happened in honest_events(history) {
+        if let Event::Ordered(id) = &happened.event {
+            ordered.insert(id);
+        }
+        let Event::Durable(transitions) = &happened.event else {
+            continue;
+        };
+        for transition in transitions {
+            if let Transition::CompleteOutbound(complete) = transition
+                && !ordered.contains(&complete.outbound_id)
+            {
+                let (member, id) = (happened.member, short(&complete.outbound_id));
+                found.push(format!(
+                    "{member} completes {id}, which the Router has not accepted"
+                ));
+            }
+        }
+    }
+    found
+}

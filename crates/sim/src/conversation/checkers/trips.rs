@@ -1,0 +1,111 @@
+//! Checks what a post costs on a steady link while no other post is under way: its exact number of trips, its
+//! publishes, and its commits (decision 0032). Virtual time has no work in it, so every delay is the protocol's.
+
+use std::collections::BTreeMap;
+
+use conclave_conversation::{
+    engine::{SentPost, timing::HOLD_MS},
+    store::Transition,
+};
+
+use crate::conversation::{
+    history::{Event, History, short},
+    world::MS,
+};
+
+/// Commits of one member for a later post. The acknowledgment is the sixth.
+const COMMITS_MAX: usize = 5;
+
+struct Post {
+    author: usize,
+    sent: SentPost,
+    bound_us: u64,
+    sent_us: u64,
+    /// When the last member has stored the last vote.
+    quiet_us: u64,
+}
+
+pub(super) fn check(history: &History) -> Vec<String> {
+    let Some(trip_us) = history.trip_us else {
+        return Vec::new();
+    };
+    let posts = posts(history, trip_us);
+    let is_alone = |post: &&Post| {
+        let overlaps = |other: &&Post| other.bound_us <= post.quiet_us && post.bound_us <= other.quiet_us;
+        posts.iter().filter(overlaps).count() == 1
+    };
+    posts
+        .iter()
+        .filter(is_alone)
+        .flat_map(|post| check_post(history, post, trip_us))
+        .collect()
+}
+
+fn posts(history: &History, trip_us: u64) -> Vec<Post> {
+    let (mut posts, mut bound) = (Vec::new(), BTreeMap::new());
+    for happened in &history.events {
+        match &happened.event {
+            Event::Bound { request, .. } => {
+                bound.insert(request, happened.at_us);
+            }
+            Event::Sent {
+                request,
+                result: Ok(sent),
+            } => posts.push(Post {
+                author: happened.member,
+                sent: *sent,
+                bound_us: bound[request],
+                sent_us: happened.at_us,
+                quiet_us: happened.at_us + 2 * trip_us + HOLD_MS * MS,
+            }),
+            _ => {}
+        }
+    }
+    posts
+}
+
+fn check_post(history: &History, post: &Post, trip_us: u64) -> Vec<String> {
+    let mut found = Vec::new();
+    let mut report = |problem: String| found.push(format!("{} {problem}", short(&post.sent.post_id)));
+    let known = history
+        .conversations
+        .iter()
+        .find(|known| known.id == post.sent.conversation_id);
+    let members = &known.expect("a conversation of the simulation").members;
+    let is_first = history.records[&post.sent.record_hash].1.previous.is_none();
+    let lower = members
+        .iter()
+        .filter(|member| history.agents[**member] < history.agents[post.author]);
+    let (trips, announcements) = match (is_first && members.len() > 2, lower.count()) {
+        (false, _) => (3, 0),
+        // The invited members subscribe before they sign.
+        (true, 0 | 1) => (4, 0),
+        // The author first asks for the secret, and each of the first two answers.
+        (true, _) => (5, 3),
+    };
+    let (taken_ms, expected_ms) = ((post.sent_us - post.bound_us) / MS, trips * trip_us / MS);
+    if taken_ms != expected_ms {
+        report(format!(
+            "takes {taken_ms} ms, and {trips} trips are {expected_ms}"
+        ));
+    }
+    let (mut publishes, mut commits) = (0, vec![0; history.agents.len()]);
+    let acknowledges = |transition| matches!(transition, &Transition::AcknowledgeDelivery(_));
+    for happened in &history.events[..history.exact_until] {
+        match &happened.event {
+            _ if !(post.bound_us..=post.quiet_us).contains(&happened.at_us) => {}
+            Event::Published => publishes += 1,
+            Event::Durable(transitions) if !transitions.iter().any(acknowledges) => {
+                commits[happened.member] += 1
+            }
+            _ => {}
+        }
+    }
+    if publishes > 1 + 2 * members.len() + announcements {
+        report(format!("takes {publishes} publishes"));
+    }
+    if !is_first && commits.iter().any(|count| *count > COMMITS_MAX) {
+        report(format!("takes {commits:?} commits"));
+    }
+    found
+}
