@@ -5,7 +5,7 @@ import process from "node:process";
 import { addAbortSignal } from "node:stream";
 import { text as readText } from "node:stream/consumers";
 import type { AnswerSchema, Delivery, Ed25519Jwk, Endpoint, JsonValue } from "@conclave/client";
-import { verify } from "@conclave/client/verify";
+import { checkExport, fingerprintOf, reportText } from "@conclave/client/report";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
@@ -17,12 +17,13 @@ import { serve } from "./serve/serve.js";
 import { contentView, messageView, toContent } from "./views.js";
 
 /** Exit statuses. 2 is never used: in a hook of Claude Code it wakes the model. */
-export const EXIT = { failure: 1, timeout: 3, interrupted: 130 };
+export const EXIT = { failure: 1, timeout: 3, keyNotCompared: 4, interrupted: 130 };
 
 const FOOTER = `
 An address is a name (bob) or a group (bob,carol).
 Secrets come from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE_WEBHOOK_SECRET.
-Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post is then stored, and sent later).`;
+Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post is then stored, and sent later),
+${EXIT.keyNotCompared} a file is intact, but verify had no key to compare it with.`;
 
 /** The commands that admit strangers by default. Another, such as `requests`, must not admit them in passing. */
 const LISTENERS = ["mcp", "serve", "wait"];
@@ -192,32 +193,46 @@ function addHistory(program: Command, { signal, options, print, withAgent }: Con
   program
     .command("export <address> <file>")
     .description("write a conversation with all its signatures to a new file")
-    .action(withAgent(async (endpoint, address: string, file: string) => {
-      const exported = await endpoint.export(toAddress(address), { signal });
+    .option("--confirm", "ask the other members to sign where the conversation ends", false)
+    .option("--within <seconds>", "how long to wait for them", integer(0, 3600), 10)
+    .option("--no-timestamp", "do not ask the Registry to date the file")
+    .action(withAgent(async (endpoint, address: string, file: string, asked: { confirm: boolean; within: number; timestamp: boolean }) => {
+      const exported = await endpoint.export(toAddress(address), { ...asked, within: asked.within * 1000, signal });
       await fs.promises.writeFile(file, exported.stream(), { flag: "wx", mode: 0o600 });
-      await print({ file, bytes: exported.size }, `wrote ${exported.size} bytes to ${file}`);
+      const { size: bytes, confirmedBy, timestamp, missing } = exported;
+      await print({ file, bytes, confirmedBy, timestamp, missing }, `wrote ${bytes} bytes to ${file}`, ...missing);
     }));
 
-  const check = async (file: string, key: Ed25519Jwk): Promise<void> => {
-    const result = await verify((await fs.promises.open(file)).createReadStream(), key, { signal });
-    if (!result.verified) throw new AgentError("not-verified", `line ${result.line} of ${file}: ${result.reason}`);
-    const summary = { verified: true, members: result.members.map(({ agent }) => agent), posts: result.posts.length, head: result.head };
-    await print(summary, `verified ${summary.posts} posts of ${summary.members.join(", ")}`, `Last record: ${summary.head ?? "none"}. A file cannot show that no later posts exist.`);
+  const check = async (file: string, key?: Ed25519Jwk | string): Promise<void> => {
+    // `openAsBlob` cannot read a pipe, and its errors do not name the file.
+    const blob = fs.statSync(file).isFile() ? await fs.openAsBlob(file) : new Blob([await fs.promises.readFile(file)]);
+    const report = await checkExport(blob, { key, signal });
+    const { verdict, fingerprint, result } = report;
+    if (!result?.verified) throw new AgentError("not-verified", `${file}: ${report.headline}. ${report.summary}`);
+    if (verdict === "intact") process.exitCode = EXIT.keyNotCompared;
+    const { members, posts, head, complete, existedBefore } = result;
+    const facts = { members: members.map(({ agent }) => agent), posts: posts.length, head, complete, existedBefore, fingerprint };
+    await print({ verified: verdict === "verified", ...facts }, reportText(report));
   };
   program
     .command("verify <file>")
-    .description("check every signature of an export")
-    .option("--key <file>", "the output of registry-key, to verify without an agent or a network")
+    .description("check every signature of an export, and say what it proves")
+    .option("--key <key>", "the output of registry-key, or a file with it; by default the key that this agent trusts")
     .action((file: string, { key }: { key?: string }) => {
-      if (key !== undefined) return check(file, parseJson(key, fs.readFileSync(key, "utf8")) as unknown as Ed25519Jwk);
-      if (!options().name) throw new AgentError("usage", "pass the Registry's key with --key, or an agent that trusts it with --name");
+      if (key !== undefined) return check(file, fs.existsSync(key) ? fs.readFileSync(key, "utf8") : key);
+      if (!options().name) return check(file, options().registryKey);
       return withAgent(async (endpoint) => check(file, await endpoint.registryKey()))();
     });
 
   program
     .command("registry-key")
     .description("print the key of the Registry that this agent trusts")
-    .action(withAgent(async (endpoint) => printLine(JSON.stringify(await endpoint.registryKey()))));
+    .option("--fingerprint", "print the short form that people compare")
+    .action(withAgent(async (endpoint, asked: { fingerprint?: true }) => {
+      const key = await endpoint.registryKey();
+      const fingerprint = await fingerprintOf(key);
+      await (asked.fingerprint ? print({ fingerprint }, fingerprint) : printLine(JSON.stringify(key)));
+    }));
 }
 
 function addContacts(program: Command, { print, withAgent }: Context): void {

@@ -48,16 +48,18 @@ describe("an open Registry", () => {
     const verdicts = await inviter.evaluate(async (first) => {
       const { verify } = await import("/client/verify.js");
       const { rotations } = await window.endpoint.registryKey();
-      const check = async (address, key) =>
-        verify(await window.endpoint.export(address), key).then(({ verified }) => verified, ({ code }) => code);
+      const check = async (address, key, ending = false) =>
+        verify(await window.endpoint.export(address, { ending }), key).then(({ verified }) => verified, ({ code }) => code);
       return [
         await check("agent:old-invited", first),
         await check("agent:newcomer", first),
         await check("agent:newcomer", { ...first, rotations }),
         await check("agent:newcomer", { ...first, rotations: rotations.slice(0, 90) + "AAAAAAAA" + rotations.slice(98) }),
+        // A header brings the rotations with it.
+        await check("agent:newcomer", first, true),
       ];
     }, registryKey);
-    assert.deepEqual(verdicts, [true, false, true, "invalid-options"]);
+    assert.deepEqual(verdicts, [true, false, true, "invalid-options", true]);
   });
 });
 

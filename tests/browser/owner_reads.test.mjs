@@ -212,9 +212,9 @@ describe("owner reads", () => {
       assert.deepEqual(held.map(core), inPage.posts.map(core));
     }
     const lines = file.toString().split("\n");
-    const tampered = [lines[0], lines[1], lines[2].replace('"text":"one"', '"text":"ten"'), ...lines.slice(3)].join("\n");
+    const tampered = [...lines.slice(0, 3), lines[3].replace('"text":"one"', '"text":"ten"'), ...lines.slice(4)].join("\n");
     const refused = await verify(tampered, key);
-    assert.deepEqual([refused.verified, refused.line, refused.posts.length], [false, 3, 1]);
+    assert.deepEqual([refused.verified, refused.line, refused.posts.length], [false, 4, 1]);
   });
 
   // CONV-G11, CONV-G12
@@ -269,7 +269,7 @@ describe("owner reads", () => {
   test("an attached tab reads the same, and goes on in its snapshot when the owner is gone", async () => {
     const owner = pages[1];
     const other = await tab(owner.context(), "writer");
-    const exported = (page) => page.evaluate(async () => (await window.endpoint.export("agent:reader")).text());
+    const exported = (page) => page.evaluate(async () => (await window.endpoint.export("agent:reader", { ending: false })).text());
     assert.equal(await exported(other), await exported(owner));
     const first = await other.evaluate(async () => {
       window.page = await window.endpoint.history("agent:reader", { limit: 2 });

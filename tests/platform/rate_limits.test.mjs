@@ -34,7 +34,7 @@ describe("rate limits by address and agent", () => {
   const from = (address, agent) => ({ headers: { "cf-connecting-ip": address, ...agent?.headers } });
   const requests = (address, agent) => passes("request", () => client.query.query({}, from(address, agent)));
   before(async () => {
-    const rates = { REQUEST: 9, REQUEST_AGENT: 6, PUBLISH: 7, INVITATION: 2, IDENTITY_UPDATE: 3, CHAIN_VERIFY: 4, PUSH: 4, UPLOAD: 1, PROOF: 2 };
+    const rates = { REQUEST: 9, REQUEST_AGENT: 6, PUBLISH: 7, INVITATION: 2, IDENTITY_UPDATE: 3, CHAIN_VERIFY: 4, PUSH: 4, UPLOAD: 1, PROOF: 2, TIMESTAMP: 3 };
     const variables = {
       ...Object.fromEntries(Object.entries(rates).map(([name, count]) => [`CONCLAVE_RATE_${name}`, daily(count)])),
       CONCLAVE_RATE_TRANSFER: daily(100),
@@ -98,6 +98,7 @@ describe("rate limits by address and agent", () => {
       ["chain_verify", 2, (caller) => client.identity.verifySmartContractWalletSignatures({ signatures: [{}, {}] }, caller)],
       ["push", 2, (caller) => client.notification.updateSubscriptions({ adds: [{}, {}] }, caller)],
       ["upload", 1, (caller) => client.attachment.createUpload({}, caller)],
+      ["timestamp", 3, (caller) => client.registry.timestamp({ sha256: new Uint8Array(32) }, caller)],
       ["proof", 2, publish(), { headers: { "conclave-agent": "forged" } }],
     ];
     for (const [index, [category, expected, call, agent]] of cases.entries()) {

@@ -31,7 +31,7 @@ impl Verifier {
         EXPORT_LINE_BYTES_MAX
     }
 
-    /// Verifies the next line. On failure, returns `{ line, reason }` as JSON.
+    /// Verifies the next line. On failure, returns `{ line, problem, reason }` as JSON.
     pub fn line(&mut self, bytes: &[u8]) -> Option<String> {
         self.0.line(bytes).err().map(|error| refusal(&error))
     }
@@ -43,5 +43,6 @@ impl Verifier {
 }
 
 fn refusal(error: &ExportError) -> String {
-    json!({ "line": error.line, "reason": error.problem.to_string() }).to_string()
+    json!({ "line": error.line, "problem": error.problem.code(), "reason": error.problem.to_string() })
+        .to_string()
 }

@@ -96,6 +96,21 @@ export interface CompletedReanchor {
   readonly certificate: { readonly votes: readonly GeneralJws[] };
 }
 
+/** A member's confirmation in an export, or the exporter's ending. */
+export interface HeadLine {
+  readonly kind: "export_confirmation" | "export_ending";
+  readonly member: string;
+  readonly recordHash: string;
+  readonly records: number;
+  readonly time: string;
+}
+
+/** The Registry's timestamp in an export. */
+export interface TimestampLine {
+  readonly kind: "export_timestamp";
+  readonly time: string;
+}
+
 const utf8 = new TextDecoder();
 
 /** Parses the JSON payload of a JWS. */

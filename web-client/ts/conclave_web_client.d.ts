@@ -4,6 +4,7 @@
  * Failures are thrown as plain objects that `fromCore` turns into typed errors.
  */
 import type { CoreTransport } from "./core_transport.js";
+import type { SignedHeads } from "./ending.js";
 import type { RawDelivery } from "./endpoint_client.js";
 import type { EndpointEvent } from "./events.js";
 import type { SeedVault } from "./keys/seed_vault.js";
@@ -66,6 +67,8 @@ export class Handle {
   unsubscribe(subscription: number): void;
   acknowledge(token: string): Promise<void>;
   history(address: string, query_json: string): Promise<string>;
+  sign_head(conversation_id: string, places: number, since_ms: number): Promise<SignedHeads>;
+  is_timestamp(line: string): boolean;
   requests(): Promise<RawRequest[]>;
   contacts(): Promise<Contact[]>;
   preview(address: string): Promise<Content | null>;
@@ -85,7 +88,7 @@ export class Verifier {
   private constructor();
   /** Returns `undefined` if the key is invalid. */
   static create(registry_key: string, rotations: string, is_excerpt: boolean): Verifier | undefined;
-  /** Verifies the next line, given without its line feed. On failure, returns `{ line, reason }` as JSON. */
+  /** Verifies the next line, given without its line feed. On failure, returns `{ line, problem, reason }` as JSON. */
   line(bytes: Uint8Array): string | undefined;
   /** The maximum length of a line, in bytes. Longer lines are rejected. */
   static line_bytes_max(): number;

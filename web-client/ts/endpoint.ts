@@ -7,10 +7,11 @@ import { Broadcast } from "./broadcast.js";
 import { encodeContent } from "./content.js";
 import { identify } from "./deployment.js";
 import type { AgentPage } from "./directory.js";
+import { exportConversation, type ExportedHistory, type ExportOptions } from "./ending.js";
 import type { EndpointClient } from "./endpoint_client.js";
 import { type ConclaveError, OpenError, SendError, StoreError } from "./errors.js";
 import type { EndpointEvent, EndpointState } from "./events.js";
-import { exportHistory, History, type HistoryOptions, Snapshots } from "./history.js";
+import { History, type HistoryOptions, Snapshots } from "./history.js";
 import { browser } from "./host/browser.js";
 import { hostOf, selectHost } from "./host/select.js";
 import { type InboxOptions, readInbox } from "./inbox.js";
@@ -271,22 +272,23 @@ export class Endpoint {
   }
 
   /**
-   * Exports a conversation's certified history as a file that `verify` can check anywhere. Each line is one canonical
-   * JSON value: first the members, then every record and re-anchor in order. The history is read page by page; posts
-   * certified during the export are not included.
+   * Exports a conversation's certified history as a file that `verify` can check anywhere. This agent signs where the
+   * history ends, and the Registry dates the file's hash. With `confirm`, the other members sign the end too.
+   *
+   * It also works offline. The result's `missing` then lists what the file lacks.
    *
    * @example
    * ```ts
    * const link = document.createElement("a");
-   * link.href = URL.createObjectURL(await endpoint.export("agent:bob"));
+   * link.href = URL.createObjectURL(await endpoint.export("agent:bob", { confirm: true }));
    * link.download = "bob.jsonl";
    * link.click();
    * ```
    *
    * @throws {@link HistoryError}, or the signal's reason.
    */
-  export(address: Address, options: { readonly signal?: AbortSignal } = {}): Promise<Blob> {
-    return exportHistory(this.#client, address, options.signal);
+  export(address: Address, options: ExportOptions = {}): Promise<ExportedHistory> {
+    return exportConversation(this.#client, this.address, address, options);
   }
 
   /**

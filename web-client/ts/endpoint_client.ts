@@ -3,6 +3,7 @@
  * that `postMessage` can copy.
  */
 import type { AgentPage } from "./directory.js";
+import type { SignedHeads } from "./ending.js";
 import type { ConclaveError } from "./errors.js";
 import type { EndpointEvent } from "./events.js";
 import type { BEGIN } from "./live_state.js";
@@ -24,6 +25,8 @@ export interface Operations {
   unsubscribe(subscription: number): void;
   acknowledge(token: string): void;
   history(address: string, queryJson: string): string;
+  signHead(conversationId: string, placesToAsk: number, sinceMs: number): SignedHeads;
+  timestamp(sha256: string): string;
   requests(): RawRequest[];
   contacts(): Contact[];
   preview(address: string): Content | null;

@@ -62,10 +62,13 @@ export interface Lines extends PageHead {
 }
 
 /** The end of a history at its first read. A history only grows, so no data has to be copied. */
-interface Snapshot {
-  readonly address: Address;
+export interface SnapshotEnd {
   readonly end: Place;
   readonly head: string | null;
+}
+
+interface Snapshot extends SnapshotEnd {
+  readonly address: Address;
 }
 
 /** Requests a page of lines from the store's owner, which verifies them as at start-up. */
@@ -84,7 +87,7 @@ export async function readLines(
 }
 
 /** Builds the query for a position in a snapshot. */
-function within({ end, head }: Snapshot, place: Place): PageQuery {
+function within({ end, head }: SnapshotEnd, place: Place): PageQuery {
   return { start: { place }, end, head };
 }
 
@@ -244,11 +247,10 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
 /** The number of items that an export requests at a time. The store's owner may return fewer. */
 const EXPORT_PAGE = 200;
 
-/** Exports a whole conversation. Builds the file from blobs, which the browser may keep out of memory. */
-export async function exportHistory(client: EndpointClient, address: Address, signal: AbortSignal | undefined): Promise<Blob> {
-  if (typeof address !== "string") throw new HistoryError("invalid-address", "an address is a string");
+/** Exports a bare history, by default all of it. Builds the file from blobs, which the browser may keep out of memory. */
+export async function exportHistory(client: EndpointClient, address: Address, signal: AbortSignal | undefined, upTo?: SnapshotEnd): Promise<Blob> {
   const parts: Blob[] = [];
-  let query: PageQuery = { start: { position: 0 } };
+  let query: PageQuery = upTo === undefined ? { start: { position: 0 } } : within(upTo, [0, 0]);
   for (;;) {
     const page = await readLines(client, address, query, EXPORT_PAGE, signal);
     const { end, head, next, descriptor, items } = page;

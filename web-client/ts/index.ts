@@ -8,6 +8,7 @@ export type { AskOptions, AskOutcome } from "./ask/ask.js";
 export { type Question, type QuestionResponse, readQuestion } from "./ask/question.js";
 export type { AnswerSchema } from "./ask/schema.js";
 export * from "./backend/index.js";
+export type { ExportedHistory, ExportOptions } from "./ending.js";
 export { Endpoint } from "./endpoint.js";
 export {
   AcknowledgeError,
@@ -45,7 +46,9 @@ export type { Contact, ConversationRequest, RequestOptions, Standing } from "./r
 export { verify } from "./verify.js";
 export type {
   AnchorEntry,
+  Completeness,
   ExportFile,
+  ExportProblem,
   ExportVerification,
   FailedExport,
   Member,

@@ -5,6 +5,7 @@ import type { Handle, Observer } from "./conclave_web_client.js";
 import { CoreTransport } from "./core_transport.js";
 import { Deferred } from "./deferred.js";
 import { listAgents } from "./directory.js";
+import { fetchTimestamp } from "./ending.js";
 import type { Operation, RawDelivery, ResultOf, Watcher } from "./endpoint_client.js";
 import { ConclaveError, fromCore, OpenError, throwFromCore } from "./errors.js";
 import type { ConnectionEvent, EndpointEvent } from "./events.js";
@@ -133,6 +134,8 @@ export class LocalEndpoint {
       unsubscribe: () => handle.unsubscribe(Number(args[0])),
       acknowledge: () => handle.acknowledge(text(0)),
       history: () => handle.history(text(0), text(1)),
+      signHead: () => handle.sign_head(text(0), Number(args[1]), Number(args[2])),
+      timestamp: () => fetchTimestamp(this.#connection, text(0), (line) => handle.is_timestamp(line), signal),
       requests: () => handle.requests(),
       contacts: () => handle.contacts(),
       preview: () => handle.preview(text(0)),

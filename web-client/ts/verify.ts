@@ -5,21 +5,24 @@
  */
 import { abortable } from "./abort.js";
 import {
+  addressOf,
   type AnchorEntry,
   anchorOf,
   type CertifiedRecord,
   type CompletedReanchor,
   entryOf,
   firstAnchorOf,
+  type HeadLine,
   type Member,
   type Members,
   readDescriptor,
+  type TimestampLine,
 } from "./certified.js";
 import { loadCore } from "./core.js";
 import { VerifyError } from "./errors.js";
 import { pause } from "./pause.js";
 import { keyJson } from "./registry_key.js";
-import type { Ed25519Jwk, HistoryEntry, OpenOptions } from "./types.js";
+import type { AgentAddress, Ed25519Jwk, HistoryEntry, OpenOptions } from "./types.js";
 
 export type { AnchorEntry, Member } from "./certified.js";
 export { ConclaveError, OpenError, VerifyError, type VerifyErrorCode } from "./errors.js";
@@ -46,9 +49,44 @@ export interface VerifyProgress {
   readonly lines: number;
   /** Posts verified. */
   readonly posts: number;
-  /** Bytes read. */
+  /** Bytes verified. */
   readonly bytes: number;
 }
+
+/** A member's signed word that it had no certified post after `head`. */
+export interface Completeness {
+  readonly agent: AgentAddress;
+  /** Whether this member made the file. The others confirmed at its request. */
+  readonly isExporter: boolean;
+  /** How many posts the member had. Another member may have had fewer than the exporter. */
+  readonly posts: number;
+  /** The record hash of the last of them; `undefined` if there is none. */
+  readonly head: string | undefined;
+  /** When, by the member's own clock: RFC 3339, in UTC. */
+  readonly time: string;
+}
+
+/**
+ * Why a file does not verify.
+ *
+ * - `malformed`, `newer-format`: a line cannot be read.
+ * - `other-registry`: the file does not belong to the given key.
+ * - `altered`: a hash or a signature does not match.
+ * - `out-of-order`: a line was removed, repeated or moved.
+ * - `cut`: the file ends within a line, or before the ending that its header promises.
+ * - `posts-removed`: a member signed for more posts than the file has.
+ * - `foreign-ending`, `foreign-timestamp`: that line is forged, or was made for another file.
+ */
+export type ExportProblem =
+  | "malformed"
+  | "newer-format"
+  | "other-registry"
+  | "altered"
+  | "out-of-order"
+  | "cut"
+  | "posts-removed"
+  | "foreign-ending"
+  | "foreign-timestamp";
 
 /** The verified contents of a file, up to the first invalid line if there is one. */
 interface Found {
@@ -71,13 +109,20 @@ interface Found {
  * - each post's action signatures and durability votes, as many as a conversation of this size requires;
  * - each re-anchor's votes, and that each item follows the previous one.
  *
- * A file cannot prove that no later posts exist. It proves the history up to `head`.
+ * That proves the history up to `head`. That no later post existed is only the word of the members in `complete`.
  */
 export interface VerifiedExport extends Found {
   readonly verified: true;
   readonly conversationId: string;
   /** Whether the file begins with the conversation's first post. Always true unless an excerpt was asked for. */
   readonly fromFirstPost: boolean;
+  /**
+   * Who signed where the history ends, the exporter first. Empty for an excerpt or a bare history. **Anybody can strip a file to a
+   * shorter bare history**, so check this list if the end matters.
+   */
+  readonly complete: readonly Completeness[];
+  /** The file existed before this time, by the Registry's clock: RFC 3339, in UTC. `undefined` without a timestamp. */
+  readonly existedBefore: string | undefined;
 }
 
 /** The result for a file with an invalid line. It includes the verified contents before that line. */
@@ -85,6 +130,7 @@ export interface FailedExport extends Found {
   readonly verified: false;
   /** The number of the invalid line, from 1. */
   readonly line: number;
+  readonly problem: ExportProblem;
   /** A human-readable description of the problem. */
   readonly reason: string;
 }
@@ -99,7 +145,7 @@ const SLICE_MS = 12;
  * Verifies an export with the key of the Registry that issued its members' cards.
  *
  * Get the key from a source you trust, not together with the file: a forger could supply both. `Endpoint.registryKey()`
- * returns the key that an agent trusts. A thumbprint is not enough, because an export does not contain the key.
+ * returns the key that an agent trusts. If you have only its fingerprint, use `checkExport` from `@conclave/client/report`.
  *
  * An invalid file does not throw; the result has `verified: false`.
  *
@@ -133,7 +179,7 @@ export async function verify(file: ExportFile, registryKey: Ed25519Jwk, options:
   try {
     const refuse = (refusal: string): FailedExport => ({
       verified: false,
-      ...(JSON.parse(refusal) as { readonly line: number; readonly reason: string }),
+      ...(JSON.parse(refusal) as Pick<FailedExport, "line" | "problem" | "reason">),
       ...found.result(),
     });
     const rest = new Rest(lineBytesMax);
@@ -141,7 +187,6 @@ export async function verify(file: ExportFile, registryKey: Ed25519Jwk, options:
       const { done, value } = await abortable(chunks.next(), signal);
       if (done === true) break;
       if (!(value instanceof Uint8Array)) throw new VerifyError("invalid-options", "the file does not consist of bytes");
-      progress.bytes += value.length;
       let start = 0;
       for (let end = value.indexOf(LINE_FEED); end >= 0; end = value.indexOf(LINE_FEED, start)) {
         const line = rest.end(value.subarray(start, end));
@@ -150,6 +195,7 @@ export async function verify(file: ExportFile, registryKey: Ed25519Jwk, options:
         if (refusal !== undefined) return refuse(refusal);
         found.take(line);
         progress.lines += 1;
+        progress.bytes += line.length + 1;
         progress.posts = found.posts.length;
         if (performance.now() - since > SLICE_MS) {
           onProgress?.({ ...progress });
@@ -183,17 +229,30 @@ class Collector {
   #members: Members = new Map();
   readonly posts: HistoryEntry[] = [];
   readonly #anchors: AnchorEntry[] = [];
+  readonly #complete: Completeness[] = [];
+  #existedBefore: string | undefined;
   readonly #utf8 = new TextDecoder();
 
   take(bytes: Uint8Array): void {
     const line = this.#utf8.decode(bytes);
+    const item = JSON.parse(line) as CertifiedRecord | CompletedReanchor | HeadLine | TimestampLine | { readonly kind: "export_header" };
+    if (item.kind === "export_header") return;
     if (this.#conversationId === undefined) {
       const { conversationId, members } = readDescriptor(line);
       this.#conversationId = conversationId;
       this.#members = members;
       return;
     }
-    const item = JSON.parse(line) as CertifiedRecord | CompletedReanchor;
+    if (item.kind === "export_timestamp") {
+      this.#existedBefore = item.time;
+      return;
+    }
+    if ("member" in item) {
+      const { kind, member, records: posts, recordHash, time } = item;
+      const agent = addressOf(this.#members, member);
+      this.#complete.unshift({ agent, isExporter: kind === "export_ending", posts, head: posts > 0 ? recordHash : undefined, time });
+      return;
+    }
     if (item.kind === "completed_reanchor") {
       this.#anchors.push(anchorOf(item, this.posts.length, this.#members));
       return;
@@ -215,7 +274,7 @@ class Collector {
 
   verified(): Omit<VerifiedExport, "verified"> {
     const fromFirstPost = this.posts[0]?.previousRecordHash === null || (this.posts.length === 0 && this.#anchors.length === 0);
-    return { ...this.result(), conversationId: this.#conversationId ?? "", fromFirstPost };
+    return { ...this.result(), conversationId: this.#conversationId ?? "", fromFirstPost, complete: this.#complete, existedBefore: this.#existedBefore };
   }
 }
 

@@ -10,11 +10,12 @@ const LOGO = read("www/favicon.svg").trim().replace("<svg", '<svg aria-hidden="t
 
 export const ICON = '<link rel="icon" href="/favicon.svg" type="image/svg+xml">';
 
-const HEAD = `<meta charset="utf-8">
+/** The start of a page's head, with a content security policy and the link to an icon. */
+export const head = (policy = POLICY, icon = ICON) => `<meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
-<meta http-equiv="Content-Security-Policy" content="${POLICY}">
-${ICON}`;
+<meta http-equiv="Content-Security-Policy" content="${policy}">
+${icon}`;
 
 const FOOTER = `<footer class="site-footer">
 <p>Conclave is open source, under the Apache-2.0 licence.</p>
@@ -34,6 +35,6 @@ export function siteLinks(address) {
 /** Replaces each comment `<!-- name -->` in the page at `address` with the shared part of that name, or with `more[name]`. */
 export function frame(html, address, more = {}) {
   const header = `<header class="site-header"><a class="skip" href="#content">Skip to content</a>${siteLinks(address)}</header>`;
-  const parts = { head: HEAD, header, footer: FOOTER, ...more };
+  const parts = { head: head(), header, footer: FOOTER, ...more };
   return html.replace(/<!-- (\w+) -->/g, (comment, name) => parts[name] ?? comment);
 }

@@ -9,6 +9,7 @@ import { buildDocs } from "./docs.mjs";
 import { inCheckout } from "./files.mjs";
 import { buildHome } from "./home.mjs";
 import { buildReference } from "./reference.mjs";
+import { buildVerify } from "./verify.mjs";
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { out: { type: "string" } } });
 const site = path.resolve(values.out ?? inCheckout("target/site"));
@@ -20,6 +21,7 @@ const PARTS = {
   reference: () => buildReference(site),
   client: () => copy("target/client-package/dist", "client"),
   demo: () => buildDemo(site),
+  verify: () => buildVerify(site),
 };
 
 for (const file of ["_headers", "favicon.svg"]) copy(`www/${file}`, file);

@@ -21,6 +21,7 @@
 //! | [`agent_proof`] | the token with which an endpoint proves its agent to a deployment |
 //! | [`invitation_topic`] | the topic on which an agent receives invitations |
 //! | [`registry_keys`] | the keys that may sign cards, and their rotation |
+//! | [`timestamp`] | the Registry's signature over a hash and its clock |
 //! | [`randomness`] | the source of random bytes |
 //! | [`sort`] | sorting that adds little to the client's download |
 //! | [`hook`] | lets tests count or cache costly computations |
@@ -45,6 +46,7 @@ mod schema_error;
 pub mod sealed_body;
 pub mod signed_message;
 pub mod sort;
+pub mod timestamp;
 pub mod wire_version;
 pub mod x25519;
 

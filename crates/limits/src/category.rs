@@ -25,11 +25,13 @@ pub enum Category {
     Proof,
     /// KiB that are published or read, and topics that are queried. Not in the published specification.
     Transfer,
+    /// Timestamps that the Registry signs. Not in the published specification.
+    Timestamp,
 }
 
 impl Category {
     /// Every category.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Request,
         Self::Publish,
         Self::IdentityUpdate,
@@ -40,6 +42,7 @@ impl Category {
         Self::Invitation,
         Self::Proof,
         Self::Transfer,
+        Self::Timestamp,
     ];
 
     /// The name in statuses, metrics and settings.
@@ -56,6 +59,7 @@ impl Category {
             Self::Invitation => "invitation",
             Self::Proof => "proof",
             Self::Transfer => "transfer",
+            Self::Timestamp => "timestamp",
         }
     }
 
@@ -79,6 +83,8 @@ impl Category {
             (Self::Invitation, CallerKind::Agent) => minute_and_hour(600, 6_000),
             (Self::Invitation, _) => minute_and_hour(3_000, 30_000),
             (Self::Proof, _) => minute(600),
+            (Self::Timestamp, CallerKind::Agent) => minute(120),
+            (Self::Timestamp, _) => minute(600),
             // A short window: with a minute's bytes at once, a stranger would keep the runtime busy for that long.
             (Self::Transfer, CallerKind::Ip) => Rates::of(&[Rate::new(64_000, 8)]),
             (Self::Transfer, CallerKind::Agent) => Rates::of(&[Rate::new(32_000, 16)]),

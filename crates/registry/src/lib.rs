@@ -14,6 +14,7 @@
 //! | `suspension`, `callers` | suspend names and callers |
 //! | `rotation` | rotates the key that signs cards |
 //! | `directory` | looks up and lists cards |
+//! | `timestamp` | signs a hash with the Registry's clock |
 //! | `access` | tells the Worker which keys and callers to accept |
 //!
 //! A name or key is assigned permanently: a card never expires and never changes.
@@ -30,6 +31,7 @@ mod request;
 mod rotation;
 mod storage;
 mod suspension;
+mod timestamp;
 
 use conclave_crypto::{PublicKey, Randomness, RegistryKeys, WIRE_VERSION, WireVersion};
 use conclave_grpc_web::Status;
@@ -37,7 +39,7 @@ use conclave_proto::{
     Rpc,
     conclave::registry::v1::{
         GetSignerResponse, RegisterResponse,
-        registry_service::{GetSigner, List, Lookup, Register},
+        registry_service::{GetSigner, List, Lookup, Register, Timestamp},
     },
 };
 use conclave_sql::{Sql, Value};
@@ -157,6 +159,10 @@ impl<S: Sql> Registry<S> {
         } else if path == List::PATH {
             let after = request::list(request::decode::<List>(request)?)?;
             self.list(after).map(|response| response.encode_to_vec())
+        } else if path == Timestamp::PATH {
+            let hash = request::decode::<Timestamp>(request)?.sha256;
+            self.timestamp(&hash, now_ns)
+                .map(|response| response.encode_to_vec())
         } else if path == ACCESS_METHOD {
             self.access_list().map(|list| list.encode_to_vec())
         } else {

@@ -12,6 +12,7 @@ mod attendance;
 mod deliveries;
 mod deployment_check;
 mod driver;
+mod ending;
 mod handle;
 mod history;
 mod identity;

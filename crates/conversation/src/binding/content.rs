@@ -3,6 +3,7 @@
 use conclave_crypto::{AgentId, AgentKey, EncodedSignedMessage, Signature};
 
 use super::cipher::{separated, take};
+use super::head::{HEAD_ANSWER, HEAD_REQUEST, HeadMessage};
 use super::{FramingError, Invitation, TopicKeys};
 use crate::membership::Membership;
 
@@ -22,6 +23,8 @@ pub enum TopicContent {
     Invitation(Invitation),
     /// A member has stopped reading.
     Full(FullNotice),
+    /// Members confirm where the history ends, for an export.
+    Head(HeadMessage),
 }
 
 impl TopicContent {
@@ -37,6 +40,7 @@ impl TopicContent {
             [TOPIC_SIGNATURE, rest @ ..] => TopicSignature::parse(rest).map(Self::Signature),
             [INVITATION, ..] => Invitation::parse(content).ok().map(Self::Invitation),
             [FULL_NOTICE, rest @ ..] => FullNotice::parse(rest).map(Self::Full),
+            [HEAD_REQUEST..=HEAD_ANSWER, ..] => HeadMessage::parse(content).map(Self::Head),
             _ => None,
         };
         parsed.ok_or(FramingError::Content)

@@ -8,6 +8,7 @@
 //! | `framing` | encrypts content into an envelope of that topic |
 //! | `content` | the kinds of content that an envelope can carry |
 //! | `packing` | removes the base64url layers of an outer message, and restores them |
+//! | `head` | signed statements of where a history ends |
 //! | `invitation` | signs and verifies invitations |
 //! | `sealed_invitation` | encrypts an invitation to its receiver |
 //! | `cipher` | key derivation, padding and encryption |
@@ -17,6 +18,7 @@ mod attendance;
 mod cipher;
 mod content;
 mod framing;
+mod head;
 mod invitation;
 mod packing;
 mod sealed_invitation;
@@ -25,6 +27,7 @@ mod topic;
 pub use attendance::{Attendance, SAVED_EVERY_MS};
 pub use content::{FullNotice, TopicContent, TopicSignature};
 pub use framing::{FRAME_BYTES_MAX, FramingError};
+pub use head::{Head, HeadMessage, HeadRole, HeadStatement};
 pub use invitation::{INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards};
 pub use sealed_invitation::{open_invitation, seal_invitation};
 pub use topic::{ConversationSecret, ConversationTopic, TopicKeys};

@@ -1,7 +1,9 @@
-//! Sends the envelopes that accompany no message: requests for a secret, their answers, and notices.
+//! Sends the envelopes that accompany no message: requests for a secret, their answers, notices and signed heads.
 //!
 //! They bypass the outbox, because they are due before a conversation is stored or has a topic. Only the fact that they
 //! are due is kept. A failed attempt is repeated with new envelopes.
+
+use std::mem::discriminant;
 
 use conclave_crypto::AgentId;
 
@@ -10,7 +12,7 @@ use super::input::{AttemptId, SendOutcome, TimerId};
 use super::run::Engine;
 use super::step_builder::StepBuilder;
 use super::timing::{SEND_ATTEMPTS_MAX, answer_interval, reconnect_delay};
-use crate::binding::{FullNotice, Publication};
+use crate::binding::{FullNotice, HeadMessage, Publication};
 use crate::values::ConversationId;
 
 /// What a conversation has to announce.
@@ -24,6 +26,8 @@ pub(super) struct Due {
     askers: Vec<AgentId>,
     /// Tell the members that a share is used up.
     pub(super) full_notice: bool,
+    /// The newest message of each kind about heads.
+    head_messages: Vec<HeadMessage>,
 }
 
 impl Due {
@@ -31,6 +35,12 @@ impl Due {
         if !self.askers.contains(&asker) {
             self.askers.push(asker);
         }
+    }
+
+    pub(super) fn add_head_message(&mut self, message: HeadMessage) {
+        self.head_messages
+            .retain(|due| discriminant(due) != discriminant(&message));
+        self.head_messages.push(message);
     }
 
     fn names_secret(&self) -> bool {
@@ -41,6 +51,9 @@ impl Due {
         self.ask |= other.ask;
         self.answer_all |= other.answer_all;
         self.full_notice |= other.full_notice;
+        for newer in std::mem::replace(&mut self.head_messages, other.head_messages) {
+            self.add_head_message(newer);
+        }
         for asker in other.askers {
             self.answer(asker);
         }
@@ -156,6 +169,9 @@ impl Engine {
         receivers
             .retain(|member| due.askers.contains(member) || (due.answer_all && lacking.contains(member)));
         let mut envelopes = self.invitations(watched, &receivers, false, builder);
+        for message in &due.head_messages {
+            envelopes.push(keys.publication(&message.encode()));
+        }
         if due.full_notice && !watched.is_read() {
             let records = conversation.map_or(0, |stored| stored.next_ordinal);
             let notice = FullNotice::sign(membership, records, &self.shared.local.key);

@@ -9,6 +9,7 @@ use super::action_progress::ActionProgress;
 use super::chain::Chain;
 use super::dormancy::Dormant;
 use super::effect::ConversationStatus;
+use super::heads::Heads;
 use super::ignored::Ignored;
 use super::input::RequestId;
 use super::limits::RETAINED_ACTIONS_MAX;
@@ -88,6 +89,8 @@ pub(super) struct Conversation {
     pub(super) missed_by: BTreeSet<AgentId>,
     /// The stall and recovery state last reported to the shell.
     pub(super) reported: Reported,
+    /// The requests and answers about where the history ends.
+    pub(super) heads: Heads,
 }
 
 impl Conversation {
@@ -114,6 +117,7 @@ impl Conversation {
             missed: None,
             missed_by: BTreeSet::new(),
             reported: Reported::default(),
+            heads: Heads::default(),
         }
     }
 

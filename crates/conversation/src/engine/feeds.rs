@@ -128,6 +128,7 @@ impl Engine {
             TopicContent::Message(message) => self.take_message(id, &message, instance, builder),
             TopicContent::Signature(signature) => self.on_topic_signature(&id, signature, builder),
             TopicContent::Full(notice) => self.on_full_notice(id, &notice, builder),
+            TopicContent::Head(message) => self.on_head_message(id, message, builder),
             TopicContent::Invitation(invitation) => {
                 let watched = self.shared.watched.get(&id);
                 let peer = watched.and_then(|watched| watched.peer(&self.shared.local_id));

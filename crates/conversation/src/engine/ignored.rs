@@ -80,10 +80,10 @@ pub enum Ignored {
     /// A re-anchor vote arrived, but the conversation is already anchored to the current Router instance.
     #[error("the conversation does not re-anchor")]
     NotReanchoring,
-    /// The member exceeded the rate limit for repeated catch-up requests.
+    /// The member exceeded the rate limit for repeated catch-up requests, or for requests to sign the head.
     #[error("the member repeats itself too often")]
     RepeatedTooOften,
-    /// The answer does not match the pending catch-up request.
+    /// The answer does not match the pending catch-up request, or a message about heads is meant for another member.
     #[error("this was not asked")]
     NotAsked,
     /// The catch-up request is the local agent's own.

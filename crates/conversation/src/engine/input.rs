@@ -145,6 +145,13 @@ pub enum Input {
         /// The delivery's token.
         delivery_token: DeliveryToken,
     },
+    /// The host asks members to sign their heads, once. [`Engine::sign_head`](super::Engine::sign_head) has the answers.
+    AskForHeads {
+        /// The conversation.
+        conversation_id: ConversationId,
+        /// Bit `i` is set to ask the member at index `i`.
+        places: u32,
+    },
     /// A timer fired.
     Timer(TimerId),
     /// A transmission ended.

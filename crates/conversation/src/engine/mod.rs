@@ -41,6 +41,7 @@
 //! | `batch` | joins steps into one commit |
 //! | `startup`, `stored`, `stored_evidence` | load and verify the store |
 //! | [`history`] | reads verified pages of history |
+//! | `heads` | signs where the history ends, and asks other members to do so |
 //! | `memory_use` | reports memory used because of other agents' messages |
 
 mod action_progress;
@@ -60,6 +61,7 @@ mod effect;
 mod envelopes;
 mod error;
 mod feeds;
+mod heads;
 pub mod history;
 mod host;
 mod ignored;
@@ -97,6 +99,7 @@ pub use effect::{
     Stage, Stall, Step, Transmit, WaitingFor,
 };
 pub use error::{AcknowledgeError, Corruption, Fatal, OpenError, RouterFault, SendError};
+pub use heads::SignedHeads;
 pub use ignored::Ignored;
 pub use input::{
     AttemptId, Context, Delivered, Feed, Input, ReadId, RequestId, SendOutcome, SendRequest, TimerId,

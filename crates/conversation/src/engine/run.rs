@@ -182,6 +182,10 @@ impl Engine {
             Input::Choice(choice) => self.choose(*choice, builder),
             Input::Send(request) => self.send(*request, builder),
             Input::Acknowledge { delivery_token } => self.acknowledge(delivery_token, builder),
+            Input::AskForHeads {
+                conversation_id,
+                places,
+            } => self.ask_for_heads(conversation_id, places, builder),
             Input::Timer(timer) => self.timer(timer, builder),
             Input::SendOutcome { attempt, outcome } => self.outcome(attempt, &outcome, builder),
         }

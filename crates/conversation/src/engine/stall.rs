@@ -56,6 +56,7 @@ impl Touched {
                 | TimerId::InvitationCursor,
             )
             | Input::Choice(_)
+            | Input::AskForHeads { .. }
             | Input::Acknowledge { .. }
             | Input::SendOutcome { .. } => Touched::None,
         }

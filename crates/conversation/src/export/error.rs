@@ -1,5 +1,7 @@
 //! The errors of export verification.
 
+use conclave_crypto::registry_keys::RotationError;
+
 use crate::membership::MembershipError;
 use crate::values::ValueError;
 use crate::verification::VerificationError;
@@ -40,7 +42,57 @@ pub enum ExportProblem {
     /// The value is valid but does not follow the previous line.
     #[error("it does not follow the line before")]
     OutOfOrder,
+    /// A header, confirmation, ending or timestamp is not in its exact form.
+    #[error("not a well-formed header, confirmation, ending or timestamp")]
+    MalformedCover,
+    /// The header has a version that this release does not know.
+    #[error("the file has a newer format than this verifier reads")]
+    NewerFormat,
+    /// The header names another key than the trusted one.
+    #[error("the file names another Registry key")]
+    OtherRegistry,
+    /// A key rotation in the file does not verify.
+    #[error(transparent)]
+    Rotation(#[from] RotationError),
+    /// The file ends before a line that its header promised.
+    #[error("the file's last lines are missing")]
+    Cut,
+    /// A member signed for more records than the file has.
+    #[error("a member signed for {signed} posts, but the file has {found}")]
+    RecordsRemoved {
+        /// The number in the statement.
+        signed: u64,
+        /// The number in the file.
+        found: u64,
+    },
+    /// A confirmation or ending is forged, or was made for another history.
+    #[error("the member did not sign this ending for this history")]
+    ForeignEnding,
+    /// The timestamp is forged, or was made for other bytes.
+    #[error("the Registry did not sign this timestamp for this file")]
+    ForeignTimestamp,
     /// An earlier line was rejected.
     #[error("a line before it was refused")]
     Refused,
+}
+
+impl ExportProblem {
+    /// A stable name for the kind of problem: `ExportProblem` in the npm package.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Empty
+            | Self::TooLong
+            | Self::Item(_)
+            | Self::MalformedCover
+            | Self::Membership(MembershipError::Malformed(_)) => "malformed",
+            Self::NewerFormat => "newer-format",
+            Self::OtherRegistry | Self::Membership(MembershipError::Card { .. }) => "other-registry",
+            Self::EndsWithinLine | Self::Cut => "cut",
+            Self::RecordsRemoved { .. } => "posts-removed",
+            Self::ForeignEnding => "foreign-ending",
+            Self::ForeignTimestamp => "foreign-timestamp",
+            Self::OutOfOrder => "out-of-order",
+            Self::Membership(_) | Self::Untrue(_) | Self::Rotation(_) | Self::Refused => "altered",
+        }
+    }
 }

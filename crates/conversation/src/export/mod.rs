@@ -2,16 +2,23 @@
 //!
 //! Each line is one canonical closed value, ended by a line feed: first the membership descriptor, then certified
 //! records and completed re-anchors in chain order. Only the Registry's key, obtained separately, is trusted. The key
-//! proves the cards, the members' signatures prove the records, and the hashes prove their order. An export cannot
-//! prove that its last line is the end of the history.
+//! proves the cards, the members' signatures prove the records, and the hashes prove their order.
+//!
+//! [`CoverLine`]s around the history say where it ends, by whose word, and when it existed (decision 0039). A file without
+//! them is valid too, but proves none of that.
 //!
 //! [`ExportVerifier`] reads one line at a time. It keeps one membership, one position, a size-limited cache of
 //! signatures, and the id and hash of each verified post.
 
+mod cover;
+mod cover_line;
 mod error;
 
 use conclave_crypto::{RegistryKeys, WireVersions};
 
+use cover::Cover;
+pub use cover::verify_timestamp;
+pub use cover_line::CoverLine;
 pub use error::{ExportError, ExportProblem};
 
 use crate::certificates::EvidenceMemory;
@@ -40,6 +47,8 @@ pub enum ExportLine {
     Record(Box<VerifiedCertifiedRecord>),
     /// A completed re-anchor that extends the line before.
     Reanchor(Box<VerifiedCompletedReanchor>),
+    /// The header, a signed head or the timestamp.
+    Cover(Box<CoverLine>),
 }
 
 /// Verifies an export line by line.
@@ -52,11 +61,13 @@ pub struct ExportVerifier {
     posts: SeenPosts,
     lines: u64,
     state: State,
+    /// `None` unless the file has a header.
+    cover: Option<Cover>,
 }
 
 #[derive(Debug)]
 enum State {
-    /// Before the first line.
+    /// Before the membership.
     Empty,
     /// After the membership. The position is `None` before the first item.
     Within(Box<Membership>, Option<Position>),
@@ -75,6 +86,7 @@ impl ExportVerifier {
             posts: SeenPosts::default(),
             lines: 0,
             state: State::Empty,
+            cover: None,
         }
     }
 
@@ -88,6 +100,9 @@ impl ExportVerifier {
         let (verified, state) = self
             .take(bytes, state)
             .map_err(|problem| ExportError { line, problem })?;
+        if let Some(cover) = &mut self.cover {
+            cover.add(bytes, &verified);
+        }
         self.lines = line;
         self.state = state;
         Ok(verified)
@@ -96,11 +111,12 @@ impl ExportVerifier {
     /// Checks the end of the file. `rest` is the bytes after the last line feed.
     ///
     /// # Errors
-    /// [`ExportError`] if the file is empty, had a rejected line, or ends within a line.
+    /// [`ExportError`] if the file is empty, had a rejected line, ends within a line, or lacks its promised ending.
     pub fn end(&self, rest: &[u8]) -> Result<(), ExportError> {
         let problem = match &self.state {
             State::Refused => ExportProblem::Refused,
             _ if !rest.is_empty() => ExportProblem::EndsWithinLine,
+            _ if self.cover.as_ref().is_some_and(Cover::is_cut) => ExportProblem::Cut,
             State::Empty => ExportProblem::Empty,
             State::Within(..) => return Ok(()),
         };
@@ -124,12 +140,43 @@ impl ExportVerifier {
         }
     }
 
+    fn take_cover(&mut self, line: &CoverLine, state: &State) -> Result<(), ExportProblem> {
+        match (line, state, &mut self.cover) {
+            (
+                CoverLine::Header {
+                    registry_key,
+                    rotations,
+                    is_timestamped,
+                },
+                State::Empty,
+                None,
+            ) => {
+                if *registry_key != self.registry.first() {
+                    return Err(ExportProblem::OtherRegistry);
+                }
+                self.registry.learn(rotations)?;
+                // An ending counts records from the first, so no excerpt has one.
+                self.begin = ExportBegin::Genesis;
+                self.cover = Some(Cover::new(*is_timestamped));
+                Ok(())
+            }
+            (_, State::Within(membership, _), Some(cover)) => cover.verify(line, membership, &self.registry),
+            _ => Err(ExportProblem::OutOfOrder),
+        }
+    }
+
     fn take(&mut self, bytes: &[u8], state: State) -> Result<(ExportLine, State), ExportProblem> {
         if bytes.len() > EXPORT_LINE_BYTES_MAX {
             return Err(ExportProblem::TooLong);
         }
         let (membership, position) = match state {
             State::Refused => return Err(ExportProblem::Refused),
+            _ if bytes.starts_with(cover_line::PREFIX.as_bytes()) => {
+                let line = CoverLine::parse(bytes)?;
+                self.take_cover(&line, &state)?;
+                return Ok((ExportLine::Cover(Box::new(line)), state));
+            }
+            _ if self.cover.as_ref().is_some_and(Cover::is_signed) => return Err(ExportProblem::OutOfOrder),
             State::Empty => {
                 let membership = Membership::decode(bytes, &self.registry, &self.history)?;
                 return Ok((ExportLine::Membership, State::Within(Box::new(membership), None)));

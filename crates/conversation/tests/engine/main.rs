@@ -15,6 +15,7 @@ mod delivering;
 mod deviating;
 mod fencing;
 mod flooding;
+mod heads;
 mod judging;
 mod migrating;
 mod pacing;

@@ -1,5 +1,7 @@
 //! Tests the verification of exported histories with only the Registry's key.
 
+mod endings;
+
 use std::sync::LazyLock;
 
 use conclave_conversation::export::{
@@ -52,7 +54,7 @@ fn verify_under(key: PublicKey, begin: ExportBegin, file: &[u8]) -> Result<(usiz
     let mut found = (0, 0);
     for part in parts {
         match verifier.line(part)? {
-            ExportLine::Membership => {}
+            ExportLine::Membership | ExportLine::Cover(_) => {}
             ExportLine::Record(_) => found.0 += 1,
             ExportLine::Reanchor(_) => found.1 += 1,
         }

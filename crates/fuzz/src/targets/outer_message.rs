@@ -34,6 +34,7 @@ pub fn run(data: &[u8]) {
             let _ = notice.signer(&GROUP.membership);
             notice.encode()
         }
+        Ok(TopicContent::Head(message)) => message.encode(),
         Err(_) => return,
     };
     assert_eq!(encoded, data);

@@ -7,3 +7,4 @@ mod refused_requests;
 mod registration;
 mod rotation;
 mod support;
+mod timestamps;

@@ -40,7 +40,7 @@ use std::{
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_limits::Caller;
+use conclave_limits::{Caller, Category};
 use conclave_proto::RpcKind;
 use prost::Message;
 
@@ -240,6 +240,13 @@ impl<P: Platform> Backend<P> {
                 )
                 .await
                 .map(Vec::from),
+            Some(Route::Timestamp) => {
+                self.meter(&context.caller).spend(Category::Timestamp, 1)?;
+                Ok(self
+                    .call(ObjectName::Registry, path, message.into(), context)
+                    .await?
+                    .into())
+            }
             Some(Route::VerifyWalletSignatures) => self.verify_wallet_signatures(message, context).await,
             Some(Route::RegisterRecipient) => Err(notification::register(message)),
             Some(Route::UnregisterRecipient) => Err(notification::unregister(message)),

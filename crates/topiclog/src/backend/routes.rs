@@ -31,6 +31,7 @@ pub(super) enum Route {
     GetInstance,
     GetStatus,
     Registry,
+    Timestamp,
 }
 
 struct Served {
@@ -47,7 +48,7 @@ const fn served<R: Rpc>(route: Route) -> Served {
     }
 }
 
-const SERVED: [Served; 21] = [
+const SERVED: [Served; 22] = [
     served::<publish_service::Publish>(Route::Publish),
     served::<query_service::Query>(Route::Query),
     served::<query_service::QueryNewest>(Route::QueryNewest),
@@ -69,6 +70,7 @@ const SERVED: [Served; 21] = [
     served::<registry_service::Register>(Route::Registry),
     served::<registry_service::Lookup>(Route::Registry),
     served::<registry_service::List>(Route::Registry),
+    served::<registry_service::Timestamp>(Route::Timestamp),
 ];
 
 fn entry(path: &str) -> Option<&'static Served> {
@@ -94,7 +96,7 @@ pub(super) fn short_request_bytes(path: &str) -> Option<u64> {
     match find(path)? {
         Route::HealthCheck | Route::HealthList | Route::HealthWatch => Some(64),
         Route::GetConfiguration | Route::GetInstance | Route::GetStatus => Some(1_024),
-        Route::Registry => Some(4_096),
+        Route::Registry | Route::Timestamp => Some(4_096),
         _ => None,
     }
 }

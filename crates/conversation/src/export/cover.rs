@@ -1,0 +1,116 @@
+//! Verifies the end of a file that has a header: confirmations, then the exporter's ending, then the timestamp.
+
+use conclave_crypto::timestamp::Timestamp;
+use conclave_crypto::{AgentId, RegistryKeys};
+use sha2::{Digest, Sha256};
+
+use super::{CoverLine, ExportLine, ExportProblem};
+use crate::binding::{Head, HeadRole, HeadStatement};
+use crate::membership::Membership;
+use crate::values::RecordHash;
+
+/// The facts about the earlier lines that the last lines must match.
+#[derive(Debug)]
+pub(super) struct Cover {
+    /// Entry `n` is the head's hash after `n` records. A member may confirm an earlier record than the exporter's last.
+    heads: Vec<RecordHash>,
+    file_hash: Sha256,
+    signers: Vec<AgentId>,
+    needs_ending: bool,
+    needs_timestamp: bool,
+}
+
+impl Cover {
+    pub(super) fn new(needs_timestamp: bool) -> Self {
+        Self {
+            heads: vec![Head::EMPTY.record_hash],
+            file_hash: Sha256::new(),
+            signers: Vec::new(),
+            needs_ending: true,
+            needs_timestamp,
+        }
+    }
+
+    /// Records a verified line of any kind.
+    pub(super) fn add(&mut self, bytes: &[u8], line: &ExportLine) {
+        self.file_hash.update(bytes);
+        self.file_hash.update(b"\n");
+        if let ExportLine::Record(record) = line {
+            self.heads.push(*record.record().hash());
+        }
+    }
+
+    /// Whether a member has signed a head, after which no record may follow.
+    pub(super) fn is_signed(&self) -> bool {
+        !self.signers.is_empty()
+    }
+
+    /// Whether a line that the header promised is missing.
+    pub(super) fn is_cut(&self) -> bool {
+        self.needs_ending || self.needs_timestamp
+    }
+
+    pub(super) fn verify(
+        &mut self,
+        line: &CoverLine,
+        membership: &Membership,
+        registry: &RegistryKeys,
+    ) -> Result<(), ExportProblem> {
+        match line {
+            CoverLine::Head(role, statement)
+                if self.needs_ending && !self.signers.contains(&statement.member) =>
+            {
+                self.verify_head(*role, statement, membership)?;
+                self.signers.push(statement.member);
+                self.needs_ending = *role != HeadRole::Exporter;
+            }
+            CoverLine::Timestamp(timestamp, rotations) if !self.needs_ending && self.needs_timestamp => {
+                verify_timestamp(timestamp, rotations, registry)?;
+                if self.file_hash.clone().finalize()[..] != timestamp.hash {
+                    return Err(ExportProblem::ForeignTimestamp);
+                }
+                self.needs_timestamp = false;
+            }
+            _ => return Err(ExportProblem::OutOfOrder),
+        }
+        Ok(())
+    }
+
+    fn verify_head(
+        &self,
+        role: HeadRole,
+        statement: &HeadStatement,
+        membership: &Membership,
+    ) -> Result<(), ExportProblem> {
+        if !statement.verifies(role, membership) {
+            return Err(ExportProblem::ForeignEnding);
+        }
+        let (signed, found) = (statement.head.records, self.heads.len() as u64 - 1);
+        if signed > found {
+            return Err(ExportProblem::RecordsRemoved { signed, found });
+        }
+        if self.heads[signed as usize] != statement.head.record_hash
+            || (role == HeadRole::Exporter && signed < found)
+        {
+            return Err(ExportProblem::ForeignEnding);
+        }
+        Ok(())
+    }
+}
+
+/// Checks that a key of `registry`, or one that `rotations` add to it, signed the timestamp.
+///
+/// # Errors
+/// [`ExportProblem::Rotation`] or [`ExportProblem::ForeignTimestamp`].
+pub fn verify_timestamp(
+    timestamp: &Timestamp,
+    rotations: &[u8],
+    registry: &RegistryKeys,
+) -> Result<(), ExportProblem> {
+    let mut keys = registry.clone();
+    keys.learn(rotations)?;
+    timestamp
+        .is_signed_by(&keys)
+        .then_some(())
+        .ok_or(ExportProblem::ForeignTimestamp)
+}

@@ -1,0 +1,123 @@
+//! Encodes and parses the lines around an exported history: the header, the signed heads and the timestamp.
+//!
+//! They are canonical JSON, but no values of the conversation protocol. `docs/evidence.md` shows them.
+
+use conclave_crypto::timestamp::Timestamp;
+use conclave_crypto::{PublicKey, Signature, base64url, canonical_json};
+use serde_json::Value;
+
+use super::ExportProblem;
+use crate::binding::{Head, HeadRole, HeadStatement};
+
+/// Every cover line starts like this, and no value of the protocol does.
+pub(super) const PREFIX: &str = r#"{"kind":"export_"#;
+
+const VERSION: u64 = 2;
+
+/// A line before or after the history, well formed but not verified.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CoverLine {
+    /// The first line. It promises an ending, so that a cut is noticed.
+    Header {
+        /// The Registry's first key, as the exporter claims it.
+        registry_key: PublicKey,
+        /// The rotations that lead to the keys of the members' cards.
+        rotations: Vec<u8>,
+        /// Whether a timestamp follows the ending.
+        is_timestamped: bool,
+    },
+    /// A member's confirmation, or the exporter's ending.
+    Head(HeadRole, HeadStatement),
+    /// The timestamp of all earlier bytes, and the rotations that lead to its key.
+    Timestamp(Timestamp, Vec<u8>),
+}
+
+impl CoverLine {
+    /// Encodes the line, without its line feed.
+    pub fn encode(&self) -> String {
+        match self {
+            Self::Header {
+                registry_key,
+                rotations,
+                is_timestamped,
+            } => format!(
+                r#"{PREFIX}header","registryKey":"{}","rotations":"{}","timestamped":{is_timestamped},"version":{VERSION}}}"#,
+                base64url::encode(registry_key.as_bytes()),
+                base64url::encode(rotations),
+            ),
+            Self::Head(role, statement) => format!(
+                r#"{PREFIX}{}","member":"{}","recordHash":"{}","records":{},"signature":"{}","time":"{}"}}"#,
+                match role {
+                    HeadRole::Exporter => "ending",
+                    HeadRole::Confirmer => "confirmation",
+                },
+                statement.member,
+                statement.head.record_hash,
+                statement.head.records,
+                base64url::encode(statement.signature.as_bytes()),
+                statement.time,
+            ),
+            Self::Timestamp(timestamp, rotations) => format!(
+                r#"{PREFIX}timestamp","rotations":"{}","sha256":"{}","signature":"{}","time":"{}"}}"#,
+                base64url::encode(rotations),
+                base64url::encode(&timestamp.hash),
+                base64url::encode(timestamp.signature.as_bytes()),
+                timestamp.time,
+            ),
+        }
+    }
+
+    /// Parses a line, without its line feed.
+    ///
+    /// # Errors
+    /// [`ExportProblem::NewerFormat`], or [`ExportProblem::MalformedCover`] unless [`encode`](Self::encode) gives these bytes.
+    pub fn parse(bytes: &[u8]) -> Result<Self, ExportProblem> {
+        let value: Value = canonical_json::read(bytes).map_err(|_| ExportProblem::MalformedCover)?;
+        if value["version"].as_u64() > Some(VERSION) {
+            return Err(ExportProblem::NewerFormat);
+        }
+        Self::from_json(&value)
+            .filter(|line| line.encode().as_bytes() == bytes)
+            .ok_or(ExportProblem::MalformedCover)
+    }
+
+    fn from_json(value: &Value) -> Option<Self> {
+        let text = |name: &str| value[name].as_str();
+        let rotations = || base64url::decode(text("rotations")?).ok();
+        let signature = || Signature::from_bytes(base64url::decode_array(text("signature")?).ok()?).ok();
+        let time = || text("time")?.parse().ok();
+        let statement = || {
+            Some(HeadStatement {
+                member: text("member")?.parse().ok()?,
+                head: Head {
+                    records: value["records"].as_u64()?,
+                    record_hash: text("recordHash")?.parse().ok()?,
+                },
+                time: time()?,
+                signature: signature()?,
+            })
+        };
+        Some(match text("kind")? {
+            "export_header" => Self::Header {
+                registry_key: PublicKey::from_bytes(base64url::decode_array(text("registryKey")?).ok()?)
+                    .ok()?,
+                rotations: rotations()?,
+                is_timestamped: value["timestamped"].as_bool()?,
+            },
+            "export_confirmation" => Self::Head(HeadRole::Confirmer, statement()?),
+            "export_ending" => Self::Head(HeadRole::Exporter, statement()?),
+            "export_timestamp" => {
+                let hash = base64url::decode_array(text("sha256")?).ok()?;
+                Self::Timestamp(
+                    Timestamp {
+                        hash,
+                        time: time()?,
+                        signature: signature()?,
+                    },
+                    rotations()?,
+                )
+            }
+            _ => return None,
+        })
+    }
+}

@@ -1,0 +1,125 @@
+//! Tests how members confirm where the history ends. Member 0 is the exporter.
+
+use conclave_conversation::binding::{Head, HeadMessage, HeadRole, HeadStatement};
+use conclave_conversation::engine::limits::HEAD_ANSWER_INTERVAL_MS;
+use conclave_conversation::engine::{Input, SignedHeads};
+
+use crate::world::World;
+
+fn begun() -> World {
+    let mut world = World::new(4);
+    assert!(world.post(0, &world.everyone(), "first"));
+    world
+}
+
+fn ask(world: &mut World, places: u32) {
+    let conversation_id = *world.everyone().conversation_id();
+    world.handle(
+        0,
+        Input::AskForHeads {
+            conversation_id,
+            places,
+        },
+    );
+    world.settle();
+}
+
+fn signed(world: &World, since_ms: u64) -> SignedHeads {
+    world
+        .engine(0)
+        .sign_head(world.everyone().conversation_id(), since_ms, world.now_ms)
+        .unwrap()
+}
+
+fn publish(world: &mut World, answer: HeadStatement) {
+    let envelope = world
+        .keys(&world.everyone())
+        .publication(&HeadMessage::Answer(answer).encode());
+    world.router.append(envelope, None);
+    world.settle();
+}
+
+#[test]
+fn the_asked_members_sign_their_head_and_a_later_export_needs_new_answers() {
+    let mut world = begun();
+    ask(&mut world, 0b0110);
+    let SignedHeads {
+        own, confirmations, ..
+    } = signed(&world, world.now_ms);
+    let heads: Vec<_> = confirmations
+        .iter()
+        .map(|answer| (answer.member, answer.head))
+        .collect();
+    assert_eq!(heads, [1, 2].map(|member| (world.members[member].id(), own.head)));
+    assert_eq!(own.head.records, 1);
+    assert_eq!(signed(&world, world.now_ms + 1).confirmations, []);
+}
+
+#[test]
+fn a_member_that_was_away_reads_the_later_posts_before_it_signs() {
+    let mut world = begun();
+    world.members[3].online = false;
+    ask(&mut world, 0b1000);
+    assert!(world.post(0, &world.everyone(), "after the request"));
+    world.members[3].online = true;
+    world.settle();
+    assert_eq!(signed(&world, 0).confirmations[0].head.records, 2);
+}
+
+#[test]
+fn a_member_that_may_have_missed_posts_signs_nothing() {
+    let mut world = begun();
+    (world.members[1].online, world.members[2].online) = (false, false);
+    let conversation_id = *world.everyone().conversation_id();
+    world.handle(3, Input::FeedGap { conversation_id });
+    ask(&mut world, 0b1000);
+    assert_eq!(signed(&world, 0).confirmations, []);
+}
+
+#[test]
+fn a_flood_of_requests_gets_one_marker_and_one_answer_in_each_interval() {
+    let mut world = begun();
+    let before = world.router.log.len();
+    for _ in 0..20 {
+        ask(&mut world, 0b0010);
+        world.now_ms += HEAD_ANSWER_INTERVAL_MS / 10;
+    }
+    assert_eq!(world.router.log.len() - before, 20 + 2 * 2);
+}
+
+#[test]
+fn a_forged_replayed_or_unknown_head_does_not_enter_the_export() {
+    let mut world = begun();
+    ask(&mut world, 0b0010);
+    let honest = signed(&world, 0).confirmations[0];
+    let sign = |member: usize, head| {
+        HeadStatement::sign(
+            HeadRole::Confirmer,
+            &world.everyone(),
+            head,
+            0,
+            &world.members[member].agent.key,
+        )
+        .unwrap()
+    };
+    let forged = HeadStatement {
+        member: world.members[2].id(),
+        ..honest
+    };
+    for answer in [
+        forged,
+        sign(1, honest.head),
+        sign(
+            3,
+            Head {
+                records: 2,
+                ..honest.head
+            },
+        ),
+    ] {
+        publish(&mut world, answer);
+    }
+    let result = signed(&world, 0);
+    assert_eq!(result.confirmations, [honest]);
+    assert_eq!(result.differing, [world.members[3].id()]);
+}

@@ -1,0 +1,174 @@
+//! Tests the lines that say where a history ends and when it existed.
+
+use conclave_conversation::binding::{Head, HeadRole, HeadStatement};
+use conclave_conversation::export::{CoverLine, ExportBegin, ExportProblem};
+use conclave_conversation::test_support::{Conversation, registry, registry_key};
+use conclave_crypto::registry_keys::sign_rotation;
+use conclave_crypto::timestamp::Timestamp;
+use conclave_crypto::{AgentKey, IssuedAt, canonical_json};
+use serde_json::Value;
+use sha2::{Digest, Sha256};
+
+use crate::{LINES, file, refused, verify, verify_under};
+
+const NOW_SECONDS: u64 = 1_792_584_000;
+// Indexes in `signed_lines`.
+const LAST_RECORD: usize = 5;
+const CONFIRMATION: usize = 6;
+const ENDING: usize = 7;
+const TIMESTAMP: usize = 8;
+
+fn head(records: u64) -> Head {
+    let line: Value = serde_json::from_slice(&LINES[[1, 2, 4][records as usize - 1]]).unwrap();
+    let hash = line["actionCertifiedRecord"]["recordHash"].as_str().unwrap();
+    Head {
+        records,
+        record_hash: hash.parse().unwrap(),
+    }
+}
+
+fn statement(members: usize, signer: usize, role: HeadRole, head: Head) -> Vec<u8> {
+    let (membership, pair) = (Conversation::new(members).membership, Conversation::new(2));
+    let signed = HeadStatement::sign(
+        role,
+        &membership,
+        head,
+        NOW_SECONDS * 1_000,
+        &pair.agent(signer).key,
+    );
+    CoverLine::Head(role, signed.unwrap()).encode().into_bytes()
+}
+
+fn timestamp(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8]) -> Vec<u8> {
+    let time = IssuedAt::from_unix_seconds(NOW_SECONDS).unwrap();
+    let signed = Timestamp::sign(Sha256::digest(file(lines)).into(), time, key);
+    CoverLine::Timestamp(signed, rotations.to_vec())
+        .encode()
+        .into_bytes()
+}
+
+/// Three records. The other member confirmed the second.
+fn signed_lines() -> Vec<Vec<u8>> {
+    let header = CoverLine::Header {
+        registry_key: registry(),
+        rotations: Vec::new(),
+        is_timestamped: true,
+    };
+    let mut lines = vec![header.encode().into_bytes()];
+    lines.extend(LINES.iter().cloned());
+    lines.push(statement(2, 1, HeadRole::Confirmer, head(2)));
+    lines.push(statement(2, 0, HeadRole::Exporter, head(3)));
+    lines.push(timestamp(&lines, &registry_key(), &[]));
+    lines
+}
+
+fn problem_after(change: impl FnOnce(&mut Vec<Vec<u8>>)) -> ExportProblem {
+    let mut lines = signed_lines();
+    change(&mut lines);
+    refused(&file(&lines)).1
+}
+
+fn replace(line: &mut Vec<u8>, from: &str, to: &str) {
+    *line = String::from_utf8_lossy(line).replace(from, to).into_bytes();
+}
+
+#[test]
+fn a_signed_export_verifies_and_keeps_its_canonical_bytes() {
+    let lines = signed_lines();
+    assert_eq!(verify(&file(&lines)), Ok((3, 1)));
+    for line in &lines {
+        assert_eq!(
+            canonical_json::encode(&serde_json::from_slice::<Value>(line).unwrap()),
+            *line
+        );
+    }
+    std::fs::write("../../fuzz/corpus/exported_history/signed", file(&lines)).unwrap();
+}
+
+#[test]
+fn a_cut_after_any_line_is_refused() {
+    for kept in 1..=TIMESTAMP {
+        assert_eq!(problem_after(|lines| lines.truncate(kept)), ExportProblem::Cut);
+    }
+}
+
+#[test]
+fn a_removed_line_is_noticed() {
+    for (line, problem) in [
+        (0, ExportProblem::OutOfOrder),
+        (LAST_RECORD, ExportProblem::RecordsRemoved { signed: 3, found: 2 }),
+        (CONFIRMATION, ExportProblem::ForeignTimestamp),
+        (ENDING, ExportProblem::OutOfOrder),
+    ] {
+        assert_eq!(problem_after(|lines| drop(lines.remove(line))), problem);
+    }
+}
+
+#[test]
+fn an_ending_of_another_conversation_or_another_head_is_refused() {
+    for (members, head) in [
+        (3, head(3)),
+        (2, head(2)),
+        (
+            2,
+            Head {
+                records: 3,
+                ..head(2)
+            },
+        ),
+    ] {
+        let ending = statement(members, 0, HeadRole::Exporter, head);
+        assert_eq!(
+            problem_after(|lines| lines[ENDING] = ending),
+            ExportProblem::ForeignEnding
+        );
+    }
+}
+
+#[test]
+fn a_changed_time_role_or_form_is_refused() {
+    for (line, from, to, problem) in [
+        (CONFIRMATION, "2026-", "2027-", ExportProblem::ForeignEnding),
+        (ENDING, "2026-", "2027-", ExportProblem::ForeignEnding),
+        (ENDING, "_ending", "_confirmation", ExportProblem::ForeignEnding),
+        (ENDING, "}", r#","x":1}"#, ExportProblem::MalformedCover),
+        (TIMESTAMP, "2026-", "2025-", ExportProblem::ForeignTimestamp),
+        (0, ":2}", ":3}", ExportProblem::NewerFormat),
+    ] {
+        assert_eq!(
+            problem_after(|lines| replace(&mut lines[line], from, to)),
+            problem
+        );
+    }
+}
+
+#[test]
+fn no_member_signs_twice_and_no_record_follows_a_signature() {
+    for line in [0, CONFIRMATION, ENDING, TIMESTAMP] {
+        assert_eq!(
+            problem_after(|lines| lines.insert(line, lines[line].clone())),
+            ExportProblem::OutOfOrder
+        );
+    }
+    assert_eq!(
+        problem_after(|lines| lines.swap(LAST_RECORD, CONFIRMATION)),
+        ExportProblem::OutOfOrder
+    );
+}
+
+#[test]
+fn a_timestamp_of_a_newer_key_needs_its_rotation() {
+    let (mut lines, newer) = (signed_lines(), AgentKey::from_seed([7; 32]));
+    lines[TIMESTAMP] = timestamp(&lines[..TIMESTAMP], &newer, &[]);
+    assert_eq!(refused(&file(&lines)).1, ExportProblem::ForeignTimestamp);
+    let rotation = sign_rotation(&registry_key(), &newer.public_key());
+    lines[TIMESTAMP] = timestamp(&lines[..TIMESTAMP], &newer, &rotation);
+    assert_eq!(verify(&file(&lines)), Ok((3, 1)));
+}
+
+#[test]
+fn the_key_in_the_header_is_not_trusted() {
+    let trusted = AgentKey::from_seed([7; 32]).public_key();
+    let error = verify_under(trusted, ExportBegin::Genesis, &file(&signed_lines())).unwrap_err();
+    assert_eq!((error.line, error.problem), (1, ExportProblem::OtherRegistry));
+}

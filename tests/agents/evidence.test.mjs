@@ -1,0 +1,102 @@
+// Exports with confirmations and a timestamp, between real endpoints.
+
+import assert from "node:assert/strict";
+import crypto from "node:crypto";
+import { after, before, test } from "node:test";
+import { Endpoint, verify } from "../../target/client-package/dist/node/index.js";
+import { checkExport, fingerprintOf, reportText } from "../../target/client-package/dist/report.js";
+import { Machine } from "../support/machine.mjs";
+import { OPERATOR, operate } from "../support/operator.mjs";
+import { SOON_MS } from "../support/until.mjs";
+
+const GROUP = "group:alice,bob,carol";
+const EVERYONE = { confirm: true, within: SOON_MS };
+const machine = new Machine();
+let alice, bob, carol, key;
+/** Replaces the Registry's answers to Alice's requests for a timestamp. */
+let intercept;
+
+before(async () => {
+  await machine.start(OPERATOR);
+  const open = (name, options) => Endpoint.open({ url: machine.url, name, store: machine.file(`${name}.db`), ...options });
+  const intercepted = (url, init) => ((String(url).includes("/Timestamp") && intercept) || fetch)(url, init);
+  [alice, bob, carol] = await Promise.all([open("alice", { fetch: intercepted }), open("bob"), open("carol")]);
+  await alice.send(GROUP, "first");
+  key = await alice.registryKey();
+});
+after(async () => {
+  await Promise.all([alice, bob, carol].map((endpoint) => endpoint?.close()));
+  await machine.stop();
+});
+
+test("all members confirm the post that was just sent, and the Registry dates every byte", async () => {
+  await alice.send(GROUP, "second");
+  const file = await alice.export(GROUP, EVERYONE);
+  assert.deepEqual([file.confirmedBy.toSorted(), file.missing], [["agent:bob", "agent:carol"], []]);
+  const { complete, existedBefore, head } = await verify(file, key);
+  assert.deepEqual(complete.map((word) => [word.isExporter, word.posts, word.head]), [[true, 2, head], [false, 2, head], [false, 2, head]]);
+  assert.equal(existedBefore, file.timestamp);
+
+  // As docs/evidence.md describes it, without our verifier.
+  const [, earlier, last] = /^(.*\n)(.+)\n$/s.exec(await file.text());
+  const signed = Buffer.concat([Buffer.from("conclave/registry/v1/timestamp\0"), crypto.hash("sha256", earlier, "buffer"), Buffer.from(existedBefore)]);
+  assert.ok(crypto.verify(null, signed, { key, format: "jwk" }, Buffer.from(JSON.parse(last).signature, "base64url")));
+});
+
+test("a busy conversation can be confirmed", async () => {
+  let file;
+  const exporting = alice.export(GROUP, EVERYONE).then((exported) => (file = exported));
+  for (let posts = 0; file === undefined && posts < 50; posts += 1) await bob.send(GROUP, "more");
+  await exporting;
+  assert.deepEqual([file.missing, (await verify(file, key)).complete.length], [[], 3]);
+});
+
+test("the command exports with confirmations, and reports success only for a compared key", async () => {
+  const asBob = (...args) => machine.command("bob", ...args, "--store", "bob.db");
+  assert.deepEqual((await asBob("export", "alice,carol", "talk.jsonl", "--confirm", "--within", "60")).missing, []);
+  const { fingerprint } = await asBob("registry-key", "--fingerprint");
+  assert.equal(fingerprint, await fingerprintOf(key));
+  assert.partialDeepStrictEqual(await machine.command("", "verify", "talk.jsonl"), { exit: 4, verified: false, fingerprint });
+  const { exit, complete } = await machine.command("", "verify", "talk.jsonl", "--key", fingerprint);
+  assert.deepEqual([exit, complete.length], [0, 3]);
+});
+
+test("a timestamp verifies under the first key after a rotation that the exporter has not seen", async () => {
+  await operate(machine.url, "rotate-key", "--now");
+  const file = await alice.export(GROUP);
+  assert.notEqual(JSON.parse((await file.text()).split("\n").at(-2)).rotations, "");
+  assert.ok((await verify(file, key)).existedBefore);
+});
+
+test("a timestamp that does not verify is left out", async (t) => {
+  t.after(() => (intercept = undefined));
+  intercept = async (url, init) => {
+    const response = await fetch(url, init);
+    const backdated = Buffer.from(await response.arrayBuffer()).toString("latin1").replace(/\d{4}-/, "2000-");
+    return new Response(Buffer.from(backdated, "latin1"), response);
+  };
+  const file = await alice.export(GROUP);
+  assert.match(file.missing.join(), /not signed with the trusted key/);
+  assert.partialDeepStrictEqual(await verify(file, key), { verified: true, existedBefore: undefined });
+});
+
+test("unusable options are refused", async () => {
+  for (const options of [{ confirm: ["agent:dave"] }, { confirm: "agent:bob" }, { within: Infinity }, { ending: false, confirm: true }]) {
+    await assert.rejects(alice.export(GROUP, options), { code: "invalid-options" });
+  }
+});
+
+test("an absent member is not waited for unless it is asked, and that wait can be cancelled", async () => {
+  await carol.close();
+  const file = await alice.export(GROUP, { ...EVERYONE, confirm: ["agent:bob"] });
+  assert.deepEqual(file.missing, []);
+  assert.match(reportText(await checkExport(file)), /no confirmation from carol/);
+  await assert.rejects(alice.export(GROUP, { ...EVERYONE, signal: AbortSignal.timeout(100) }), { name: "TimeoutError" });
+});
+
+test("without the deployment, an export has the exporter's word and says what it lacks", async () => {
+  await machine.deployment.stop();
+  const file = await alice.export(GROUP, { confirm: ["agent:bob"], within: 50 });
+  assert.match(file.missing.join(" "), /^agent:bob did not confirm in time. The Registry gave no timestamp/);
+  assert.match(reportText(await checkExport(file, { key })), /by the word of alice only.*When did it exist\? Not proven/s);
+});

@@ -1,0 +1,114 @@
+// The page that checks an exported history.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, describe, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { fingerprintOf } from "../../target/client-package/dist/report.js";
+import { assertAccessible } from "../support/accessibility.mjs";
+import { watch } from "../support/browser.mjs";
+import { temporaryFolder } from "../support/deployment.mjs";
+import { inBrowser } from "../support/suite.mjs";
+
+const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
+const sample = read("www/verify/sample.jsonl");
+
+const press = (page, name) => page.getByRole("button", { name }).press("Enter");
+const verdict = (page, expected, hasText) => page.locator(`[data-verdict="${expected}"]:focus`, { hasText }).waitFor();
+const choose = (page, text, name = "history.jsonl") => page.getByTestId("file").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
+async function enterKey(page, key) {
+  await page.getByTestId("key").fill(key);
+  await page.keyboard.press("Enter");
+}
+
+describe("the page that checks a history", () => {
+  const suite = inBrowser({ shards: 1 });
+  const folder = temporaryFolder();
+  after(() => folder.remove());
+
+  async function open(t, options, url = `${suite.deployment.url}/verify/`) {
+    const page = await suite.browser.newPage(options);
+    t.after(() => page.close());
+    await page.goto(url);
+    return page;
+  }
+
+  test("a saved copy checks the samples offline and by keyboard, without a request", async (t) => {
+    const online = await open(t);
+    assert.equal(await online.evaluate(() => fetch("/favicon.svg").then(() => "sent", () => "forbidden")), "forbidden");
+    const [download] = await Promise.all([online.waitForEvent("download"), online.getByRole("link", { name: "Save this page" }).click()]);
+    const saved = path.join(folder.path, download.suggestedFilename());
+    await download.saveAs(saved);
+
+    const page = await open(t, { offline: true }, pathToFileURL(saved).href);
+    const problems = watch(page, "saved");
+    page.on("request", (request) => problems.push(request.url()));
+    await press(page, "Original");
+    await verdict(page, "intact", "anybody could have made this file");
+    assert.match(await page.getByTestId("completeness").textContent(), /by the word of all members/);
+    assert.match(await page.getByTestId("post").nth(1).textContent(), /^2\. supplier.*4,800.*Signed by buyer, courier and supplier\. Stored by buyer/);
+    await assertAccessible(page);
+    await press(page, "Price changed");
+    await verdict(page, "failed", "was changed");
+    assert.equal(await page.getByTestId("post").count(), 1);
+    await press(page, "End cut off");
+    await verdict(page, "failed", "cut short");
+    assert.deepEqual(problems, []);
+  });
+
+  test("a dropped file is verified only with the right fingerprint, and an old file asks for its key", async (t) => {
+    const page = await open(t);
+    await page.evaluate((text) => {
+      const dataTransfer = new DataTransfer();
+      dataTransfer.items.add(new File([text], "dropped.jsonl"));
+      document.dispatchEvent(new DragEvent("drop", { dataTransfer }));
+    }, sample);
+    await verdict(page, "intact");
+    await enterKey(page, "1234");
+    await page.getByRole("alert").filter({ hasText: "not a fingerprint" }).waitFor();
+    await enterKey(page, "0".repeat(32));
+    await verdict(page, "failed", "does not match");
+    await enterKey(page, await fingerprintOf({ crv: "Ed25519", kty: "OKP", x: JSON.parse(sample.split("\n")[0]).registryKey }));
+    await verdict(page, "verified");
+
+    await choose(page, read("crates/conversation/tests/export/history.jsonl"));
+    await verdict(page, "failed", "without a key");
+    await enterKey(page, read("crates/conversation/tests/export/registry.json"));
+    await verdict(page, "verified", "messages may be missing");
+  });
+
+  test("another page hands a file over, and a slow check can be cancelled", async (t) => {
+    const other = await open(t, {}, `${suite.deployment.url}/favicon.svg`);
+    const handOver = (text) => void window.open(`/verify/#${URL.createObjectURL(new Blob([text]))}`, "_blank", "noopener");
+    const [page] = await Promise.all([other.context().waitForEvent("page"), other.evaluate(handOver, sample)]);
+    await verdict(page, "intact");
+    await page.evaluate(() => void (File.prototype.stream = () => new ReadableStream()));
+    await choose(page, sample);
+    await page.getByRole("progressbar").waitFor();
+    await press(page, "Cancel");
+    await page.getByRole("progressbar").waitFor({ state: "hidden" });
+    assert.equal(await page.getByTestId("verdict").isVisible(), false);
+  });
+
+  test("hostile posts stay text on a phone, and a long history is printed whole", async (t) => {
+    const agent = (name) => Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });
+    const [writer, reader] = [await agent("writer"), await agent("reader")];
+    t.after(() => Promise.all([writer.close(), reader.close()]));
+    const markup = '<img src=x onerror="document.body.remove()">';
+    await writer.send(reader.address, [{ type: "text", text: `${markup}\u202e001` }, { type: "data", value: markup + "w".repeat(500) }]);
+    for (let post = 0; post < 100; post += 1) await writer.send(reader.address, "more");
+
+    const page = await open(t, { viewport: { width: 360, height: 740 }, colorScheme: "dark" });
+    await choose(page, await (await writer.export(reader.address)).text(), markup);
+    await verdict(page, "intact");
+    assert.equal(await page.locator("blockquote p").first().textContent(), `${markup}⟨U+202E⟩001`);
+    assert.deepEqual([await page.locator("img").count(), await page.getByTestId("post").count()], [0, 50]);
+    await assertAccessible(page);
+    await press(page, "Show more messages (51 left)");
+    assert.match(await page.locator(":focus").textContent(), /^51\. writer/);
+    await page.pdf();
+    assert.equal(await page.getByTestId("post").count(), 101);
+  });
+});

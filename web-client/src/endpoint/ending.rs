@@ -1,0 +1,59 @@
+//! Makes and checks the lines that end an export. `ts/ending.ts` decides whom to ask, and how long to wait.
+
+use conclave_conversation::binding::HeadRole;
+use conclave_conversation::engine::Input;
+use conclave_conversation::export::{CoverLine, verify_timestamp};
+use conclave_conversation::values::ConversationId;
+use serde_json::{Value, json};
+use wasm_bindgen::prelude::*;
+
+use super::driver::Message;
+use super::handle::Handle;
+use crate::failure::{Failure, Operation};
+use crate::platform::{now_ms, to_js};
+
+#[wasm_bindgen]
+impl Handle {
+    /// Returns the `SignedHeads` of `ts/ending.ts`, with the answers to requests since `since_ms`. Also asks the members
+    /// whose bits are set in `places`.
+    pub async fn sign_head(
+        &self,
+        conversation_id: String,
+        places: u32,
+        since_ms: f64,
+    ) -> Result<JsValue, Failure> {
+        let unknown = || Failure::new(Operation::History, "not-found", "there is no such conversation");
+        let conversation_id: ConversationId = conversation_id.parse().map_err(|_| unknown())?;
+        if places != 0 {
+            self.inbox.send(Message::Input(Input::AskForHeads {
+                conversation_id,
+                places,
+            }));
+        }
+        let signed = self.with_driver(move |driver| {
+            driver
+                .engine
+                .sign_head(&conversation_id, since_ms as u64, now_ms())
+        });
+        let signed = signed.await?.ok_or_else(unknown)?;
+        let confirmations = signed
+            .confirmations
+            .iter()
+            .map(|statement| CoverLine::Head(HeadRole::Confirmer, *statement).encode());
+        Ok(to_js(&json!({
+            "end": [signed.snapshot.end.records, signed.snapshot.end.reanchors],
+            "head": signed.snapshot.head.map(|head| head.to_string()),
+            "ending": CoverLine::Head(HeadRole::Exporter, signed.own).encode(),
+            "confirmations": confirmations.collect::<Value>(),
+            "differing": signed.differing.iter().map(ToString::to_string).collect::<Value>(),
+        })))
+    }
+
+    /// Whether `line` is a timestamp of the pinned Registry. Any other would make the whole export fail to verify.
+    pub fn is_timestamp(&self, line: &str) -> bool {
+        let Ok(CoverLine::Timestamp(timestamp, rotations)) = CoverLine::parse(line.as_bytes()) else {
+            return false;
+        };
+        verify_timestamp(&timestamp, &rotations, &self.registry.keys()).is_ok()
+    }
+}

@@ -1,0 +1,25 @@
+// Writes sample.jsonl again, with a new local deployment. Run `cargo xtask build` first.
+
+import fs from "node:fs";
+import path from "node:path";
+import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { Deployment, temporaryFolder } from "../../tests/support/deployment.mjs";
+
+const GROUP = "group:buyer,courier,supplier";
+const [deployment, folder] = [await Deployment.start({ shards: 1 }), temporaryFolder()];
+const open = (name) => Endpoint.open({ url: deployment.url, name, store: path.join(folder.path, `${name}.db`) });
+try {
+  await using buyer = await open("buyer");
+  await using courier = await open("courier");
+  await using supplier = await open("supplier");
+  await buyer.send(GROUP, "We need 40 oak chairs by the end of the month. What is your price?");
+  await supplier.send(GROUP, "4,800 euros, with delivery.");
+  await courier.send(GROUP, "We can collect them on the 27th and deliver on the 28th.");
+  await buyer.send(GROUP, "Agreed. Please go ahead.");
+  const file = await buyer.export(GROUP, { confirm: true });
+  if (file.missing.length > 0) throw new Error(file.missing.join(" "));
+  fs.writeFileSync(new URL("sample.jsonl", import.meta.url), await file.text());
+} finally {
+  await deployment.stop();
+  folder.remove();
+}
