@@ -5,7 +5,7 @@ import process from "node:process";
 import { addAbortSignal } from "node:stream";
 import { text as readText } from "node:stream/consumers";
 import type { AnswerSchema, Delivery, Ed25519Jwk, Endpoint, JsonValue } from "@conclave/client";
-import { checkExport, fingerprintOf, reportText } from "@conclave/client/report";
+import { checkExport, fingerprintOf, isKeyText, reportText } from "@conclave/client/report";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
@@ -17,13 +17,13 @@ import { serve } from "./serve/serve.js";
 import { contentView, messageView, toContent } from "./views.js";
 
 /** Exit statuses. 2 is never used: in a hook of Claude Code it wakes the model. */
-export const EXIT = { failure: 1, timeout: 3, keyNotCompared: 4, interrupted: 130 };
+export const EXIT = { failure: 1, timeout: 3, keyNotCompared: 4, noEnding: 5, interrupted: 130 };
 
 const FOOTER = `
 An address is a name (bob) or a group (bob,carol).
 Secrets come from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE_WEBHOOK_SECRET.
 Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post is then stored, and sent later),
-${EXIT.keyNotCompared} a file is intact, but verify had no key to compare it with.`;
+${EXIT.keyNotCompared} a file is intact, but verify had no key to compare it with, ${EXIT.noEnding} a file has no signed ending.`;
 
 /** The commands that admit strangers by default. Another, such as `requests`, must not admit them in passing. */
 const LISTENERS = ["mcp", "serve", "wait"];
@@ -203,13 +203,14 @@ function addHistory(program: Command, { signal, options, print, withAgent }: Con
       await print({ file, bytes, confirmedBy, timestamp, missing }, `wrote ${bytes} bytes to ${file}`, ...missing);
     }));
 
-  const check = async (file: string, key?: Ed25519Jwk | string): Promise<void> => {
+  const check = async (file: string, allowBare: boolean, key?: Ed25519Jwk | string): Promise<void> => {
     // `openAsBlob` cannot read a pipe, and its errors do not name the file.
     const blob = fs.statSync(file).isFile() ? await fs.openAsBlob(file) : new Blob([await fs.promises.readFile(file)]);
     const report = await checkExport(blob, { key, signal });
     const { verdict, fingerprint, result } = report;
-    if (!result?.verified) throw new AgentError("not-verified", `${file}: ${report.headline}. ${report.summary}`);
+    if (!result?.verified) throw new AgentError("not-verified", `${file}: ${report.headline}. ${report.summary} ${report.technical ?? ""}`.trimEnd());
     if (verdict === "intact") process.exitCode = EXIT.keyNotCompared;
+    else if (result.complete.length === 0 && !allowBare) process.exitCode = EXIT.noEnding;
     const { members, posts, head, complete, existedBefore } = result;
     const facts = { members: members.map(({ agent }) => agent), posts: posts.length, head, complete, existedBefore, fingerprint };
     await print({ verified: verdict === "verified", ...facts }, reportText(report));
@@ -218,10 +219,11 @@ function addHistory(program: Command, { signal, options, print, withAgent }: Con
     .command("verify <file>")
     .description("check every signature of an export, and say what it proves")
     .option("--key <key>", "the output of registry-key, or a file with it; by default the key that this agent trusts")
-    .action((file: string, { key }: { key?: string }) => {
-      if (key !== undefined) return check(file, fs.existsSync(key) ? fs.readFileSync(key, "utf8") : key);
-      if (!options().name) return check(file, options().registryKey);
-      return withAgent(async (endpoint) => check(file, await endpoint.registryKey()))();
+    .option("--allow-bare", "accept a file without a signed ending, such as one of release 0.1", false)
+    .action((file: string, { key, allowBare }: { key?: string; allowBare: boolean }) => {
+      if (key !== undefined) return check(file, allowBare, isKeyText(key) ? key : fs.readFileSync(key, "utf8"));
+      if (!options().name) return check(file, allowBare, options().registryKey);
+      return withAgent(async (endpoint) => check(file, allowBare, await endpoint.registryKey()))();
     });
 
   program

@@ -57,8 +57,13 @@ test("the command exports with confirmations, and reports success only for a com
   const { fingerprint } = await asBob("registry-key", "--fingerprint");
   assert.equal(fingerprint, await fingerprintOf(key));
   assert.partialDeepStrictEqual(await machine.command("", "verify", "talk.jsonl"), { exit: 4, verified: false, fingerprint });
+  machine.project.write(fingerprint, "a forger's file, which must not be read in place of the fingerprint");
   const { exit, complete } = await machine.command("", "verify", "talk.jsonl", "--key", fingerprint);
   assert.deepEqual([exit, complete.length], [0, 3]);
+
+  machine.project.write("bare.jsonl", await (await bob.export(GROUP, { ending: false })).text());
+  const exitOf = async (...more) => (await machine.command("", "verify", "bare.jsonl", "--key", JSON.stringify(key), ...more)).exit;
+  assert.deepEqual([await exitOf(), await exitOf("--allow-bare")], [5, 0]);
 });
 
 test("a timestamp verifies under the first key after a rotation that the exporter has not seen", async () => {

@@ -46,14 +46,14 @@ test("an old file and a stripped one need a key, and prove neither their end nor
   }
 });
 
-test("a confirmation of an earlier post, or with a future date, does not count in full", async () => {
+test("a confirmation of an earlier post, or with an old or future date, does not count in full", async () => {
   const { result } = await check(sample);
   const supportWith = (change) => explain({ ...result, complete: result.complete.with(1, { ...result.complete[1], ...change }) }, true).findings[1].support;
-  assert.deepEqual([{}, { posts: 1 }, { time: "2999-01-01T00:00:00Z" }].map(supportWith), ["full", "partial", "partial"]);
+  assert.deepEqual([{}, { posts: 1 }, { time: "2999-01-01T00:00:00Z" }, { time: "2000-01-01T00:00:00Z" }].map(supportWith), ["full", "partial", "partial", "partial"]);
 });
 
 test("a hostile file fails without an exception, and cannot write to the terminal", async () => {
   for (const parts of ["", "%PDF", sample.replace(key.x, "_".repeat(43)), lines.with(2, `{"kind":"\\u001b[2J\\n${"x".repeat(9_000)}"}\n`)]) {
-    assert.match(reportText(await check(parts)), /^This file cannot be read as a conversation\n[ -~]{1,500}(\n\nServer fingerprint: .*)?$/);
+    assert.match(reportText(await check(parts)), /^This file cannot be read as a conversation\n[ -~]+(\nLine 3: [ -~]{1,160})?(\n\nServer fingerprint: .*)?$/);
   }
 });

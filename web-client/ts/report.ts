@@ -11,7 +11,7 @@ import type { Ed25519Jwk } from "./types.js";
 import { type ExportVerification, verify, type VerifyOptions } from "./verify.js";
 
 export { ConclaveError, VerifyError } from "./errors.js";
-export { fingerprintOf } from "./report/key.js";
+export { fingerprintOf, isKeyText } from "./report/key.js";
 export { type Explanation, type Finding, namesText, timeText } from "./report/wording.js";
 
 /** How to check a file. */
@@ -67,9 +67,9 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
 }
 
 /** Formats a report for a terminal. It contains no posts, and no control characters other than line feeds. */
-export function reportText({ headline, summary, findings, limits, fingerprint }: Report): string {
+export function reportText({ headline, summary, technical, findings, limits, fingerprint }: Report): string {
   return [
-    `${headline}\n${summary}`,
+    [headline, summary, technical].filter(Boolean).join("\n"),
     ...findings.map(({ question, answer, details }) => [`${question} ${answer}.`, ...details].join("\n  ")),
     ...(fingerprint === undefined ? [] : [`Server fingerprint: ${fingerprint}`]),
     ...(limits.length === 0 ? [] : [["Not proven:", ...limits].join("\n  - ")]),

@@ -9,6 +9,7 @@ const picker = byId("file") as HTMLInputElement;
 const keyField = byId("key") as HTMLInputElement;
 const progress = byId("progress") as HTMLProgressElement;
 
+let sample: File | undefined;
 let shown: File | undefined;
 let running: AbortController | undefined;
 
@@ -51,6 +52,8 @@ function show(file: File, report: Report): void {
   byId("key-label").textContent = needsKey
     ? 'Paste the whole key. It starts with {"crv":'
     : "Enter the fingerprint or key that you were given. Another member sees the fingerprint by checking an export of their own on this page.";
+  byId("sample-key").hidden = file !== sample;
+  byId("sample-key").textContent = `For this sample, suppose that the supplier told you: ${report.fingerprint}`;
   byId("report").hidden = false;
   verdict.focus({ preventScroll: true });
   verdict.scrollIntoView();
@@ -89,7 +92,8 @@ for (const type of ["dragover", "dragleave", "drop"] as const) {
   });
 }
 for (const [name, change] of Object.entries(SAMPLES)) {
-  byId(`sample-${name}`).addEventListener("click", () => void sampleText().then((text) => check(new File([change(text)], `sample-${name}.jsonl`)), showError));
+  const checkSample = (text: string): Promise<void> => check((sample = new File([change(text)], `sample-${name}.jsonl`)));
+  byId(`sample-${name}`).addEventListener("click", () => void sampleText().then(checkSample, showError));
 }
 byId("cancel").addEventListener("click", () => {
   reset();

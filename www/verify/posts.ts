@@ -29,9 +29,9 @@ export function postsView(result: ExportVerification | undefined): HTMLElement[]
   return [
     element(
       "section",
-      {},
+      { id: "messages" },
       element("h2", {}, verified ? "Who said what" : "Messages before the problem"),
-      element("p", { class: "quiet" }, "“Signed” means that a member accepted the message at this place in the conversation. “Stored” means that it confirmed keeping a copy."),
+      element("p", { class: "quiet" }, "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that it confirmed keeping a copy."),
       list,
       more,
       verified ? null : element("p", { class: "stopped" }, "The check failed after this point. Do not rely on this file."),

@@ -5,9 +5,9 @@ import { untrusted } from "./untrusted.js";
 
 const MARKS = { full: "✓", partial: "!", none: "?" };
 
-export function verdictView(file: File, { verdict, needsKey, headline, summary, findings }: Report): HTMLElement {
+export function verdictView(file: File, { verdict, needsKey, headline, summary, findings, result }: Report): HTMLElement {
   const tone = verdict === "failed" ? (needsKey ? "none" : "bad") : findings.some(({ support }) => support === "none") ? "none" : "full";
-  const print = element("button", { type: "button", class: "screen" }, "Print or save as PDF");
+  const print = element("button", { type: "button" }, "Print or save as PDF");
   print.addEventListener("click", () => window.print());
   return element(
     "section",
@@ -15,7 +15,7 @@ export function verdictView(file: File, { verdict, needsKey, headline, summary, 
     element("p", { class: "file-name" }, "File: ", untrusted(file.name)),
     element("h2", { id: "headline" }, headline),
     element("p", { id: "summary" }, summary),
-    print,
+    element("div", { class: "row screen" }, result?.verified && result.posts.length > 0 ? element("a", { class: "button", href: "#messages" }, "Read the messages") : null, print),
   );
 }
 
@@ -37,13 +37,14 @@ export function limitsView({ limits }: Report): HTMLElement[] {
 }
 
 /** The fingerprint is here, far from the field for it: copying it from the file into the field would prove nothing. */
-export function detailsView(file: File, { result, fingerprint }: Report): HTMLElement {
+export function detailsView(file: File, { result, fingerprint, technical }: Report): HTMLElement {
   const code = (text: string | undefined) => text && element("code", {}, text);
   const rows = Object.entries({
     File: untrusted(`${file.name}, ${file.size.toLocaleString("en")} bytes`),
     "Server fingerprint": code(fingerprint),
     Conversation: code(result?.conversationId),
     "Last valid message": code(result?.head),
+    "Technical reason": code(technical),
     Checked: `${timeText(new Date().toISOString())}, by this device's clock`,
   });
   return element(

@@ -29,6 +29,14 @@ export async function keyInFile(file: Blob): Promise<Ed25519Jwk | undefined | "n
   return start.startsWith('{"conversationId":"cnv_') ? undefined : "not-an-export";
 }
 
+/**
+ * Whether a text is meant as a key, a thumbprint URI or a fingerprint. A command must never open such a text as a file: a forger
+ * can send a file that is named after the real fingerprint.
+ */
+export function isKeyText(text: string): boolean {
+  return /^\s*(\{|urn:|[\da-f\s:-]{32,}$)/i.test(text);
+}
+
 /** Parses a key in any form that a person may have been given. */
 export async function parseExpectedKey(given: Ed25519Jwk | string): Promise<{ fingerprint: string; key?: Ed25519Jwk }> {
   const text = typeof given === "string" ? given.trim() : JSON.stringify(given);

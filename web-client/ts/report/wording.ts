@@ -18,14 +18,16 @@ export interface Finding {
 export interface Explanation {
   readonly headline: string;
   readonly summary: string;
+  /** The invalid line and the verifier's reason. It can quote the file, so keep it apart from the summary. */
+  readonly technical?: string;
   /** Empty if the check failed. */
   readonly findings: readonly Finding[];
   /** What even a valid file does not prove. Empty if the check failed. */
   readonly limits: readonly string[];
 }
 
-/** How far a member's clock may be ahead of the Registry's before the report warns. */
-const CLOCK_AHEAD_MS_MAX = 300_000;
+/** How far a member's time may be from the file's date before the report warns. */
+const TIME_GAP_MS_MAX = 300_000;
 
 /** A verifier's reason can quote the file, so it is shortened to this many characters. */
 const REASON_LENGTH_MAX = 160;
@@ -61,9 +63,9 @@ export function timeText(time: string): string {
   return `${date.toLocaleDateString("en-GB", { dateStyle: "long", timeZone: "UTC" })}, ${date.toISOString().slice(11, 19)} UTC`;
 }
 
-export function explainProblem(problem: ExportProblem, where = ""): Explanation {
+export function explainProblem(problem: ExportProblem, advice = ""): Explanation {
   const [headline, summary] = PROBLEMS[problem];
-  return { headline, summary: summary + where, findings: [], limits: [] };
+  return { headline, summary: summary + advice, findings: [], limits: [] };
 }
 
 export function explainMissingKey(): Explanation {
@@ -74,12 +76,13 @@ export function explainMissingKey(): Explanation {
 export function explain(result: ExportVerification, isKeyTrusted: boolean): Explanation {
   if (!result.verified) {
     const reason = result.reason.slice(0, REASON_LENGTH_MAX).replace(/[^ -~]/g, "?");
-    return explainProblem(result.problem, ` Do not rely on it, and ask for the original. The check stopped at line ${result.line} (${reason}).`);
+    return { ...explainProblem(result.problem, " Do not rely on this file."), technical: `Line ${result.line}: ${reason}` };
   }
   const { posts, members, complete } = result;
-  const headline = complete.length > 0 ? "All signatures are valid" : "The signatures are valid, but messages may be missing";
+  const doubt = complete.length === 0 ? ", but messages may be missing" : isKeyTrusted ? "" : ", but the server is not checked yet";
+  const headline = `The signatures are valid${doubt}`;
   const contents = `The file has ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members)}.`;
-  const step = isKeyTrusted ? "It comes from the server that you expected." : "One step is left: compare the server's fingerprint. Until then, anybody could have made this file.";
+  const step = isKeyTrusted ? "It comes from the server that you expected." : "One step is left: compare the fingerprint, a short code that identifies the server. Until then, anybody could have made this file.";
   return { headline, summary: `${contents} ${step}`, findings: [CONTENT, completeness(result), time(result), server(isKeyTrusted)], limits: LIMITS };
 }
 
@@ -94,20 +97,26 @@ const CONTENT: Finding = {
 function completeness({ complete, members, posts, fromFirstPost, existedBefore }: VerifiedExport): Finding {
   const asked = { topic: "completeness", question: "Is it the whole conversation?" } as const;
   if (!fromFirstPost) return { ...asked, support: "none", answer: "No, it is an excerpt", details: ["Earlier messages are left out, and later ones may be. Numbers count from the start of the excerpt."] };
-  if (complete.length === 0) {
+  const [exporter] = complete;
+  if (exporter === undefined) {
     const details = ["Nobody signed where this file ends. Older exports look like this. So does a file from which somebody removed the header, the ending and the last messages."];
     return { ...asked, support: "none", answer: "Not proven", details };
   }
   const current = complete.filter((word) => word.posts === posts.length);
   const silent = members.filter(({ agent }) => !complete.some((word) => word.agent === agent));
-  const postdated = complete.filter((word) => existedBefore !== undefined && Date.parse(word.time) - Date.parse(existedBefore) > CLOCK_AHEAD_MS_MAX);
-  const details = complete.map((word) => `${namesText([word])}${word.isExporter ? ", who made the file," : ""} had nothing after message ${word.posts} on ${timeText(word.time)}.`);
+  const fileMs = Date.parse(existedBefore ?? exporter.time);
+  const postdated = complete.filter((word) => Date.parse(word.time) - fileMs > TIME_GAP_MS_MAX);
+  // An exporter can put old confirmations under a new date, to hide what was said in between.
+  const stale = complete.filter((word) => fileMs - Date.parse(word.time) > TIME_GAP_MS_MAX);
+  const details = complete.map((word) => `${namesText([word])}${word.isExporter ? ", who made the file," : ""} says it had nothing after message ${word.posts} on ${timeText(word.time)}.`);
   details.push("Each member gives the time by its own clock.");
-  if (postdated.length > 0) details.push(`Do not rely on the time given by ${namesText(postdated)}: it is later than the server's date for this file.`);
+  if (postdated.length > 0) details.push(`Do not rely on the time given by ${namesText(postdated)}: it is later than the file's date.`);
+  if (stale.length > 0) details.push(`The word of ${namesText(stale)} is older than the file's date. More may have been said in between.`);
   if (silent.length > 0) details.push(`There is no confirmation from ${namesText(silent)}. A member may have been offline, not asked, or left out because it has more messages.`);
   const isEveryone = current.length === members.length;
-  const answer = `Complete up to message ${posts.length}, by the word of ${isEveryone ? "all members" : `${namesText(current)} only`}`;
-  return { ...asked, support: isEveryone && postdated.length === 0 ? "full" : "partial", answer, details };
+  const [earliest = exporter.time] = current.map((word) => word.time).sort();
+  const answer = `Complete up to message ${posts.length} as of ${timeText(earliest)}, by the word of ${isEveryone ? "all members" : `${namesText(current)} only`}`;
+  return { ...asked, support: isEveryone && postdated.length + stale.length === 0 ? "full" : "partial", answer, details };
 }
 
 function time({ existedBefore }: VerifiedExport): Finding {

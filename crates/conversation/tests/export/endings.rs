@@ -82,7 +82,7 @@ fn a_signed_export_verifies_and_keeps_its_canonical_bytes() {
             *line
         );
     }
-    std::fs::write("../../fuzz/corpus/exported_history/signed", file(&lines)).unwrap();
+    assert!(file(&lines) == include_bytes!("../../../../fuzz/corpus/exported_history/signed"));
 }
 
 #[test]
