@@ -7,6 +7,7 @@ import { assertAccessible } from "../support/accessibility.mjs";
 import { AgentWindow } from "../support/browser.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
+import { SOON_MS } from "../support/until.mjs";
 
 const WIDE = { width: 1400, height: 900 };
 const PHONE = { width: 360, height: 720 };
@@ -113,13 +114,34 @@ describe("the demo's playground", () => {
     await everybodyHasAll();
   });
 
+  // Random ids decide whether a member computes the conversation's secret or stores it. Any three members include both kinds.
+  test("a forgery by any member causes one refusal event, which a later reader does not get", { timeout: 2 * SOON_MS }, async () => {
+    const address = await byId("conversation").getAttribute("data-address");
+    const [author] = /guest-\w+/.exec(address);
+    for (const name of address.split(/[:,]/).slice(1).filter((member) => member !== author)) {
+      const { sequenceId, refusal } = await page.evaluate(async ([address, name, author]) => {
+        const [{ Endpoint }, { forge }] = await Promise.all([import("/client/index.js"), import("/demo/forger/main.js")]);
+        const storageName = `conclave playground ${name}`;
+        await using liar = await Endpoint.open({ url: location.origin, name, storageName, worker: false });
+        await using victim = await Endpoint.open({ url: location.origin, name: author, worker: false });
+        const events = victim.events();
+        const sequenceId = await forge(liar, storageName, address, { author: `agent:${author}`, sender: liar.address, text: "a lie" });
+        for await (const refusal of events) if (refusal.kind === "refusal") return { sequenceId, refusal };
+      }, [address, name, author]);
+      assert.deepEqual(refusal, { kind: "refusal", address, sequenceId, detail: "the proposal's sender is not its author" });
+    }
+  });
+
   test("the history can be downloaded, and leads to the page that checks it", async () => {
     await click("export");
     const [download] = await Promise.all([page.waitForEvent("download"), click("save-export")]);
     const file = fs.readFileSync(await download.path(), "utf8");
     assert.match(file, /lights included/);
     assert.doesNotMatch(file, /pay 1,000/);
-    assert.match(await byId("check-export").getAttribute("href"), /^\/verify\/#blob:/);
+    const [checker] = await Promise.all([page.context().waitForEvent("page"), click("check-export")]);
+    await checker.locator('[data-testid="verdict"][data-verdict="intact"]').waitFor();
+    await checker.getByTestId("post").filter({ hasText: "lights included" }).waitFor();
+    await checker.close();
   });
 
   test("a phone shows one pane at a time, and the keyboard's focus follows", async (context) => {

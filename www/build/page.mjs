@@ -15,7 +15,10 @@ export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
     sourcemap: true,
     format: "esm",
     target: "es2022",
-    alias: { "@conclave/client": "/client/index.js", "@conclave/client/verify": "/client/verify.js", "@conclave/client/worker": "/client/worker.js" },
+    alias: {
+      "@conclave/client": "/client/index.js",
+      ...Object.fromEntries(["report", "verify", "worker"].map((entry) => [`@conclave/client/${entry}`, `/client/${entry}.js`])),
+    },
     external: ["/client/*"],
   });
 }

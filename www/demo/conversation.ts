@@ -13,6 +13,9 @@ import { SUGGESTIONS } from "./playground/scripts.js";
 import { keyOf, ofEntry, ofEvent, type PostState, PostView } from "./post.js";
 import { Timeline } from "./timeline.js";
 
+/** Votes that arrive after the certificate cause no event. So this many posts are read once more, this much later. */
+const LATE_VOTES = { posts: 4, afterMs: 1_500 };
+
 /** Shows one conversation: its posts, the form for a new post, and its details. */
 export class ConversationView {
   readonly panes: readonly HTMLElement[];
@@ -29,6 +32,7 @@ export class ConversationView {
   #certified = 0;
   #reading = Promise.resolve();
   #isReadQueued = false;
+  #lateVotesTimer: number | undefined;
 
   /** `experiments` is given for the playground's room. */
   constructor(endpoint: Endpoint, address: Address, experiments: Experiments | undefined) {
@@ -109,6 +113,14 @@ export class ConversationView {
       this.#certified += 1;
     }
     this.#details.offerHistory();
+    clearTimeout(this.#lateVotesTimer);
+    // The endpoint may have closed by then.
+    this.#lateVotesTimer = setTimeout(() => this.#readLateVotes().catch(() => undefined), LATE_VOTES.afterMs);
+  }
+
+  async #readLateVotes(): Promise<void> {
+    const after = Math.max(this.#certified - LATE_VOTES.posts, 0);
+    for await (const entry of this.#endpoint.history(this.address, { after })) this.#views.get(keyOf(entry))?.update(ofEntry(entry));
   }
 
   #show(post: PostState): PostView {

@@ -1,4 +1,5 @@
 import type { Address, Endpoint } from "@conclave/client";
+import { fingerprintOf } from "@conclave/client/report";
 
 import { element } from "../shared/dom.js";
 import { action, hint, section } from "./controls.js";
@@ -6,6 +7,9 @@ import { paneButton } from "./panes.js";
 import { memberRow, titleOf } from "./people.js";
 import type { Experiments } from "./playground/experiments.js";
 import { safetyPanel } from "./safety.js";
+
+/** How long an export waits for the other members to confirm where the history ends. */
+const CONFIRM_WITHIN_MS = 5_000;
 
 /** The pane beside a conversation: its members, the experiments, the export and the safety numbers. */
 export class Details {
@@ -35,13 +39,19 @@ export class Details {
   }
 
   async #makeFile(endpoint: Endpoint, address: Address): Promise<void> {
-    const file = await endpoint.export(address);
+    this.#result.replaceChildren(hint("Asking the members to confirm where the history ends…"));
+    const file = await endpoint.export(address, { confirm: true, within: CONFIRM_WITHIN_MS }).finally(() => this.#result.replaceChildren());
+    const fingerprint = element("code", { "data-testid": "fingerprint" }, await fingerprintOf(await endpoint.registryKey()));
     URL.revokeObjectURL(this.#href);
     const href = (this.#href = URL.createObjectURL(file));
     // Links, because a browser blocks a window that opens long after the click.
     const check = element("a", { class: "button primary", href: `/verify/#${href}`, target: "_blank", "data-testid": "check-export" }, "Check it");
     const save = element("a", { class: "button", href, download: `${titleOf(address, endpoint.name)}.jsonl`, "data-testid": "save-export" }, "Download");
-    this.#result.replaceChildren(element("div", { class: "row" }, check, save));
+    this.#result.replaceChildren(
+      element("div", { class: "row" }, check, save),
+      ...file.missing.map(hint),
+      element("p", { class: "hint" }, "Whoever checks the file compares this server’s fingerprint: ", fingerprint),
+    );
     this.#result.scrollIntoView({ block: "nearest" });
   }
 }

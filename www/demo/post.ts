@@ -72,7 +72,7 @@ export class PostView {
 
   update(post: PostState): void {
     // Ignore late progress events for a post that was read from the history.
-    if (this.#entry !== undefined) return;
+    if (this.#entry !== undefined && post.entry === undefined) return;
     // A dishonest author can propose two texts under one id. The certified one must be shown.
     setText(this.#text, textOf(post.content));
     this.#receipt.update(post);

@@ -27,10 +27,10 @@ export function proof(entry: HistoryEntry, verify: Verify): readonly HTMLElement
   }
   return [
     element("p", { class: "quiet" }, `Post ${entry.position + 1} of this conversation, as this browser holds it. A certificate is complete as soon as enough members have answered, so a slower member may be missing.`),
+    ...verifier(entry, verify),
     list,
     signers("Signed by", entry.actionSigners, "action-signers"),
     signers("Stored by", entry.durabilitySigners, "durability-signers"),
-    ...verifier(entry, verify),
   ];
 }
 

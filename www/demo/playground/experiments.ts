@@ -64,7 +64,7 @@ export class Experiments {
   }
 
   #explanation(): string {
-    if (this.#playground.link.isCut) return "The link to the server is cut. Write a post anyway: it is kept here, and sent when the server is back.";
+    if (this.#playground.link.isCut) return "The link to the server is cut. Write a post anyway: it waits here until you reconnect.";
     const away = this.#away().map((role) => PARTS[role].label);
     if (away.length === 0) return "";
     if (away.length === 1) return `${listed(away)} is away. 3 of 4 members are enough: write a post, and it is certified all the same.`;
