@@ -120,12 +120,13 @@ describe("the demo's playground", () => {
     const [author] = /guest-\w+/.exec(address);
     for (const name of address.split(/[:,]/).slice(1).filter((member) => member !== author)) {
       const { sequenceId, refusal } = await page.evaluate(async ([address, name, author]) => {
-        const [{ Endpoint }, { forge }] = await Promise.all([import("/client/index.js"), import("/demo/forger/main.js")]);
+        const [{ Backend, Endpoint }, { forge }] = await Promise.all([import("/client/index.js"), import("/demo/forger/main.js")]);
         const storageName = `conclave playground ${name}`;
         await using liar = await Endpoint.open({ url: location.origin, name, storageName, worker: false });
         await using victim = await Endpoint.open({ url: location.origin, name: author, worker: false });
         const events = victim.events();
-        const sequenceId = await forge(liar, storageName, address, { author: `agent:${author}`, sender: liar.address, text: "a lie" });
+        const backend = await Backend.connect({ url: location.origin });
+        const sequenceId = await forge(backend, liar, storageName, address, { author: `agent:${author}`, sender: liar.address, text: "a lie" });
         for await (const refusal of events) if (refusal.kind === "refusal") return { sequenceId, refusal };
       }, [address, name, author]);
       assert.deepEqual(refusal, { kind: "refusal", address, sequenceId, detail: "the proposal's sender is not its author" });
@@ -195,5 +196,25 @@ describe("the demo's playground", () => {
     await other.goto(`${suite.deployment.url}/demo/`);
     await other.getByRole("button", { name: "Back to your room" }).click();
     assert.notEqual(await other.getByTestId("agent-name").textContent(), await byId("agent-name").textContent());
+  });
+});
+
+describe("the demo on a private deployment", () => {
+  const key = "a-key-for-the-demo-that-is-long-enough-0123456789";
+  const suite = inBrowser({ shards: 1, variables: { CONCLAVE_AUTH_ENABLED: "true", CONCLAVE_AUTH_API_KEY_app: key } });
+
+  test("asks for the key until it is right, and remembers it", async () => {
+    const page = await suite.browser.newPage();
+    const guest = new AgentWindow(page, "guest");
+    const answers = ["", "wrong", key];
+    page.on("dialog", (dialog) => dialog.accept(answers.shift()));
+    await page.goto(`${suite.deployment.url}/demo/`);
+    await page.getByTestId("enter").click();
+    assert.match(await guest.alert(), /This server is private/);
+    await page.getByTestId("enter").click();
+    await guest.sees("lights included");
+    await guest.reload();
+    await page.getByTestId("forge-as-ben").click();
+    await page.getByTestId("verdict-ada").filter({ hasText: "refused" }).waitFor();
   });
 });

@@ -1,6 +1,7 @@
 /** The demo's entry point. A window runs one named agent, or the four members of the playground. */
 import { Endpoint, type ConclaveError, StoreError } from "@conclave/client";
 
+import { deployment, withAccess } from "./access.js";
 import { clearFailure, showFailure } from "./alert.js";
 import { byId, element } from "../shared/dom.js";
 import { arriveForm, movedPage } from "./move.js";
@@ -34,7 +35,7 @@ async function open(name: string): Promise<void> {
   clearFailure();
   try {
     if (roleOf(name) === "guest") await openPlayground(false);
-    else showRoom(await Endpoint.open({ url: location.origin, name }));
+    else showRoom(await withAccess(() => Endpoint.open({ ...deployment(), name })));
   } catch (failure) {
     showEnd(name, failure);
   }
@@ -42,7 +43,7 @@ async function open(name: string): Promise<void> {
 
 async function openPlayground(mayRename: boolean): Promise<void> {
   clearFailure();
-  const { guest, playground } = await Playground.open(mayRename);
+  const { guest, playground } = await withAccess(() => Playground.open(mayRename));
   showRoom(guest, playground);
 }
 

@@ -1,6 +1,7 @@
 /** The forms that move an agent out of this browser and into it. */
 import { Endpoint } from "@conclave/client";
 
+import { deployment, withAccess } from "./access.js";
 import { clearFailure, showFailure } from "./alert.js";
 import { download, element } from "../shared/dom.js";
 import { hint } from "./controls.js";
@@ -20,7 +21,7 @@ export function arriveForm(onOpen: (endpoint: Endpoint) => void): HTMLElement {
   const input = element("input", { type: "file", required: true, "data-testid": "arrive-file" });
   const form = passphraseForm("arrive", "Continue here", async (passphrase) => {
     const file = input.files?.[0];
-    if (file !== undefined) onOpen(await Endpoint.arrive(file, passphrase, { url: location.origin }));
+    if (file !== undefined) onOpen(await withAccess(() => Endpoint.arrive(file, passphrase, deployment())));
   });
   form.prepend(hint("Use a file only once, and delete it afterwards."), element("label", {}, "The agent's file", input));
   return folded("arrive", "Bring an agent from another browser", form);

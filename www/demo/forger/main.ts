@@ -2,7 +2,7 @@
  * Forges a post as a dishonest member would: with its own key, and without the client's engine, which cannot lie. The demo loads this
  * script at the first forgery. An app needs nothing in this folder.
  */
-import { type Address, type AgentAddress, Backend, type Endpoint } from "@conclave/client";
+import type { Address, AgentAddress, Backend, Endpoint } from "@conclave/client";
 import { ed25519 } from "@noble/curves/ed25519";
 import { sha256 } from "@noble/hashes/sha2";
 import { randomBytes } from "@noble/hashes/utils";
@@ -21,7 +21,7 @@ export interface Lie {
 }
 
 /** Publishes a proposal for the next post, correct in everything but the lie. Returns the backend's id of the envelope. */
-export async function forge(liar: Endpoint, store: string, address: Address, { author, sender, text }: Lie): Promise<string> {
+export async function forge(backend: Backend, liar: Endpoint, store: string, address: Address, { author, sender, text }: Lie): Promise<string> {
   const { entries: [first], total } = await liar.history(address, { limit: 1 });
   const [head] = (await liar.history(address, { after: Math.max(total - 1, 0) })).entries;
   if (first === undefined || head === undefined) throw new Error("Wait until the first post is certified.");
@@ -48,7 +48,6 @@ export async function forge(liar: Endpoint, store: string, address: Address, { a
   const header = ofSender.message.signatures[0].protected;
   const signature = encode(ed25519.sign(join(`${header}.${payload}`), seed));
   const message = JSON.stringify({ payload, signatures: [{ protected: header, signature }] });
-  const backend = await Backend.connect({ url: location.origin });
   const [stored] = await backend.publish([{ kind: "group-message", data: sealEnvelope(join(message), secret, conversationId) }]);
   return String(stored?.sequenceId);
 }

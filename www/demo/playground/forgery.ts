@@ -1,7 +1,8 @@
 /** Lets Ben forge a post in the visitor's name, and shows what each member's endpoint reports about it. */
-import type { RefusalEvent } from "@conclave/client";
+import { Backend, type RefusalEvent } from "@conclave/client";
 
 import { element, setText } from "../../shared/dom.js";
+import { deployment } from "../access.js";
 import { avatar } from "../people.js";
 import { addressFor, nameFor, PARTS, type Role, ROLES, roomAddress, storeFor } from "./cast.js";
 import type { Playground } from "./playground.js";
@@ -38,7 +39,8 @@ export class Forgeries {
     const ben = this.#playground.present.get("ben");
     if (ben === undefined) throw new Error("Ben is away. Bring him back first.");
     const { forge } = (await import(FORGER)) as typeof import("../forger/main.js");
-    const sequenceId = await forge(ben, storeFor("ben"), roomAddress(), { author: addressFor("guest"), sender: addressFor(signer), text: TEXT });
+    const backend = await Backend.connect(deployment());
+    const sequenceId = await forge(backend, ben, storeFor("ben"), roomAddress(), { author: addressFor("guest"), sender: addressFor(signer), text: TEXT });
     const rows = ROLES.filter((role) => role !== "ben").map((role) => {
       const verdict = element("span", { "data-testid": `verdict-${role}` }, "no answer yet");
       return { role, sequenceId, verdict };

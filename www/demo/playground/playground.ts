@@ -4,6 +4,7 @@
  */
 import { ConclaveError, Endpoint, type Message, type RefusalEvent } from "@conclave/client";
 
+import { deployment } from "../access.js";
 import { showFailure } from "../alert.js";
 import { say } from "../composer.js";
 import { addressFor, drawCast, hasCast, nameFor, type Role, ROLES, roomAddress, storeFor } from "./cast.js";
@@ -54,7 +55,7 @@ export class Playground {
   async enter(role: Role): Promise<Endpoint> {
     // The guest has a default store, like any agent that a link can open.
     const store = role === "guest" ? {} : { storageName: storeFor(role) };
-    const endpoint = await Endpoint.open({ url: location.origin, name: nameFor(role), worker: this.#worker, ...store });
+    const endpoint = await Endpoint.open({ ...deployment(), name: nameFor(role), worker: this.#worker, ...store });
     if (this.#isClosed) return endpoint.close().then(() => endpoint);
     this.present.set(role, endpoint);
     const report = (failure: unknown): void => {
