@@ -50,6 +50,8 @@ export class ConversationView {
       experiments.onRemark = (remark) => {
         this.#timeline.remark(remark);
         this.#timeline.follow();
+        // A member that returns signs the posts that it has missed.
+        this.#expectLateVotes();
       };
     }
     const size = this.#members.length;
@@ -113,6 +115,10 @@ export class ConversationView {
       this.#certified += 1;
     }
     this.#details.offerHistory();
+    this.#expectLateVotes();
+  }
+
+  #expectLateVotes(): void {
     clearTimeout(this.#lateVotesTimer);
     // The endpoint may have closed by then.
     this.#lateVotesTimer = setTimeout(() => this.#readLateVotes().catch(() => undefined), LATE_VOTES.afterMs);
