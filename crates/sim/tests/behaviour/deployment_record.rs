@@ -153,6 +153,24 @@ fn a_worker_without_the_variable_reads_the_record_once_before_it_routes() {
 }
 
 #[test]
+fn a_worker_without_the_variable_routes_nothing_while_it_cannot_read_the_record() {
+    let world = World::new(1);
+    world.on_call(|_, method| match method {
+        "deployment_record" => CallFate::LoseRequest,
+        _ => CallFate::Answer,
+    });
+    let worker = world.client();
+    let admitting = std::rc::Rc::clone(&worker);
+    world
+        .run(async move { admitting.admit(&mut Caller::default(), None).await })
+        .expect("admitted");
+    let send = || world.run(publish(&worker, vec![message(&group(1), "x")]));
+    assert_eq!(send().expect_err("refused").code, Code::Unavailable);
+    world.without_faults();
+    send().expect("published");
+}
+
+#[test]
 fn another_identifier_is_refused_with_both_values() {
     for shards in [1, 4] {
         let world = World::new(shards);
