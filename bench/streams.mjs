@@ -22,7 +22,7 @@ const SLOW = { fast: 100, slow: 20 };
 const PREAMBLE = 2;
 const IDLE_STREAMS = isQuick ? 100 : 1_000;
 /** Short, so that the keepalives of an hour at the default interval pass within a minute. */
-const IDLE_KEEPALIVE_MS = isQuick ? 100 : 500;
+const IDLE_KEEPALIVE_MS = isQuick ? 250 : 500;
 const IDLE_KEEPALIVES = 120;
 
 const text = requests.payload(BODY_BYTES);
@@ -188,11 +188,13 @@ async function idle() {
     const activity = async () => Number((await request(deployment.url, "/fail/shard/activity", { method: "GET" })).body);
     const { port } = addressOf(deployment);
     const update = updateOf([envelopes.groupId()]);
+    const listeners = [];
     let nonces = 0;
     for (let at = 0; at < IDLE_STREAMS; at += 1) {
       const listener = await Listener.open(port, SUBSCRIBE);
       listener.send(update);
       await listener.reach(PREAMBLE);
+      listeners.push(listener);
       // Every later message is a Ping. Nonces count from 1.
       listener.onMessage = () => {
         nonces += 1;
@@ -201,7 +203,10 @@ async function idle() {
     }
     const busy = await activity();
     const [begin, wanted] = [nonces, IDLE_STREAMS * IDLE_KEEPALIVES];
-    while (nonces - begin < wanted) await new Promise((resolve) => setTimeout(resolve, 200));
+    while (nonces - begin < wanted) {
+      if (listeners.some((listener) => listener.isClosed)) throw new Error("an idle stream has ended");
+      await new Promise((resolve) => setTimeout(resolve, 200));
+    }
     // Subtract the request that reads the counter.
     const asked = (await activity()) - 1;
     report({
