@@ -8,16 +8,13 @@ import { assignments, defineCommand, wholeNumber } from "../shared/command_line.
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { privateFolder, scratchFolder } from "../shared/files.mjs";
 import { APP, workerConfig } from "../shared/package.mjs";
-import { keepSecrets, newSecret } from "../shared/secrets.mjs";
+import { keepSecrets, newSecret, secretsFile } from "../shared/secrets.mjs";
 import { table } from "../shared/terminal.mjs";
 import { Children } from "./children.mjs";
 import { GATEWAY_PACKAGE, HOST, findGateway, isServing, startGateway, startWorkerd } from "./runtime.mjs";
 import { State } from "./state.mjs";
 
 const VARIABLES_FILE = ".dev.vars";
-
-/** The name under which the local token is kept. A Worker's name has no dot, so it cannot be this one. */
-const LOCAL = "dev.local";
 
 export const main = defineCommand({
   about: "Serves the backend, the site and the folder `app` on this machine.",
@@ -54,7 +51,7 @@ export const main = defineCommand({
       if (!own.CONCLAVE_OPERATOR_TOKEN) throw new Failure(`${problem}\nTo keep it running for a restore, set CONCLAVE_OPERATOR_TOKEN with --var.`);
       console.error(`warning: ${problem}`);
     }
-    keepSecrets(LOCAL, { origins: [origin], secrets: { CONCLAVE_OPERATOR_TOKEN: variables.CONCLAVE_OPERATOR_TOKEN } });
+    shareToken(origin, variables.CONCLAVE_OPERATOR_TOKEN);
 
     const rows = [
       ...(fs.existsSync(APP) ? [["", "Your app", `${origin}/${APP}/`]] : []),
@@ -67,6 +64,14 @@ export const main = defineCommand({
     console.log(`ready ${origin}`);
   });
 });
+
+/** Lets `conclave operate` find the token while this process runs. */
+function shareToken(/** @type {string} */ origin, /** @type {string} */ token) {
+  // A Worker's name has no dot, so this never replaces a deployment's secrets.
+  const name = `dev.${new URL(origin).port}`;
+  keepSecrets(name, { origins: [origin], secrets: { CONCLAVE_OPERATOR_TOKEN: token } });
+  process.once("exit", () => fs.rmSync(secretsFile(name), { force: true }));
+}
 
 /** workerd reports a port in use with a stack trace, so try the port first. */
 async function checkPort(/** @type {number} */ port) {
