@@ -7,8 +7,9 @@ import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { scratchFolder, writeJson } from "../shared/files.mjs";
 import { APP } from "../shared/package.mjs";
-import { keepSecrets, newSecret, readSecrets, secretsFile } from "../shared/secrets.mjs";
+import { keepSecrets, secretsFile } from "../shared/secrets.mjs";
 import { checkSameDeployment, chooseAccount, deployedBindings } from "./account.mjs";
+import { prepareSecrets } from "./new_secrets.mjs";
 import { JURISDICTIONS, LOCATIONS, checkAgainst, newSettings } from "./questions.mjs";
 import { SETTINGS_FILE, createSettings, isOn, readSettings } from "./settings.mjs";
 import { Wrangler } from "./wrangler.mjs";
@@ -56,28 +57,16 @@ To upgrade that Worker instead, copy its ${SETTINGS_FILE} or wrangler.toml into 
   if (deployed) checkSameDeployment(settings, deployed);
   // Settings and secrets are saved first, because an upload can succeed although its answer is lost.
   if (!saved) createSettings(settings);
-  // A running deployment keeps its secrets. The user may have replaced or deleted the first ones on purpose.
-  const origins = await upload(wrangler, deployed ? undefined : makeSecrets(settings));
-  const { secrets } = readSecrets(settings.name);
-  keepSecrets(settings.name, { origins, secrets });
+  const { kept, missing } = prepareSecrets(settings, deployed);
+  const origins = await upload(wrangler, missing);
+  keepSecrets(settings.name, { ...kept, origins });
 
   console.log(`\n"${settings.name}" is deployed. Its settings are in ${SETTINGS_FILE}: commit that file.`);
-  if (!deployed) console.log(`Its secrets (${Object.keys(secrets).join(", ")}) are in ${secretsFile(settings.name)}: keep a copy.`);
+  if (missing) console.log(`Its new secrets (${Object.keys(missing).join(", ")}) are in ${secretsFile(settings.name)}: keep a copy.`);
   if (origins.length > 0) {
     console.log(`\n  Open it   ${origins[0]}/${fs.existsSync(APP) ? `${APP}/` : ""}\n  Check it  npx conclave operate status --url ${origins[0]}\n`);
   }
 });
-
-/** Makes and keeps the secrets of a new deployment. A second attempt uses the same ones. */
-function makeSecrets(/** @type {Settings} */ { name, vars }) {
-  const secrets = {
-    CONCLAVE_OPERATOR_TOKEN: newSecret(),
-    ...(isOn(vars.CONCLAVE_AUTH_ENABLED) && { CONCLAVE_AUTH_API_KEY_app: newSecret() }),
-    ...readSecrets(name).secrets,
-  };
-  keepSecrets(name, { origins: [], secrets });
-  return secrets;
-}
 
 /** Uploads the Worker together with its secrets, so that it never runs without them. Returns its addresses. */
 async function upload(/** @type {Wrangler} */ wrangler, /** @type {object | undefined} */ secrets) {

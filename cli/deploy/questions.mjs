@@ -11,9 +11,10 @@ import { SETTINGS_FILE, WORKER_NAME } from "./settings.mjs";
 /** @typedef {Partial<Record<keyof typeof RULES | "account" | "shards", string>> & { var?: string[] }} Answers */
 /** @typedef {{ accepts: (text: string) => boolean, wanted: string }} Rule */
 
-// A test compares these two lists with docs/configuration.md.
+// A test compares these three with docs/configuration.md.
 export const LOCATIONS = ["wnam", "enam", "sam", "weur", "eeur", "apac", "apac-ne", "apac-se", "oc", "afr", "me"];
 export const JURISDICTIONS = ["eu", "us", "fedramp", "fedramp-high"];
+export const SECRET_NAME = /^CONCLAVE_(AUTH_API_KEY_.*|.*_(TOKEN|SEED|RPC_URL))$/;
 
 /** @type {(choices: string[]) => Rule} */
 export const oneOf = (choices) => ({ accepts: (text) => choices.includes(text), wanted: `one of ${choices.join(", ")}` });
@@ -75,6 +76,8 @@ function check(/** @type {Answers} */ given) {
     const text = given[/** @type {keyof typeof RULES} */ (option)];
     if (text !== undefined && !accepts(text)) throw new UsageFailure(`--${option} must be ${wanted}`);
   }
+  const secret = Object.keys(assignments(given.var)).find((name) => SECRET_NAME.test(name));
+  if (secret) throw new UsageFailure(`a secret does not belong in ${SETTINGS_FILE}; use \`npx conclave wrangler secret put ${secret}\``);
   if (given.shards !== undefined) wholeNumber("--shards", given.shards, 1024);
 }
 

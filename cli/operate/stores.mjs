@@ -42,7 +42,7 @@ function bucket(/** @type {string} */ prefix) {
   /** @type {(method: string, name: string, bytes?: Buffer) => Promise<Buffer | undefined>} */
   const send = (method, name, bytes) => withRetries(async () => {
     const key = `${prefix}/${name}`.split("/").filter(Boolean).map(encodeURIComponent).join("/");
-    const { status, body } = await exchange(await client.sign(`${origin}/${key}`, { method, body: bytes }));
+    const { status, body } = await exchange(await client.sign(`${origin}/${key}`, { method, body: bytes && new Uint8Array(bytes) }));
     if (status === 200) return body;
     if (status === 404 && method === "GET") return undefined;
     const reason = /<Message>(.*?)<\/Message>/.exec(body.toString())?.[1] ?? `HTTP ${status}`;

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { PRIVATE_FOLDER, privateFolder, readJson, writeJson } from "./files.mjs";
 
-/** @typedef {{ origins: string[], secrets: Record<string, string> }} Kept */
+/** @typedef {{ origins: string[], secrets: Record<string, string>, owner?: string }} Kept `owner` is the account and the identifier. */
 
 const FOLDER = path.join(PRIVATE_FOLDER, "secrets");
 

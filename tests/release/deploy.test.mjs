@@ -6,7 +6,7 @@ import path from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { parse } from "smol-toml";
 import { checkSameDeployment } from "../../cli/deploy/account.mjs";
-import { JURISDICTIONS, LOCATIONS } from "../../cli/deploy/questions.mjs";
+import { JURISDICTIONS, LOCATIONS, SECRET_NAME } from "../../cli/deploy/questions.mjs";
 import { Code, connect, failure } from "../support/clients.mjs";
 import { Cloudflare } from "../support/cloudflare.mjs";
 import { OLDEST_NODE, root } from "../support/project.mjs";
@@ -83,6 +83,17 @@ describe("conclave deploy", () => {
     assert.deepEqual(valuesOf(cloudflare.worker, "secret_text"), secrets);
   });
 
+  test("makes a key when an open deployment is closed, and never reuses that of another deployment", async () => {
+    cloudflare.worker = { migrationTag: "v1", bindings: [variable("CONCLAVE_IDENTIFIER", "x"), variable("CONCLAVE_OPEN", "true")] };
+    user.write("conclave.toml", 'name = "chat"\nvars = { CONCLAVE_IDENTIFIER = "x", CONCLAVE_AUTH_ENABLED = true }');
+    user.write(SECRETS, JSON.stringify({ owner: "another account", origins: [], secrets: { CONCLAVE_AUTH_API_KEY_app: "theirs" } }));
+    await user.run(0, "deploy");
+    const { CONCLAVE_AUTH_API_KEY_app } = JSON.parse(user.read(SECRETS)).secrets;
+    assert.notEqual(CONCLAVE_AUTH_API_KEY_app, "theirs");
+    assert.deepEqual(valuesOf(cloudflare.worker, "secret_text"), { CONCLAVE_AUTH_API_KEY_app });
+    assert.equal(fs.readdirSync(user.file(".conclave/secrets")).length, 2);
+  });
+
   test("upgrades a running Worker only with its own settings, and leaves its secrets alone", async () => {
     cloudflare.worker = { migrationTag: "v1", bindings: [variable("CONCLAVE_IDENTIFIER", "first")] };
     assert.match(await user.run(1, "deploy", "--name=chat", "--yes"), /already has a Worker named "chat"/);
@@ -113,6 +124,7 @@ describe("conclave deploy", () => {
   test("says what is wrong before it uploads", async () => {
     assert.match(await user.run(2, "deploy"), /add --yes/);
     assert.match(await user.run(2, "deploy", "--location=moon", "--yes"), /--location must be one of/);
+    assert.match(await user.run(2, "deploy", "--var=CONCLAVE_REGISTRY_SEED=x", "--yes"), /secret put/);
     assert.match(await finished(user.start(["deploy"], [OLDEST_NODE]), 1), /needs Node 22/);
     user.write("conclave.toml", "name = ");
     assert.match(await user.run(1, "deploy"), /error: conclave\.toml: /);
@@ -130,7 +142,10 @@ test("a deploy may not replace a foreign Worker, leave a jurisdiction or drop a 
   checkSameDeployment({ ...settings, r2_buckets: [{ binding: "ARCHIVE", bucket_name: "old" }] }, [identifier, bucket]);
 });
 
-test("the places that deploy offers are those of the configuration page", () => {
+test("the secrets and places that deploy knows are those of the configuration page", () => {
+  for (const [row, name] of source("docs/configuration.md").matchAll(/^\| `(CONCLAVE_.+?)`.*/gm)) {
+    assert.equal(SECRET_NAME.test(name), row.includes("| Secret."), name);
+  }
   for (const [name, offered] of Object.entries({ LOCATION_HINT: LOCATIONS, JURISDICTION: JURISDICTIONS })) {
     const row = source("docs/configuration.md").split("\n").find((line) => line.startsWith(`| \`CONCLAVE_${name}\``));
     assert.deepEqual(row.split("|")[2].match(/(?<=`)[\w-]+(?=`)/g), offered);

@@ -92,6 +92,7 @@ describe("the quick start", () => {
     };
     await (await check("intact")).getByTestId("post").filter({ hasText: "I owe you 5" }).waitFor();
     const [fingerprint] = /([\dA-F]{4} ){3,}[\dA-F]{4}/.exec(await finished(user.shell(blocks.check), 4));
+    user.write(fingerprint, "a forger's file, which must not be read");
     await user.run(0, "verify", file, "--key", fingerprint);
     await user.run(2, "verify", file, "--key", "no key");
 

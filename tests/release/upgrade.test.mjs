@@ -29,9 +29,9 @@ for (const fixture of fs.readdirSync(FIXTURES)) {
     after(() => user.stop());
 
     const open = (name, store) => user.spawn([process.execPath, "member.mjs", JSON.stringify({ url, name, store })], Member);
-    const verify = (text) => {
+    const verify = (code, text, ...flags) => {
       user.write("history.jsonl", text);
-      return user.run(0, "verify", "history.jsonl", "--key", "key.json");
+      return user.run(code, "verify", "history.jsonl", "--key", "key.json", ...flags);
     };
 
     test("keeps the envelopes with their ids, the names, the Registry's key, the shards and the Router instance", async () => {
@@ -59,9 +59,12 @@ for (const fixture of fs.readdirSync(FIXTURES)) {
       assert.deepEqual((await alice.run(hashes, "agent:bob")).slice(0, -2), expected.hashes);
       await carol.run(send, ["group:alice,bob", "to all again"]);
       assert.deepEqual(await carol.run(texts, "group:alice,bob"), ["to all", "to all again"]);
-      await verify(await alice.run(exported, "agent:bob"));
+      await verify(0, await alice.run(exported, "agent:bob"));
     });
 
-    test("an old export still verifies", () => verify(expected.exported));
+    test("an old export still verifies, but without a signed ending only on request", async () => {
+      await verify(0, expected.exported, "--allow-bare");
+      await verify(fixture.startsWith("0.1.") ? 5 : 0, expected.exported);
+    });
   });
 }

@@ -78,6 +78,8 @@ export class Cloudflare {
       case "POST /scripts/NAME/deployments":
       case "PATCH /scripts/NAME/script-settings":
         return {};
+      case "GET /workers/NAME":
+        return this.#existing() && { subdomain: { enabled: true, previews_enabled: false, url: "https://chat.example.workers.dev" } };
       case "GET /scripts/NAME/subdomain":
       case "POST /scripts/NAME/subdomain":
         return { enabled: true, previews_enabled: false };
