@@ -12,6 +12,7 @@ use conclave_grpc_web::{
     server,
     socket_calls::{CALL_BYTES_MAX, CallBudget, SUBPROTOCOL},
 };
+use conclave_limits::Lease;
 use conclave_proto::{
     Rpc as _,
     conclave::registry::v1::registry_service::Lookup,
@@ -27,9 +28,10 @@ use crate::{
     bindings::{CallSocket, header},
     body::BodySource,
     call::{Call, bytes_limit},
+    caller,
     duplex::{SUBPROTOCOL_HEADER, asks_for_socket},
     environment,
-    inner_request::{self, spare_memory},
+    inner_request::{self, early_memory},
     platform::WorkerPlatform,
 };
 
@@ -46,7 +48,7 @@ pub(crate) fn accept(request: &Request, path: &str, platform: &WorkerPlatform) -
     header(request, SUBPROTOCOL_HEADER)?
         .split(',')
         .find(|offered| offered.trim() == SUBPROTOCOL)?;
-    let memory = spare_memory(request, platform, EARLY_BYTES_MAX)?;
+    let memory = early_memory(request, platform, EARLY_BYTES_MAX)?;
     let settings = environment::settings(&platform.env).ok()?;
     let calls = SocketCalls {
         // `Request::clone` would copy the JavaScript object.
@@ -118,8 +120,7 @@ impl SocketCalls {
             .socket_call()
             .filter(|(_, path)| CARRIED.contains(path))
             .ok_or("a call on a WebSocket needs an id, and the path of Publish or Lookup")?;
-        // Each call counts as the longest. That limits how many calls an address runs at once, over all its sockets.
-        let memory = spare_memory(&self.upgrade, &self.platform, CALL_BYTES_MAX).filter(|_| !is_congested);
+        let memory = self.borrow_memory().filter(|_| !is_congested);
         let call = memory
             .is_some()
             .then(|| self.call(path, &head, &bytes.subarray(head_bytes as u32, length)));
@@ -147,6 +148,13 @@ impl SocketCalls {
 }
 
 impl SocketCalls {
+    /// Each call counts as the longest. That limits how many calls an address runs at once, over all its sockets.
+    fn borrow_memory(&self) -> Option<Lease> {
+        let settings = environment::settings(&self.platform.env).ok()?;
+        let backend = self.platform.backend(&settings.backend);
+        backend.borrow_for_socket_call(CALL_BYTES_MAX as u64, &caller::by_address(&self.upgrade))
+    }
+
     fn call(&self, path: &str, head: &CallHead, body: &JsValue) -> Call {
         let request = inner_request::build(&self.upgrade, path, head, body);
         Call::new(request, path.to_owned(), self.platform.clone())

@@ -6,6 +6,7 @@ use conclave_credentials::{Caller as Credential, Rejection, bearer, public_path}
 use conclave_grpc_web::{Code, Status, cors::AGENT_HEADER};
 use conclave_limits::{Caller, CallerId, rate_limited, retry_delay_ms};
 use conclave_operations::configuration::{Arrival, OPERATOR, Settings};
+use conclave_topiclog::CallContext;
 use worker::Request;
 
 use crate::{
@@ -98,9 +99,12 @@ impl Call {
     }
 }
 
-/// The caller of a request whose credential is not known yet.
-pub(crate) fn by_address(request: &Request) -> Caller {
-    identify(address_of(request), None)
+/// The context of a request whose credential is not known yet.
+pub(crate) fn by_address(request: &Request) -> CallContext {
+    CallContext {
+        caller: identify(address_of(request), None),
+        ..CallContext::default()
+    }
 }
 
 fn address_of(request: &Request) -> Option<IpAddr> {

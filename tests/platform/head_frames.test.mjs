@@ -57,7 +57,7 @@ async function openSocket(t, messages, headers = {}) {
     send(fields);
     return until("the answer", () => answers.find((answer) => answer.headers.id === String(lastId)));
   };
-  return { frames, send, call, greeting: () => until("the greeting", () => answers[0]), closed: () => until("the close", () => closeCode) };
+  return { protocol: socket.protocol, frames, send, call, greeting: () => until("the greeting", () => answers[0]), closed: () => until("the close", () => closeCode) };
 }
 
 const CARRIERS = {
@@ -98,7 +98,8 @@ test("a long body after a head frame has the usual limit", async () => {
   assert.equal(grpcStatus(await post(SIGNED_IN, { body: frame(Buffer.alloc(6 << 20)) })), 11);
 });
 
-test("a POST with a cookie or an oversized head frame does not run", async () => {
+test("a POST with a browser's login or an oversized head frame does not run", async () => {
+  assert.equal((await post(SIGNED_IN, { headers: { authorization: "Basic YTpi" } })).status, 401);
   assert.equal((await post({}, { headers: { ...SIGNED_IN, cookie: "login=yes" } })).status, 415);
   assert.equal((await post({ long: "x".repeat(20_000) }, { headers: SIGNED_IN })).status, 415);
 });
@@ -132,4 +133,11 @@ test("a socket ends for another RPC, an oversized call, a missing head frame, or
   }
   assert.equal(await (await openSocket(t, [publish()])).closed(), 4013);
   assert.equal(await (await openSocket(t, [Buffer.alloc(40_000)])).closed(), 1001);
+});
+
+test("silent sockets are limited, and take no room from the calls of an admitted one", async (t) => {
+  const admitted = await openSocket(t, [head(SIGNED_IN)]);
+  await admitted.greeting();
+  for (let silent = 0; (await openSocket(t, [])).protocol === "conclave.calls"; silent += 1) assert.ok(silent < 200);
+  assert.equal(grpcStatus(await admitted.call(SIGNED_IN)), 0);
 });

@@ -29,8 +29,10 @@ const PAUSE_MS_MAX: u32 = 200;
 
 /// The memory of a call apart from its messages, in bytes.
 const CALL_BYTES: u64 = 4 << 10;
-/// The room that callers who are not admitted yet must leave, in bytes. A request of the default maximum fits into it.
-const ADMITTED_ONLY_BYTES: u64 = 12 << 20;
+/// The memory for requests whose caller is not admitted yet, in bytes. It is separate, because anybody can fill it.
+const UNADMITTED_BYTES_MAX: u64 = 8 << 20;
+/// The room that calls on WebSockets leave for other calls, in bytes. A request of the default maximum fits into it.
+const SOCKET_CALLS_SPARE_BYTES: u64 = 12 << 20;
 /// What a read borrows first, in bytes, if its caller has little else under way.
 const GENEROUS_READ_BYTES: u64 = 2 << 20;
 /// What a read borrows first otherwise, in bytes.
@@ -47,6 +49,7 @@ const WIDE_PUBLISHERS_MAX: usize = 1_024;
 #[derive(Debug)]
 pub(crate) struct Shares {
     memory: Pool,
+    unadmitted: Pool,
     history_reads: Pool,
     chain_requests: Pool,
     waiting_calls: Pool,
@@ -100,14 +103,18 @@ impl<P: Platform> Backend<P> {
             .ok_or_else(|| status::busy("memory"))
     }
 
-    /// Borrows `bytes` for a caller that is not admitted yet, if there is plenty of room. Never waits.
+    /// Borrows `bytes` for a caller that is not admitted yet. Never waits.
     #[must_use]
-    pub fn borrow_spare(&self, bytes: u64, caller: Caller) -> Option<Lease> {
-        let mut lease = self.memory(&CallContext {
-            caller,
-            ..CallContext::default()
-        });
-        lease.try_resize(bytes, ADMITTED_ONLY_BYTES).then_some(lease)
+    pub fn borrow_before_admission(&self, bytes: u64, context: &CallContext) -> Option<Lease> {
+        let mut lease = self.lease(&self.shares().unadmitted, context);
+        lease.try_resize(bytes, 0).then_some(lease)
+    }
+
+    /// Borrows `bytes` for a call on an admitted WebSocket, if there is plenty of room. Never waits.
+    #[must_use]
+    pub fn borrow_for_socket_call(&self, bytes: u64, context: &CallContext) -> Option<Lease> {
+        let mut lease = self.memory(context);
+        lease.try_resize(bytes, SOCKET_CALLS_SPARE_BYTES).then_some(lease)
     }
 
     pub(super) async fn borrow_memory(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
@@ -230,6 +237,7 @@ impl<P: Platform> Backend<P> {
         self.isolate.shares.get_or_init(|| Shares {
             memory: configuration.budgets.memory(&configuration.limits),
             chain_requests: Pool::new(configuration.limit_scale.count(CHAIN_REQUESTS_MAX)),
+            unadmitted: Pool::new(UNADMITTED_BYTES_MAX),
             history_reads: Pool::new(READ_POOL_UNITS),
             waiting_calls: Pool::new(WAITING_CALLS_MAX),
             wide_publishes: RefCell::new(Table::new(WIDE_PUBLISHERS_MAX)),
