@@ -7,7 +7,7 @@ import path from "node:path";
 import { build } from "esbuild";
 import { launch } from "../tests/support/browser.mjs";
 import { Deployment, temporaryFolder } from "../tests/support/deployment.mjs";
-import { OPERATOR } from "../tests/support/operator.mjs";
+import { OPERATOR, operate } from "../tests/support/operator.mjs";
 import { inOrder, lookUp } from "../tests/support/private_topics.mjs";
 import { root, serve } from "../tests/support/project.mjs";
 import { Relay } from "../tests/support/relay.mjs";
@@ -116,12 +116,12 @@ async function postAfterQuietMinutes({ page, post }) {
 }
 
 async function reportCosts({ post }) {
-  const headers = { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` };
-  const read = async (file) => (await fetch(deployment.url + file, { headers })).text();
   const stored = async () => {
     await relay.idle();
-    const bytes = /^conclave_shard_storage_bytes\S* (\d+)/m.exec(await read("/metrics"))[1];
-    return { rows: Number(await read("/fail/shard/rows-written")), KiB: bytes / 1_024 };
+    // The sizes in the metrics are up to five minutes old.
+    const { objects } = await operate(deployment.url, "status");
+    const rows = await (await fetch(`${deployment.url}/fail/shard/rows-written`)).text();
+    return { rows: Number(rows), KiB: objects.find(({ name }) => name.startsWith("shard-")).bytes / 1_024 };
   };
   const before = await stored();
   const { events } = await slowly(async () => {
