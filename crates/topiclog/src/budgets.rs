@@ -89,11 +89,16 @@ impl Budgets {
     /// limits, because a request within them must be carried (API-282).
     #[must_use]
     pub fn memory(&self, limits: &Limits) -> Pool {
+        Pool::new(self.memory_bytes(limits))
+    }
+
+    /// The size of the pool of [`Budgets::memory`].
+    pub(crate) fn memory_bytes(&self, limits: &Limits) -> u64 {
         let largest_call = (4 * limits.max_request_bytes).max(3 * limits.max_response_bytes);
         // A topic takes less than 100 bytes. The rest is for the stream's output.
         let largest_stream = 160 * u64::from(limits.max_stream_topics);
         let needed = Pool::SHARES * largest_call.max(largest_stream);
-        Pool::new(needed.max(u64::from(self.memory_mib) * MIB))
+        needed.max(u64::from(self.memory_mib) * MIB)
     }
 }
 

@@ -6,7 +6,8 @@ use conclave_limits::{CallerId, Rate, Rates, limited_category};
 use conclave_proto::{
     Rpc as _,
     xmtp::backend::v1::{
-        ClientEnvelope, QueryRequest, ServerEnvelope, query_service::Query, subscription_service::Subscribe,
+        ClientEnvelope, PublishRequest, QueryRequest, ServerEnvelope, publish_service::Publish,
+        query_service::Query, subscription_service::Subscribe,
     },
 };
 use conclave_topiclog::{CallContext, Configuration, platform::ObjectName};
@@ -81,6 +82,19 @@ fn context_of(name: &str) -> CallContext {
     let mut context = CallContext::default();
     context.caller.account = Some(CallerId::api_key(name));
     context
+}
+
+/// Publishes 3 MB as a caller with limits.
+fn publish_large(world: &World, number: u32) -> Result<(), Code> {
+    let envelopes = (0..3)
+        .map(|topic| sized(topic, APPLICATION, number, 1_000_000))
+        .collect();
+    let published = call::<Publish>(
+        &world.client(),
+        &PublishRequest { envelopes },
+        context_of("writer"),
+    );
+    world.run(published).map(drop).map_err(|status| status.code)
 }
 
 // API-222, API-240, API-254
@@ -284,7 +298,25 @@ fn reads_that_wait_for_a_slow_archive_use_only_their_callers_share_of_the_shards
         .expect_err("no room");
     assert_eq!(limited_category(&refusal).as_deref(), Some("memory"));
     assert!(read("other").is_none());
-    world.say(&group(0), "publishes do not wait");
+    for name in ["a", "b", "c", "d"].repeat(4) {
+        read(name);
+    }
+    assert_eq!(publish_large(&world, 0), Ok(()), "publishes still have room");
+}
+
+#[test]
+fn a_filling_archive_lowers_the_budgets() {
+    for (capacity_mib, second) in [(100, Ok(())), (2, Err(Code::ResourceExhausted))] {
+        let world = world_with(true, |configuration| {
+            (configuration.budgets.all.mib, configuration.archive.capacity_mib) = (64, capacity_mib);
+        });
+        fill(&world, 0..60);
+        assert_at_rest(&world, 2);
+        assert_eq!(
+            [0, 1].map(|number| publish_large(&world, number)),
+            [Ok(()), second]
+        );
+    }
 }
 
 #[test]

@@ -110,7 +110,11 @@ impl<P: ObjectPlatform> Store<P> {
     pub(crate) async fn get(&self, ranges: &[(Place, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
         let requests = ranges.chunk_by(|one, next| one.0 == next.0 && one.0 != Place::Bucket);
         let answers = stream::iter(requests).map(|ranges| self.get_together(ranges));
-        let parts = answers.buffered(REQUESTS_AT_ONCE).try_concat().await?;
+        let parts = answers.buffered(REQUESTS_AT_ONCE).try_concat().await;
+        // Even a timeout is UNAVAILABLE. DEADLINE_EXCEEDED would tell a stream's client that it has missed a Ping.
+        let parts = parts.map_err(|failure| {
+            Status::unavailable(format!("the archive cannot be read: {}", failure.message))
+        })?;
         for (index, (_, range)) in ranges.iter().enumerate() {
             if parts
                 .get(index)

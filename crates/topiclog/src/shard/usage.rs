@@ -53,7 +53,7 @@ const STEPS: u64 = 256;
 const ROW_KEPT_MS: u64 = 7 * DAY_MS;
 /// The shard measures its size again after it has stored this many bytes.
 const MEASURE_AFTER_BYTES: u64 = 64 << 10;
-/// Each tenth of the shard that is filled beyond this many halves the budgets.
+/// Each tenth of the shard, or of its archive, that is filled beyond this many halves the budgets.
 pub(super) const FREE_TENTHS: u64 = 3;
 /// How long a caller is told to wait for a full shard, in milliseconds.
 const FULL_DELAY_MS: u64 = 10 * 60 * 1_000;
@@ -178,7 +178,8 @@ impl<P: ObjectPlatform> Shard<P> {
     pub(super) fn charge(&self, bill: &Bill) -> Result<(), SqlError> {
         self.usage.unmeasured_bytes.update(|bytes| bytes + bill.bytes);
         let Some(payer) = &bill.payer else { return Ok(()) };
-        let pressure = f64::from(1 << self.filled_tenths()?.min(10).saturating_sub(FREE_TENTHS));
+        let tenths = self.filled_tenths()?.max(self.archive_tenths());
+        let pressure = f64::from(1 << tenths.min(10).saturating_sub(FREE_TENTHS));
         let mut random = [0; 4];
         self.platform.random(&mut random);
         // The remainder of one rounding is again uniform in [0, 1), so one random number serves all of them.

@@ -25,6 +25,8 @@ use crate::{
 
 /// A stream's read begins no further topic once it has this many archived envelopes.
 const STREAM_BODIES: usize = 128;
+/// A read that needs no more memory than this counts as small, in bytes.
+const SMALL_READ_BYTES: u64 = 1 << 20;
 /// The memory of an envelope in a result, apart from its body, in bytes.
 const ENVELOPE_BYTES: u64 = 256;
 
@@ -118,7 +120,18 @@ impl<P: ObjectPlatform> Shard<P> {
         let mut memory = self.memory.lease(reader.as_ref(), now_ns);
         // A loaded body is copied once on its way.
         let loaded_bytes: u64 = locations.iter().map(|body| 2 * (body.end - body.start)).sum();
-        if !memory.try_resize(held_bytes + loaded_bytes, 0) {
+        let bytes = held_bytes + loaded_bytes;
+        // However slow the archive is, a third of the pool stays free for publishes. Large reads leave room for small ones.
+        let pool_bytes = self
+            .configuration
+            .budgets
+            .memory_bytes(&self.configuration.limits);
+        let used_max = if bytes <= SMALL_READ_BYTES {
+            2 * pool_bytes / 3
+        } else {
+            pool_bytes / 2
+        };
+        if self.memory.used() + bytes > used_max || !memory.try_resize(bytes, 0) {
             return Err(status::busy("memory"));
         }
         if let Some(reader) = reader {

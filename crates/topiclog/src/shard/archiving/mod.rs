@@ -115,6 +115,14 @@ impl<P: ObjectPlatform> Shard<P> {
         TASKS.into_iter().for_each(|task| self.arm_task(task));
     }
 
+    /// How many whole tenths of its capacity the archive uses. 0 if archiving is off.
+    pub(super) fn archive_tenths(&self) -> u64 {
+        let bytes = self.archiving.progress.borrow().bytes;
+        (10 * bytes)
+            .checked_div(self.configuration.archive.capacity_bytes())
+            .unwrap_or(0)
+    }
+
     async fn step(&self, task: Task) -> Result<(), Status> {
         match task {
             Task::Search => self.search_unlisted().await,
