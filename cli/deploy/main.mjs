@@ -1,6 +1,5 @@
 // `conclave deploy`: creates or upgrades a deployment on the user's Cloudflare account. See docs/deploy.md.
 
-/** @import { Settings } from "./settings.mjs" */
 import fs from "node:fs";
 import path from "node:path";
 import { defineCommand } from "../shared/command_line.mjs";

@@ -46,7 +46,8 @@ export class State {
 
 function isRunning(/** @type {number} */ pid) {
   try {
-    return process.kill(pid, 0);
+    // In a container, a killed process can stay listed as a zombie for ever.
+    return process.kill(pid, 0) && !(process.platform === "linux" && /^State:\s+Z/m.test(fs.readFileSync(`/proc/${pid}/status`, "utf8")));
   } catch (error) {
     return /** @type {NodeJS.ErrnoException} */ (error).code === "EPERM";
   }

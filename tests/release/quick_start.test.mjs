@@ -27,7 +27,7 @@ describe("the quick start", () => {
 
   before(async () => {
     fs.cpSync(RELEASE, user.file("packages"), { recursive: true });
-    dev = user.shell(blocks.start);
+    dev = user.install(blocks.start);
     url = await ready(dev);
     user.folder = user.file("my-app");
     user.env.CONCLAVE_PORT = new URL(url).port;

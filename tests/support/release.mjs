@@ -33,6 +33,8 @@ export class UserMachine {
     // npx installs into npm's cache. With its own cache, the machine starts empty and leaves nothing behind.
     const npm = { npm_config_cache: path.join(this.#temporary.path, "npm"), npm_config_audit: "false", npm_config_update_notifier: "false" };
     this.env = { ...Object.fromEntries(inherited), ...npm, PATH, TMPDIR, XDG_CONFIG_HOME, CONCLAVE_PORT: "0" };
+    // If `npx conclave` does not find the installed command, it must fail instead of downloading that name.
+    this.env.npm_config_yes = "false";
   }
 
   file(name) {
@@ -70,6 +72,12 @@ export class UserMachine {
 
   shell(script) {
     return this.spawn(["sh", "-e", "-c", script]);
+  }
+
+  /** Runs a script that begins with npx and a local archive. Says yes to npx, for that first command only. */
+  install(script) {
+    assert.match(script, /^npx \.\/\S+\.tgz /);
+    return this.shell(`npm_config_yes=true ${script}`);
   }
 
   /** Starts the unpacked `conclave`. `node` is the command line that runs it. */
