@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { CALLS_OVER_HTTP, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
+import { storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
@@ -136,7 +137,13 @@ describe("live state", () => {
     await alice.send(alice.name, bob.address, "are you there?");
     // The head with the proposal, and the author's own signature.
     await until("the proposal to be out", () => published === 2);
+    await alice.evaluate(storesInPage);
     for (let sleep = 1; sleep <= 3; sleep += 1) {
+      // Nothing is resent while a copy is in the outbox. A read makes the endpoint commit the receipt.
+      await until("an empty outbox", async () => {
+        await alice.call(alice.name, "conversations");
+        return (await alice.evaluate((name) => window.stores.dump(name), alice.name)).stores.outbound_messages.length === 0;
+      });
       const said = alice.framesSent;
       await alice.page.clock.fastForward(HOUR_MS);
       await until("a question whether the stream still lives", () => alice.framesSent > said);

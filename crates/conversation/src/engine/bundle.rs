@@ -81,3 +81,38 @@ impl Envelope {
         self.invites || self.answer_to.is_some() || self.is_split_off
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_support::Conversation;
+    use crate::values::ActionHash;
+
+    #[test]
+    fn a_bundle_stops_at_its_size_limit_but_the_first_message_always_goes() {
+        let pair = Conversation::new(2);
+        let (keys, signed) = (
+            pair.keys(),
+            pair.action_signature(0, ActionHash::from_bytes([1; 32])),
+        );
+        let envelope = Envelope {
+            sequence: 0,
+            outbound_id: signed.encoded().message_id(),
+            message: signed.encoded().clone(),
+            invites: false,
+            plaintext: None,
+            is_split_off: false,
+            attempted: false,
+            answer_to: None,
+        };
+        let each = keys.seal(&envelope.message.to_canonical_bytes()).len();
+        for (room, messages) in [(0, 1), (2 * each - 1, 1), (2 * each, 2)] {
+            let filler = Publication {
+                topic: Vec::new(),
+                data: vec![0; BUNDLE_BYTES_MAX - room],
+            };
+            let bundle = Bundle::cut(vec![filler], &[&envelope; 3], &keys, RouterKind::Backend);
+            assert_eq!(bundle.unwrap().messages, messages);
+        }
+    }
+}
