@@ -8,7 +8,9 @@ use conclave_sql::Row;
 use conclave_topiclog::{archive::ArchiveSettings, platform::ObjectName};
 
 use super::{
+    chaos,
     client::Client,
+    simulation::{QUIET_MS, stop_faults},
     world::{MILLI_NS, World},
 };
 use crate::random::Random;
@@ -46,6 +48,19 @@ pub(super) async fn bind_bucket(world: Rc<World>) {
         world.note("the bucket is bound");
         world.bucket.is_bound.set(true);
     }
+}
+
+/// Lets the shards delete their unused segments under faults.
+pub(super) async fn delete_under_faults(client: &Client) {
+    let world = &client.world;
+    world.start_faults();
+    world.skip_ns(SKIP_NS);
+    world
+        .executor
+        .spawn(chaos::run(Rc::clone(world), Rc::clone(&client.edges)));
+    world.sleep_ms(WORK_MS).await;
+    stop_faults(world, &client.edges);
+    world.sleep_ms(QUIET_MS).await;
 }
 
 /// Lets days pass without faults, and records what is still wrong with the archive.

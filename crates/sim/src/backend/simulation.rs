@@ -274,6 +274,7 @@ impl Scenario {
                 sweep::run(&client, &plan).await;
                 come_to_rest(&client).await;
                 if moves_bodies {
+                    archive::delete_under_faults(&client).await;
                     archive::come_to_rest(&client).await;
                 }
             }
