@@ -16,7 +16,7 @@ const MEMBERS = ["ann", "ben", "cem", "dee"];
 /** Concurrent posts per member. */
 const IN_FLIGHT = 2;
 /** Posts that a member misses while offline. */
-const MISSED = isQuick ? 25 : 250;
+const MISSED = isQuick ? 25 : 50;
 /** Posts in the store for the cold open. */
 const POSTS_STORED = isQuick ? 2_000 : 10_000;
 /** Posts in one day of a busy two-member conversation. Sending them takes minutes; CONCLAVE_BENCH_POSTS sets fewer. */
@@ -163,7 +163,7 @@ async function memory(page) {
   return { module: module / MIB, heap: (usedSize + backingStorageSize - Math.min(backingStorageSize, module)) / MIB };
 }
 
-const deployment = await Deployment.start({ variables: RAISED_LIMITS });
+const deployment = await Deployment.start({ shards: 1, variables: RAISED_LIMITS });
 const profile = temporaryFolder();
 // Keep the profile on disk. In memory, durable transactions would cost nothing.
 const context = await chromium.launchPersistentContext(profile.path, LAUNCH);

@@ -12,7 +12,7 @@ import { inOrder, lookUp } from "../tests/support/private_topics.mjs";
 import { root, serve } from "../tests/support/project.mjs";
 import { Relay } from "../tests/support/relay.mjs";
 import { until } from "../tests/support/until.mjs";
-import { isQuick, report } from "./support/figures.mjs";
+import { isQuick, report, reportValue } from "./support/figures.mjs";
 
 const TRIP_MS = 500;
 const RUNS = isQuick ? 1 : 3;
@@ -129,7 +129,8 @@ async function reportCosts({ post }) {
     await relay.idle();
   });
   const after = await stored();
-  const sentBytes = events.reduce((sum, { what, bytes }) => sum + (what === "sends" ? bytes : 0), 0);
+  const [sentBytes, receivedBytes] = ["sends", "receives"].map((way) => events.reduce((sum, { what, bytes }) => sum + (what === way ? bytes : 0), 0));
+  reportValue("a post of 4 members: its envelopes and receipts, as each member receives them", receivedBytes / 4 / COUNTED_POSTS / 1_024, "KiB", 75);
   for (const [what, unit, total] of [
     ["calls", "calls", events.filter(({ call }) => call).length],
     ["rows written", "rows", after.rows - before.rows],
