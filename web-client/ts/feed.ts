@@ -188,8 +188,7 @@ export class Feed {
       const { topic, sequenceId, serverNs, expiryNs } = meta;
       const reading = this.#readings.get(topic);
       if (reading === undefined || !this.#interest.has(topic)) continue;
-      // Copied, because a view would keep the whole response in memory.
-      const payload = new Uint8Array(envelope?.kind === "group-message" || envelope?.kind === "welcome" ? envelope.data : []);
+      const payload = envelope?.kind === "group-message" || envelope?.kind === "welcome" ? envelope.data : new Uint8Array();
       if (!this.#backlog.push({ reading, instance: this.#instance, sequenceId, serverNs, expiryNs, payload })) this.#leave(topic);
     }
     if (wasEmpty && !this.#backlog.isEmpty) this.#report({ kind: "readable" });

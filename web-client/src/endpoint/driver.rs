@@ -38,6 +38,9 @@ const BATCH_MAX: usize = 64;
 /// How long the driver works before it yields, in milliseconds. One turn of the thread can take twice as long, plus one message.
 const SLICE_MS: u64 = 12;
 
+/// After a wait of this many milliseconds the thread is in a new turn, so earlier work is no reason to yield.
+const NEW_TURN_MS: u64 = 100;
+
 /// A message in the driver's queue.
 pub(super) enum Message {
     /// An input of the engine.
@@ -119,7 +122,11 @@ impl Driver {
         loop {
             let mut first = self.next_ready(&mut messages);
             if first.is_none() {
+                let idle_since_ms = now_ms();
                 first = messages.next().await;
+                if now_ms().abs_diff(idle_since_ms) >= NEW_TURN_MS {
+                    busy_ms = 0;
+                }
             }
             if first.is_none() {
                 return Ok(());
@@ -152,14 +159,12 @@ impl Driver {
         }
     }
 
-    /// Envelopes follow messages. So a flood does not delay the host, and a new Router instance is handled before its envelopes.
+    /// Envelopes come last. So a flood does not delay the host, and a new Router instance is handled before its envelopes.
     fn next_ready(&self, messages: &mut mpsc::UnboundedReceiver<Message>) -> Option<Message> {
         messages
             .try_recv()
             .ok()
             .or_else(|| self.feeds.take().map(Message::Envelope))
-            // The engine works off a backlog with timers that are due at once. Waiting for the browser would cost a task each.
-            .or_else(|| (self.timers.next_ms()? <= now_ms()).then_some(Message::Alarm))
     }
 
     /// Stores all collected transitions, then runs their effects.

@@ -237,7 +237,8 @@ function readValue(kind: Kind, entry: Entry): unknown {
       return number;
     }
     case "bytes":
-      return delimitedOf(entry).slice();
+      // Copied, because a view would keep the whole response in memory.
+      return new Uint8Array(delimitedOf(entry));
     case "hex":
       return hexOf(delimitedOf(entry));
     case "string":

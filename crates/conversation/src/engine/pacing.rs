@@ -27,7 +27,7 @@ const INVITATION_INTERVAL_MS: u64 = 1_000 / INVITATIONS_PER_SECOND_MAX;
 /// The debt up to which one more invitation is opened.
 const INVITATIONS_BURST_MS: u64 = 1_000 - INVITATION_INTERVAL_MS;
 /// Waiting invitations are opened in groups of this many, because waking an idle thread for each is expensive.
-const INVITATIONS_PER_WAKE: u64 = 10;
+const INVITATIONS_PER_WAKE: u64 = INVITATIONS_PER_SECOND_MAX;
 
 /// Clock time that must pass to pay for earlier work.
 #[derive(Debug, Default)]

@@ -72,8 +72,8 @@ fn waiting_invitations_are_opened_in_groups() {
     let mut world = paced();
     let junk = junk_invitation(&world, 300);
     flood(&mut world, &junk, 2 * PER_SECOND);
-    assert_eq!(pass(&mut world, 499), 0);
-    assert_eq!(pass(&mut world, 1), PER_SECOND / 2);
+    assert_eq!(pass(&mut world, 999), 0);
+    assert_eq!(pass(&mut world, 1), PER_SECOND);
 }
 
 #[test]
