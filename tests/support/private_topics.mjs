@@ -52,6 +52,13 @@ function encrypt(key, nonce, associated, content) {
   return join(cipher.update(padded), cipher.final(), cipher.getAuthTag());
 }
 
+/** Rebuilds a packed message (decision 0037). Each layer has one empty member, which takes the next layer as base64url. */
+function unpack(packed, [member, ...inner]) {
+  if (member === undefined) return packed;
+  const end = 2 + packed.readUInt16BE();
+  return Buffer.from(JSON.stringify({ ...JSON.parse(packed.subarray(2, end)), [member]: unpack(packed.subarray(end), inner).toString("base64url") }));
+}
+
 /** The topic that follows from a secret, and functions that seal and open its frames. */
 export function topicKeys(secret, id) {
   const blocks = [];
@@ -69,7 +76,8 @@ export function topicKeys(secret, id) {
       const sealed = frame.subarray(FRAME_PREFIX_BYTES + (1 << (frame[FRAME_PREFIX_BYTES] >> 6)));
       const cipher = createDecipheriv(CIPHER, cipherKey, sealed.subarray(0, 12)).setAAD(prefix).setAuthTag(sealed.subarray(-16));
       const padded = join(cipher.update(sealed.subarray(12, -16)), cipher.final());
-      return padded.subarray(4, 4 + padded.readUInt32BE());
+      const content = padded.subarray(4, 4 + padded.readUInt32BE());
+      return content[0] === 0x80 ? unpack(content.subarray(1), ["payload", "body", "ciphertext"]) : content;
     },
   };
 }
