@@ -1,6 +1,7 @@
 // `cargo xtask bench strangers`: measures what the attacks of a stranger cost an endpoint in Chromium. The endpoints run on the
 // page's thread, except in the last flood. The deployment's rate limits are raised, so the endpoint alone has to bear each attack.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { registerAgent } from "../tests/support/agents.mjs";
 import * as fillRequests from "../tests/support/attacks/fill_requests.mjs";
 import * as findConversations from "../tests/support/attacks/find_conversations.mjs";
@@ -17,6 +18,11 @@ import { isQuick, report, reportValue } from "./support/figures.mjs";
 const FORGERIES_WARM_UP = isQuick ? 30 : 400;
 const FORGERIES_TIMED = isQuick ? 30 : 2_000;
 const REQUESTS_PER_NAME = isQuick ? 2 : 9;
+/**
+ * The pause between the starts of two victims. Each wakes once a second. If they woke together, they would compete for the
+ * cores and each would take longer.
+ */
+const STAGGER_MS = 6_333;
 const FLOOD = isQuick ? 200 : 2_000;
 
 const deployment = await Deployment.start({ variables: { ...CALLS_OVER_HTTP, CONCLAVE_LIMITS_FACTOR: "1000" } });
@@ -79,8 +85,12 @@ async function forge(stranger, impersonated, victim, forgery) {
 
 /** Each kind of forgery has its own victim. They run at once, because they mostly wait. */
 async function forgeAll(stranger, impersonated) {
-  const costs = await Promise.all(Object.keys(forgeInvitations.FORGERIES).map(async (forgery, index) =>
-    forge(stranger, impersonated, await open(`forged-${index}`, { accept: "none" }), forgery)));
+  const forgeries = Object.keys(forgeInvitations.FORGERIES);
+  const victims = await Promise.all(forgeries.map((_, index) => open(`forged-${index}`, { accept: "none" })));
+  const costs = await Promise.all(forgeries.map(async (forgery, index) => {
+    await sleep(index * STAGGER_MS);
+    return forge(stranger, impersonated, victims[index], forgery);
+  }));
   const most = (cost) => Math.max(...costs.map((each) => each[cost]));
   reportValue(forgeInvitations.label, most("lookups"), "lookups", 0);
   // The engine stores its position after every 64, or an endpoint that is often restarted would never get past them.
