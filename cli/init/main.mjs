@@ -12,6 +12,12 @@ import { archiveName, checkArchive, gatewaysIn, ownReleaseFolder } from "./relea
 /** The app's copy of an unpublished release. With it, the app installs on another machine too. */
 const VENDOR = "vendor";
 
+/** The guides put backups, agents' stores and an export into the app's folder. They contain private keys or messages. */
+const IGNORED = [
+  "node_modules/", ".conclave/", ".wrangler/", ".dev.vars",
+  "/backups/", "/*.db", "/*.db-*", "/*.db.lock", "/*.db.owner", "/history.jsonl",
+];
+
 export const main = defineCommand({
   about: "Creates a small chat app, and installs its packages.",
   argument: "FOLDER",
@@ -44,7 +50,7 @@ function writeApp(/** @type {string} */ folder, /** @type {string | undefined} *
     Object.fromEntries(names.map((name) => [name, release === undefined ? `^${manifest.version}` : `file:${VENDOR}/${archiveName(name)}`]));
   copy(new URL("template", import.meta.url), folder);
   // npm leaves a .gitignore out of a package, so the template cannot have one.
-  fs.writeFileSync(path.join(folder, ".gitignore"), "node_modules/\n.conclave/\n.wrangler/\n.dev.vars\n");
+  fs.writeFileSync(path.join(folder, ".gitignore"), `${IGNORED.join("\n")}\n`);
   writeJson(path.join(folder, "package.json"), {
     private: true,
     type: "module",

@@ -6,7 +6,7 @@ const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const other = `agent:${to}`;
 const element = (id) => document.getElementById(id);
 
-if (name && to) open().then(chat).catch(showProblem);
+if (name && to) open().then(chat, askAgain).catch(showProblem);
 else element("start").hidden = false;
 
 /** Opens the agent. The first time, this makes its key and registers its name. */
@@ -19,6 +19,11 @@ async function open() {
     localStorage.setItem("key", key.trim());
     return open();
   }
+}
+
+function askAgain(error) {
+  element("start").hidden = false;
+  showProblem(error);
 }
 
 async function chat(endpoint) {
