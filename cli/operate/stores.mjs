@@ -4,6 +4,7 @@ import fs from "node:fs/promises";
 import path from "node:path";
 import { AwsClient } from "aws4fetch";
 import { Failure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
+import { APP } from "../shared/package.mjs";
 
 /**
  * @typedef {object} Store
@@ -15,6 +16,9 @@ import { Failure, exchange, httpFailure, secureUrl, withRetries } from "../share
 export function openStore(/** @type {string} */ place) {
   if (place.startsWith("r2://")) return bucket(place.slice("r2://".length));
   if (place.includes("://")) throw new Failure(`"${place}" is neither a folder nor r2://BUCKET/PREFIX`);
+  if (`${path.resolve(place)}${path.sep}`.startsWith(`${path.resolve(APP)}${path.sep}`)) {
+    throw new Failure(`everything in ${APP}/ is public, and a backup can contain the Registry's private key: choose another folder`);
+  }
   return folder(place);
 }
 

@@ -78,4 +78,9 @@ describe("conclave dev", () => {
     await finished(user.start(["operate", "backup", "copy", "--url", url], [OLDEST_NODE]));
     assert.match(await user.run(1, "operate", "status", "--url", "http://127.0.0.1:1"), /set the environment variable/);
   });
+
+  test("a backup is never written into the public folder", async () => {
+    const url = await ready(user.start(["dev"]));
+    assert.match(await user.run(1, "operate", "backup", "app/copy", "--url", url), /app\/ is public/);
+  });
 });
