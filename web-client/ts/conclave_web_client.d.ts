@@ -11,6 +11,7 @@ import type { SeedVault } from "./keys/seed_vault.js";
 import type { Databases } from "./host/host.js";
 import type { EndpointSettings } from "./local_endpoint.js";
 import type { Contact, RawRequest } from "./requests.js";
+import type { Bytes } from "./stored_evidence/signatures.js";
 import type { AgentAddress, Content, Conversation, Ed25519Jwk, OpeningProgress } from "./types.js";
 
 /** Loads the module. Without an argument it is fetched from beside this file. */
@@ -52,7 +53,7 @@ export function restore(storage_name: string): Promise<void>;
 
 /** Verifies stored evidence. The methods are documented in `src/evidence_checker.rs`. */
 export class EvidenceChecker {
-  begin(batch: Uint8Array): Uint8Array<ArrayBuffer>;
+  begin(batch: Uint8Array): Bytes;
   finish(verdicts: Uint8Array): boolean;
 }
 

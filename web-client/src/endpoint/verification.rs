@@ -56,11 +56,6 @@ impl Unverified {
         let mut slice_ends_ms = 0;
         loop {
             let (done, total) = startup.progress();
-            if now_ms() >= slice_ends_ms {
-                observer.report_opening(Phase::Verifying { done, total });
-                observer.next_task().await;
-                slice_ends_ms = now_ms() + SLICE_MS;
-            }
             // The chain does not run ahead of the evidence, so that the reported progress is true for both.
             let allowed = batch_count * (total - done) / total.max(1);
             if batches.len() as u64 > allowed
@@ -76,7 +71,14 @@ impl Unverified {
                     batches.clear();
                     startup = Startup::begin(local.clone(), &self.rows)?;
                 }
-            } else if startup.advance()? {
+                continue;
+            }
+            if now_ms() >= slice_ends_ms {
+                observer.report_opening(Phase::Verifying { done, total });
+                observer.next_task().await;
+                slice_ends_ms = now_ms() + SLICE_MS;
+            }
+            if startup.advance()? {
                 return startup.finish(Context {
                     now_ms: now_ms(),
                     randomness: &mut BrowserRandomness,

@@ -4,8 +4,8 @@ const KEY_BYTES = 32;
 const SIGNATURE_BYTES = 64;
 const LENGTH_BYTES = 4;
 
-/** Web Crypto accepts only bytes in non-shared memory. */
-export type Bytes = Uint8Array<ArrayBuffer>;
+/** Web Crypto accepts only bytes in non-shared memory. TypeScript before 5.7 cannot read `Uint8Array<ArrayBuffer>`. */
+export type Bytes = ReturnType<Uint8Array["slice"]>;
 
 /** The maximum number of cached imported keys. A conversation needs one per member. */
 const KEYS_MAX = 64;
