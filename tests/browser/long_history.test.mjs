@@ -7,17 +7,21 @@ import { inBrowser } from "../support/suite.mjs";
 
 const POSTS = 1_000;
 
-/** Runs before the worker's script. Claims three cores, and tells the page of each verdict of another worker. */
+/** Runs in the endpoint's worker. Claims three cores, and tells the page of each verdict of another worker. */
 function watchCheckers(afterVerdict) {
   Object.defineProperty(navigator, "hardwareConcurrency", { value: 3 });
-  if (self.name !== "conclave-checker") return;
-  const [post, channel] = [self.postMessage, new BroadcastChannel("verdicts")];
-  let answers = 0;
-  self.postMessage = (answer) => {
-    // The first answer only says that the worker is ready.
-    if (answers++ > 0) channel.postMessage(answer);
-    post(answer);
-    if (answers > 1 && afterVerdict === "fail") reportError(new Error("a planted failure"));
+  const channel = new BroadcastChannel("verdicts");
+  self.Worker = class extends Worker {
+    constructor(...parameters) {
+      super(...parameters);
+      let answers = 0;
+      this.addEventListener("message", ({ data }) => {
+        // The first answer only says that the worker is ready.
+        if (answers++ === 0 || data !== true) return;
+        channel.postMessage(data);
+        if (afterVerdict === "fail") this.dispatchEvent(new Event("error"));
+      });
+    }
   };
 }
 
@@ -33,7 +37,7 @@ describe("a long history", () => {
 
   async function open(options, afterVerdict) {
     const body = `import "./worker.js"; (${watchCheckers})(${JSON.stringify(afterVerdict)});`;
-    await page.context().route("**/conclave_worker.js", (route) => route.fulfill({ contentType: "text/javascript", body }));
+    await page.context().route("**/conclave_worker.js", (route) => route.fulfill({ contentType: "text/javascript", body }), { times: 1 });
     return page.evaluate(async (more) => {
       const { Endpoint } = await import("/client/index.js");
       const channel = new BroadcastChannel("verdicts");

@@ -91,7 +91,7 @@ describe("workers and frames", () => {
       const credential = () => `token ${(window.asked += 1)}`;
       window.endpoint = await Endpoint.open({ url: location.origin, name: "in-own", worker: window.worker, credential });
     });
-    assert.equal(await page.evaluate(() => window.asked), 2, "once for the worker, and once for the page to check the deployment");
+    assert.equal(await page.evaluate(() => window.asked), 1, "only for the worker: its registration has checked the deployment");
     await beginSends(page, "agent:peer-of-own", ["one", "two", "three"]);
     await page.evaluate(() => window.worker.terminate());
     await allCertified(page, "agent:peer-of-own");
