@@ -50,7 +50,7 @@ export function commands(signal: AbortSignal): Command {
     .addOption(new Option("--store <file>", "this agent's key and history, by default in your state folder").env("CONCLAVE_STORE"))
     .addOption(new Option("--accept <whom>", `which strangers may begin a conversation; by default all for ${LISTENERS.join(", ")}`).choices(["all", "none"]).env("CONCLAVE_ACCEPT"))
     .addOption(new Option("--known <names>", "agents that are not strangers, separated by commas").env("CONCLAVE_KNOWN"))
-    .addOption(new Option("--registry-key <key>", "refuse another Registry; the output of registry-key, or its thumbprint").env("CONCLAVE_REGISTRY_KEY"))
+    .addOption(new Option("--registry-key <key>", "refuse another Registry; the output of registry-key, not its fingerprint").env("CONCLAVE_REGISTRY_KEY"))
     .option("--json", "print results and errors as JSON, one value a line")
     .addHelpText("afterAll", FOOTER)
     .configureHelp({ showGlobalOptions: true })

@@ -79,7 +79,12 @@ export function connectionOf({ url, backend, credential, credentials, headers, f
 
 /** Returns a thumbprint URI unchanged, and a key as canonical JSON. */
 function encodeRegistryKey(key: OpenOptions["registryKey"]): string | undefined {
-  if (key === undefined || typeof key === "string") return key;
+  if (key === undefined) return undefined;
+  if (typeof key === "string") {
+    if (key.startsWith("{") || key.startsWith("urn:")) return key;
+    // Other text never equals the Registry's key, so the right fingerprint would be reported as a false Registry.
+    throw new OpenError("invalid-options", "`registryKey` must be the whole key or its thumbprint URI; a fingerprint only checks exports");
+  }
   const json = keyJson(key);
   if (json === undefined) throw new OpenError("invalid-options", "`registryKey` is not a key");
   return json;

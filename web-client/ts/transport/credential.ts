@@ -19,6 +19,15 @@ export function fieldsOf({ token, proof }: Caller): Record<string, string> {
   return { ...(token !== undefined && { authorization: `Bearer ${token}` }), ...(proof !== undefined && { "conclave-agent": proof }) };
 }
 
+/** Refuses a token that cannot be a header. The error of `fetch` would quote it, and could end up in a log. */
+function checkToken(token: string | undefined): void {
+  try {
+    new Headers(fieldsOf({ token }));
+  } catch {
+    throw new CallFailure(localEnd("unauthenticated", "the credential is not a token: it has a line break or another character that no header can have"));
+  }
+}
+
 /** Caches the latest token. Calls that are rejected at the same time share one renewal. */
 export class CredentialSource {
   readonly #credential: Credential | undefined;
@@ -36,11 +45,14 @@ export class CredentialSource {
    * Returns the token, or `undefined` if there is no credential. Pass a rejected token as `refused` to renew it, unless
    * another caller already has.
    *
-   * @throws {@link CallFailure} `unauthenticated`, not from the server, when the function fails.
+   * @throws {@link CallFailure} `unauthenticated`, not from the server, when the function fails or the token is malformed.
    */
   async token(refused?: string): Promise<string | undefined> {
     const credential = this.#credential;
-    if (typeof credential !== "function") return credential;
+    if (typeof credential !== "function") {
+      checkToken(credential);
+      return credential;
+    }
     let isRenewed = false;
     for (;;) {
       const asked = (this.#token ??= Promise.resolve().then(credential));
@@ -50,6 +62,7 @@ export class CredentialSource {
       let token: string;
       try {
         token = await asked;
+        checkToken(token);
       } catch (cause) {
         forget();
         throw new CallFailure(localEnd("unauthenticated", "the credential can not be obtained", cause));
