@@ -10,8 +10,8 @@
 /** Why a send failed. */
 export type SendErrorCode =
   /**
-   * The address is malformed, or is the local agent's own. Final: use `agent:NAME`, or `group:NAME,NAME` without this
-   * agent.
+   * The address is malformed, or is the local agent's own. Final: use `agent:NAME` with another agent's name, or
+   * `group:NAME,NAME`.
    */
   | "invalid-address"
   /**
@@ -19,7 +19,7 @@ export type SendErrorCode =
    * succeeds.
    */
   | "unknown-agent"
-  /** A name is repeated, or the group has fewer than 3 or more than 32 members. Final: name 2 to 31 other agents, each once. */
+  /** A name is repeated, or the group has no other member or more than 32 members. Final: name 1 to 31 other agents, each once. */
   | "membership-invalid"
   /** This agent has blocked the receiver, or a member of the new group. Final: call `unblock` first. */
   | "blocked"

@@ -8,7 +8,7 @@ import type { HttpOptions } from "./transport/http_options.js";
 /** `agent:<name>`. */
 export type AgentAddress = `agent:${string}`;
 
-/** `group:<name>,<name>,…`, with the complete membership. */
+/** `group:<name>,<name>,…`. You may leave out your own name. The client always reports all members, sorted. */
 export type GroupAddress = `group:${string}`;
 
 /** Where a post goes, or where it came from. */
