@@ -1,6 +1,10 @@
 //! Builds the parts in dependency order. The site includes the client, and its API reference if that was built.
 
-use std::fs::{self, File, TryLockError};
+use std::{
+    fs::{self, File, TryLockError},
+    panic::resume_unwind,
+    thread,
+};
 
 use anyhow::Context as _;
 
@@ -33,10 +37,32 @@ pub(crate) fn build(
         workspace.target().join(DESCRIPTORS),
         conclave_proto::FILE_DESCRIPTOR_SET,
     )?;
-    let wanted = |part| parts.is_empty() || parts.contains(&part);
-    if wanted(Part::Worker) {
-        build::worker(workspace, tools, options)?;
-    }
+    // Linking and `wasm-opt` take minutes on one core each, so the Worker is built beside the other parts.
+    thread::scope(|scope| {
+        let worker =
+            is_wanted(parts, Part::Worker).then(|| scope.spawn(|| build::worker(workspace, tools, options)));
+        let others = build_client_parts(workspace, tools, parts, options);
+        if let Some(worker) = worker {
+            worker.join().unwrap_or_else(|panic| resume_unwind(panic))?;
+        }
+        others
+    })?;
+    progress::step("built");
+    Ok(())
+}
+
+fn is_wanted(parts: &[Part], served: Part) -> bool {
+    parts.is_empty() || parts.contains(&served)
+}
+
+/// Builds the client and the parts that contain it.
+fn build_client_parts(
+    workspace: &Workspace,
+    tools: &Tools,
+    parts: &[Part],
+    options: Options,
+) -> anyhow::Result<()> {
+    let wanted = |part| is_wanted(parts, part);
     if wanted(Part::Client) || wanted(Part::Site) || wanted(Part::Agent) {
         client_build::client(workspace, tools, options.debug)?;
     }
@@ -52,7 +78,6 @@ pub(crate) fn build(
     if parts.contains(&Part::StoreSuite) {
         store_suite_build::store_suite(workspace)?;
     }
-    progress::step("built");
     Ok(())
 }
 
