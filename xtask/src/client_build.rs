@@ -122,11 +122,18 @@ fn minify(workspace: &Workspace, tools: &Tools, folder: &Path) -> anyhow::Result
     let folder = folder.to_string_lossy();
     let mut scripts = stamp::files(workspace, &[&folder])?;
     scripts.retain(|file| file.extension().is_some_and(|extension| extension == "js"));
-    let mut esbuild = tools.esbuild()?;
-    esbuild
-        .args(["--minify", "--format=esm", "--target=es2022", "--allow-overwrite"])
-        .args([format!("--outdir={folder}"), format!("--outbase={folder}")]);
-    children::run("minifying the client", esbuild.args(scripts))
+    // The error classes keep their names, because Node prints the class of an uncaught error.
+    let (errors, others): (Vec<_>, _) = scripts.iter().partition(|file| file.ends_with("errors.js"));
+    for (scripts, rename) in [(errors, false), (others, true)] {
+        let mut esbuild = tools.esbuild()?;
+        esbuild
+            .args(["--minify-syntax", "--minify-whitespace"])
+            .arg(format!("--minify-identifiers={rename}"))
+            .args(["--format=esm", "--target=es2022", "--allow-overwrite"])
+            .args([format!("--outdir={folder}"), format!("--outbase={folder}")]);
+        children::run("minifying the client", esbuild.args(scripts))?;
+    }
+    Ok(())
 }
 
 fn kind(debug: bool) -> &'static str {
