@@ -51,6 +51,15 @@ describe("workers and frames", () => {
     assert.equal(conversations.length, 1);
   });
 
+  test("the default worker starts while the module is still loading", async () => {
+    const [first] = await tabs(1, "earlier");
+    const page = await tab(first.context());
+    const hasStarted = page.waitForEvent("worker");
+    await page.route("**/*.wasm", (route) => hasStarted.then(() => route.continue(), () => route.abort()));
+    assert.equal(await open(page, "early-worker"), undefined);
+    assert.equal(await page.evaluate(() => window.endpoint.state.role), "attached");
+  });
+
   test("by default the page runs the endpoint itself where a worker is impossible", async () => {
     const { url } = suite.deployment;
     const [first] = await tabs(1, "unshared", { share: false });

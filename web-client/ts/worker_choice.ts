@@ -1,5 +1,4 @@
 /** Decides whether an endpoint runs in a worker, and in which one. */
-import { abortable } from "./abort.js";
 import { compileCore } from "./core.js";
 import { OpenError } from "./errors.js";
 import type { EndpointSettings } from "./local_endpoint.js";
@@ -25,7 +24,7 @@ export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
   const choice = isOwn ? worker : worker === "shared" && typeof SharedWorker === "function" ? startShared : startDedicated;
   const http = parseHttpOptions(options);
   watchEarly(choice);
-  return (settings) => (signal) => runInWorker(choice, { ...settings, wasm: address }, credential, http, onOpening, signal);
+  return (settings) => (signal) => runInWorker(choice, async () => ({ ...settings, wasm: address }), credential, http, onOpening, signal);
 }
 
 /**
@@ -39,8 +38,8 @@ function defaultStarter(options: OpenOptions): WorkerStarter | undefined {
   compileCore(options.wasm).catch(() => undefined);
   return (settings) => async (signal) => {
     try {
-      const wasm = await abortable(compileCore(options.wasm), signal);
-      return await runInWorker(startDedicated, { ...settings, wasm }, options.credential, http, options.onOpening, signal);
+      const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });
+      return await runInWorker(startDedicated, withModule, options.credential, http, options.onOpening, signal);
     } catch (thrown) {
       // The worker did not start, or cannot receive the module. If that was not the cause, the page gets the same error.
       if (thrown instanceof OpenError && (thrown.code === "module-unavailable" || thrown.code === "invalid-options")) return undefined;

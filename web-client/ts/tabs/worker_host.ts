@@ -59,6 +59,7 @@ function noteLoadFailure(this: Worker | SharedWorker, event: Event): void {
 
 /**
  * Starts the endpoint in a worker. Resolves when the worker has opened its `TabClient`.
+ * The worker loads its script while `getSettings` runs, which may wait for the wasm module.
  * If `signal` aborts, waits a limited time for the worker to release the store, then rejects with the
  * signal's reason.
  *
@@ -67,7 +68,7 @@ function noteLoadFailure(this: Worker | SharedWorker, event: Event): void {
  */
 export async function runInWorker(
   choice: WorkerChoice,
-  settings: EndpointSettings,
+  getSettings: () => Promise<EndpointSettings>,
   credential: Credential | undefined,
   http: HttpSettings,
   onOpening: EndpointOptions["onOpening"],
@@ -89,7 +90,7 @@ export async function runInWorker(
   const ready = new Deferred();
   const closed = new Deferred();
   let hasStarted = false;
-  const startTimer = setTimeout(() => fail(workerUnavailable(`said nothing for ${WORKER_WAIT_MS / 1000} s`)), WORKER_WAIT_MS);
+  let startTimer: ReturnType<typeof setTimeout> | undefined;
   const opening = new AbortController();
   port.onmessage = async ({ data }: MessageEvent<WorkerMessage>) => {
     if (!hasStarted) {
@@ -121,8 +122,11 @@ export async function runInWorker(
     if (typeof choice === "function" && worker instanceof Worker) worker.terminate();
     release();
   };
-  const request: WorkerRequest = { settings, credential: typeof credential === "function" ? null : credential, http, page };
   try {
+    const settings = await abortable(Promise.race([getSettings(), failed]), signal);
+    const request: WorkerRequest = { settings, credential: typeof credential === "function" ? null : credential, http, page };
+    // Not earlier: a slow download of the module is not the worker's fault.
+    startTimer = setTimeout(() => fail(workerUnavailable(`said nothing for ${WORKER_WAIT_MS / 1000} s`)), WORKER_WAIT_MS);
     if ("port" in worker) worker.port.start();
     script.postMessage({ conclave: request }, [theirs]);
     await abortable(Promise.race([ready.promise, failed]), signal);
