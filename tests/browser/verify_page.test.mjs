@@ -58,6 +58,20 @@ describe("the page that checks a history", () => {
     assert.deepEqual(problems, []);
   });
 
+  test("nothing is green until the fingerprint matches, and the verdict leads to that step", async (t) => {
+    const page = await open(t, { viewport: { width: 360, height: 740 } });
+    await press(page, "Original");
+    await verdict(page, "intact");
+    assert.equal(await page.locator(".full").count(), 0);
+    await press(page, "Compare the fingerprint");
+    await page.locator("#key:focus").waitFor();
+    await press(page, "Use this fingerprint");
+    await verdict(page, "verified");
+    assert.equal(await page.locator(".finding.full").count(), 4);
+    await press(page, "Price changed");
+    await verdict(page, "failed", "Ask the sender for the original file");
+  });
+
   test("a dropped file is verified only with the right fingerprint, and an old file asks for its key", async (t) => {
     const page = await open(t);
     await page.evaluate((text) => {

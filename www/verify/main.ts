@@ -51,9 +51,9 @@ function show(file: File, report: Report): void {
   byId("compare-title").textContent = needsKey ? "Enter the server's key" : "Compare the server's fingerprint";
   byId("key-label").textContent = needsKey
     ? 'Paste the whole key. It starts with {"crv":'
-    : "Enter the fingerprint or key that you were given. Another member sees the fingerprint by checking an export of their own on this page.";
+    : "Ask the server's operator or another member for it. A member finds it on this page, under “For your records”, after checking their own export.";
   byId("sample-key").hidden = file !== sample;
-  byId("sample-key").textContent = `For this sample, suppose that the supplier told you: ${report.fingerprint}`;
+  byId("sample-fingerprint").textContent = report.fingerprint ?? "";
   byId("report").hidden = false;
   verdict.focus({ preventScroll: true });
   verdict.scrollIntoView();
@@ -102,6 +102,9 @@ byId("cancel").addEventListener("click", () => {
 byId("compare").addEventListener("submit", (event) => {
   event.preventDefault();
   if (shown !== undefined) void check(shown, keyField.value.trim());
+});
+byId("use-sample-key").addEventListener("click", () => {
+  if (sample !== undefined) void check(sample, byId("sample-fingerprint").textContent ?? "");
 });
 byId("start").removeAttribute("disabled");
 document.body.classList.toggle("saved", location.protocol === "file:");

@@ -1,34 +1,47 @@
 /** Lays out a report. Its sentences come from `@conclave/client/report`. */
 import { type Report, timeText } from "@conclave/client/report";
-import { element } from "../shared/dom.js";
+import { byId, element } from "../shared/dom.js";
 import { untrusted } from "./untrusted.js";
 
 const MARKS = { full: "✓", partial: "!", none: "?" };
+
+const ADVICE = "Ask the sender for the original file, or ask another member to export the conversation.";
+const CONDITION = "These answers count only if the file comes from the right server.";
 
 export function verdictView(file: File, { verdict, needsKey, headline, summary, findings, result }: Report): HTMLElement {
   const tone = verdict === "failed" ? (needsKey ? "none" : "bad") : findings.some(({ support }) => support === "none") ? "none" : "full";
   const print = element("button", { type: "button" }, "Print or save as PDF");
   print.addEventListener("click", () => window.print());
+  const compare = element("button", { type: "button", class: "primary" }, "Compare the fingerprint");
+  compare.addEventListener("click", () => {
+    byId("key").focus({ preventScroll: true });
+    byId("compare").scrollIntoView({ block: "center" });
+  });
+  const read = element("a", { class: "button", href: "#messages" }, "Read the messages");
   return element(
     "section",
     { class: `verdict ${tone}`, tabindex: "-1", "aria-labelledby": "headline", "aria-describedby": "summary", "data-testid": "verdict", "data-verdict": verdict },
     element("p", { class: "file-name" }, "File: ", untrusted(file.name)),
     element("h2", { id: "headline" }, headline),
     element("p", { id: "summary" }, summary),
-    element("div", { class: "row screen" }, result?.verified && result.posts.length > 0 ? element("a", { class: "button", href: "#messages" }, "Read the messages") : null, print),
+    result?.verified === false ? element("p", { class: "advice" }, ADVICE) : null,
+    element("div", { class: "row screen" }, verdict === "intact" ? compare : null, result?.verified && result.posts.length > 0 ? read : null, print),
   );
 }
 
-export function findingsView({ findings }: Report): HTMLElement[] {
-  return findings.map(({ topic, support, question, answer, details }) =>
+/** A forger with a server of their own can make an `intact` file. So nothing is green until the fingerprint matches. */
+export function findingsView({ verdict, findings }: Report): HTMLElement[] {
+  const isConditional = verdict === "intact";
+  const rows = findings.map(({ topic, support, question, answer, details }) =>
     element(
       "div",
-      { class: `finding ${support}`, "data-testid": topic },
+      { class: `finding ${isConditional && support === "full" ? "conditional" : support}`, "data-testid": topic },
       element("span", { class: "mark", "aria-hidden": "true" }, MARKS[support]),
       element("h3", {}, question),
       element("div", {}, element("p", { class: "answer" }, answer), ...details.map((detail) => element("p", { class: "quiet" }, detail))),
     ),
   );
+  return isConditional ? [element("p", { class: "advice" }, CONDITION), ...rows] : rows;
 }
 
 export function limitsView({ limits }: Report): HTMLElement[] {
