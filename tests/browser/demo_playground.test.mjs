@@ -7,7 +7,7 @@ import { assertAccessible } from "../support/accessibility.mjs";
 import { AgentWindow } from "../support/browser.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { SOON_MS } from "../support/until.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
 
 const WIDE = { width: 1400, height: 900 };
 const PHONE = { width: 360, height: 720 };
@@ -143,6 +143,18 @@ describe("the demo's playground", () => {
     await checker.locator('[data-testid="verdict"][data-verdict="intact"]').waitFor();
     await checker.getByTestId("post").filter({ hasText: "lights included" }).waitFor();
     await checker.close();
+  });
+
+  test("the last post's proof and the safety numbers come into view when they open", async () => {
+    const isUncovered = (target) => {
+      const { x, y, width, height } = target.getBoundingClientRect();
+      return target.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+    };
+    for (const [summary, content] of [["proof-summary", "verify"], ["safety-summary", "safety-number"]]) {
+      await byId(summary).last().click();
+      await until(`${content} to be in view`, () => byId(content).first().evaluate(isUncovered));
+      await byId(summary).last().click();
+    }
   });
 
   test("a phone shows one pane at a time, and the keyboard's focus follows", async (context) => {

@@ -59,7 +59,10 @@ export class PostView {
     const author = nameOf(post.author);
     this.#receipt = new Receipt(members, own);
     this.#details = element("details", { "data-testid": "proof" }, this.#receipt.element, this.#proof);
-    this.#details.addEventListener("toggle", () => this.#showProof());
+    this.#details.addEventListener("toggle", () => {
+      this.#showProof();
+      if (this.#details.open) this.element.scrollIntoView({ block: "nearest" });
+    });
     this.element = element(
       "li",
       { class: "post", "data-testid": "post", "data-post-id": post.postId, "data-author": author, "data-own": String(author === own) },

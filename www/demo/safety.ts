@@ -4,6 +4,7 @@ import type { Address, Endpoint } from "@conclave/client";
 import { nameOf, parseOthers } from "./addresses.js";
 import { showFailure } from "./alert.js";
 import { element } from "../shared/dom.js";
+import { labelOf } from "./people.js";
 
 /** Five colours that also differ in brightness. With two shapes, they give each digit its own tile. */
 const COLOURS = ["#000000", "#0072b2", "#d55e00", "#56b4e9", "#f0e442"];
@@ -23,10 +24,14 @@ export function safetyPanel(endpoint: Endpoint, address: Address): HTMLElement {
   const row = async (name: string): Promise<HTMLElement> => {
     const number = await endpoint.safetyNumber(`agent:${name}`);
     const digits = element("code", { "data-testid": "safety-number" }, number);
-    return element("div", { class: "safety" }, element("h3", {}, `You and ${name}`), picture(number), digits);
+    return element("div", { class: "safety" }, element("h3", {}, `You and ${labelOf(name, endpoint.name)}`), picture(number), digits);
   };
   panel.addEventListener("toggle", () => {
-    if (panel.open) Promise.all(parseOthers(address, endpoint.name).map(row)).then((rows) => numbers.replaceChildren(...rows), showFailure);
+    if (!panel.open) return;
+    Promise.all(parseOthers(address, endpoint.name).map(row)).then((rows) => {
+      numbers.replaceChildren(...rows);
+      panel.scrollIntoView({ block: "nearest" });
+    }, showFailure);
   });
   return panel;
 }
