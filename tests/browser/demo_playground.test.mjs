@@ -157,11 +157,29 @@ describe("the demo's playground", () => {
     }
   });
 
+  test("Tab passes the posts in one step, arrows go through them, and verifying keeps the focus", async () => {
+    const receipts = byId("proof-summary");
+    const hasFocus = (target) => target.and(page.locator(":focus")).waitFor();
+    await page.getByRole("log").press("Tab");
+    await hasFocus(receipts.last());
+    await page.keyboard.press("ArrowUp");
+    await hasFocus(receipts.nth(-2));
+    await page.keyboard.press("Enter");
+    const verify = byId("verify").filter({ visible: true });
+    await verify.press("Enter");
+    await byId("verdict").waitFor();
+    await hasFocus(verify);
+    await receipts.nth(-2).press("Enter");
+  });
+
   test("a phone shows one pane at a time, and the keyboard's focus follows", async (context) => {
     await page.setViewportSize(PHONE);
     context.after(() => page.setViewportSize(WIDE));
     await byId("proof-summary").last().press("Enter");
-    await byId("verify").waitFor();
+    await byId("verify").last().waitFor();
+    await click("to-details");
+    await page.keyboard.press("Escape");
+    await page.locator("#posts-pane:focus").waitFor();
     for (const pane of ["details", "posts", "list"]) {
       await byId(`to-${pane}`).press("Enter");
       assert.equal(await page.evaluate(() => document.activeElement.id), `${pane}-pane`);

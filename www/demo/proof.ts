@@ -1,7 +1,7 @@
 import type { ExportVerification, HistoryEntry, SignerEntry } from "@conclave/client";
 
 import { nameOf } from "./addresses.js";
-import { showFailure } from "./alert.js";
+import { action } from "./controls.js";
 import { element } from "../shared/dom.js";
 
 /** Reads a post's proof from the store and verifies it as a third party would. */
@@ -46,17 +46,8 @@ function signers(title: string, entries: readonly SignerEntry[], testId: string)
 }
 
 function verifier(entry: HistoryEntry, verify: Verify): readonly HTMLElement[] {
-  const button = element("button", { type: "button", "data-testid": "verify" }, "Verify in this browser");
   const outcome = element("div", { "aria-live": "polite", "data-testid": "verification" });
-  button.addEventListener("click", () => {
-    button.disabled = true;
-    verify(entry)
-      .then((verification) => outcome.replaceChildren(...verdict(verification)))
-      .catch(showFailure)
-      .finally(() => {
-        button.disabled = false;
-      });
-  });
+  const button = action("Verify in this browser", "verify", async () => outcome.replaceChildren(...verdict(await verify(entry))));
   return [button, outcome];
 }
 

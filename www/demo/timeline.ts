@@ -5,6 +5,8 @@ import { counted } from "./words.js";
 /** A reader this close to the end follows new posts. */
 const END_PIXELS = 40;
 
+const KEYS = "Tab goes to the newest post. The up and down arrows then go to the others, and Enter opens a proof.";
+
 export class Timeline {
   readonly element: HTMLElement;
   readonly #list = element("ol", { class: "posts", "data-testid": "posts" });
@@ -13,13 +15,14 @@ export class Timeline {
   readonly #unreadMark = element("li", { class: "unread-mark", "data-testid": "unread-mark" }, "New");
   /** The last item whose place is final. */
   #settled: Element | undefined;
+  #newestReceipt: Element | null = null;
   #isFollowing = true;
   #lastTop = 0;
   #unseen = 0;
 
   constructor(introduction: HTMLElement) {
     const content = element("div", {}, introduction, this.#list);
-    this.#scroller = element("div", { class: "scroller", role: "log", tabindex: "0", "aria-label": "Posts" }, content);
+    this.#scroller = element("div", { class: "scroller", role: "log", tabindex: "0", "aria-label": "Posts", "aria-description": KEYS }, content);
     this.element = element("div", { class: "timeline" }, this.#scroller, this.#jump);
     this.#scroller.addEventListener("scroll", () => this.#onScroll());
     this.#jump.addEventListener("click", () => {
@@ -30,6 +33,7 @@ export class Timeline {
     this.#list.addEventListener("click", ({ target }) => {
       if ((target as Element).closest("details:not([open])")) this.#isFollowing = false;
     });
+    this.#list.addEventListener("keydown", (event) => this.#onKey(event));
     const sizes = new ResizeObserver(() => (this.#isFollowing ? this.follow() : this.#onScroll()));
     for (const box of [content, this.#scroller]) sizes.observe(box);
   }
@@ -50,6 +54,9 @@ export class Timeline {
   add(post: HTMLElement): void {
     this.#onScroll();
     this.#list.append(post);
+    // Only the newest receipt is a stop for the Tab key. The arrow keys reach the others.
+    this.#newestReceipt?.setAttribute("tabindex", "-1");
+    this.#newestReceipt = post.querySelector(".receipt");
     group(post);
     if (this.#isFollowing) return;
     this.#unseen += 1;
@@ -81,6 +88,18 @@ export class Timeline {
     this.follow();
     this.#unreadMark.scrollIntoView({ block: "nearest" });
     this.#onScroll();
+  }
+
+  #onKey(event: KeyboardEvent): void {
+    const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
+    if (step === undefined) return;
+    const receipts = [...this.#list.querySelectorAll<HTMLElement>(".receipt")];
+    const at = receipts.indexOf(event.target as HTMLElement);
+    const next = at === -1 ? undefined : receipts[at + step];
+    if (next === undefined) return;
+    event.preventDefault();
+    next.focus({ preventScroll: true });
+    next.closest(".post")?.scrollIntoView({ block: "nearest" });
   }
 
   #onScroll(): void {
