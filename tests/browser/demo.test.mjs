@@ -58,6 +58,7 @@ describe("the demo", () => {
     const choose = (name) => requests.getByRole("button", { name, exact: true }).click();
     await choose("Block");
     await requests.getByText(`${alice.name} is blocked.`).waitFor();
+    await bob.page.locator("#list-pane:focus").waitFor();
     await alice.say("second");
     await choose("Unblock");
     await bob.holds(["first", "second"]);
@@ -68,6 +69,7 @@ describe("the demo", () => {
     await requests.getByText(`${carol.name} wants to talk.`).waitFor();
     await choose("Accept");
     await requests.waitFor({ state: "hidden" });
+    await bob.holds(["hello"]);
   });
 
   test("an open post shows its hashes and signers, and verifies in the browser", async () => {

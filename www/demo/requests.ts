@@ -1,4 +1,4 @@
-import type { ConversationRequest, Endpoint } from "@conclave/client";
+import type { Address, ConversationRequest, Endpoint } from "@conclave/client";
 
 import { nameOf } from "./addresses.js";
 import { showFailure } from "./alert.js";
@@ -14,13 +14,16 @@ const PREVIEW_LENGTH_MAX = 140;
 export class RequestList {
   readonly element = element("section", { class: "requests", "data-testid": "requests", hidden: true });
   readonly #endpoint: Endpoint;
+  readonly #onAccept: (address: Address) => void;
   /** The data that is shown. Rendering it again would lose the focus. */
   #shown = "";
   #isLoading = false;
   #isStale = false;
 
-  constructor(endpoint: Endpoint) {
+  /** `onAccept` is called with the conversation that the user has accepted. */
+  constructor(endpoint: Endpoint, onAccept: (address: Address) => void) {
     this.#endpoint = endpoint;
+    this.#onAccept = onAccept;
   }
 
   /** Reads the lists again. Calls during a read cause one more read. */
@@ -51,6 +54,8 @@ export class RequestList {
           : this.#item(`${nameOf(share.member)} must allow more posts first.`, {})),
       ...blocked.map((agent) => this.#item(`${nameOf(agent)} is blocked.`, { Unblock: () => endpoint.unblock(agent) })),
     ];
+    // The pane takes the focus, not the next button: a second Enter must not accept another stranger.
+    if (this.element.contains(document.activeElement)) this.element.parentElement?.focus();
     this.element.hidden = items.length === 0;
     this.element.replaceChildren(element("h2", {}, "Requests"), ...items);
   }
@@ -58,7 +63,7 @@ export class RequestList {
   #request({ address, from, isWaiting, preview }: ConversationRequest): HTMLElement {
     const group = address === from ? "" : ` in a group (${titleOf(address, this.#endpoint.name)})`;
     const item = this.#item(`${nameOf(from)} wants to talk${group}.`, {
-      Accept: () => this.#endpoint.accept(address),
+      Accept: () => this.#endpoint.accept(address).then(() => this.#onAccept(address)),
       Block: () => this.#endpoint.block(from),
     });
     // An admitted request is in the list of conversations, with its certified posts.

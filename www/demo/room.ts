@@ -37,7 +37,7 @@ export class Room {
   constructor(endpoint: Endpoint, playground: Playground | undefined) {
     this.#endpoint = endpoint;
     this.#playground = playground;
-    this.#requests = new RequestList(endpoint);
+    this.#requests = new RequestList(endpoint, (address) => this.#show(address));
     this.#list = new ConversationList(endpoint, (address) => this.#show(address));
     const advice = hint("Choose a conversation, enter a name under “Talk to”, or open a second window and be both people.");
     this.#main.append(element("div", { class: "unselected" }, element("h2", {}, "Who will you talk to?"), advice));
