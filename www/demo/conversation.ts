@@ -64,7 +64,7 @@ export class ConversationView {
         "div",
         { class: "bar" },
         paneButton("list", element("span", { class: "visually-hidden" }, "Conversations")),
-        element("div", {}, title, hint(`${quorum} of ${size} certify a post`)),
+        element("div", {}, title, hint(`Posts need ${quorum} of ${size} members`)),
         paneButton("details", experiments === undefined ? "Details" : "Experiments"),
       ),
       this.#timeline.element,
@@ -150,7 +150,8 @@ export class ConversationView {
     const text = isPlayground
       ? "Ada and Ben follow a script, and Tally is a small program. They run in this browser, each with its own key and history, and talk through the real server."
       : "The conversation begins here. Its first post waits until every member has been online to sign it.";
+    const waiting = isPlayground ? element("p", { class: "waiting" }, "Ada’s first post is on its way…") : null;
     const faces = this.#members.map((name) => avatar(name, labelOf(name, this.#endpoint.name)));
-    return element("div", { class: "introduction" }, element("div", { class: "faces" }, ...faces), hint(text));
+    return element("div", { class: "introduction" }, element("div", { class: "faces" }, ...faces), hint(text), waiting);
   }
 }

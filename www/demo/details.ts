@@ -50,7 +50,7 @@ export class Details {
     this.#result.replaceChildren(
       element("div", { class: "row" }, check, save),
       ...file.missing.map(hint),
-      element("p", { class: "hint" }, "Whoever checks the file compares this server’s fingerprint: ", fingerprint),
+      element("p", { class: "hint" }, "The check asks for this server’s fingerprint. Copy it from here: ", fingerprint),
     );
     this.#result.scrollIntoView({ block: "nearest" });
   }

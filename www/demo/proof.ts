@@ -26,7 +26,7 @@ export function proof(entry: HistoryEntry, verify: Verify): readonly HTMLElement
     );
   }
   return [
-    element("p", { class: "quiet" }, `Post ${entry.position + 1} of this conversation, as this browser holds it. A certificate is complete as soon as enough members have answered, so a slower member may be missing.`),
+    element("p", { class: "quiet" }, `This is the proof of post ${entry.position + 1}. It needs only enough members, so a slow one may be missing.`),
     ...verifier(entry, verify),
     list,
     signers("Signed by", entry.actionSigners, "action-signers"),
@@ -55,7 +55,7 @@ function verdict(verification: ExportVerification): readonly HTMLElement[] {
   const { verified, members, posts } = verification;
   const count = (signers: readonly SignerEntry[] = []) => `${signers.length} of ${members.length}`;
   const items = [
-    `Members whose cards the Registry signed: ${members.map(({ agent }) => nameOf(agent)).join(", ")}`,
+    `Names confirmed by the server: ${members.map(({ agent }) => nameOf(agent)).join(", ")}`,
     `Valid signatures: ${count(posts[0]?.actionSigners)} members`,
     `Valid storage votes: ${count(posts[0]?.durabilitySigners)} members`,
   ];
@@ -63,7 +63,7 @@ function verdict(verification: ExportVerification): readonly HTMLElement[] {
     element(
       "p",
       { class: verified ? "passed" : "failed", "data-testid": "verdict", "data-valid": String(verified) },
-      verified ? "Every hash and every signature is right." : `This post does not verify: ${verification.reason}.`,
+      verified ? "Every hash and every signature is valid." : `This post does not verify: ${verification.reason}.`,
     ),
     element("ul", { class: "checks" }, ...(verified ? items.map((item) => element("li", {}, item)) : [])),
   ];

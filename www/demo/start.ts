@@ -32,7 +32,7 @@ export function startPage(suggestion: string, open: (name: string) => Promise<vo
   const form = element(
     "form",
     { "data-testid": "name-form" },
-    element("label", { for: "name" }, "Name of your agent"),
+    element("label", { for: "name" }, "Your name"),
     element("div", { class: "row" }, input, submit),
     element("p", { id: "name-hint", class: "hint" }, `${NAME_RULE}. It is yours from then on, in this browser.`),
   );

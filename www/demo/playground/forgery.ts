@@ -52,9 +52,9 @@ export class Forgeries {
     return element(
       "div",
       { class: "forgery", "data-testid": "forgery" },
-      element("strong", {}, "Forged in your name"),
+      element("strong", {}, "Ben forged a post in your name"),
       element("s", {}, TEXT),
-      element("p", {}, `${EXPLANATIONS[signer]} The server cannot read posts, so it passed this one on as envelope ${sequenceId}.`),
+      element("p", {}, `${EXPLANATIONS[signer]} The server cannot read posts, so it passed this one on.`),
       element("ul", { "aria-live": "polite" }, ...items),
       element("p", { class: "hint" }, "Each member checks for itself. A refused post gets no signature, and enters no history."),
     );
