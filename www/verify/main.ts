@@ -51,7 +51,7 @@ function show(file: File, report: Report): void {
   byId("compare-title").textContent = needsKey ? "Enter the server's key" : "Compare the server's fingerprint";
   byId("key-label").textContent = needsKey
     ? 'Paste the whole key. It starts with {"crv":'
-    : "Ask the server's operator or another member for it. A member finds it on this page, under “For your records”, after checking their own export.";
+    : "Ask the server's operator, or a member who did not send you the file. A member finds it on this page, under “For your records”, after checking their own export.";
   byId("sample-key").hidden = file !== sample;
   byId("sample-fingerprint").textContent = report.fingerprint ?? "";
   byId("report").hidden = false;

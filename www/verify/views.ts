@@ -24,7 +24,7 @@ export function verdictView(file: File, { verdict, needsKey, headline, summary, 
     element("p", { class: "file-name" }, "File: ", untrusted(file.name)),
     element("h2", { id: "headline" }, headline),
     element("p", { id: "summary" }, summary),
-    result?.verified === false ? element("p", { class: "advice" }, ADVICE) : null,
+    result?.verified === false && result.problem !== "newer-format" ? element("p", { class: "advice" }, ADVICE) : null,
     element("div", { class: "row screen" }, verdict === "intact" ? compare : null, result?.verified && result.posts.length > 0 ? read : null, print),
   );
 }
