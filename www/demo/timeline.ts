@@ -1,4 +1,4 @@
-/** The scrolling list of a conversation: certified posts and remarks in their order, then the pending posts. */
+/** The scrolling list of a conversation: certified posts in their order, then the pending posts. Remarks stay where they were added. */
 import { element } from "../shared/dom.js";
 import { counted } from "./words.js";
 
@@ -13,7 +13,7 @@ export class Timeline {
   readonly #scroller: HTMLElement;
   readonly #jump = element("button", { type: "button", class: "jump primary", hidden: true, "data-testid": "jump" });
   readonly #unreadMark = element("li", { class: "unread-mark", "data-testid": "unread-mark" }, "New");
-  /** The last item whose place is final. */
+  /** The last post whose place is final. */
   #settled: Element | undefined;
   #newestReceipt: Element | null = null;
   #isFollowing = true;
@@ -64,9 +64,10 @@ export class Timeline {
     this.#jump.hidden = false;
   }
 
-  /** Gives an item its final place, above all pending posts. */
+  /** Gives a certified post its final place, above all pending posts. */
   settle(item: HTMLElement): void {
-    const there = this.#settled === undefined ? this.#list.firstElementChild : this.#settled.nextElementSibling;
+    let there = this.#settled === undefined ? this.#list.firstElementChild : this.#settled.nextElementSibling;
+    while (there?.matches(".remark")) there = there.nextElementSibling;
     const follower = item.nextElementSibling;
     if (there !== item) this.#list.insertBefore(item, there);
     this.#settled = item;
@@ -75,7 +76,7 @@ export class Timeline {
 
   /** Adds something that is no part of the history. */
   remark(content: HTMLElement | string): void {
-    this.settle(element("li", { class: "remark", "data-testid": "remark" }, content));
+    this.#list.append(element("li", { class: "remark", "data-testid": "remark" }, content));
   }
 
   /** Draws a line above the last `count` certified posts of others, and scrolls to it. */
