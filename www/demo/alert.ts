@@ -31,7 +31,10 @@ export function showFailure(failure: unknown): void {
   const code = failure instanceof ConclaveError ? failure.code : undefined;
   const words = failure instanceof Error ? failure.message : String(failure);
   const dismiss = element("button", { type: "button", "data-testid": "dismiss" }, "Dismiss");
-  dismiss.addEventListener("click", clearFailure);
+  dismiss.addEventListener("click", () => {
+    clearFailure();
+    byId("content").focus({ preventScroll: true });
+  });
   const advice = code === undefined ? undefined : ADVICE[code];
   const text = element(
     "div",

@@ -26,7 +26,7 @@ export function proof(entry: HistoryEntry, verify: Verify): readonly HTMLElement
     );
   }
   return [
-    element("p", { class: "quiet" }, `This is the proof of post ${entry.position + 1}. It needs only enough members, so a slow one may be missing.`),
+    element("p", { class: "quiet" }, `This is the proof of post ${entry.position + 1}. A proof does not need every member, so a slow one may be missing.`),
     ...verifier(entry, verify),
     list,
     signers("Signed by", entry.actionSigners, "action-signers"),
