@@ -26,7 +26,7 @@ export function proof(entry: HistoryEntry, verify: Verify): readonly HTMLElement
     );
   }
   return [
-    element("p", { class: "quiet" }, `This is the proof of post ${entry.position + 1}. A proof does not need every member, so a slow one may be missing.`),
+    element("p", { class: "quiet" }, `This is the proof of post ${entry.position + 1}. In a group of four or more, a slow member may be missing from it.`),
     ...verifier(entry, verify),
     list,
     signers("Signed by", entry.actionSigners, "action-signers"),
