@@ -43,7 +43,7 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "Old bodies are not leaving shard {{ $labels.shard }}." }
       - alert: ConclaveArchiveAlmostFull
-        expr: conclave_archive_bytes / on (job, instance) group_left (conclave_archive_capacity_bytes > 0) >= 0.8
+        expr: conclave_archive_bytes / on (job, instance) group_left () (conclave_archive_capacity_bytes > 0) >= 0.8
         for: 15m
         labels: { severity: warning }
         annotations: { summary: "The archive of shard {{ $labels.shard }} is 80 % full." }

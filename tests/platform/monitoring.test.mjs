@@ -62,6 +62,8 @@ describe("the monitoring files", () => {
 
   /** Asserts that every word of an expression is PromQL, an exposed metric, or a label of one of its metrics. */
   function assertExposed(expression) {
+    // Prometheus reads the brackets after these words as a list of labels, and does not start if they contain more.
+    assert.doesNotMatch(expression, /\b(by|on|group_left) *\([\w, ]*[^\w, )]/);
     const words = expression.replaceAll(/"[^"]*"|\[[^\]]*\]/g, "").match(/[a-z_]\w*/gi);
     const samples = exposed.split("\n").filter((line) => words.includes(/^\w+/.exec(line)?.[0]));
     const known = [...OF_PROMETHEUS, ...samples.flatMap((line) => line.match(/^\w+|\w+(?==")/g))];
