@@ -45,7 +45,7 @@ R2_SECRET_ACCESS_KEY and R2_ENDPOINT (https://ACCOUNT_ID.r2.cloudflarestorage.co
 export const COMMANDS = {
   status: {
     summary: "Show the state and size of every object",
-    details: "Exits with 3 if an object is not serving or a shard is half full.",
+    details: "Exits with 3 after a warning: an object is not serving, a shard is half full, or an archive fails or fills up.",
     run: status,
   },
   topics: {

@@ -1,6 +1,7 @@
 // Sends commands to a running deployment. A request or response is one line of JSON, followed by raw bytes.
 
 import { Failure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
+import { originsWithToken } from "../shared/secrets.mjs";
 
 /** How many objects are worked on at once. */
 const PARALLEL_OBJECTS = 4;
@@ -60,7 +61,8 @@ export class Deployment {
 
   async #send(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ request) {
     if (!this.#token || !/^[!-~]+$/.test(this.#token)) {
-      throw new Failure("set the environment variable CONCLAVE_OPERATOR_TOKEN to the deployment's secret of that name");
+      const others = originsWithToken().map((origin) => `\nThis folder has the token for --url ${origin}`).join("");
+      throw new Failure(`no token for ${this.origin}: check the address, or set the environment variable CONCLAVE_OPERATOR_TOKEN${others}`);
     }
     const headers = { authorization: `Bearer ${this.#token}`, "content-type": "application/octet-stream" };
     const { status, body } = await exchange(new Request(`${this.origin}/operator/${command}`, { method: "POST", headers, body: request }));
@@ -71,7 +73,8 @@ export class Deployment {
     try {
       fields = JSON.parse(body.toString("utf8", 0, lineEnd));
     } catch {
-      throw httpFailure(status, `${this.origin} gave an unexpected answer (HTTP ${status}); check the address and the deployment's log`);
+      const advice = status === 503 ? 'a variable may be invalid, so search its log for "nothing is served"' : "check the address and the deployment's log";
+      throw httpFailure(status, `${this.origin} gave an unexpected answer (HTTP ${status}); ${advice}`);
     }
     if (status !== 200) throw httpFailure(status, fields?.error ?? `HTTP ${status}`);
     this.#hasAnswered = true;

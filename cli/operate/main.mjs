@@ -53,7 +53,7 @@ function overview(/** @type {string} */ program) {
     `Commands:\n${table(Object.entries(COMMANDS).map(([name, { summary }]) => ["", usageOf(name), summary]), 3)}`,
     describe(COMMON_OPTIONS),
     "Set the environment variable CONCLAVE_OPERATOR_TOKEN to the deployment's secret of that name.\n" +
-      "You need not if `conclave dev` or `conclave deploy` made the token in this folder.",
+      "If `conclave dev` or `conclave deploy` made the token in this folder, the command finds it by the address.",
     `Examples:\n  ${program} status --url https://conclave.example.workers.dev\n  ${program} backup backups/monday`,
   ].join("\n\n");
 }

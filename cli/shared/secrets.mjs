@@ -28,7 +28,14 @@ export function keepSecrets(/** @type {string} */ name, /** @type {Kept} */ kept
 
 /** Finds the token by the address, so that a mistyped address never receives it. */
 export function operatorTokenFor(/** @type {string} */ url) {
-  if (!fs.existsSync(FOLDER) || !URL.canParse(url)) return undefined;
-  const all = fs.readdirSync(FOLDER).map((file) => readSecrets(path.basename(file, ".json")));
-  return all.find(({ origins }) => origins.includes(new URL(url).origin))?.secrets.CONCLAVE_OPERATOR_TOKEN;
+  if (!URL.canParse(url)) return undefined;
+  return keptWithToken().find(({ origins }) => origins.includes(new URL(url).origin))?.secrets.CONCLAVE_OPERATOR_TOKEN;
+}
+
+/** The addresses whose operator token is kept in this folder. */
+export const originsWithToken = () => keptWithToken().flatMap(({ origins }) => origins);
+
+function keptWithToken() {
+  const files = fs.existsSync(FOLDER) ? fs.readdirSync(FOLDER) : [];
+  return files.map((file) => readSecrets(path.basename(file, ".json"))).filter(({ secrets }) => secrets.CONCLAVE_OPERATOR_TOKEN);
 }

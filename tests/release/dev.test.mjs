@@ -76,7 +76,14 @@ describe("conclave dev", () => {
   test("operate finds the token, and sends it to no other address", async () => {
     const url = await ready(user.start(["dev"]));
     await finished(user.start(["operate", "backup", "copy", "--url", url], [OLDEST_NODE]));
-    assert.match(await user.run(1, "operate", "status", "--url", "http://127.0.0.1:1"), /set the environment variable/);
+    const refusal = await user.run(1, "operate", "status", "--url", "http://127.0.0.1:1");
+    assert.match(refusal, /no token for http:\/\/127\.0\.0\.1:1: .*set the environment variable/);
+    assert.ok(refusal.includes(`has the token for --url ${url}`), refusal);
+  });
+
+  test("operate points to the log when a variable is invalid", async () => {
+    const url = await ready(user.start(["dev", "--var=CONCLAVE_TYPO=1", `--var=CONCLAVE_OPERATOR_TOKEN=${"x".repeat(32)}`]));
+    assert.match(await user.run(1, "operate", "status", "--url", url), /"nothing is served"/);
   });
 
   test("a backup is never written into the public folder", async () => {
