@@ -22,7 +22,7 @@ export const main = defineCommand({
     jurisdiction: { type: "string", usage: "--jurisdiction AREA", help: `Where the data must stay: ${JURISDICTIONS.join(", ")} [default: none]` },
     account: { type: "string", usage: "--account ID", help: "The Cloudflare account [default: $CLOUDFLARE_ACCOUNT_ID, or your only one]" },
     identifier: { type: "string", usage: "--identifier TEXT", help: "What clients tie their stores to [default: the name and a random ending]" },
-    shards: { type: "string", usage: "--shards N", help: "How many objects store the topics [default: 1]" },
+    shards: { type: "string", usage: "--shards N", help: "How many objects store the topics; it cannot change later [default: 1]" },
     var: { type: "string", multiple: true, usage: "--var NAME=VALUE", help: "Another variable of the backend, not a secret. Repeatable" },
     yes: { type: "boolean", short: "y", usage: "-y, --yes", help: "Ask nothing, and use the defaults" },
     "dry-run": { type: "boolean", usage: "--dry-run", help: "Show what would be uploaded. Needs no account, and saves nothing" },

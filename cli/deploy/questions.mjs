@@ -59,9 +59,11 @@ export async function newSettings(given, mayAsk) {
   return { name, vars: Object.fromEntries(Object.entries(variables).filter(([, value]) => value !== "")) };
 }
 
-/** Fails if an option contradicts the saved settings. Repeating the first command is fine. */
+/** Fails if the saved settings have a misplaced variable, or an option contradicts them. Repeating the first command is fine. */
 export function checkAgainst(/** @type {Settings} */ saved, /** @type {Answers} */ given) {
   check(given);
+  const mistake = misplacedVariable(saved.vars);
+  if (mistake) throw new Failure(mistake);
   /** @type {Record<string, unknown>} */
   const present = { name: saved.name, account_id: saved.account_id ?? given.account, ...saved.vars };
   for (const [key, value] of Object.entries({ name: given.name, account_id: given.account, ...variablesOf(given) })) {
@@ -76,9 +78,18 @@ function check(/** @type {Answers} */ given) {
     const text = given[/** @type {keyof typeof RULES} */ (option)];
     if (text !== undefined && !accepts(text)) throw new UsageFailure(`--${option} must be ${wanted}`);
   }
-  const secret = Object.keys(assignments(given.var)).find((name) => SECRET_NAME.test(name));
-  if (secret) throw new UsageFailure(`a secret does not belong in ${SETTINGS_FILE}; use \`npx conclave wrangler secret put ${secret}\``);
+  const mistake = misplacedVariable(assignments(given.var));
+  if (mistake) throw new UsageFailure(mistake);
   if (given.shards !== undefined) wholeNumber("--shards", given.shards, 1024);
+}
+
+/** Explains the first name that does not belong under `[vars]`, if there is one. */
+function misplacedVariable(/** @type {object} */ variables) {
+  const secret = Object.keys(variables).find((name) => SECRET_NAME.test(name));
+  if (secret) return `a secret does not belong in ${SETTINGS_FILE}; use \`npx conclave wrangler secret put ${secret}\``;
+  // A line such as `workers_dev = false` at the end of the file would become a variable, and have no effect.
+  const foreign = Object.keys(variables).find((name) => !name.startsWith("CONCLAVE_"));
+  if (foreign) return `${foreign} is not a variable of the backend; if it is a key of wrangler.toml, put it above [vars] in ${SETTINGS_FILE}`;
 }
 
 /** The variables that the answers decide. An empty value stands for "not set". */

@@ -17,7 +17,7 @@ const RELEASE_KEYS = ["main", "build", "no_bundle", "compatibility_date", "compa
 
 const HEADER = `# The settings of your deployment. Commit this file, and keep secrets out of it.
 # Never change name, account_id, CONCLAVE_IDENTIFIER or CONCLAVE_JURISDICTION: your data is tied to them.
-# Your site lists all variables at /docs/configuration/. Other keys of wrangler.toml, such as routes, work here too.
+# Your site lists all variables at /docs/configuration/. Put other keys of wrangler.toml, such as routes, above [vars].
 
 `;
 

@@ -130,6 +130,11 @@ describe("conclave deploy", () => {
     assert.match(await user.run(1, "deploy"), /error: conclave\.toml: /);
     user.write("conclave.toml", 'name = "chat"\nvars.CONCLAVE_IDENTIFIER = "x"');
     assert.match(await user.run(1, "deploy"), /would refuse every call/);
+    const open = 'name = "chat"\n[vars]\nCONCLAVE_IDENTIFIER = "x"\nCONCLAVE_OPEN = true\n';
+    user.write("conclave.toml", `${open}workers_dev = false`);
+    assert.match(await user.run(1, "deploy"), /workers_dev is not a variable.*above \[vars\]/);
+    user.write("conclave.toml", `${open}CONCLAVE_REGISTRY_SEED = "x"`);
+    assert.match(await user.run(1, "deploy"), /secret put CONCLAVE_REGISTRY_SEED/);
   });
 });
 
