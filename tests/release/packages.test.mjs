@@ -27,6 +27,10 @@ describe("the release", () => {
     }
   });
 
+  test("has the alert rules and the dashboard where docs/monitoring.md says", () => {
+    assert.deepEqual(fs.readdirSync(user.file("node_modules/conclave/monitoring")), ["alerts.yml", "dashboard.json"]);
+  });
+
   test("makes npm fetch none of its own names", () => {
     for (const { dependencies, optionalDependencies, bundleDependencies = [] } of PACKAGES.map(manifestOf)) {
       assert.deepEqual(Object.keys({ ...dependencies, ...optionalDependencies }).filter((name) => name.includes("conclave")), bundleDependencies);
