@@ -8,8 +8,8 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import { EXIT, reportFailures } from "../shared/command_line.mjs";
 import { Failure } from "../shared/failure.mjs";
-import { copy, readJson, scratchFolder, writeJson } from "../shared/files.mjs";
-import { APP, built } from "../shared/package.mjs";
+import { readJson, scratchFolder, writeJson } from "../shared/files.mjs";
+import { copySite } from "../shared/package.mjs";
 import { SETTINGS_FILE, readSettings, wranglerConfig } from "./settings.mjs";
 
 /** Passes `words` to wrangler and returns its exit code. */
@@ -43,10 +43,7 @@ export class Wrangler {
   /** Makes later commands work on this deployment. */
   configure(/** @type {Settings} */ settings) {
     const [site, config] = [path.join(this.#folder, "site"), path.join(this.#folder, "wrangler.json")];
-    copy(built("site"), site);
-    // Hidden files such as .env must not become public. `dev` does not serve them either.
-    const filter = (/** @type {string} */ file) => !path.basename(file).startsWith(".");
-    if (fs.existsSync(APP)) fs.cpSync(APP, path.join(site, APP), { recursive: true, dereference: true, filter });
+    copySite(site);
     writeJson(config, wranglerConfig(settings, site));
     this.#configOption = [`--config=${config}`];
   }

@@ -1,4 +1,4 @@
-// Starts workerd and the gateway. `xtask/src/dev/packaged.rs` made workerd's configuration from wrangler.toml.
+// Starts workerd and the gateway.
 
 /** @import { Children } from "./children.mjs" */
 /** @import { State } from "./state.mjs" */
@@ -8,6 +8,7 @@ import path from "node:path";
 import { Failure, exchange, messageOf } from "../shared/failure.mjs";
 import { copy, scratchFolder } from "../shared/files.mjs";
 import { APP, GATEWAY_PREFIX, GATEWAY_PROGRAM, built } from "../shared/package.mjs";
+import { writeRuntime } from "../shared/runtime_config.mjs";
 
 const require = createRequire(import.meta.url);
 
@@ -19,21 +20,18 @@ const CHECK = Buffer.of(0, 0, 0, 0, 0);
 const SERVING = Buffer.of(0, 0, 0, 0, 2, 8, 1);
 
 /**
- * Starts workerd and returns its origin. The variables travel in its environment, so they need no escaping.
+ * Starts workerd and returns its origin. The variables travel in its environment, so no secret is written to a file.
  * @param {Children} children @param {State} state @param {NodeJS.ProcessEnv} variables @param {number} port
  */
 export async function startWorkerd(children, state, variables, port) {
   const folder = scratchFolder();
-  const [config, site] = [path.join(folder, "config.capnp"), path.join(folder, "site")];
-  copy(built("runtime"), folder);
-  const bindEach = (/** @type {string} */ line) => Object.keys(variables).map((name) => line.replaceAll('"@VARIABLE@"', JSON.stringify(name))).join("\n");
-  fs.writeFileSync(config, fs.readFileSync(config, "utf8").replace(/^.*@VARIABLE@.*$/m, bindEach));
+  const site = path.join(folder, "site");
+  const config = writeRuntime(folder, { secrets: Object.keys(variables), site, state: state.objects });
   copy(built("site"), site);
   // With a link, a reload shows the user's latest edit. On Windows, only a junction needs no special rights.
   if (fs.existsSync(APP)) fs.symlinkSync(path.resolve(APP), path.join(site, APP), "junction");
 
-  const places = [`--directory-path=site=${site}`, `--directory-path=state=${state.objects}`, `--socket-addr=http=${HOST}:${port}`];
-  const { pid, firstLine } = children.start(findWorkerd(), ["serve", config, ...places, "--control-fd=3"], {
+  const { pid, firstLine } = children.start(findWorkerd(), ["serve", config, `--socket-addr=http=${HOST}:${port}`, "--control-fd=3"], {
     reportsOn: 3,
     env: { ...process.env, ...variables },
     whenEnded: "the runtime, workerd, has ended",
@@ -42,8 +40,8 @@ export async function startWorkerd(children, state, variables, port) {
   return `http://${HOST}:${JSON.parse(await firstLine).port}`;
 }
 
-/** @returns {string} */
-function findWorkerd() {
+/** @returns {string} workerd's program. */
+export function findWorkerd() {
   try {
     return require("workerd").default;
   } catch (error) {

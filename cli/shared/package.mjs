@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Failure } from "./failure.mjs";
-import { readJson } from "./files.mjs";
+import { copy, readJson } from "./files.mjs";
 
 /** The folder of this package. */
 export const PACKAGE = path.dirname(import.meta.dirname);
@@ -23,6 +23,14 @@ export function built(/** @type {string} */ name) {
   const file = path.join(PACKAGE, "dist", name);
   if (fs.existsSync(file)) return file;
   throw new Failure("this copy of the command is not built; run `cargo xtask release` and follow docs/quick-start.md");
+}
+
+/** Copies the site for a deployment, with the user's app if there is one. */
+export function copySite(/** @type {string} */ site) {
+  copy(built("site"), site);
+  // Hidden files such as .env must not become public. `dev` does not serve them either.
+  const filter = (/** @type {string} */ file) => !path.basename(file).startsWith(".");
+  if (fs.existsSync(APP)) fs.cpSync(APP, path.join(site, APP), { recursive: true, dereference: true, filter });
 }
 
 /** @returns {{ main: string, assets: object, vars: Record<string, string> }} The repository's wrangler.toml. */

@@ -1,4 +1,5 @@
-//! Prepares the worker and workerd's configuration for `conclave dev`. `cli/dev/runtime.mjs` completes the configuration.
+//! Prepares the worker and workerd's configuration for the command `conclave`. `cli/shared/runtime_config.mjs`
+//! completes the configuration.
 
 use std::path::Path;
 
@@ -9,7 +10,7 @@ use super::{
 };
 use crate::{folders, workspace::Workspace};
 
-/// The command repeats the line with this name once for each variable.
+/// The command replaces the line with this name by one line for each variable.
 const VARIABLE_PLACEHOLDER: &str = "@VARIABLE@";
 
 /// Replaces the content of `folder`. Fails if the worker is not built.
@@ -18,7 +19,7 @@ pub(crate) fn write(workspace: &Workspace, folder: &Path) -> anyhow::Result<()> 
     let mut deployment = Deployment::load(&workspace.path(DEPLOYMENT_FILE))?;
     deployment.variables = vec![(VARIABLE_PLACEHOLDER.to_owned(), Variable::FromEnvironment)];
     let modules = bundle::copy(workspace, &workspace.path(&deployment.main), folder)?;
-    // The command passes the real folders to workerd as arguments.
+    // The command replaces these names with the real folders.
     let places = Places {
         site: Path::new("site"),
         state: Path::new("state"),
