@@ -14,7 +14,7 @@ const VENDOR = "vendor";
 
 /** The guides put backups, agents' stores and an export into the app's folder. They contain private keys or messages. */
 const IGNORED = [
-  "node_modules/", ".conclave/", ".wrangler/", ".dev.vars",
+  "node_modules/", ".conclave/", ".wrangler/", ".dev.vars", "/self-hosted/",
   "/backups/", "/*.db", "/*.db-*", "/*.db.lock", "/*.db.owner", "/history.jsonl",
 ];
 

@@ -9,7 +9,8 @@ import { endProgress, table } from "./terminal.mjs";
 export const EXIT = { done: 0, failed: 1, usage: 2, warnings: 3 };
 
 /**
- * Makes the `main` function of a subcommand. `argument` names its one argument, if it has one. `run` may return an exit code.
+ * Makes the `main` function of a subcommand. `argument` names its one argument, if it has one; brackets make it optional.
+ * `run` may return an exit code.
  * @template {Record<string, Option>} const Options
  * @param {{ about: string, argument?: string, options: Options, details: string }} description
  * @param {(values: ReturnType<typeof parse<Options>>["values"], argument: string) => Promise<number | void>} run
@@ -23,7 +24,8 @@ export function defineCommand({ about, argument, options, details }, run) {
       return EXIT.done;
     }
     const { values, positionals } = parse(words, options);
-    if (positionals.length !== (argument ? 1 : 0)) throw new UsageFailure(`${program} takes ${argument ? `one ${argument}` : "no argument"}`);
+    const counts = !argument ? [0] : argument.startsWith("[") ? [0, 1] : [1];
+    if (!counts.includes(positionals.length)) throw new UsageFailure(`${program} takes ${argument ? `one ${argument}` : "no argument"}`);
     return (await run(values, positionals[0])) ?? EXIT.done;
   });
 }

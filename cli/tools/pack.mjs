@@ -62,6 +62,7 @@ function packCommand(/** @type {string[]} */ gateways) {
   copy("target/client-package", path.join(folder, "node_modules/@conclave/client"));
   copy("target/packaged-runtime", path.join(folder, "dist/runtime"));
   copy("target/site", path.join(folder, "dist/site"));
+  copy("gateway/systemd", path.join(folder, "dist/systemd"));
   copy("monitoring", path.join(folder, "monitoring"));
 
   const { build, main, ...worker } = parse(fs.readFileSync("wrangler.toml", "utf8"));

@@ -41,7 +41,7 @@ describe("the release", () => {
     const { version } = manifestOf("conclave");
     assert.equal(await user.run(0, "--version"), `${version}\n`);
     assert.ok((await finished(user.shell("node node_modules/@conclave/agent/dist/main.js --version"))).startsWith(version));
-    for (const name of ["init", "dev", "deploy", "operate", "verify"]) {
+    for (const name of ["init", "dev", "deploy", "bundle", "operate", "verify"]) {
       assert.ok((await finished(user.start([name, "--help"], [OLDEST_NODE]))).includes(`Usage: conclave ${name}`), name);
     }
     assert.match(await user.run(2, "serve"), /there is no command "serve"/);

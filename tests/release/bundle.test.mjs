@@ -1,0 +1,75 @@
+// Makes a bundle with the packed release, and starts its two programs as the systemd units do.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { afterEach, beforeEach, describe, test } from "node:test";
+import { GATEWAY_PACKAGE, isServing } from "../../cli/dev/runtime.mjs";
+import { connect } from "../support/clients.mjs";
+import { OLDEST_NODE } from "../support/project.mjs";
+import { UserMachine, finished, ready } from "../support/release.mjs";
+
+const NAMED = "--var=CONCLAVE_IDENTIFIER=chat.example.org";
+
+describe("conclave bundle", () => {
+  let user;
+
+  beforeEach(() => {
+    user = new UserMachine().unpack("conclave");
+  });
+  afterEach(() => user.stop());
+
+  test("serves from another folder without the packages, with its variables, its secret and the app", async () => {
+    const [prefix, state] = ["opt", "data"].map((name) => path.join(user.env.TMPDIR, name));
+    const [identifier, token] = ['a"),\\n$&@VARIABLE@', "t".repeat(32)];
+    user.write("app/index.html", "mine");
+    user.write("app/.env", "private");
+    user.env.CONCLAVE_OPERATOR_TOKEN = token;
+    const variables = [`--var=CONCLAVE_IDENTIFIER=${identifier}`, "--var=CONCLAVE_AUTH_ENABLED=false", "--var=CONCLAVE_AUTH_KEYS=[\n\t\x01é]"];
+    const words = ["bundle", `--installed-at=${prefix}`, `--state=${state}`, ...variables, "--secret=CONCLAVE_OPERATOR_TOKEN"];
+    await finished(user.unpack(GATEWAY_PACKAGE).start(words, [OLDEST_NODE]));
+    assert.ok(!user.read("self-hosted/config.capnp").includes(token));
+    assert.deepEqual(fs.readdirSync(user.file("self-hosted/site/app")), ["index.html"]);
+    const units = fs.readdirSync(user.file("self-hosted/systemd")).map((name) => user.read(`self-hosted/systemd/${name}`)).join("");
+    assert.doesNotMatch(units, /@[A-Z]+@/);
+    fs.renameSync(user.file("self-hosted"), prefix);
+    fs.rmSync(user.file("node_modules"), { recursive: true });
+
+    const [startGateway, startWorkerd, prepare] = units.match(/(?<=^ExecStart(Pre)?=).*/gm);
+    await finished(user.shell(prepare));
+    // Without systemd, workerd opens its own port.
+    const workerd = user.shell(startWorkerd.replace("-S http=3", "--socket-addr=http=127.0.0.1:0 --control-fd=3 3>&1"));
+    const { port } = JSON.parse(await workerd.line(/"port"/));
+    const origin = await ready(user.shell(`${startGateway} --listen 127.0.0.1:0 --upstream http://127.0.0.1:${port}`));
+    assert.ok(await isServing(origin), workerd.stderr);
+    assert.equal((await connect(origin).configuration.getConfiguration({})).identifier, identifier);
+    assert.equal((await fetch(`${origin}/metrics`, { headers: { authorization: `Bearer ${token}` } })).status, 200);
+    assert.equal(await (await fetch(`${origin}/app/`)).text(), "mine");
+    assert.ok(fs.readdirSync(path.join(state, "objects")).includes("conclave-Sequencer"));
+  });
+
+  test("replaces an earlier bundle, but no other files", async () => {
+    user.unpack(GATEWAY_PACKAGE).write("mine/config.capnp", "mine");
+    assert.match(await user.run(1, "bundle", "mine", NAMED), /choose another folder/);
+    assert.equal(user.read("mine/config.capnp"), "mine");
+
+    await user.run(0, "bundle", "out", NAMED);
+    user.write("out/site/old.html", "old");
+    await user.run(0, "bundle", "out", NAMED);
+    assert.ok(!fs.existsSync(user.file("out/site/old.html")));
+    user.write("out/objects/data", "kept");
+    assert.match(await user.run(1, "bundle", "out", NAMED), /choose another folder/);
+  });
+
+  test("says what is wrong before it writes", async () => {
+    assert.match(await user.run(1, "bundle", NAMED), /needs the package @conclave\/gateway-linux/);
+    const onMac = [process.execPath, "--import=data:text/javascript,Object.defineProperty(process,'platform',{value:'darwin'})"];
+    assert.match(await finished(user.start(["bundle", NAMED], onMac), 1), /make it on Linux/);
+    user.unpack(GATEWAY_PACKAGE);
+    assert.match(await user.run(2, "bundle"), /--var CONCLAVE_IDENTIFIER=/);
+    assert.match(await user.run(2, "bundle", NAMED, "--state=data"), /absolute path/);
+    assert.match(await user.run(2, "bundle", NAMED, "--var=CONCLAVE_REGISTRY_SEED=x"), /--secret CONCLAVE_REGISTRY_SEED/);
+    assert.match(await user.run(2, "bundle", NAMED, "--secret=CONCLAVE_REGISTRY_SEED=x"), /takes no value/);
+    assert.deepEqual(fs.readdirSync(user.folder), ["node_modules"]);
+  });
+});
