@@ -44,8 +44,6 @@ pub(crate) enum Command {
     Build(BuildArguments),
     /// Generate the documentation of sizes and error codes, and the client's API reference.
     Docs,
-    /// Package everything needed to self-host a deployment without Cloudflare into one folder.
-    Bundle(BundleArguments),
     /// Build every npm package into one folder, with checksums. Publishes nothing.
     Release(release::Arguments),
     /// List every requirement with its tests. Fails if a requirement has none.
@@ -180,34 +178,6 @@ pub(crate) struct BuildArguments {
     /// Build unoptimised.
     #[arg(long)]
     pub(crate) debug: bool,
-}
-
-/// `cargo xtask bundle`
-#[derive(Args, Debug)]
-#[command(after_help = "Examples:\n  \
-    cargo xtask bundle --var CONCLAVE_IDENTIFIER=example.org         write the bundle to target/self-hosted\n  \
-    cargo xtask bundle --secret CONCLAVE_REGISTRY_SEED               read this variable from the server's environment\n\n\
-    The folder contains workerd, the gateway, the worker, the site, their configuration and systemd units.\n\
-    It runs on the same platform as this machine. See docs/self-hosting.md to install it.")]
-pub(crate) struct BundleArguments {
-    /// The output folder. An earlier bundle in it is replaced.
-    #[arg(default_value = "target/self-hosted", value_name = "DIR")]
-    pub(crate) folder: PathBuf,
-    /// Where the folder will be installed on the server.
-    #[arg(long, default_value = "/opt/conclave", value_name = "DIR")]
-    pub(crate) installed_at: PathBuf,
-    /// Where objects will store their data on the server.
-    #[arg(long, default_value = "/var/lib/conclave", value_name = "DIR")]
-    pub(crate) state: PathBuf,
-    /// Set a worker variable, overriding wrangler.toml. Repeatable.
-    #[arg(long = "var", value_name = "NAME=VALUE")]
-    pub(crate) variables: Vec<String>,
-    /// Read this worker variable from the runtime's environment, where it must be set. Repeatable.
-    #[arg(long = "secret", value_name = "NAME")]
-    pub(crate) secrets: Vec<String>,
-    /// Use the existing build.
-    #[arg(long)]
-    pub(crate) no_build: bool,
 }
 
 /// `cargo xtask requirements`
@@ -375,7 +345,6 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
             }
         }
         Command::Docs => docs::run(&workspace)?,
-        Command::Bundle(arguments) => dev::self_hosted::run(&workspace, &arguments)?,
         Command::Release(arguments) => release::run(&workspace, &arguments)?,
         Command::Requirements(arguments) => requirements::run(&workspace, &arguments)?,
         Command::Sim(arguments) => {

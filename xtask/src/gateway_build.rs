@@ -18,13 +18,8 @@ pub(crate) fn optimised(workspace: &Workspace, target: Option<&str>) -> anyhow::
         .args(["build", "--quiet", "--package", GATEWAY, "--profile", PROFILE])
         .args(target.map(|target| format!("--target={target}")));
     children::run(&what, &mut cargo)?;
-    Ok(optimised_path(workspace, target))
-}
-
-/// Where [`optimised`] writes the program.
-pub(crate) fn optimised_path(workspace: &Workspace, target: Option<&str>) -> PathBuf {
     let folder = workspace.target().join(target.unwrap_or_default());
-    folder.join(PROFILE).join(GATEWAY)
+    Ok(folder.join(PROFILE).join(GATEWAY))
 }
 
 /// Builds the gateway without optimisation. Returns the program's path.

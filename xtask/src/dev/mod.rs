@@ -6,8 +6,7 @@
 //! - [`state`]: the objects' storage folder;
 //! - [`port`]: the listening port and the gateway;
 //! - [`runtime`]: supervises workerd;
-//! - [`self_hosted`]: packages the same setup for other machines;
-//! - [`packaged`]: prepares it for the npm package `conclave`;
+//! - [`packaged`]: prepares the same setup for the npm package `conclave`;
 //! - [`watch`]: detects source changes.
 
 mod bundle;
@@ -16,7 +15,6 @@ pub(crate) mod packaged;
 mod port;
 mod runtime;
 mod runtime_config;
-pub(crate) mod self_hosted;
 mod state;
 mod watch;
 
