@@ -9,6 +9,7 @@ import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { copy } from "../shared/files.mjs";
 import { GATEWAY_PROGRAM, built, copySite } from "../shared/package.mjs";
 import { writeRuntime } from "../shared/runtime_config.mjs";
+import { checkVariables } from "../shared/variable_check.mjs";
 
 /** The names in a bundle. A folder with any other name may hold the user's files or data. */
 const PART = /^(bin|site|systemd|config\.capnp|assets\.js|worker-[0-9a-f]+)$/;
@@ -31,6 +32,7 @@ export const main = defineCommand({
   if (process.platform !== "linux") throw new Failure("a bundle contains this machine's programs, so make it on Linux, such as in a container");
   const [workerd, gateway] = [findWorkerd(), findGateway()];
   if (!gateway) throw new Failure(`a bundle needs the package ${GATEWAY_PACKAGE}; install it from the same release as this command`);
+  await checkVariables(variables);
 
   empty(folder);
   writeUnits(path.join(folder, "systemd"), prefix, state);

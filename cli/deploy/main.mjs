@@ -7,6 +7,7 @@ import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { scratchFolder, writeJson } from "../shared/files.mjs";
 import { APP } from "../shared/package.mjs";
 import { keepSecrets, secretsFile } from "../shared/secrets.mjs";
+import { checkVariables } from "../shared/variable_check.mjs";
 import { checkSameDeployment, chooseAccount, deployedBindings } from "./account.mjs";
 import { prepareSecrets } from "./new_secrets.mjs";
 import { JURISDICTIONS, LOCATIONS, checkAgainst, newSettings } from "./questions.mjs";
@@ -40,6 +41,7 @@ export const main = defineCommand({
   if (!isOn(settings.vars.CONCLAVE_OPEN) && !isOn(settings.vars.CONCLAVE_AUTH_ENABLED)) {
     throw new Failure(`the deployment would refuse every call; set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN to "true" in ${SETTINGS_FILE}`);
   }
+  await checkVariables(settings.vars);
   if (options["dry-run"]) {
     wrangler.configure(settings);
     return (await wrangler.run(["deploy", "--dry-run"])).code;

@@ -70,6 +70,7 @@ describe("conclave bundle", () => {
     assert.match(await user.run(2, "bundle", NAMED, "--state=data"), /absolute path/);
     assert.match(await user.run(2, "bundle", NAMED, "--var=CONCLAVE_REGISTRY_SEED=x"), /--secret CONCLAVE_REGISTRY_SEED/);
     assert.match(await user.run(2, "bundle", NAMED, "--secret=CONCLAVE_REGISTRY_SEED=x"), /takes no value/);
+    assert.match(await user.run(1, "bundle", NAMED, "--var=CONCLAVE_SHARD=2"), /CONCLAVE_SHARD: is not a variable/);
     assert.deepEqual(fs.readdirSync(user.folder), ["node_modules"]);
   });
 });

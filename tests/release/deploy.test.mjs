@@ -14,6 +14,7 @@ import { UserMachine, finished, ready } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
 
 const SECRETS = ".conclave/secrets/chat.json";
+const WITH_CREDENTIALS = 'name = "chat"\n[vars]\nCONCLAVE_IDENTIFIER = "x"\nCONCLAVE_AUTH_ENABLED = true\n';
 const source = (name) => fs.readFileSync(path.join(root, name), "utf8");
 const variable = (name, text) => ({ type: "plain_text", name, text });
 const valuesOf = ({ bindings }, wanted) => Object.fromEntries(bindings.filter(({ type }) => type === wanted).map(({ name, text }) => [name, text]));
@@ -119,6 +120,28 @@ describe("conclave deploy", () => {
     cloudflare.refused = /./;
     assert.match(await user.run(0, "deploy", "--dry-run"), /Total Upload/);
     assert.deepEqual(fs.readdirSync(user.folder), ["node_modules"]);
+  });
+
+  test("uploads no variable that the Worker rejects", async () => {
+    assert.match(await user.run(1, "deploy", "--var=CONCLAVE_SHARD=2", "--yes"), /error: .*CONCLAVE_SHARD: is not a variable/);
+    assert.ok(!fs.existsSync(user.file("conclave.toml")));
+    for (const line of ["CONCLAVE_SHARDS = 0", 'CONCLAVE_ALLOWED_ORIGINS = ["self"]', "CONCLAVE_AUTH_JWKS_REFRESH_SECONDS = 0"]) {
+      user.write("conclave.toml", `${WITH_CREDENTIALS}${line}`);
+      assert.match(await user.run(1, "deploy", "--dry-run"), new RegExp(`error: .*${line.split(" ")[0]}: `));
+    }
+    assert.deepEqual(cloudflare.uploads, []);
+  });
+
+  test("accepts variables that need a secret, a server or Cloudflare itself", async () => {
+    for (const lines of [
+      'CONCLAVE_REGISTRY_POLICY = "claim:sub"\nCONCLAVE_AUTH_AUDIENCES = "chat"\nCONCLAVE_SHARDS = 4',
+      'CONCLAVE_AUTH_JWKS_URL = "http://127.0.0.1:1/keys"\nCONCLAVE_JURISDICTION = "eu"\nCONCLAVE_LOCATION_HINT = "weur"',
+    ]) {
+      user.write("conclave.toml", `${WITH_CREDENTIALS}${lines}`);
+      assert.doesNotMatch(await user.run(0, "deploy", "--dry-run"), /warning:/);
+    }
+    user.write("conclave.toml", `${WITH_CREDENTIALS}CONCLAVE_KEEPALIVE_INTERVAL_MS = 4_000_000`);
+    assert.match(await user.run(0, "deploy", "--dry-run"), /warning: .*CONCLAVE_MAX_PONG_WAIT_MS: /);
   });
 
   test("says what is wrong before it uploads", async () => {
