@@ -244,7 +244,8 @@ mod tests {
     fn every_case_and_its_floor_can_be_done_again_and_again() {
         for number in (0..4).chain(6..10) {
             let mut case = of(number).expect("a case");
-            for _ in 0..2 {
+            // More than the 64 refusals after which the engine stores its cursor.
+            for _ in 0..70 {
                 case.floor();
                 case.act();
             }
