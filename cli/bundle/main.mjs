@@ -3,6 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { SECRET_NAME } from "../deploy/questions.mjs";
+import { isOn } from "../deploy/settings.mjs";
 import { GATEWAY_PACKAGE, findGateway, findWorkerd } from "../dev/runtime.mjs";
 import { assignments, defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
@@ -32,7 +33,13 @@ export const main = defineCommand({
   if (process.platform !== "linux") throw new Failure("a bundle contains this machine's programs, so make it on Linux, such as in a container");
   const [workerd, gateway] = [findWorkerd(), findGateway()];
   if (!gateway) throw new Failure(`a bundle needs the package ${GATEWAY_PACKAGE}; install it from the same release as this command`);
-  await checkVariables(variables);
+  await checkVariables(variables, secrets.some((name) => name.startsWith("CONCLAVE_AUTH_")));
+  for (const name of secrets.filter((secret) => !SECRET_NAME.test(secret))) {
+    console.error(`warning: ${name} is not one of the usual secrets; if it is misspelt, the backend will refuse every call`);
+  }
+  if (!isOn(variables.CONCLAVE_OPEN) && !isOn(variables.CONCLAVE_AUTH_ENABLED)) {
+    console.error("warning: the backend will refuse calls to a public address; set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN to true");
+  }
 
   empty(folder);
   writeUnits(path.join(folder, "systemd"), prefix, state);

@@ -15,9 +15,12 @@ const DEADLINE_MS = 30_000;
 /** The line that `edge/src/environment.rs` logs for an invalid variable. */
 const COMPLAINT = /nothing is served until this variable is fixed: ((CONCLAVE_.*?): .*)/;
 
-/** Fails if the Worker rejects one of these variables. Any other problem is only a warning, because a secret may solve it. */
-export async function checkVariables(/** @type {Record<string, unknown>} */ variables) {
-  const log = await logOfFirstRequest({ ...standIns(variables), ...variables }).catch((error) => {
+/**
+ * Fails if the Worker rejects one of these variables. Any other problem is only a warning, because a secret may solve it.
+ * `mayHaveSecretKeys` is false if the caller knows that no secret contains a key for credentials.
+ */
+export async function checkVariables(/** @type {Record<string, unknown>} */ variables, mayHaveSecretKeys = true) {
+  const log = await logOfFirstRequest({ ...(mayHaveSecretKeys && standIns(variables)), ...variables }).catch((error) => {
     console.error(`warning: the variables are not checked: ${messageOf(error)}`);
     return "";
   });

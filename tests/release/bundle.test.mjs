@@ -61,6 +61,14 @@ describe("conclave bundle", () => {
     assert.match(await user.run(1, "bundle", "out", NAMED), /choose another folder/);
   });
 
+  test("warns of a server that would refuse its callers", async () => {
+    user.unpack(GATEWAY_PACKAGE);
+    assert.match(await user.run(0, "bundle", NAMED), /warning: .*public address/);
+    assert.match(await user.run(0, "bundle", NAMED, "--secret=CONCLAVE_OPERATOR_TOKN"), /warning: CONCLAVE_OPERATOR_TOKN/);
+    assert.match(await user.run(1, "bundle", NAMED, "--var=CONCLAVE_AUTH_ENABLED=true"), /nobody could be admitted/);
+    assert.doesNotMatch(await user.run(0, "bundle", NAMED, "--var=CONCLAVE_AUTH_ENABLED=true", "--secret=CONCLAVE_AUTH_API_KEY_app"), /warning/);
+  });
+
   test("says what is wrong before it writes", async () => {
     assert.match(await user.run(1, "bundle", NAMED), /needs the package @conclave\/gateway-linux/);
     const onMac = [process.execPath, "--import=data:text/javascript,Object.defineProperty(process,'platform',{value:'darwin'})"];
