@@ -1,6 +1,6 @@
 /** Opens the agent that the common options describe. */
 import process from "node:process";
-import { type Ed25519Jwk, Endpoint, OpenError } from "@conclave/client";
+import { Endpoint, OpenError } from "@conclave/client";
 import { toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
 import { shareAdvice } from "./operations.js";
@@ -35,7 +35,7 @@ export async function openAgent({ url, name, store, registryKey, accept, known }
     accept,
     signal,
     ...(store && { store }),
-    ...(registryKey && { registryKey: registryKey.startsWith("{") ? (JSON.parse(registryKey) as Ed25519Jwk) : registryKey }),
+    ...(registryKey && { registryKey }),
     ...(known && { known: known.split(",").map(toAgent) }),
     ...(credential && { credential }),
     ...(admissionToken && { admissionToken }),

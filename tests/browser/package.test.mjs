@@ -201,6 +201,15 @@ describe("the package in a browser", () => {
     assert.equal(code, "registry-untrusted");
   });
 
+  test("the Registry's key is accepted as JSON in any spelling", async () => {
+    const opened = await page();
+    const { crv, kty, x } = await opened.evaluate(async () => {
+      const { Endpoint } = await import("/client/index.js");
+      return (await Endpoint.open({ url: location.origin, name: "key-reader" })).registryKey();
+    });
+    assert.equal(await open(opened, "key-speller", { registryKey: ` ${JSON.stringify({ x, kty, crv, rotations: "" })}\n` }), undefined);
+  });
+
   test("a deployment that cannot be reached is a typed error", async () => {
     const opened = await page();
     const { code } = await open(opened, "lonely", { url: "http://127.0.0.1:1" });

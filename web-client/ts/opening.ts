@@ -9,7 +9,7 @@ import { browser } from "./host/browser.js";
 import { selectHost } from "./host/select.js";
 import { type EndpointSettings, tabOptions } from "./local_endpoint.js";
 import { unwrap } from "./proxy.js";
-import { keyJson } from "./registry_key.js";
+import { keyJson, parseJwk } from "./registry_key.js";
 import { applyRequestOptions, parsePolicy } from "./requests.js";
 import { requestPersistence } from "./store.js";
 import { TabClient } from "./tabs/tab_client.js";
@@ -79,14 +79,10 @@ export function connectionOf({ url, backend, credential, credentials, headers, f
 
 /** Returns a thumbprint URI unchanged, and a key as canonical JSON. */
 function encodeRegistryKey(key: OpenOptions["registryKey"]): string | undefined {
-  if (key === undefined) return undefined;
-  if (typeof key === "string") {
-    if (key.startsWith("{") || key.startsWith("urn:")) return key;
-    // Other text never equals the Registry's key, so the right fingerprint would be reported as a false Registry.
-    throw new OpenError("invalid-options", "`registryKey` must be the whole key or its thumbprint URI; a fingerprint only checks exports");
-  }
-  const json = keyJson(key);
-  if (json === undefined) throw new OpenError("invalid-options", "`registryKey` is not a key");
+  if (key === undefined || (typeof key === "string" && key.startsWith("urn:"))) return key;
+  // The module compares texts. Another spelling of the right key, or its fingerprint, must not look like a false Registry.
+  const json = keyJson(typeof key === "string" ? parseJwk(key) : key);
+  if (json === undefined) throw new OpenError("invalid-options", "`registryKey` must be the whole key or its thumbprint URI; a fingerprint only checks exports");
   return json;
 }
 

@@ -1,7 +1,7 @@
 /** Finds the Registry key that a file names, and gives keys a form that people can compare. */
 import { fromBase64url } from "../base64url.js";
 import { VerifyError } from "../errors.js";
-import { keyJson } from "../registry_key.js";
+import { keyJson, parseJwk } from "../registry_key.js";
 import type { Ed25519Jwk } from "../types.js";
 
 /** A forger needs about 2^128 tries to match a given fingerprint. */
@@ -47,13 +47,4 @@ export async function parseExpectedKey(given: Ed25519Jwk | string): Promise<{ fi
   const key = parseJwk(text);
   if (key === undefined) throw new VerifyError("invalid-options", "the key is not a JWK, a thumbprint URI, or a fingerprint of 32 characters");
   return { fingerprint: await fingerprintOf(key), key };
-}
-
-function parseJwk(text: string): Ed25519Jwk | undefined {
-  try {
-    const key = JSON.parse(text) as Ed25519Jwk;
-    return typeof key.x === "string" ? key : undefined;
-  } catch {
-    return undefined;
-  }
 }
