@@ -54,9 +54,7 @@ export class Timeline {
   add(post: HTMLElement): void {
     this.#onScroll();
     this.#list.append(post);
-    // Only the newest receipt is a stop for the Tab key. The arrow keys reach the others.
-    this.#newestReceipt?.setAttribute("tabindex", "-1");
-    this.#newestReceipt = post.querySelector(".receipt");
+    this.#moveTabStop();
     group(post);
     if (this.#isFollowing) return;
     this.#unseen += 1;
@@ -71,6 +69,7 @@ export class Timeline {
     const follower = item.nextElementSibling;
     if (there !== item) this.#list.insertBefore(item, there);
     this.#settled = item;
+    this.#moveTabStop();
     for (const changed of [item, there, follower]) group(changed);
   }
 
@@ -89,6 +88,15 @@ export class Timeline {
     this.follow();
     this.#unreadMark.scrollIntoView({ block: "nearest" });
     this.#onScroll();
+  }
+
+  /** Only the last post's receipt is a stop for the Tab key. The arrow keys reach the others. */
+  #moveTabStop(): void {
+    let last = this.#list.lastElementChild;
+    while (last && !last.matches(".post")) last = last.previousElementSibling;
+    this.#newestReceipt?.setAttribute("tabindex", "-1");
+    this.#newestReceipt = last?.querySelector(".receipt") ?? null;
+    this.#newestReceipt?.removeAttribute("tabindex");
   }
 
   #onKey(event: KeyboardEvent): void {
