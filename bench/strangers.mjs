@@ -1,6 +1,8 @@
 // `cargo xtask bench strangers`: measures what the attacks of a stranger cost an endpoint in Chromium. The endpoints run on the
 // page's thread, except in the last flood. The deployment's rate limits are raised, so the endpoint alone has to bear each attack.
+// CONCLAVE_FIGURES is the path of the module built from bench/verification.
 
+import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { registerAgent } from "../tests/support/agents.mjs";
 import * as fillRequests from "../tests/support/attacks/fill_requests.mjs";
@@ -23,6 +25,8 @@ const REQUESTS_PER_NAME = isQuick ? 2 : 9;
  * cores and each would take longer.
  */
 const STAGGER_MS = 6_333;
+/** The case of bench/verification whose floor is one key agreement and one signature check. */
+const FORGERY_CASE = 8;
 const FLOOD = isQuick ? 200 : 2_000;
 
 const deployment = await Deployment.start({ variables: { ...CALLS_OVER_HTTP, CONCLAVE_LIMITS_FACTOR: "1000" } });
@@ -56,16 +60,41 @@ async function search(stranger, [ann, ben]) {
   reportValue(writeJunk.label, ann.frames.junk + ben.frames.junk, "frames received", 0);
 }
 
+/** Returns a function that reads the CPU time of a page's thread, in milliseconds. */
+async function cpuClock({ context, page }) {
+  const session = await context.newCDPSession(page);
+  await session.send("Performance.enable", { timeDomain: "threadTicks" });
+  return async () => (await session.send("Performance.getMetrics")).metrics.find(({ name }) => name === "TaskDuration").value * 1000;
+}
+
+/** Runs only a forgery's cryptography in another page, at an endpoint's pace. The result stops it, and gives the CPU time of one. */
+async function startFloor() {
+  const page = await EndpointPage.open(browser, url);
+  const cpuMs = await cpuClock(page);
+  await page.evaluate(async ([module, number]) => {
+    const { instance: { exports } } = await WebAssembly.instantiate(Uint8Array.from(atob(module), (letter) => letter.charCodeAt(0)), {});
+    exports.prepare(number);
+    exports.floor(1_000);
+    window.rounds = 0;
+    setInterval(() => {
+      exports.floor(20);
+      window.rounds += 20;
+    }, 1_000);
+  }, [fs.readFileSync(process.env.CONCLAVE_FIGURES).toString("base64"), FORGERY_CASE]);
+  const before = await cpuMs();
+  return async () => {
+    const each = ((await cpuMs()) - before) / (await page.evaluate(() => window.rounds));
+    await page.close();
+    return each;
+  };
+}
+
 /** The cost of forgeries is that of a run with them, less that of a run with only the valid invitation that ends it. */
 async function forge(stranger, impersonated, victim, forgery) {
   const { page } = victim;
   const lookups = countLookups(page);
-  const session = await page.context.newCDPSession(page.page);
-  await session.send("Performance.enable", { timeDomain: "threadTicks" });
-  const read = async () => {
-    const { metrics } = await session.send("Performance.getMetrics");
-    return [metrics.find(({ name }) => name === "TaskDuration").value * 1000, await commitsOf(page, victim.name)];
-  };
+  const cpuMs = await cpuClock(page);
+  const read = async () => [await cpuMs(), await commitsOf(page, victim.name)];
   let runs = 0;
   const run = async (count) => {
     const honest = await registerAgent(url, `${victim.name}-honest-${(runs += 1)}`);
@@ -87,10 +116,12 @@ async function forge(stranger, impersonated, victim, forgery) {
 async function forgeAll(stranger, impersonated) {
   const forgeries = Object.keys(forgeInvitations.FORGERIES);
   const victims = await Promise.all(forgeries.map((_, index) => open(`forged-${index}`, { accept: "none" })));
+  const stopFloor = await startFloor();
   const costs = await Promise.all(forgeries.map(async (forgery, index) => {
     await sleep(index * STAGGER_MS);
     return forge(stranger, impersonated, victims[index], forgery);
   }));
+  reportValue("their floor: one key agreement and one signature check, in another page meanwhile", await stopFloor(), "ms of CPU");
   const most = (cost) => Math.max(...costs.map((each) => each[cost]));
   reportValue(forgeInvitations.label, most("lookups"), "lookups", 0);
   // The engine stores its position after every 64, or an endpoint that is often restarted would never get past them.

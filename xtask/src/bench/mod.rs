@@ -140,7 +140,7 @@ fn measure(workspace: &Workspace, tools: &Tools, family: Family, quick: bool) ->
         command = tools.node_with_xtask()?;
         command.arg(workspace.path(format!("bench/{name}.mjs")));
     }
-    if matches!(family, Family::Verification | Family::Browser) {
+    if matches!(family, Family::Verification | Family::Browser | Family::Strangers) {
         command.env(FIGURES_VARIABLE, FIGURES.compile(workspace)?);
     }
     if matches!(
