@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use conclave_conversation::engine::timing::RESENDS_MAX;
+use conclave_conversation::{engine::timing::RESENDS_MAX, store::Transition};
 
 use crate::conversation::history::{Event, History, Said, short};
 
@@ -14,7 +14,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
     let mut heads: BTreeMap<(usize, String), usize> = BTreeMap::new();
     let mut extending: BTreeMap<(usize, String), usize> = BTreeMap::new();
     let mut proposed: BTreeMap<(usize, String), usize> = BTreeMap::new();
-    let mut topics = BTreeMap::new();
+    let mut secrets = BTreeMap::new();
     let mut moves = BTreeMap::new();
     for happened in history
         .events
@@ -27,12 +27,17 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 *lives.entry(member).or_default() += 1;
                 continue;
             }
-            Event::Reads { conversation, topic } => {
-                if topics
-                    .insert((member, conversation), topic)
-                    .is_some_and(|before| before != topic)
-                {
-                    *moves.entry((member, conversation)).or_insert(0) += 1;
+            // Not `Event::Reads`: while a share is used up, a member proposes on a topic that it does not read.
+            Event::Durable(transitions) => {
+                for transition in transitions {
+                    if let Transition::WatchConversation(watch) = transition
+                        && let Some(secret) = watch.watched.secret
+                    {
+                        let key = (member, &watch.watched.conversation_id);
+                        if secrets.insert(key, secret).is_some_and(|before| before != secret) {
+                            *moves.entry(key).or_insert(0) += 1;
+                        }
+                    }
                 }
                 continue;
             }

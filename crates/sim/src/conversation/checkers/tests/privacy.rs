@@ -1,6 +1,12 @@
 //! Tests the checkers of topics, envelopes, strangers and copied stores.
 
-use conclave_conversation::store::transition::UnwatchConversation;
+use conclave_conversation::{
+    binding::ConversationSecret,
+    store::{
+        rows::WatchedConversationRow,
+        transition::{UnwatchConversation, WatchConversation},
+    },
+};
 
 use super::*;
 use crate::conversation::{
@@ -152,5 +158,28 @@ fn only_the_outdated_twin_gives_up_its_key_and_it_does_so_for_good() {
         let (outdated, events) = (vec![0], std::mem::take(&mut history.events));
         history.copied = Some(Copied { outdated, events });
         assert_eq!(refuses(key_use::check, &history), is_refused);
+    }
+}
+
+#[test]
+fn only_another_secret_allows_more_proposals_even_on_a_topic_that_is_not_read() {
+    for (second, is_refused) in [(1, true), (2, false)] {
+        let mut history = good();
+        for secret in [1, second] {
+            let watched = WatchedConversationRow {
+                secret: Some(ConversationSecret::from_bytes([secret; 32])),
+                ..WatchedConversationRow::request(CONVERSATION, history.agents[1], 0, 0)
+            };
+            let forget_cursor = true;
+            let watch = WatchConversation {
+                watched,
+                forget_cursor,
+            };
+            history.push(0, 0, Event::Durable(vec![watch.into()]));
+            for _ in 0..9 {
+                history.says(0, Said::Proposal(action(10)));
+            }
+        }
+        assert_eq!(refuses(resends::check, &history), is_refused);
     }
 }
