@@ -1,4 +1,4 @@
-//! Serves the operator's commands at `POST /operator/<command>`, for the command line in `cli/`.
+//! Serves the operator's commands at `POST /operator/<command>`, for the command line in `apps/cli/`.
 //!
 //! A request without the operator's token is refused before its body is read or any object is called.
 

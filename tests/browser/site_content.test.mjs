@@ -51,7 +51,7 @@ describe("the site's content", () => {
 
   test("every guide, decision, package README and changelog can be searched", () => {
     const searched = new Set(JSON.parse(read("target/site/docs/search.json")).map(({ id }) => id));
-    const files = fs.globSync(["docs/**/*.md", "*/CHANGELOG.md", "{agent,cli,web-client}/README.md"], { cwd: inCheckout(".") });
+    const files = fs.globSync(["docs/**/*.md", "{apps/*,web-client}/CHANGELOG.md", "{apps/agent,apps/cli,web-client}/README.md"], { cwd: inCheckout(".") });
     assert.deepEqual(files.filter((file) => !searched.has(addressOf(file))), ["docs/README.md"]);
   });
 

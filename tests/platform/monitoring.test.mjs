@@ -1,4 +1,4 @@
-// Tests that the alert rules and the dashboard in monitoring/ use only metrics and labels that a deployment exposes.
+// Tests that the alert rules and the dashboard in apps/cli/monitoring/ use only metrics and labels that a deployment exposes.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -14,7 +14,7 @@ const API_KEY = "an-api-key-of-32-bytes-and-more-than-that";
 /** The words of PromQL that the files use, and the metric and label that Prometheus itself adds. */
 const OF_PROMETHEUS = ["and", "by", "changes", "group_left", "histogram_quantile", "increase", "on", "predict_linear", "rate", "sum", "up", "job", "instance"];
 
-const read = (name) => fs.readFileSync(new URL(`../../monitoring/${name}`, import.meta.url), "utf8");
+const read = (name) => fs.readFileSync(new URL(`../../apps/cli/monitoring/${name}`, import.meta.url), "utf8");
 
 describe("the monitoring files", () => {
   let deployment;

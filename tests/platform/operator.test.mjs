@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
-import { COMMANDS } from "../../cli/operate/commands.mjs";
+import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
 import { registerAgent } from "../support/agents.mjs";
 import { Code, connect, failure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";

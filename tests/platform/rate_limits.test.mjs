@@ -1,4 +1,4 @@
-// Tests who is charged and what a refused caller sees. crates/sim tests what depends on time.
+// Tests who is charged and what a refused caller sees. tests/sim tests what depends on time.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";

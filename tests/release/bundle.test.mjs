@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
-import { GATEWAY_PACKAGE, isServing } from "../../cli/dev/runtime.mjs";
+import { GATEWAY_PACKAGE, isServing } from "../../apps/cli/dev/runtime.mjs";
 import { connect } from "../support/clients.mjs";
 import { OLDEST_NODE } from "../support/project.mjs";
 import { UserMachine, finished, ready } from "../support/release.mjs";

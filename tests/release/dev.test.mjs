@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
-import { GATEWAY_PACKAGE } from "../../cli/dev/runtime.mjs";
+import { GATEWAY_PACKAGE } from "../../apps/cli/dev/runtime.mjs";
 import { connect } from "../support/clients.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { OLDEST_NODE } from "../support/project.mjs";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-const script = fileURLToPath(new URL("../../cli/operate.mjs", import.meta.url));
+const script = fileURLToPath(new URL("../../apps/cli/operate.mjs", import.meta.url));
 
 /** The variable that enables the operator's commands. */
 export const OPERATOR = { CONCLAVE_OPERATOR_TOKEN: "an-operators-token-of-32-bytes-and-more" };

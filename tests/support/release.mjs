@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { archiveName } from "../../cli/init/release_folder.mjs";
+import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { Child } from "./machine.mjs";
 import { root } from "./project.mjs";

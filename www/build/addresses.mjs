@@ -6,12 +6,12 @@ import { exists, inCheckout } from "./files.mjs";
 
 export const isPicture = (file) => /\.(svg|png|jpg|webp|gif)$/.test(file);
 
-/** For example, `docs/keys.md` is `/docs/keys/`, `agent/README.md` is `/docs/agent/`, and `LICENSE` is `/source/LICENSE/`. */
+/** For example, `docs/keys.md` is `/docs/keys/`, `apps/agent/README.md` is `/docs/agent/`, and `LICENSE` is `/source/LICENSE/`. */
 export function addressOf(file) {
   if (isPicture(file)) return `/source/${file}`;
   if (!file.endsWith(".md")) return `/source/${file}/`;
   if (file === "README.md") return "/docs/overview/";
-  return path.join("/docs", file.replace(/^docs\/|(README)?\.md$/g, "").toLowerCase(), "/");
+  return path.join("/docs", file.replace(/^(docs|apps)\/|(README)?\.md$/g, "").toLowerCase(), "/");
 }
 
 /**

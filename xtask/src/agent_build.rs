@@ -4,13 +4,13 @@ use fs_err as fs;
 
 use crate::{children, client_build, folders, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
-/// The unpacked package, below the target folder. `agent/tsconfig.json` names it too.
+/// The unpacked package, below the target folder. `apps/agent/tsconfig.json` names it too.
 const PACKAGE_FOLDER: &str = "agent-package";
 
 /// Where the archive goes, below the target folder.
 const PACKED_FOLDER: &str = "npm-agent";
 
-const INPUTS: &[&str] = &["target/stamps/client", "agent", "xtask/src/agent_build.rs"];
+const INPUTS: &[&str] = &["target/stamps/client", "apps/agent", "xtask/src/agent_build.rs"];
 
 /// Builds the package unless its inputs are unchanged. The client must be built first.
 pub(crate) fn agent(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
@@ -27,9 +27,9 @@ pub(crate) fn agent(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     folders::copy(&client, &package.join("node_modules/@conclave/client"), &[])?;
     fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
     for name in ["package.json", "README.md", "CHANGELOG.md"] {
-        fs::copy(workspace.path("agent").join(name), package.join(name))?;
+        fs::copy(workspace.path("apps/agent").join(name), package.join(name))?;
     }
-    let project = workspace.path("agent/tsconfig.json");
+    let project = workspace.path("apps/agent/tsconfig.json");
     children::run(
         "the TypeScript compiler",
         tools.tsc()?.arg("--project").arg(project),

@@ -68,7 +68,7 @@ pub(crate) enum Command {
 #[derive(Args, Debug)]
 #[command(disable_help_flag = true)]
 pub(crate) struct OperateArguments {
-    /// Passed on to cli/operate.mjs.
+    /// Passed on to apps/cli/operate.mjs.
     #[arg(allow_hyphen_values = true)]
     words: Vec<OsString>,
 }
@@ -214,7 +214,7 @@ pub(crate) enum SimCommand {
     Backend(SimOptions),
     /// Conversations: engines, their stores and one Router. `--help` lists its options.
     Conversation(SimOptions),
-    /// Apply each patch of crates/sim/mutants to a copy of the sources, and check that its bug is found.
+    /// Apply each patch of tests/sim/mutants to a copy of the sources, and check that its bug is found.
     Mutants {
         /// Names of patches, or `backend` or `conversation` [default: all].
         names: Vec<String>,
@@ -284,10 +284,10 @@ pub(crate) struct BenchArguments {
     cargo xtask fuzz                                        every decoder for a minute each\n  \
     cargo xtask fuzz publish_request --seconds 600          one decoder for ten minutes\n  \
     cargo xtask fuzz publish_request --replay FILE          replay one input\n  \
-    cargo xtask fuzz --keep                                 add the inputs found so far to fuzz/corpus\n\n\
-    Fuzzing needs a C++ compiler, for libFuzzer. The ordinary tests replay fuzz/corpus without one.")]
+    cargo xtask fuzz --keep                                 add the inputs found so far to tests/fuzz/corpus\n\n\
+    Fuzzing needs a C++ compiler, for libFuzzer. The ordinary tests replay tests/fuzz/corpus without one.")]
 pub(crate) struct FuzzArguments {
-    /// The targets, by the names of the files in fuzz/fuzz_targets [default: all].
+    /// The targets, by the names of the files in tests/fuzz/libfuzzer/fuzz_targets [default: all].
     #[arg(value_name = "TARGET")]
     pub(crate) targets: Vec<String>,
     /// How long each target runs, in seconds.
@@ -367,7 +367,7 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
             // Node replaces this process, so that it owns the terminal for its questions and for Ctrl-C.
             let mut node = Tools::ready(&workspace)?.node();
             node.current_dir(std::env::current_dir()?)
-                .arg(workspace.path("cli/operate.mjs"));
+                .arg(workspace.path("apps/cli/operate.mjs"));
             return Err(node.args(arguments.words).exec().into());
         }
         // Handled above.

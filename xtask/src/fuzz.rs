@@ -4,7 +4,7 @@
 //! nightly toolchain nor cargo-fuzz. Results go to target/fuzz. `--keep` copies the inputs that reach
 //! new code into the committed corpus, which the tests of `conclave-fuzz` replay.
 //!
-//! A target that is an `.mjs` file tests the TypeScript client. `fuzz/run.mjs` runs it and takes the same arguments.
+//! A target that is an `.mjs` file tests the TypeScript client. `tests/fuzz/libfuzzer/run.mjs` runs it and takes the same arguments.
 
 use std::process::Command;
 
@@ -52,12 +52,12 @@ pub(crate) fn run(workspace: &Workspace, arguments: &FuzzArguments) -> anyhow::R
     let mut all_held = true;
     for name in asked {
         let found = folder.join("corpus").join(name);
-        let kept = workspace.path("fuzz/corpus").join(name);
+        let kept = workspace.path("tests/fuzz/corpus").join(name);
         let artifacts = folder.join("artifacts").join(name);
         for folder in [&found, &kept, &artifacts] {
             fs::create_dir_all(folder)?;
         }
-        let script = format!("fuzz/fuzz_targets/{name}.mjs");
+        let script = format!("tests/fuzz/libfuzzer/fuzz_targets/{name}.mjs");
         let mut command = if workspace.path(&script).exists() {
             script_fuzzer(workspace, &script)?
         } else {
@@ -90,9 +90,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &FuzzArguments) -> anyhow::R
     Ok(all_held)
 }
 
-/// Lists the targets, named after the files in fuzz/fuzz_targets.
+/// Lists the targets, named after the files in tests/fuzz/libfuzzer/fuzz_targets.
 fn targets(workspace: &Workspace) -> anyhow::Result<Vec<String>> {
-    let folder = workspace.path("fuzz/fuzz_targets");
+    let folder = workspace.path("tests/fuzz/libfuzzer/fuzz_targets");
     let mut names: Vec<String> = fs::read_dir(&folder)?
         .filter_map(|entry| Some(entry.ok()?.path().file_stem()?.to_str()?.to_owned()))
         .collect();
@@ -108,7 +108,7 @@ fn script_fuzzer(workspace: &Workspace, script: &str) -> anyhow::Result<Command>
     esbuild.args([script, "--bundle", "--platform=node", "--format=esm"]);
     children::run("esbuild", esbuild.arg(format!("--outfile={BUNDLE}")))?;
     let mut command = tools.node();
-    command.args(["fuzz/run.mjs", BUNDLE]);
+    command.args(["tests/fuzz/libfuzzer/run.mjs", BUNDLE]);
     Ok(command)
 }
 
@@ -128,7 +128,7 @@ fn native_fuzzer(workspace: &Workspace, name: &str) -> anyhow::Result<Command> {
             "--quiet",
             "--release",
             "--manifest-path",
-            "fuzz/Cargo.toml",
+            "tests/fuzz/libfuzzer/Cargo.toml",
         ])
         .args(["--bin", name, "--target", &host]);
     children::run("cargo build of the fuzz targets", &mut command)
@@ -144,7 +144,7 @@ mod tests {
     fn every_target_has_a_corpus() -> anyhow::Result<()> {
         let workspace = Workspace::here();
         for name in targets(&workspace)? {
-            assert!(workspace.path("fuzz/corpus").join(&name).is_dir(), "{name}");
+            assert!(workspace.path("tests/fuzz/corpus").join(&name).is_dir(), "{name}");
         }
         Ok(())
     }

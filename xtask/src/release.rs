@@ -1,4 +1,4 @@
-//! `cargo xtask release`: builds everything that is shipped. `cli/tools/pack.mjs` then packs it. See docs/releases.md.
+//! `cargo xtask release`: builds everything that is shipped. `apps/cli/tools/pack.mjs` then packs it. See docs/releases.md.
 
 use std::{path::PathBuf, process::Command};
 
@@ -75,7 +75,7 @@ fn pack(
     dev::packaged::write(workspace, &workspace.target().join("packaged-runtime"))?;
     progress::step("packing");
     let mut node = tools.node();
-    node.args(["cli/tools/pack.mjs", folder])
+    node.args(["apps/cli/tools/pack.mjs", folder])
         .args(for_npm.then_some("--for-npm"));
     for (platform, program) in gateways {
         node.arg(format!("--gateway={platform}={}", program.display()));
@@ -87,7 +87,7 @@ fn pack(
 
 /// The worker and the gateway report Cargo's version, so it must be that of the packages around them.
 fn check_version(workspace: &Workspace) -> anyhow::Result<()> {
-    let manifest = fs_err::read_to_string(workspace.path("cli/package.json"))?;
+    let manifest = fs_err::read_to_string(workspace.path("apps/cli/package.json"))?;
     let manifest: serde_json::Value = serde_json::from_str(&manifest)?;
     let (npm, cargo) = (
         manifest.get("version").context("no version")?,
@@ -95,7 +95,7 @@ fn check_version(workspace: &Workspace) -> anyhow::Result<()> {
     );
     ensure!(
         npm == cargo,
-        "cli/package.json has version {npm}, but Cargo.toml has \"{cargo}\""
+        "apps/cli/package.json has version {npm}, but Cargo.toml has \"{cargo}\""
     );
     Ok(())
 }

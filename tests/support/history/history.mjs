@@ -1,5 +1,5 @@
 // Records the requests of clients and the answers they got. Each event has its own moment, a number from one counter.
-// The checkers of crates/sim judge the recording; crates/sim/src/backend/recorded.rs reads it.
+// The checkers of tests/sim judge the recording; tests/sim/src/backend/recorded.rs reads it.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -4,7 +4,7 @@
 //! - [`machine`]: describes the machine;
 //! - [`page`]: writes the tables of docs/benchmarks.md.
 //!
-//! A benchmark *family* is a program that prints one JSON result per line. Most are scripts in `bench/` that start a
+//! A benchmark *family* is a program that prints one JSON result per line. Most are scripts in `tests/bench/` that start a
 //! deployment through xtask, as the tests do. `conversation` is its crate's cargo bench, and `verification` is a script
 //! that runs a WebAssembly module.
 
@@ -138,7 +138,7 @@ fn measure(workspace: &Workspace, tools: &Tools, family: Family, quick: bool) ->
         command.args(["--bench", name, "--"]);
     } else {
         command = tools.node_with_xtask()?;
-        command.arg(workspace.path(format!("bench/{name}.mjs")));
+        command.arg(workspace.path(format!("tests/bench/{name}.mjs")));
     }
     if matches!(family, Family::Verification | Family::Browser | Family::Strangers) {
         command.env(FIGURES_VARIABLE, FIGURES.compile(workspace)?);
@@ -179,7 +179,11 @@ mod tests {
             .iter()
             .filter(|family| !matches!(family, Family::Conversation));
         for family in scripted {
-            let path = format!("{}/../bench/{}.mjs", env!("CARGO_MANIFEST_DIR"), family.name());
+            let path = format!(
+                "{}/../tests/bench/{}.mjs",
+                env!("CARGO_MANIFEST_DIR"),
+                family.name()
+            );
             let script = fs_err::read_to_string(&path)?;
             assert_eq!(
                 family.parts().contains(&Part::Worker),

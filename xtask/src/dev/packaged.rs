@@ -1,4 +1,4 @@
-//! Prepares the worker and workerd's configuration for the command `conclave`. `cli/shared/runtime_config.mjs`
+//! Prepares the worker and workerd's configuration for the command `conclave`. `apps/cli/shared/runtime_config.mjs`
 //! completes the configuration.
 
 use std::path::Path;

@@ -24,7 +24,15 @@ use crate::{cli::RequirementsArguments, progress, stamp, workspace::Workspace};
 const LIST_FILE: &str = "tests/requirements.toml";
 
 /// The folders to scan for tests.
-const SOURCES: &[&str] = &["crates", "edge", "gateway", "proto", "tests", "web-client", "www"];
+const SOURCES: &[&str] = &[
+    "crates",
+    "edge",
+    "apps/gateway",
+    "proto",
+    "tests",
+    "web-client",
+    "www",
+];
 
 /// The specification's tables and their id prefixes. Checked only if they exist next to the checkout.
 const TABLES: &[(&str, &str)] = &[

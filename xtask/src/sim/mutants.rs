@@ -14,7 +14,7 @@ use super::sandbox::Sandbox;
 use crate::{children, progress, workspace::Workspace};
 
 /// Has one folder of patches for each simulation.
-const FOLDER: &str = "crates/sim/mutants";
+const FOLDER: &str = "tests/sim/mutants";
 /// How many mutants of each simulation `cargo xtask test` runs.
 const SAMPLE: usize = 2;
 

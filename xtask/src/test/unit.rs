@@ -40,7 +40,7 @@ pub(super) fn run(workspace: &Workspace, tools: &Tools, filter: Option<&str>) ->
             .collect();
         counts += check(workspace, "lints of the wasm crates", &wasm)?;
         counts += types(workspace, tools, "web-client/tsconfig.types.json")?;
-        counts += types(workspace, tools, "cli/tsconfig.json")?;
+        counts += types(workspace, tools, "apps/cli/tsconfig.json")?;
         counts += types(workspace, tools, "edge/tsconfig.json")?;
         counts += requirements(workspace);
     }

@@ -82,7 +82,7 @@ fn a_signed_export_verifies_and_keeps_its_canonical_bytes() {
             *line
         );
     }
-    assert!(file(&lines) == include_bytes!("../../../../fuzz/corpus/exported_history/signed"));
+    assert!(file(&lines) == include_bytes!("../../../../tests/fuzz/corpus/exported_history/signed"));
 }
 
 #[test]

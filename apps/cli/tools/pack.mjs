@@ -1,0 +1,80 @@
+// Packs the built parts as a release. `cargo xtask release` builds them, and runs this from the repository's root:
+//
+//   node apps/cli/tools/pack.mjs FOLDER [--for-npm] [--gateway=PLATFORM=PROGRAM]...
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { parseArgs } from "node:util";
+import { parse } from "smol-toml";
+import { archiveName, writeChecksums } from "../init/release_folder.mjs";
+import { copy, readJson, scratchFolder, writeJson } from "../shared/files.mjs";
+import { GATEWAY_PREFIX, GATEWAY_PROGRAM, manifest } from "../shared/package.mjs";
+
+/** Names in `apps/cli` that only the repository needs. */
+const NOT_SHIPPED = ["tools", "tsconfig.json", "operate.mjs", "node_modules"];
+
+const { version, license } = manifest;
+const { values, positionals: [output] } = parseArgs({
+  options: { "for-npm": { type: "boolean" }, gateway: { type: "string", multiple: true, default: [] } },
+  allowPositionals: true,
+});
+
+checkVersions();
+fs.rmSync(output, { recursive: true, force: true });
+fs.mkdirSync(output, { recursive: true });
+for (const [name, folder] of [["@conclave/client", "target/npm"], ["@conclave/agent", "target/npm-agent"]]) {
+  copy(path.join(folder, archiveName(name)), path.join(output, archiveName(name)));
+}
+packCommand(values.gateway.map(packGateway));
+writeChecksums(output);
+
+/** All packages share one version, and depend on the versions that the tests run. */
+function checkVersions() {
+  const tested = { ...readJson("package.json").devDependencies, "@conclave/client": version };
+  for (const file of ["apps/cli", "apps/agent", "web-client"].map((folder) => `${folder}/package.json`)) {
+    const { version: own, dependencies = {} } = readJson(file);
+    assert.equal(own, version, `${file} must have version ${version}`);
+    for (const name in dependencies) assert.equal(dependencies[name], tested[name], `${file} must depend on ${name} ${tested[name]}`);
+  }
+  for (const file of ["apps/cli", "apps/agent", "web-client", "apps/gateway"].map((folder) => `${folder}/CHANGELOG.md`)) {
+    assert.ok(fs.readFileSync(file, "utf8").includes(`\n## ${version}\n`), `${file} has no section for ${version}`);
+  }
+}
+
+/** Packs `PLATFORM=PROGRAM`, and returns the package's name. */
+function packGateway(/** @type {string} */ argument) {
+  const [platform, program] = argument.split(/=(.*)/);
+  const [os, cpu] = platform.split("-");
+  const name = GATEWAY_PREFIX + platform;
+  const folder = scratchFolder();
+  copy(program, path.join(folder, GATEWAY_PROGRAM));
+  copy("apps/gateway/CHANGELOG.md", path.join(folder, "CHANGELOG.md"));
+  const description = `Native gRPC for the conclave command, on ${platform}.`;
+  pack(folder, { name, version, description, license, os: [os], cpu: [cpu], preferUnplugged: true });
+  return name;
+}
+
+function packCommand(/** @type {string[]} */ gateways) {
+  const folder = scratchFolder();
+  for (const name of fs.readdirSync("apps/cli")) if (!NOT_SHIPPED.includes(name)) copy(path.join("apps/cli", name), path.join(folder, name));
+  copy("target/client-package", path.join(folder, "node_modules/@conclave/client"));
+  copy("target/packaged-runtime", path.join(folder, "dist/runtime"));
+  copy("target/site", path.join(folder, "dist/site"));
+  copy("apps/gateway/systemd", path.join(folder, "dist/systemd"));
+
+  const { build, main, ...worker } = parse(fs.readFileSync("wrangler.toml", "utf8"));
+  const [entry] = fs.globSync(`runtime/*/${path.basename(String(main))}`, { cwd: path.join(folder, "dist") });
+  writeJson(path.join(folder, "dist/wrangler.json"), { ...worker, main: entry });
+
+  // An unpublished package must not make npm look up its gateways: those names could belong to somebody else.
+  const optionalDependencies = Object.fromEntries(gateways.map((name) => [name, version]));
+  pack(folder, { ...manifest, ...(values["for-npm"] ? { optionalDependencies } : { private: true }) });
+}
+
+function pack(/** @type {string} */ folder, /** @type {object} */ packageJson) {
+  writeJson(path.join(folder, "package.json"), packageJson);
+  copy("LICENSE", path.join(folder, "LICENSE"));
+  execFileSync("npm", ["pack", "--loglevel=error", "--pack-destination", path.resolve(output)], { cwd: folder });
+}

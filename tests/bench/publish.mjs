@@ -1,0 +1,88 @@
+// `cargo xtask bench publish`: compares storing an envelope with storing a row in a minimal Durable Object.
+
+import { Deployment } from "../support/deployment.mjs";
+import * as envelopes from "../support/envelopes.mjs";
+import { MEASURES, compare } from "./support/figures.mjs";
+import { startFloor } from "./support/floor.mjs";
+import { RAISED_LIMITS, addressOf } from "./support/load.mjs";
+import * as requests from "./support/requests.mjs";
+
+const BODY_BYTES = 1024;
+const BATCH = 100;
+const WELCOMES = 8;
+/** Topics that publishes are spread over: many more than shards. */
+const GROUPS = 256;
+
+const text = requests.payload(BODY_BYTES);
+const choose = (list) => list[Math.floor(Math.random() * list.length)];
+
+/** Builds requests with one 1 KiB group message each. */
+function messages() {
+  const ready = requests.groups(GROUPS).map((group) => requests.publish([envelopes.groupMessage(group, text)]));
+  return () => choose(ready).take();
+}
+
+/** Builds requests with 100 messages of 1 KiB each, all to the same group. */
+function batches() {
+  const list = (group) => Array.from({ length: BATCH }, () => envelopes.groupMessage(group, text));
+  const ready = requests.groups(GROUPS / 16).map((group) => requests.publish(list(group)));
+  return () => choose(ready).take();
+}
+
+/** Builds requests with a commit and the Welcomes for the members it adds. */
+function commits() {
+  const make = (group) => {
+    const added = Array.from({ length: WELCOMES }, () => envelopes.welcome(envelopes.installationKey(), text));
+    return requests.publish([envelopes.commit(group, text), ...added]);
+  };
+  const ready = requests.groups(GROUPS).map(make);
+  return () => choose(ready).take();
+}
+
+const floor = await startFloor();
+try {
+  const row = Buffer.from(text);
+  const rows = Buffer.concat(Array.from({ length: BATCH }, () => {
+    const length = Buffer.alloc(4);
+    length.writeUInt32BE(row.length);
+    return Buffer.concat([length, row]);
+  }));
+  const bare = (name, method, body) => {
+    const fresh = new requests.Fresh(floor.request(name, method, body));
+    return { port: floor.port, pid: floor.pid, next: () => fresh.take(), expect: requests.expectStatusOk };
+  };
+  for (const shards of [1, 16]) {
+    const deployment = await Deployment.start({ shards, variables: RAISED_LIMITS, direct: true });
+    const on = (next) => ({ ...addressOf(deployment), next, expect: requests.expectSuccess });
+    const isDefault = shards === 1;
+    const where = isDefault ? "" : `, ${shards} shards`;
+    try {
+      // The busiest row comes first, because it warms up the code fastest.
+      for (const [inFlight, goal] of isDefault ? [[64, 1.1], [1, 0.65]] : [[64, null]]) {
+        await compare(`publish, ${inFlight} in flight${where}`, {
+          measure: MEASURES.requests,
+          goal,
+          floor: { ...bare("one", "store", row), inFlight },
+          backend: { ...on(messages()), inFlight },
+        });
+      }
+      await compare(`a commit and ${WELCOMES} Welcomes, against two calls${where}`, {
+        measure: MEASURES.latency,
+        goal: isDefault ? 2.5 : null,
+        floor: { ...bare("two", "pair", row), inFlight: 1 },
+        backend: { ...on(commits()), inFlight: 1 },
+      });
+      if (!isDefault) continue;
+      await compare(`publish of ${BATCH} envelopes, 8 in flight`, {
+        measure: MEASURES.rows(BATCH),
+        goal: 0.8,
+        floor: { ...bare("one", "store-batch", rows), inFlight: 8 },
+        backend: { ...on(batches()), inFlight: 8 },
+      });
+    } finally {
+      await deployment.stop();
+    }
+  }
+} finally {
+  await floor.stop();
+}

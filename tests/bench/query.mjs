@@ -1,0 +1,94 @@
+// `cargo xtask bench query`: compares reading pages with a minimal Durable Object that returns as many bytes.
+
+import { Deployment } from "../support/deployment.mjs";
+import * as envelopes from "../support/envelopes.mjs";
+import { MEASURES, compare } from "./support/figures.mjs";
+import { startFloor } from "./support/floor.mjs";
+import { Connection } from "./support/http.mjs";
+import { RAISED_LIMITS, addressOf } from "./support/load.mjs";
+import * as requests from "./support/requests.mjs";
+
+const BODY_BYTES = 1024;
+const PAGE = 1000;
+const IN_FLIGHT = 4;
+const TOPICS = 100;
+
+const text = requests.payload(BODY_BYTES);
+
+/** Publishes enough envelopes to fill one page, spread over the groups. */
+async function fill(port, groups) {
+  const connection = await Connection.open(port);
+  const share = PAGE / groups.length;
+  for (const group of groups) {
+    const list = Array.from({ length: share }, () => envelopes.groupMessage(group, text));
+    requests.expectSuccess(await connection.send(requests.publish(list).take()));
+  }
+  connection.close();
+}
+
+/** Returns the size of the response body in bytes. */
+async function lengthOf(port, request) {
+  const connection = await Connection.open(port);
+  const { body } = await connection.send(request);
+  connection.close();
+  return body.reduce((sum, piece) => sum + piece.length, 0);
+}
+
+const floor = await startFloor();
+try {
+  for (const shards of [1, 16]) {
+    const deployment = await Deployment.start({ shards, variables: RAISED_LIMITS, direct: true });
+    const { port, pid } = addressOf(deployment);
+    const isDefault = shards === 1;
+    const page = (groups, limit) => requests.query(groups.map((group) => [envelopes.groupTopic(group), 0n]), limit);
+    const sides = (request, rows, inFlight) => ({
+      floor: {
+        port: floor.port, pid: floor.pid, inFlight, next: constant(floor.request("page", `rows/${rows}`)),
+        expect: requests.expectStatusOk,
+      },
+      backend: { port, pid, inFlight, next: constant(request), expect: requests.expectSuccess },
+    });
+    try {
+      if (isDefault) {
+        const one = requests.groups(1);
+        await fill(port, one);
+        // Give the baseline the same number of rows and the same total size as the backend's page.
+        await fillFloor("page", Math.floor((await lengthOf(port, page(one, PAGE))) / PAGE));
+        await compare("page of 1,000 envelopes of 1 KiB", {
+          measure: MEASURES.bytes,
+          goal: 0.8,
+          ...sides(page(one, PAGE), PAGE, IN_FLIGHT),
+        });
+      }
+      const many = requests.groups(TOPICS);
+      await fill(port, many);
+      await compare(`page of one envelope of ${TOPICS} topics${isDefault ? "" : `, ${shards} shards`}`, {
+        measure: MEASURES.latency,
+        goal: isDefault ? 2.5 : null,
+        ...sides(page(many, 1), 1, 1),
+      });
+      if (!isDefault) continue;
+      // Here the shard has to look at every topic.
+      await compare(`the same, if only the last of the ${TOPICS} topics has an envelope`, {
+        measure: MEASURES.latency,
+        ...sides(page([...requests.groups(TOPICS - 1), many[0]], 1), 1, 1),
+      });
+    } finally {
+      await deployment.stop();
+    }
+  }
+} finally {
+  await floor.stop();
+}
+
+function constant(bytes) {
+  return () => bytes;
+}
+
+/** Stores enough rows in a baseline object to fill one page. */
+async function fillFloor(object, bytes) {
+  const connection = await Connection.open(floor.port);
+  const fresh = new requests.Fresh(floor.request(object, "store", Buffer.from(requests.payload(bytes))));
+  for (let row = 0; row < PAGE; row += 1) requests.expectStatusOk(await connection.send(fresh.take()));
+  connection.close();
+}

@@ -1,0 +1,229 @@
+// `cargo xtask bench streams`: compares stream delivery with a minimal Durable Object that stores a row and sends it to
+// its WebSockets. Both are read by the same client code.
+
+import { Deployment } from "../support/deployment.mjs";
+import * as envelopes from "../support/envelopes.mjs";
+import { frame, request } from "../support/raw.mjs";
+import { encode } from "../support/wire.mjs";
+import { cpuMs } from "./support/cpu.mjs";
+import { TURNS, TURN_MS, WARM_UP_MS, isQuick, report } from "./support/figures.mjs";
+import { startFloor } from "./support/floor.mjs";
+import { Connection } from "./support/http.mjs";
+import { Listener } from "./support/listener.mjs";
+import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
+import { profile } from "./support/profile.mjs";
+import * as requests from "./support/requests.mjs";
+
+const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
+const BODY_BYTES = 1024;
+const FAN_OUT = 1_000;
+const SLOW = { fast: 100, slow: 20 };
+/** Frames that arrive before the first envelope: Started and Applied. */
+const PREAMBLE = 2;
+const IDLE_STREAMS = isQuick ? 100 : 1_000;
+/** Short, so that the keepalives of an hour at the default interval pass within a minute. */
+const IDLE_KEEPALIVE_MS = isQuick ? 250 : 500;
+const IDLE_KEEPALIVES = 120;
+
+const text = requests.payload(BODY_BYTES);
+/** Prevents Pings, which would be counted as deliveries. */
+const variables = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: "3600000", CONCLAVE_MAX_PONG_WAIT_MS: "7200000" };
+
+const subscribeRequest = (request) => frame(Buffer.from(encode("xmtp.backend.v1.SubscribeRequest", { request })));
+const updateOf = (groups) => {
+  const adds = groups.map((group) => ({ topic: envelopes.groupTopic(group) }));
+  return subscribeRequest({ case: "update", value: { id: 1n, adds, removes: [] } });
+};
+
+/** A publisher and some listeners, each of which gets everything that is published. */
+class Scene {
+  #publisher;
+  #next;
+  #expect;
+  #preamble;
+
+  constructor({ pid, publisher, listeners, next, expect, preamble }) {
+    Object.assign(this, { pid, listeners });
+    this.#publisher = publisher;
+    this.#next = next;
+    this.#expect = expect;
+    this.#preamble = preamble;
+    this.rounds = 0;
+  }
+
+  /** Publishes once and resolves when every listener has it, with the time each took in ms. */
+  async round() {
+    this.rounds += 1;
+    const wanted = this.#preamble + this.rounds;
+    const begin = performance.now();
+    const latencies = [];
+    const arrived = this.listeners.map((listener) =>
+      listener.reach(wanted).then(() => latencies.push(performance.now() - begin)));
+    const answered = this.#publisher.send(this.#next());
+    await Promise.all(arrived);
+    this.#expect(await answered);
+    return latencies;
+  }
+
+  async run(milliseconds) {
+    const [begin, cpuBegin] = [performance.now(), cpuMs(this.pid)];
+    const latencies = [];
+    do latencies.push(...(await this.round())); while (performance.now() - begin < milliseconds);
+    const seconds = (performance.now() - begin) / 1000;
+    latencies.sort((one, other) => one - other);
+    return {
+      perSecond: latencies.length / seconds,
+      p50: median(latencies),
+      p99: latencies[Math.floor(latencies.length * 0.99)],
+      cpuMs: (cpuMs(this.pid) - cpuBegin) / latencies.length,
+    };
+  }
+
+  close() {
+    this.#publisher.close();
+    for (const listener of this.listeners) listener.close();
+  }
+}
+
+async function floorScene(floor, name, count, how = "listen") {
+  const listeners = [];
+  for (let at = 0; at < count; at += 1) listeners.push(await Listener.open(floor.port, `/${name}/${how}`));
+  const fresh = new requests.Fresh(floor.request(name, how === "hub" ? "announce" : "broadcast", Buffer.from(text)));
+  return new Scene({
+    pid: floor.pid, listeners, preamble: 0, publisher: await Connection.open(floor.port),
+    next: () => fresh.take(), expect: requests.expectStatusOk,
+  });
+}
+
+async function backendScene(deployment, groups, count) {
+  const { port, pid } = addressOf(deployment);
+  const update = updateOf(groups);
+  const listeners = [];
+  for (let at = 0; at < count; at += 1) {
+    const listener = await Listener.open(port, SUBSCRIBE);
+    listener.send(update);
+    await listener.reach(PREAMBLE);
+    listeners.push(listener);
+  }
+  const ready = groups.map((group) => requests.publish([envelopes.groupMessage(group, text)]));
+  return new Scene({
+    pid, listeners, preamble: PREAMBLE, publisher: await Connection.open(port),
+    next: () => ready[Math.floor(Math.random() * ready.length)].take(), expect: requests.expectSuccess,
+  });
+}
+
+/** Runs the two scenes alternately and reports the requested figures. */
+async function compare(what, scenes, figures) {
+  const turns = [];
+  try {
+    for (const scene of scenes) await scene.run(WARM_UP_MS);
+    for (let turn = 0; turn < TURNS; turn += 1) turns.push([await scenes[0].run(TURN_MS), await scenes[1].run(TURN_MS)]);
+    await profile(what, scenes[1].pid, (ms) => scenes[1].run(ms));
+  } finally {
+    for (const scene of scenes) scene.close();
+  }
+  for (const { of, name, goal, isMoreBetter, unit, digits } of figures) {
+    report({
+      what: name ? `${what}, ${name}` : what,
+      unit,
+      digits,
+      goal,
+      isMoreBetter,
+      floor: median(turns.map(([run]) => run[of])),
+      backend: median(turns.map(([, run]) => run[of])),
+      ratio: median(turns.map(([floorRun, run]) => run[of] / floorRun[of])),
+      cpuRatio: median(turns.map(([floorRun, run]) => run.cpuMs / floorRun.cpuMs)),
+    });
+  }
+}
+
+const latency = (of, goal) => ({ of, goal, isMoreBetter: false, unit: `ms, ${of}`, digits: 2 });
+const deliveries = (goal) => ({ of: "perSecond", goal, isMoreBetter: true, unit: "deliveries/s", digits: 0 });
+
+async function deliver(floor) {
+  const deployment = await Deployment.start({ shards: 1, variables, direct: true });
+  try {
+    const scenes = async (count) => [await floorScene(floor, `fan-${count}`, count), await backendScene(deployment, [envelopes.groupId()], count)];
+    await compare("live delivery", await scenes(1), [latency("p50", 1.5)]);
+    await compare("fan-out to 1,000 streams", await scenes(FAN_OUT), [deliveries(0.6), latency("p99", null)]);
+  } finally {
+    await deployment.stop();
+  }
+}
+
+/** The best fan-out that each place for a client's socket allows, in plain JavaScript (decision 0035). */
+async function designs(floor) {
+  for (const [how, place] of [["relay", "a Worker each"], ["hub", "a second object"]]) {
+    const scenes = [await floorScene(floor, `beside-${how}`, FAN_OUT), await floorScene(floor, how, FAN_OUT, how)];
+    await compare(`the floor's own fan-out, if its sockets end in ${place}`, scenes, [deliveries(null)]);
+  }
+}
+
+/** Measures how stalled clients slow down other readers. The baseline has no stalled clients. */
+async function slowReaders() {
+  const deployment = await Deployment.start({ shards: 1, variables, direct: true });
+  try {
+    const groups = [envelopes.groupId(), envelopes.groupId()];
+    const scenes = [await backendScene(deployment, [groups[0]], SLOW.fast),
+      await backendScene(deployment, [groups[1]], SLOW.fast)];
+    const { port } = addressOf(deployment);
+    for (let at = 0; at < SLOW.slow; at += 1) {
+      const listener = await Listener.open(port, SUBSCRIBE);
+      listener.send(updateOf([groups[1]]));
+      await listener.reach(PREAMBLE);
+      listener.pause();
+    }
+    await compare(`${SLOW.fast} streams on one topic beside ${SLOW.slow} whose clients do not read, against the same alone`,
+      scenes, [deliveries(null)]);
+  } finally {
+    await deployment.stop();
+  }
+}
+
+/** Counts the requests, messages and alarms that reach a shard while its streams are idle. */
+async function idle() {
+  const keepalive = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: String(IDLE_KEEPALIVE_MS) };
+  const deployment = await Deployment.start({ shards: 1, testBuild: true, variables: keepalive, direct: true });
+  try {
+    const activity = async () => Number((await request(deployment.url, "/fail/shard/activity", { method: "GET" })).body);
+    const { port } = addressOf(deployment);
+    const update = updateOf([envelopes.groupId()]);
+    const listeners = [];
+    let nonces = 0;
+    for (let at = 0; at < IDLE_STREAMS; at += 1) {
+      const listener = await Listener.open(port, SUBSCRIBE);
+      listener.send(update);
+      await listener.reach(PREAMBLE);
+      listeners.push(listener);
+      // Every later message is a Ping. Nonces count from 1.
+      listener.onMessage = () => {
+        nonces += 1;
+        listener.send(subscribeRequest({ case: "pong", value: { nonce: BigInt(listener.count - PREAMBLE) } }));
+      };
+    }
+    const busy = await activity();
+    const [begin, wanted] = [nonces, IDLE_STREAMS * IDLE_KEEPALIVES];
+    while (nonces - begin < wanted) {
+      if (listeners.some((listener) => listener.isClosed)) throw new Error("an idle stream has ended");
+      await new Promise((resolve) => setTimeout(resolve, 200));
+    }
+    // Subtract the request that reads the counter.
+    const asked = (await activity()) - 1;
+    report({
+      what: `requests, messages and alarms that reach the shard of ${IDLE_STREAMS} idle streams in the keepalives of an hour (${busy} when they were opened)`,
+      unit: "", digits: 0, floor: 0, backend: asked, ratio: asked, goal: 0, isMoreBetter: false,
+    });
+  } finally {
+    await deployment.stop();
+  }
+}
+
+const floor = await startFloor();
+try {
+  await deliver(floor);
+  await designs(floor);
+  await slowReaders();
+} finally {
+  await floor.stop();
+}
+await idle();

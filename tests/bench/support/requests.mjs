@@ -1,0 +1,82 @@
+// Prebuilt backend requests. `Fresh` writes a counter into each payload, so that no envelope is a duplicate.
+
+import * as envelopes from "../../support/envelopes.mjs";
+import { frame, parse } from "../../support/raw.mjs";
+import { decode, encode } from "../../support/wire.mjs";
+import { post } from "./http.mjs";
+
+const HEADERS = { "content-type": "application/grpc-web+proto" };
+
+/** Marks the position of the counter in a payload. No envelope contains these bytes by chance. */
+const MARK = Buffer.from("\u{1f511}number:");
+const NUMBER_BYTES = 8;
+
+/** Ends the body of a call that succeeded. */
+const SUCCESS = "grpc-status:0\r\n";
+
+/** Builds a payload of the given size, with room for the counter. */
+export function payload(bytes) {
+  return Buffer.concat([MARK, Buffer.alloc(NUMBER_BYTES), Buffer.alloc(bytes - MARK.length - NUMBER_BYTES, 0x61)]).toString();
+}
+
+let number = 0n;
+
+/** A request template whose marked payloads get new counter values on every `take`. */
+export class Fresh {
+  #bytes;
+  #places = [];
+
+  constructor(bytes) {
+    this.#bytes = bytes;
+    for (let at = bytes.indexOf(MARK); at >= 0; at = bytes.indexOf(MARK, at + 1)) this.#places.push(at + MARK.length);
+    if (this.#places.length === 0) throw new Error("the request has no number to change");
+  }
+
+  /** Returns a copy of the request with new counter values. */
+  take() {
+    const copy = Buffer.from(this.#bytes);
+    for (const place of this.#places) copy.writeBigUInt64BE(0x2020_2020_0000_0000n + (number += 1n), place);
+    return copy;
+  }
+}
+
+/** Encodes a unary call. */
+export function unary(path, type, fields, headers) {
+  return post(path, { ...HEADERS, ...headers }, frame(Buffer.from(encode(type, fields))));
+}
+
+/** Builds a Publish request. The envelopes' payloads must come from `payload`. */
+export function publish(list, headers) {
+  const bytes = unary("/xmtp.backend.v1.PublishService/Publish", "xmtp.backend.v1.PublishRequest", { envelopes: list }, headers);
+  return new Fresh(bytes);
+}
+
+/** Builds a Query request from `[topic, cursor]` pairs. */
+export function query(positions, limit) {
+  const queries = positions.map(([topic, sequenceId]) => ({ topic, cursor: { sequenceId } }));
+  return unary("/xmtp.backend.v1.QueryService/Query", "xmtp.backend.v1.QueryRequest", { queries, limit });
+}
+
+/** Returns `count` new group ids. */
+export function groups(count) {
+  return Array.from({ length: count }, () => envelopes.groupId());
+}
+
+/** Throws unless the backend answered with success. */
+export function expectSuccess(answer) {
+  const last = answer.body.at(-1) ?? Buffer.alloc(0);
+  const end = answer.body.length > 1 ? Buffer.concat(answer.body.slice(-2)) : last;
+  if (answer.status === 200 && end.subarray(-256).includes(SUCCESS)) return;
+  throw new Error(`the backend answered ${answer.head}\n${end.subarray(-256).toString("latin1")}`);
+}
+
+/** Throws unless the floor answered with success. */
+export function expectStatusOk(answer) {
+  if (answer.status !== 200) throw new Error(`the floor answered ${answer.status}`);
+}
+
+/** The sequence id of the first envelope of a publish that succeeded. */
+export function sequenceIdOf(answer) {
+  const [message] = parse(Buffer.concat(answer.body)).messages;
+  return decode("xmtp.backend.v1.PublishResponse", message).envelopeMetas[0].cursor.sequenceId;
+}

@@ -1,0 +1,207 @@
+// Counts the network trips of posts and of opening, with endpoints in Chromium behind a slow link. docs/benchmarks.md
+// explains the rows. With CONCLAVE_TIMELINE=1, it prints the traffic of each row's median run.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { build } from "esbuild";
+import { launch } from "../support/browser.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { OPERATOR, operate } from "../support/operator.mjs";
+import { inOrder, lookUp } from "../support/private_topics.mjs";
+import { root, serve } from "../support/project.mjs";
+import { Relay } from "../support/relay.mjs";
+import { until } from "../support/until.mjs";
+import { isQuick, report, reportValue } from "./support/figures.mjs";
+
+const TRIP_MS = 500;
+const RUNS = isQuick ? 1 : 3;
+const COUNTED_POSTS = isQuick ? 3 : 10;
+/** Long enough for the agent's proof and the Registry's keys to be due for renewal. */
+const QUIET_SECONDS = 310;
+
+const documented = documentedCosts();
+const folder = temporaryFolder();
+let deployment, relay, site, browser;
+let lastName = 0;
+const newName = () => `agent-${(lastName += 1)}`;
+
+/** What docs/operations.md says a post among four members costs. A million rows cost one dollar. */
+function documentedCosts() {
+  const text = /A million certified posts.*?\n\n/s.exec(fs.readFileSync(path.join(root, "docs/operations.md"), "utf8"))?.[0] ?? "";
+  const find = (pattern) => Number(pattern.exec(text)?.[1] ?? assert.fail(`the cost of a post in docs/operations.md lacks ${pattern}`));
+  return { calls: find(/(\d+)\s+publishes/), rows: find(/\$([\d.]+)\s+for\s+rows/), KiB: find(/(\d+)\s+KiB/) };
+}
+
+/** Serves the package as an app would: bundled, and from an origin of its own. */
+async function serveApp() {
+  const dist = path.join(root, "target/client-package/dist");
+  const entryPoints = ["index.js", "conclave_worker.js"].map((name) => path.join(dist, name));
+  await build({ entryPoints, bundle: true, format: "esm", outdir: folder.path });
+  fs.copyFileSync(path.join(dist, "conclave_web_client_bg.wasm"), path.join(folder.path, "conclave_web_client_bg.wasm"));
+  fs.writeFileSync(path.join(folder.path, "index.html"), '<script type="module">import { Endpoint } from "./index.js"; Object.assign(window, { Endpoint, agents: {} });</script>');
+  return serve(folder.path);
+}
+
+/** Opens the app in a new browser profile, with `size` new agents. The first two names can compute a group's topic. */
+async function openApp(size, url = relay.url) {
+  const page = await browser.newPage();
+  await page.goto(site.url);
+  const members = [];
+  for (const name of Array.from({ length: size }, newName)) {
+    await page.evaluate(async (options) => {
+      const endpoint = (window.agents[options.name] = await window.Endpoint.open(options));
+      void (async () => {
+        for await (const delivery of endpoint.messages()) await delivery.acknowledge();
+      })();
+    }, { url, name });
+    members.push(await lookUp(deployment.url, name));
+  }
+  const names = inOrder(members).map(({ name }) => name);
+  const addressAt = (own) => (size === 2 ? `agent:${names.find((name) => name !== own)}` : `group:${names.toSorted()}`);
+  /** Returns the milliseconds until the post is certified at its author. */
+  const post = (author = names[0]) => page.evaluate(async ([name, to]) => {
+    const start = performance.now();
+    await window.agents[name].send(to, "a short chat message");
+    return performance.now() - start;
+  }, [author, addressAt(author)]);
+  const accept = (own) => page.evaluate(([name, address]) => window.agents[name].accept(address), [own, addressAt(own)]);
+  return { page, names, post, accept };
+}
+
+/** Runs `work` on the slow link. Everything else runs without delay, to save time. */
+async function slowly(work) {
+  await relay.idle();
+  Object.assign(relay, { tripMs: TRIP_MS, events: [] });
+  const startMs = performance.now();
+  const result = await work();
+  const events = [...relay.events];
+  relay.tripMs = 0;
+  return { result, startMs, events };
+}
+
+async function repeat(run) {
+  const runs = [];
+  while (runs.length < RUNS) runs.push(await run());
+  return runs;
+}
+
+/** Reports the median of the runs of `slowly`. `msOf` takes the milliseconds from a result. */
+function reportTrips(what, goal, runs, msOf = (ms) => ms) {
+  const { result, startMs, events } = runs.toSorted((a, b) => msOf(a.result) - msOf(b.result))[Math.floor(runs.length / 2)];
+  if (process.env.CONCLAVE_TIMELINE) {
+    console.error(`\n${what}\n  trip  connection`);
+    for (const event of events) {
+      const trip = ((event.atMs - startMs) / TRIP_MS).toFixed(2).padStart(6);
+      console.error(`${trip}  #${event.connection} ${event.what} ${event.bytes ? `${event.bytes} bytes` : ""} ${event.call ?? ""}`);
+    }
+  }
+  report({ what, floor: TRIP_MS, backend: msOf(result), ratio: msOf(result) / TRIP_MS, goal, isMoreBetter: false, unit: "ms", digits: 0 });
+}
+
+/** The deployment's clock cannot be moved. So the link first shows it as slow, and the endpoints then jump to the true time. */
+async function postAfterQuietMinutes({ page, post }) {
+  relay.clockLagSeconds = QUIET_SECONDS;
+  await post();
+  await relay.idle();
+  relay.clockLagSeconds = 0;
+  relay.closeHttpConnections();
+  for (const scope of [page, ...page.workers()]) {
+    await scope.evaluate((ms) => {
+      const { now } = Date;
+      Date.now = () => now() + ms;
+    }, QUIET_SECONDS * 1_000);
+  }
+  return slowly(post);
+}
+
+async function reportCosts({ post }) {
+  const stored = async () => {
+    await relay.idle();
+    // The sizes in the metrics are up to five minutes old.
+    const { objects } = await operate(deployment.url, "status");
+    const rows = await (await fetch(`${deployment.url}/fail/shard/rows-written`)).text();
+    return { rows: Number(rows), KiB: objects.find(({ name }) => name.startsWith("shard-")).bytes / 1_024 };
+  };
+  const before = await stored();
+  const { events } = await slowly(async () => {
+    for (let count = 0; count < COUNTED_POSTS; count += 1) await post();
+    await relay.idle();
+  });
+  const after = await stored();
+  const [sentBytes, receivedBytes] = ["sends", "receives"].map((way) => events.reduce((sum, { what, bytes }) => sum + (what === way ? bytes : 0), 0));
+  reportValue("a post of 4 members: its envelopes and receipts, as each member receives them", receivedBytes / 4 / COUNTED_POSTS / 1_024, "KiB", 75);
+  for (const [what, unit, total] of [
+    ["calls", "calls", events.filter(({ call }) => call).length],
+    ["rows written", "rows", after.rows - before.rows],
+    ["growth of the shard's database", "KiB", after.KiB - before.KiB],
+    ["bytes that the members send, with proofs", "KiB", sentBytes / 1_024],
+  ]) {
+    const [floor, backend] = [documented[unit], total / COUNTED_POSTS];
+    report({ what: `a post of 4 members against operations.md: ${what}`, floor, backend, ratio: backend / floor, goal: null, unit, digits: 1 });
+  }
+}
+
+async function laterPosts(size) {
+  const app = await openApp(size);
+  await app.post();
+  for (const name of app.names.slice(1)) await app.accept(name);
+  // WebAssembly starts unoptimised.
+  await repeat(app.post);
+  reportTrips(`a later post, ${size} members`, 3.5, await repeat(() => slowly(app.post)));
+  reportTrips(`a post after five quiet minutes, ${size} members`, 4, await repeat(() => postAfterQuietMinutes(app)));
+  if (size === 4) await reportCosts(app);
+  await app.page.close();
+}
+
+async function firstPost(size, authorPlace) {
+  const { page, names, post } = await openApp(size);
+  return slowly(() => post(names[authorPlace])).finally(() => page.close());
+}
+
+/** Opens a new agent. A neighbour without delay invites it as soon as its name is registered. */
+async function opening(neighbour) {
+  const [{ page }, name] = [await openApp(0), newName()];
+  const open = () => page.evaluate(async (options) => {
+    const start = performance.now();
+    const endpoint = await window.Endpoint.open({ ...options, accept: "none" });
+    const openMs = performance.now() - start;
+    for await (const { kind } of endpoint.events({ signal: AbortSignal.timeout(30_000) })) {
+      if (kind === "request") return { openMs, reachedMs: performance.now() - start };
+    }
+    throw new Error("the invitation did not arrive");
+  }, { url: relay.url, name });
+  const invite = async () => {
+    await until("the registration", () => relay.calls.includes("POST Register"));
+    await until("the name", () => neighbour.page.evaluate(async (to) => {
+      const [endpoint] = Object.values(window.agents);
+      if (!(await endpoint.isRegistered(to))) return false;
+      // The new agent never accepts.
+      endpoint.send(to, "hello").catch(() => undefined);
+      return true;
+    }, `agent:${name}`));
+  };
+  return slowly(async () => (await Promise.all([open(), invite()]))[0]).finally(() => page.close());
+}
+
+try {
+  deployment = await Deployment.start({ shards: 1, testBuild: true, variables: { ...OPERATOR, CONCLAVE_LIMITS_FACTOR: "10" } });
+  [relay, site, browser] = [await Relay.start(deployment.url), await serveApp(), await launch()];
+  for (const size of [2, 4, 10]) await laterPosts(size);
+  reportTrips("the first post to somebody new, 2 members", 5, await repeat(() => firstPost(2, 0)));
+  reportTrips("the first post, 4 members, by an author who can compute the topic", 6, await repeat(() => firstPost(4, 0)));
+  reportTrips("the first post, 4 members, by an author who must ask for the topic", 6, await repeat(() => firstPost(4, 3)));
+  const neighbour = await openApp(1, deployment.url);
+  for (const [connectionTrips, setUp, openGoal, reachedGoal] of [[0, "without", 1.5, 2.5], [2, "with", null, null]]) {
+    relay.connectionTrips = connectionTrips;
+    const runs = await repeat(() => opening(neighbour));
+    reportTrips(`opening a new agent from another origin, ${setUp} TCP and TLS set-up`, openGoal, runs, ({ openMs }) => openMs);
+    reportTrips(`until an invitation reaches it, ${setUp} TCP and TLS set-up`, reachedGoal, runs, ({ reachedMs }) => reachedMs);
+  }
+} finally {
+  await browser?.close();
+  relay?.stop();
+  await site?.stop();
+  await deployment?.stop();
+  folder.remove();
+}

@@ -1,0 +1,42 @@
+#![forbid(unsafe_code)]
+//! Fuzz targets for every decoder of untrusted bytes. A target must not panic or fail an assertion on any input.
+//! `cargo xtask fuzz` searches for such inputs; this crate's tests replay the saved corpus.
+//!
+//! [`targets`] has one file per target. [`TARGETS`] lists them by the names used in `tests/fuzz/libfuzzer/fuzz_targets` and
+//! `tests/fuzz/corpus`. Targets for the TypeScript client are the `.mjs` files in `tests/fuzz/libfuzzer/fuzz_targets`.
+
+pub mod targets;
+
+/// A decoder under test.
+#[derive(Clone, Copy, Debug)]
+pub struct Target {
+    /// The name of the target's file here and in `tests/fuzz/libfuzzer/fuzz_targets`, and of its folder in `tests/fuzz/corpus`.
+    pub name: &'static str,
+    /// Runs the target on one input. Panics if it finds a bug.
+    pub run: fn(&[u8]),
+}
+
+macro_rules! targets {
+    ($($name:ident),* $(,)?) => {
+        /// All targets.
+        pub const TARGETS: &[Target] = &[$(Target {
+            name: stringify!($name),
+            run: targets::$name::run,
+        }),*];
+    };
+}
+
+targets![
+    admit_identity_update,
+    agent_artifacts,
+    conversation_values,
+    credentials,
+    exported_history,
+    grpc_web_request,
+    identity_texts,
+    invitation,
+    node_answers,
+    outer_message,
+    publish_request,
+    read_requests,
+];

@@ -1,0 +1,85 @@
+//! Replays the committed corpus through every decoder.
+
+use std::{fs, path::PathBuf};
+
+use conclave_conversation::binding::{TopicContent, open_invitation};
+use conclave_conversation::export::{ExportBegin, ExportVerifier};
+use conclave_crypto::{EncodedAgentCard, PublicKey, WireVersions};
+use conclave_fuzz::{
+    TARGETS,
+    targets::{
+        exported_history::REGISTRY,
+        invitation,
+        outer_message::{GROUP, KEYS},
+    },
+};
+
+fn fuzz_folder() -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR"))
+}
+
+// API-230
+#[test]
+fn every_decoder_holds_for_its_whole_corpus() {
+    for target in TARGETS {
+        let folder = fuzz_folder().join("corpus").join(target.name);
+        let mut replayed = 0;
+        for entry in fs::read_dir(&folder).expect("a corpus for each target") {
+            let bytes = fs::read(entry.expect("a file").path()).expect("readable");
+            (target.run)(&bytes);
+            replayed += 1;
+        }
+        assert!(replayed > 0, "{} has no corpus", target.name);
+    }
+}
+
+// A seed in an outdated wire format is refused early, and the fuzzer then never reaches the rest of the decoder.
+#[test]
+fn the_signed_seeds_are_in_the_current_wire_format() {
+    let seed = |name: &str| fs::read(fuzz_folder().join("corpus").join(name)).expect("a seed");
+    EncodedAgentCard::from_canonical_bytes(&seed("agent_artifacts/card_a")).expect("a card");
+    KEYS.open(&seed("outer_message/frame")).expect("an envelope");
+    for name in ["message_a_to_a", "topic_signature", "full_notice", "invitation"] {
+        TopicContent::parse(&seed(&format!("outer_message/{name}"))).expect("content");
+    }
+    let receiver = GROUP.agent(invitation::RECEIVER);
+    open_invitation(&seed("invitation/sealed"), &receiver.id(), &receiver.key).expect("an invitation");
+    assert!(invitation::verifies_once_signed(&seed("invitation/with_cards")));
+    let registry = PublicKey::from_bytes(REGISTRY).expect("a key");
+    let mut verifier = ExportVerifier::new(registry, WireVersions::history(), ExportBegin::Genesis);
+    for line in seed("exported_history/two_members")
+        .trim_ascii_end()
+        .split(|byte| *byte == b'\n')
+    {
+        verifier.line(line).expect("a valid line");
+    }
+}
+
+#[test]
+fn every_target_has_its_file_for_libfuzzer_and_no_file_is_left_over() {
+    let mut files: Vec<String> = fs::read_dir(fuzz_folder().join("libfuzzer/fuzz_targets"))
+        .expect("the targets")
+        .map(|entry| entry.expect("a file").path())
+        .filter(|path| path.extension() == Some("rs".as_ref()))
+        .map(|path| {
+            path.file_stem()
+                .and_then(|stem| stem.to_str())
+                .expect("a name")
+                .to_owned()
+        })
+        .collect();
+    files.sort();
+    let names: Vec<&str> = TARGETS.iter().map(|target| target.name).collect();
+    assert_eq!(files, names);
+}
+
+#[test]
+fn every_decoder_holds_for_every_prefix_and_for_no_bytes() {
+    for target in TARGETS {
+        (target.run)(&[]);
+        for length in 1..=64 {
+            (target.run)(&vec![0; length]);
+            (target.run)(&vec![0xff; length]);
+        }
+    }
+}
