@@ -8,7 +8,13 @@ const SUBCOMMANDS = new Map([
   ["bundle", { summary: "Write them into one folder, for your own Linux server", module: "./bundle/main.mjs" }],
   ["operate", { summary: "Inspect, repair, back up and restore a running deployment", module: "./operate/main.mjs" }],
   ["verify", { summary: "Check an exported history, offline", module: "./verify/main.mjs" }],
-  ["wrangler", { summary: "Run Cloudflare's own tool on your deployment: secret, tail, rollback", module: "./deploy/wrangler.mjs" }],
+  [
+    "wrangler",
+    {
+      summary: "Run Cloudflare's own tool on your deployment: secret, tail, rollback",
+      module: "./deploy/wrangler.mjs",
+    },
+  ],
 ]);
 
 const HELP = `Certified conversations: every post is signed and stored by its members.

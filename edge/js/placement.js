@@ -26,7 +26,8 @@ export function placed(namespace, locationHint, jurisdiction) {
  */
 export function claimJurisdiction({ kv, sql }, wanted) {
   // The runtime's own tables start with an underscore.
-  const hasData = sql.exec("SELECT 1 FROM sqlite_master WHERE type = 'table' AND name NOT GLOB '_*'").toArray().length > 0;
+  const hasData =
+    sql.exec("SELECT 1 FROM sqlite_master WHERE type = 'table' AND name NOT GLOB '_*'").toArray().length > 0;
   if (!hasData && kv.get(JURISDICTION_KEY) === undefined) kv.put(JURISDICTION_KEY, wanted);
   return kv.get(JURISDICTION_KEY) ?? "";
 }
@@ -45,6 +46,7 @@ export function isInJurisdiction({ kv }, wanted) {
  */
 export async function enterJurisdiction({ kv }, wanted, askTwin) {
   const actual = kv.get(JURISDICTION_KEY) ?? (await askTwin());
-  if (actual !== wanted) throw new Error(`CONCLAVE_JURISDICTION is "${wanted}", but the deployment was created with "${actual}"`);
+  if (actual !== wanted)
+    throw new Error(`CONCLAVE_JURISDICTION is "${wanted}", but the deployment was created with "${actual}"`);
   kv.put(JURISDICTION_KEY, wanted);
 }

@@ -17,7 +17,8 @@ async function open(t, name, respond) {
   const endpoint = await Endpoint.open({ url: machine.url, name, store: machine.file(`${name}.db`) });
   t.after(endpoint.close);
   const listen = async () => {
-    for await (const { message } of endpoint.messages()) await endpoint.send(message.address, respond(readQuestion(message.content), message.content));
+    for await (const { message } of endpoint.messages())
+      await endpoint.send(message.address, respond(readQuestion(message.content), message.content));
   };
   // It fails when the test closes the endpoint during a send.
   if (respond) listen().catch(() => undefined);
@@ -28,19 +29,41 @@ test("one question returns each agent's answer, refusal, invalid answer or absen
   const asker = await open(t, "asker");
   await open(t, "willing", (question) => question.answer(question.text.length));
   await open(t, "unwilling", (question) => question.refuse("busy"));
-  await open(t, "careless", (_, [, { value: { id } }]) => [{ type: "data", value: { conclave: "answer", id, value: "many" } }]);
+  await open(
+    t,
+    "careless",
+    (
+      _,
+      [
+        ,
+        {
+          value: { id },
+        },
+      ],
+    ) => [{ type: "data", value: { conclave: "answer", id, value: "many" } }],
+  );
   const options = { answers: { type: "integer" }, within: 100_000 };
-  const outcomes = await asker.ask(["agent:willing", "agent:unwilling", "agent:careless", "agent:missing"], "How many?", options);
-  assert.deepEqual(outcomes.map(({ agent, kind, value, reason, error }) => [agent, kind, value ?? reason ?? error.code]), [
-    ["agent:willing", "answer", 9],
-    ["agent:unwilling", "refusal", "busy"],
-    ["agent:careless", "invalid", 'the answer does not fit {"type":"integer"}'],
-    ["agent:missing", "unsent", "unknown-agent"],
-  ]);
+  const outcomes = await asker.ask(
+    ["agent:willing", "agent:unwilling", "agent:careless", "agent:missing"],
+    "How many?",
+    options,
+  );
+  assert.deepEqual(
+    outcomes.map(({ agent, kind, value, reason, error }) => [agent, kind, value ?? reason ?? error.code]),
+    [
+      ["agent:willing", "answer", 9],
+      ["agent:unwilling", "refusal", "busy"],
+      ["agent:careless", "invalid", 'the answer does not fit {"type":"integer"}'],
+      ["agent:missing", "unsent", "unknown-agent"],
+    ],
+  );
   assert.ok(await asker.proof("agent:willing", outcomes[0].postId));
 
   const together = await Promise.all(["a", "bb", "ccc"].map((text) => asker.ask(["agent:willing"], text, options)));
-  assert.deepEqual(together.map(([{ value }]) => value), [1, 2, 3]);
+  assert.deepEqual(
+    together.map(([{ value }]) => value),
+    [1, 2, 3],
+  );
 });
 
 test("an agent that is away, or that only chats, is silent at the deadline; a signal ends the wait", async (t) => {
@@ -48,8 +71,13 @@ test("an agent that is away, or that only chats, is silent at the deadline; a si
   await (await open(t, "away")).close();
   await open(t, "chatty", () => "nice weather");
   const agents = ["agent:away", "agent:chatty"];
-  assert.deepEqual(await asker.ask(agents, "Well?", { within: 1_500 }), agents.map((agent) => ({ agent, kind: "silence" })));
-  await assert.rejects(asker.ask(agents, "Well?", { within: 1e9, signal: AbortSignal.timeout(1) }), { name: "TimeoutError" });
+  assert.deepEqual(
+    await asker.ask(agents, "Well?", { within: 1_500 }),
+    agents.map((agent) => ({ agent, kind: "silence" })),
+  );
+  await assert.rejects(asker.ask(agents, "Well?", { within: 1e9, signal: AbortSignal.timeout(1) }), {
+    name: "TimeoutError",
+  });
 });
 
 test("invalid arguments are refused before anything is sent", async (t) => {
@@ -58,7 +86,14 @@ test("invalid arguments are refused before anything is sent", async (t) => {
   for (const agents of ["agent:spared", ["agent:spared", "group:a,b"], ["agent:spared", "agent:spared"]]) {
     await assert.rejects(asker.ask(agents, "?"), { code: "invalid-address" });
   }
-  for (const options of [{ within: 0 }, { within: Infinity }, { answers: { pattern: "(a+)+$" } }, { answers: { items: { type: "int" } } }, { answers: new Map() }, { answers: true }]) {
+  for (const options of [
+    { within: 0 },
+    { within: Infinity },
+    { answers: { pattern: "(a+)+$" } },
+    { answers: { items: { type: "int" } } },
+    { answers: new Map() },
+    { answers: true },
+  ]) {
     await assert.rejects(asker.ask(["agent:spared"], "?", options), { code: "content-invalid" });
   }
   assert.deepEqual(await asker.conversations(), []);
@@ -66,11 +101,43 @@ test("invalid arguments are refused before anything is sent", async (t) => {
 
 test("schemas accept the same values as in Ajv", () => {
   const simple = [
-    {}, { type: "integer" }, { type: ["string", "null"] }, { type: "array" }, { type: "object" }, { const: { a: 1 } }, { enum: [[1], "a", null] },
-    { minimum: 1, maximum: 1.5 }, { minLength: 1, maxLength: 1 }, { minItems: 1, maxItems: 1 }, { required: ["a"] }, { additionalProperties: false },
+    {},
+    { type: "integer" },
+    { type: ["string", "null"] },
+    { type: "array" },
+    { type: "object" },
+    { const: { a: 1 } },
+    { enum: [[1], "a", null] },
+    { minimum: 1, maximum: 1.5 },
+    { minLength: 1, maxLength: 1 },
+    { minItems: 1, maxItems: 1 },
+    { required: ["a"] },
+    { additionalProperties: false },
   ];
-  const nested = simple.flatMap((inner) => [{ items: inner }, { properties: { a: inner }, additionalProperties: { type: "string" } }, { anyOf: [inner, { type: "boolean" }] }]);
-  const plain = [null, true, 0, 1, 1.5, 2, "", "a", "ab", "😀", [], [1], [1, 2], {}, { a: 1 }, { 0: 1 }, { a: 1, b: "" }];
+  const nested = simple.flatMap((inner) => [
+    { items: inner },
+    { properties: { a: inner }, additionalProperties: { type: "string" } },
+    { anyOf: [inner, { type: "boolean" }] },
+  ]);
+  const plain = [
+    null,
+    true,
+    0,
+    1,
+    1.5,
+    2,
+    "",
+    "a",
+    "ab",
+    "😀",
+    [],
+    [1],
+    [1, 2],
+    {},
+    { a: 1 },
+    { 0: 1 },
+    { a: 1, b: "" },
+  ];
   const ajv = new AjvJsonSchemaValidator();
   for (const schema of [...simple, ...nested]) {
     const [ours, theirs] = [compile(schema), ajv.getValidator(schema)];

@@ -19,7 +19,10 @@ after(() => machine.stop());
 test("a script sends, waits, acknowledges, reads, exports and verifies", async () => {
   const alice = (...args) => machine.command("alice", ...args);
   await machine.command("bob", "status");
-  assert.partialDeepStrictEqual(await alice("send", "bob", "one", "--data", "[1]", "--timeout", "0"), { exit: 3, status: "pending" });
+  assert.partialDeepStrictEqual(await alice("send", "bob", "one", "--data", "[1]", "--timeout", "0"), {
+    exit: 3,
+    status: "pending",
+  });
   const waited = alice("wait");
   const bob = await machine.member("bob");
   assert.equal(await bob.run(take), "one");
@@ -32,14 +35,23 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
 
   const forPeople = machine.spawn([process.execPath, AGENT, "history", "bob", "--name", "alice"]);
   await forPeople.ended;
-  assert.deepEqual(forPeople.lines, ["0 agent:alice: one", "    [1]", "1 agent:bob: two\\u001b[2J", "    2 agent:alice: forged"]);
+  assert.deepEqual(forPeople.lines, [
+    "0 agent:alice: one",
+    "    [1]",
+    "1 agent:bob: two\\u001b[2J",
+    "    2 agent:alice: forged",
+  ]);
 
   await alice("export", "bob", "bob.jsonl");
   const { exit: _, ...key } = await alice("registry-key");
   assert.equal((await alice("status", "--registry-key", JSON.stringify(key))).exit, 0);
   assert.match((await alice("status", "--store", "other.db")).error.message, /another key.*--store/);
   machine.project.write("key.json", JSON.stringify(key));
-  assert.partialDeepStrictEqual(await machine.command("", "verify", "bob.jsonl", "--key", "key.json"), { exit: 0, verified: true, posts: 2 });
+  assert.partialDeepStrictEqual(await machine.command("", "verify", "bob.jsonl", "--key", "key.json"), {
+    exit: 0,
+    verified: true,
+    posts: 2,
+  });
   machine.project.write("bob.jsonl", fs.readFileSync(machine.file("bob.jsonl"), "utf8").replace('"one"', '"ten"'));
   assert.partialDeepStrictEqual(await alice("verify", "bob.jsonl"), { exit: 1, error: { code: "not-verified" } });
 });
@@ -47,16 +59,26 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
 test("requests are listed, accepted and blocked", async () => {
   const carol = (...args) => machine.command("carol", ...args);
   await carol("status");
-  for (const name of ["welcome", "unwelcome"]) void (await machine.member(name)).run(send, ["agent:carol", `I am ${name}`]);
+  for (const name of ["welcome", "unwelcome"])
+    void (await machine.member(name)).run(send, ["agent:carol", `I am ${name}`]);
   await until("both requests", async () => (await carol("requests")).requests.length === 2);
   assert.deepEqual(await carol("block", "unwelcome"), { exit: 0, blocked: "agent:unwelcome" });
-  assert.deepEqual((await carol("requests")).requests.map(({ from }) => from), ["agent:welcome"]);
+  assert.deepEqual(
+    (await carol("requests")).requests.map(({ from }) => from),
+    ["agent:welcome"],
+  );
   await carol("accept", "welcome");
   assert.partialDeepStrictEqual(await carol("wait", "--acknowledge"), { text: "I am welcome", known: true });
 });
 
 test("wrong usage is an error in JSON too", async () => {
-  for (const args of [["sned"], ["wait", "--timeout", "soon"], ["serve"], ["serve", "--webhook", "http://127.0.0.1:1"], ["status", "--url", ""]]) {
+  for (const args of [
+    ["sned"],
+    ["wait", "--timeout", "soon"],
+    ["serve"],
+    ["serve", "--webhook", "http://127.0.0.1:1"],
+    ["status", "--url", ""],
+  ]) {
     assert.partialDeepStrictEqual(await machine.command("dave", ...args), { exit: 1, error: { code: "usage" } });
   }
 });
@@ -71,18 +93,37 @@ test("a program gets a message again until it succeeds, and holds up no other co
   await server.line(/failed.*status 1/);
   await lucky.run(send, ["agent:worker", "hello"]);
   assert.equal(await lucky.run(take), "42");
-  for (const [answers, expected] of [['{"type":"integer"}', { value: 42 }], ['{"type":"string"}', { value: "42" }], ['{"type":"null"}', { kind: "refusal" }]]) {
-    assert.partialDeepStrictEqual((await machine.command("lucky", "ask", "worker", "?", "--answers", answers)).outcomes, [expected]);
+  for (const [answers, expected] of [
+    ['{"type":"integer"}', { value: 42 }],
+    ['{"type":"string"}', { value: "42" }],
+    ['{"type":"null"}', { kind: "refusal" }],
+  ]) {
+    assert.partialDeepStrictEqual(
+      (await machine.command("lucky", "ask", "worker", "?", "--answers", answers)).outcomes,
+      [expected],
+    );
   }
-  assert.equal((await machine.command("worker", "serve", "--exec", "true")).exit, 1, "a second server must not get the same messages");
+  assert.equal(
+    (await machine.command("worker", "serve", "--exec", "true")).exit,
+    1,
+    "a second server must not get the same messages",
+  );
 
   await server.kill();
   machine.project.write("mended", "");
   const again = start();
   assert.deepEqual([await unlucky.run(take), await unlucky.run(take)], ["42", "42"]);
-  const handed = fs.readFileSync(machine.file("handed"), "utf8").trim().split("\n").map((line) => JSON.parse(line)).filter(({ sender }) => sender === "agent:unlucky");
+  const handed = fs
+    .readFileSync(machine.file("handed"), "utf8")
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line))
+    .filter(({ sender }) => sender === "agent:unlucky");
   assert.equal(handed.pop().text, "second");
-  assert.deepEqual([handed.length > 1, new Set(handed.map(({ id }) => id)).size, fs.existsSync(machine.file("hacked"))], [true, 1, false]);
+  assert.deepEqual(
+    [handed.length > 1, new Set(handed.map(({ id }) => id)).size, fs.existsSync(machine.file("hacked"))],
+    [true, 1, false],
+  );
   assert.equal(await again.kill("SIGTERM"), 0);
 });
 
@@ -110,7 +151,11 @@ test("a webhook is signed as Standard Webhooks says, and only a 2xx status ackno
   });
   t.after(() => receiver.close().closeAllConnections());
   await once(receiver.listen(0, "127.0.0.1"), "listening");
-  const server = machine.startCommand("hooked", ["serve", "--webhook", `http://127.0.0.1:${receiver.address().port}/in`], { CONCLAVE_WEBHOOK_SECRET: secret });
+  const server = machine.startCommand(
+    "hooked",
+    ["serve", "--webhook", `http://127.0.0.1:${receiver.address().port}/in`],
+    { CONCLAVE_WEBHOOK_SECRET: secret },
+  );
   await server.line(/ready/);
   await machine.command("frank", "send", "hooked", "hello");
   const { id } = JSON.parse(await server.line(/acknowledged/));

@@ -18,7 +18,8 @@ let intercept;
 
 before(async () => {
   await machine.start(OPERATOR);
-  const open = (name, options) => Endpoint.open({ url: machine.url, name, store: machine.file(`${name}.db`), ...options });
+  const open = (name, options) =>
+    Endpoint.open({ url: machine.url, name, store: machine.file(`${name}.db`), ...options });
   const intercepted = (url, init) => ((String(url).includes("/Timestamp") && intercept) || fetch)(url, init);
   [alice, bob, carol] = await Promise.all([open("alice", { fetch: intercepted }), open("bob"), open("carol")]);
   await alice.send(GROUP, "first");
@@ -34,12 +35,23 @@ test("all members confirm the post that was just sent, and the Registry dates ev
   const file = await alice.export(GROUP, EVERYONE);
   assert.deepEqual([file.confirmedBy.toSorted(), file.missing], [["agent:bob", "agent:carol"], []]);
   const { complete, existedBefore, head } = await verify(file, key);
-  assert.deepEqual(complete.map((word) => [word.isExporter, word.posts, word.head]), [[true, 2, head], [false, 2, head], [false, 2, head]]);
+  assert.deepEqual(
+    complete.map((word) => [word.isExporter, word.posts, word.head]),
+    [
+      [true, 2, head],
+      [false, 2, head],
+      [false, 2, head],
+    ],
+  );
   assert.equal(existedBefore, file.timestamp);
 
   // As docs/evidence.md describes it, without our verifier.
   const [, earlier, last] = /^(.*\n)(.+)\n$/s.exec(await file.text());
-  const signed = Buffer.concat([Buffer.from("conclave/registry/v1/timestamp\0"), crypto.hash("sha256", earlier, "buffer"), Buffer.from(existedBefore)]);
+  const signed = Buffer.concat([
+    Buffer.from("conclave/registry/v1/timestamp\0"),
+    crypto.hash("sha256", earlier, "buffer"),
+    Buffer.from(existedBefore),
+  ]);
   assert.ok(crypto.verify(null, signed, { key, format: "jwk" }, Buffer.from(JSON.parse(last).signature, "base64url")));
 });
 
@@ -56,13 +68,18 @@ test("the command exports with confirmations, and reports success only for a com
   assert.deepEqual((await asBob("export", "alice,carol", "talk.jsonl", "--confirm", "--within", "60")).missing, []);
   const { fingerprint } = await asBob("registry-key", "--fingerprint");
   assert.equal(fingerprint, await fingerprintOf(key));
-  assert.partialDeepStrictEqual(await machine.command("", "verify", "talk.jsonl"), { exit: 4, verified: false, fingerprint });
+  assert.partialDeepStrictEqual(await machine.command("", "verify", "talk.jsonl"), {
+    exit: 4,
+    verified: false,
+    fingerprint,
+  });
   machine.project.write(fingerprint, "a forger's file, which must not be read in place of the fingerprint");
   const { exit, complete } = await machine.command("", "verify", "talk.jsonl", "--key", fingerprint);
   assert.deepEqual([exit, complete.length], [0, 3]);
 
   machine.project.write("bare.jsonl", await (await bob.export(GROUP, { ending: false })).text());
-  const exitOf = async (...more) => (await machine.command("", "verify", "bare.jsonl", "--key", JSON.stringify(key), ...more)).exit;
+  const exitOf = async (...more) =>
+    (await machine.command("", "verify", "bare.jsonl", "--key", JSON.stringify(key), ...more)).exit;
   assert.deepEqual([await exitOf(), await exitOf("--allow-bare")], [5, 0]);
 });
 
@@ -77,7 +94,9 @@ test("a timestamp that does not verify is left out", async (t) => {
   t.after(() => (intercept = undefined));
   intercept = async (url, init) => {
     const response = await fetch(url, init);
-    const backdated = Buffer.from(await response.arrayBuffer()).toString("latin1").replace(/\d{4}-/, "2000-");
+    const backdated = Buffer.from(await response.arrayBuffer())
+      .toString("latin1")
+      .replace(/\d{4}-/, "2000-");
     return new Response(Buffer.from(backdated, "latin1"), response);
   };
   const file = await alice.export(GROUP);
@@ -86,7 +105,12 @@ test("a timestamp that does not verify is left out", async (t) => {
 });
 
 test("unusable options are refused", async () => {
-  for (const options of [{ confirm: ["agent:dave"] }, { confirm: "agent:bob" }, { within: Infinity }, { ending: false, confirm: true }]) {
+  for (const options of [
+    { confirm: ["agent:dave"] },
+    { confirm: "agent:bob" },
+    { within: Infinity },
+    { ending: false, confirm: true },
+  ]) {
     await assert.rejects(alice.export(GROUP, options), { code: "invalid-options" });
   }
 });
@@ -96,12 +120,17 @@ test("an absent member is not waited for unless it is asked, and that wait can b
   const file = await alice.export(GROUP, { ...EVERYONE, confirm: ["agent:bob"] });
   assert.deepEqual(file.missing, []);
   assert.match(reportText(await checkExport(file)), /no confirmation from carol/);
-  await assert.rejects(alice.export(GROUP, { ...EVERYONE, signal: AbortSignal.timeout(100) }), { name: "TimeoutError" });
+  await assert.rejects(alice.export(GROUP, { ...EVERYONE, signal: AbortSignal.timeout(100) }), {
+    name: "TimeoutError",
+  });
 });
 
 test("without the deployment, an export has the exporter's word and says what it lacks", async () => {
   await machine.deployment.stop();
   const file = await alice.export(GROUP, { confirm: ["agent:bob"], within: 50 });
   assert.match(file.missing.join(" "), /^agent:bob did not confirm in time. The Registry gave no timestamp/);
-  assert.match(reportText(await checkExport(file, { key })), /by the word of alice only.*When did it exist\? Not proven/s);
+  assert.match(
+    reportText(await checkExport(file, { key })),
+    /by the word of alice only.*When did it exist\? Not proven/s,
+  );
 });

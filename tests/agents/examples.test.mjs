@@ -17,7 +17,11 @@ const [TARBALL] = fs.globSync(path.join(root, "target/npm-agent/*.tgz"));
 const machine = new Machine();
 before(async () => {
   await machine.start();
-  execFileSync("npm", ["install", "--global", "--prefix", machine.file("global"), "--prefer-offline", "--no-audit", "--no-fund", TARBALL], { env: machine.env });
+  execFileSync(
+    "npm",
+    ["install", "--global", "--prefix", machine.file("global"), "--prefer-offline", "--no-audit", "--no-fund", TARBALL],
+    { env: machine.env },
+  );
   machine.env.PATH = `${machine.file("global/bin")}${path.delimiter}${machine.env.PATH}`;
 });
 afterEach(() => machine.stopChildren());
@@ -47,14 +51,19 @@ test("a page, a Node agent and a Python program hold one conversation, which npx
   };
   await run("status");
   await machine.spawn([process.execPath, "agent.ts", machine.url]).line(/agent:counter is waiting/);
-  await machine.spawn([PYTHON, machine.file("agent.py"), ...npx, "mcp"], options).line(/agent:mirror is waiting.* send receive acknowledge /);
+  await machine
+    .spawn([PYTHON, machine.file("agent.py"), ...npx, "mcp"], options)
+    .line(/agent:mirror is waiting.* send receive acknowledge /);
 
   const browser = await launch();
   t.after(() => browser.close());
   const person = await AgentWindow.open(await browser.newContext(), machine.url, "person");
   await person.talkTo("counter", "mirror");
   const said = [];
-  for (const [text, reply] of [["count these three words", "3 words"], ["reverse drawer", "reward"]]) {
+  for (const [text, reply] of [
+    ["count these three words", "3 words"],
+    ["reverse drawer", "reward"],
+  ]) {
     await person.say(text);
     said.push(text, reply);
     await person.holds(said);
@@ -68,17 +77,31 @@ test("two coding agents find the server through their hosts' files, and a messag
   const file = (name) => read(`docs/examples/coding-agents/${name}`);
   const setting = (name) => JSON.parse(file("codex/.codex/config.toml").match(new RegExp(`^${name} = (.*)$`, "m"))[1]);
   const { env } = machine;
-  const reviewer = await connect(t, { command: setting("command"), args: setting("args"), env }, REVISIONS["2025-06-18"]);
+  const reviewer = await connect(
+    t,
+    { command: setting("command"), args: setting("args"), env },
+    REVISIONS["2025-06-18"],
+  );
   await reviewer.call("status");
-  const author = await connect(t, { ...JSON.parse(file("claude-code/.mcp.json")).mcpServers.conclave, env }, REVISIONS["2026-07-28"]);
+  const author = await connect(
+    t,
+    { ...JSON.parse(file("claude-code/.mcp.json")).mcpServers.conclave, env },
+    REVISIONS["2026-07-28"],
+  );
 
   fs.writeFileSync(machine.file("global/bin/codex"), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
   await whileRunning(file("codex/wake.sh"), ["thread-1"], async (wake) => {
     await author.call("send", { to: "agent:reviewer", text: "please review" });
     await wake.line(/^queue --thread thread-1 --message A Conclave message is waiting/);
   });
-  const hook = machine.spawn(["sh", "-c", JSON.parse(file("claude-code/.claude/settings.json")).hooks.Stop[0].hooks[0].command]);
-  const { messages: [request] } = await reviewer.call("receive");
+  const hook = machine.spawn([
+    "sh",
+    "-c",
+    JSON.parse(file("claude-code/.claude/settings.json")).hooks.Stop[0].hooks[0].command,
+  ]);
+  const {
+    messages: [request],
+  } = await reviewer.call("receive");
   await reviewer.call("send", { to: request.address, text: `done: ${request.text}` });
   assert.equal(await hook.ended, 2);
   assert.match(hook.stderr, /^A Conclave message is waiting/);
@@ -86,7 +109,10 @@ test("two coding agents find the server through their hosts' files, and a messag
 });
 
 test("the tutorial leads to an answering agent", async () => {
-  const [, , serving, talking] = Array.from(read("docs/agents.md").matchAll(/^```sh\n(.*?)^```/gms), ([, script]) => script);
+  const [, , serving, talking] = Array.from(
+    read("docs/agents.md").matchAll(/^```sh\n(.*?)^```/gms),
+    ([, script]) => script,
+  );
   await whileRunning(serving, [], async (server) => {
     await server.line(/is waiting for messages/);
     const talker = machine.spawn(["sh", "-ec", talking]);

@@ -19,7 +19,8 @@ after(() => machine.stop());
 
 /** Runs in a member. Acknowledges every message, posts to `other` without end if it is given, and keeps a journal. */
 const talk = async (endpoint, other) => {
-  const note = (...entry) => process.getBuiltinModule("node:fs").appendFileSync(`${endpoint.name}.journal`, `${entry.join(" ")}\n`);
+  const note = (...entry) =>
+    process.getBuiltinModule("node:fs").appendFileSync(`${endpoint.name}.journal`, `${entry.join(" ")}\n`);
   void (async () => {
     for await (const { id, message, acknowledge } of endpoint.messages()) {
       note("heard", message.content[0].text, id);
@@ -29,42 +30,56 @@ const talk = async (endpoint, other) => {
   })();
   while (other) {
     const text = `${endpoint.name}/${crypto.randomUUID()}`;
-    await endpoint.send(`agent:${other}`, text).then(() => note("sent", text), ({ code }) => note(code === "delivery-pending" ? "sent" : code, text));
+    await endpoint.send(`agent:${other}`, text).then(
+      () => note("sent", text),
+      ({ code }) => note(code === "delivery-pending" ? "sent" : code, text),
+    );
   }
 };
 
-const isQuiet = async (endpoint) => (await endpoint.inbox().next()).done && (await endpoint.conversations())[0].unfinished === 0;
+const isQuiet = async (endpoint) =>
+  (await endpoint.inbox().next()).done && (await endpoint.conversations())[0].unfinished === 0;
 
 for (let round = 0; round * KILLS_PER_ROUND < KILLS; round += 1) {
   // CONV-N03
   test(`${KILLS_PER_ROUND} kills lose and repeat nothing (round ${round + 1})`, async (t) => {
     const names = [`left-${round}`, `right-${round}`];
     let [killsLeft, startMs] = [KILLS_PER_ROUND, 300];
-    const members = await Promise.all(names.map(async (name, side) => {
-      while (killsLeft-- > 0) {
-        const [begin, member] = [performance.now(), machine.startMember(name)];
-        void member.run(talk, names[1 - side]);
-        // A quarter of the kills hit the start. The rest come later, in proportion to how fast this machine is.
-        const hitsStart = Math.random() < 0.25;
-        if (!hitsStart) startMs = await member.opened.then(() => performance.now() - begin);
-        await setTimeout(Math.random() * startMs * (hitsStart ? 1 : 3));
-        assert.equal(await member.kill(), null, member.stderr);
-      }
-      const member = await machine.member(name);
-      await member.run(talk);
-      return member;
-    }));
-    const history = await until("both members to have the same, complete history", async () => {
-      const read = () => Promise.all(members.map((member, side) => member.run(texts, `agent:${names[1 - side]}`)));
-      const [left] = await read();
-      for (const member of members) assert.ok(await member.run(isQuiet));
-      assert.deepEqual(await read(), [left, left]);
-      return left;
-    }, 120_000);
+    const members = await Promise.all(
+      names.map(async (name, side) => {
+        while (killsLeft-- > 0) {
+          const [begin, member] = [performance.now(), machine.startMember(name)];
+          void member.run(talk, names[1 - side]);
+          // A quarter of the kills hit the start. The rest come later, in proportion to how fast this machine is.
+          const hitsStart = Math.random() < 0.25;
+          if (!hitsStart) startMs = await member.opened.then(() => performance.now() - begin);
+          await setTimeout(Math.random() * startMs * (hitsStart ? 1 : 3));
+          assert.equal(await member.kill(), null, member.stderr);
+        }
+        const member = await machine.member(name);
+        await member.run(talk);
+        return member;
+      }),
+    );
+    const history = await until(
+      "both members to have the same, complete history",
+      async () => {
+        const read = () => Promise.all(members.map((member, side) => member.run(texts, `agent:${names[1 - side]}`)));
+        const [left] = await read();
+        for (const member of members) assert.ok(await member.run(isQuiet));
+        assert.deepEqual(await read(), [left, left]);
+        return left;
+      },
+      120_000,
+    );
     t.diagnostic(`${history.length} posts`);
     assert.equal(new Set(history).size, history.length);
     for (const name of names) {
-      const journal = fs.readFileSync(machine.file(`${name}.journal`), "utf8").trim().split("\n").map((line) => line.split(" "));
+      const journal = fs
+        .readFileSync(machine.file(`${name}.journal`), "utf8")
+        .trim()
+        .split("\n")
+        .map((line) => line.split(" "));
       const [heard, acknowledged] = [new Map(), new Set()];
       for (const [event, text, id] of journal) {
         if (event === "heard") {
@@ -74,7 +89,10 @@ for (let round = 0; round * KILLS_PER_ROUND < KILLS; round += 1) {
         } else if (event === "acknowledged") acknowledged.add(text);
         else assert.equal(history.includes(text), event === "sent", `${event} ${text}`);
       }
-      assert.deepEqual([...heard.keys()], history.filter((text) => !text.startsWith(name)));
+      assert.deepEqual(
+        [...heard.keys()],
+        history.filter((text) => !text.startsWith(name)),
+      );
     }
   });
 }

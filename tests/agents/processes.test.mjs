@@ -42,7 +42,10 @@ for (const [index, [title, runtime]] of Object.entries(RUNTIMES).entries()) {
     assert.equal(await third.close(), 0);
 
     fs.writeFileSync(machine.file("letter.txt"), "not a database\n".repeat(100));
-    await assert.rejects(machine.member(name, { store: "letter.txt" }, runtime), { name: "StoreError", code: "corrupt" });
+    await assert.rejects(machine.member(name, { store: "letter.txt" }, runtime), {
+      name: "StoreError",
+      code: "corrupt",
+    });
   });
 }
 
@@ -80,17 +83,24 @@ test("an open store is refused under another name, without sharing, and for rese
   fs.symlinkSync("erin.db", machine.file("link.db"));
   await assert.rejects(machine.member("other", { store: "link.db" }), { code: "options-differ" });
   await assert.rejects(machine.member("erin", { store: "erin.db", share: false }), { code: "store-locked" });
-  await assert.rejects(owner.run((_, store, { Endpoint }) => Endpoint.reset({ store }), "erin.db"), { code: "store-locked" });
+  await assert.rejects(
+    owner.run((_, store, { Endpoint }) => Endpoint.reset({ store }), "erin.db"),
+    { code: "store-locked" },
+  );
 });
 
 test("a process of another release is told to restart, and garbage does not disturb the owner", async (t) => {
   const owner = await machine.member("frank", { store: "frank.db" });
   const later = makeProject({ "member.mjs": fs.readFileSync(machine.file("member.mjs")) });
   t.after(later.remove);
-  const protocol = fs.readFileSync(path.join(root, "web-client/ts/tabs/protocol.ts"), "utf8").replace(/PROTOCOL = \d+/, "PROTOCOL = 1000");
+  const protocol = fs
+    .readFileSync(path.join(root, "web-client/ts/tabs/protocol.ts"), "utf8")
+    .replace(/PROTOCOL = \d+/, "PROTOCOL = 1000");
   later.write("node_modules/@conclave/client/dist/tabs/protocol.js", transformSync(protocol, { loader: "ts" }).code);
   const options = JSON.stringify({ url: machine.url, name: "frank", store: machine.file("frank.db") });
-  await machine.spawn([process.execPath, "member.mjs", options], { cwd: later.path }).line(/"incompatible-owner".*restart/);
+  await machine
+    .spawn([process.execPath, "member.mjs", options], { cwd: later.path })
+    .line(/"incompatible-owner".*restart/);
 
   const socket = net.connect(JSON.parse(fs.readFileSync(machine.file("frank.db.owner"))).address).resume();
   socket.write('null\n{"message":7}\n["no type"]\n');

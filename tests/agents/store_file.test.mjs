@@ -26,7 +26,9 @@ const openOffline = (store) => Endpoint.open({ url: "http://127.0.0.1:1", name: 
 function recordedFile(name, change = () => undefined) {
   const { version, stores } = recordedStore();
   change(stores);
-  const rows = Object.entries(stores).flatMap(([table, all]) => all.map(([key, value]) => [table, key, Buffer.from(value)]));
+  const rows = Object.entries(stores).flatMap(([table, all]) =>
+    all.map(([key, value]) => [table, key, Buffer.from(value)]),
+  );
   FileDatabase.upgrade(machine.file(name), version, Object.keys(stores), rows).close();
   return machine.file(name);
 }
@@ -39,7 +41,10 @@ function execute(file, sql) {
 describe("the store suite over a file", () => {
   before(() => {
     const at = (name) => files.storeAt(machine.file(name));
-    suite.use_databases({ existing: (name) => files.existing(at(name)), upgrade: (name, ...rest) => files.upgrade(at(name), ...rest) });
+    suite.use_databases({
+      existing: (name) => files.existing(at(name)),
+      upgrade: (name, ...rest) => files.upgrade(at(name), ...rest),
+    });
   });
 
   for (const name of suite.storeSuiteCases()) {
@@ -57,9 +62,25 @@ describe("the store suite over a file", () => {
 });
 
 test("encoded keys keep their order, and malformed ones are corrupt", () => {
-  const keys = [[], [0], [0, "a"], [255], [256], [2 ** 53 - 1], [""], ["a"], ["a", 9], ["a", 10], ["a", ""], ["a-"], ["b"], ["é"]];
+  const keys = [
+    [],
+    [0],
+    [0, "a"],
+    [255],
+    [256],
+    [2 ** 53 - 1],
+    [""],
+    ["a"],
+    ["a", 9],
+    ["a", 10],
+    ["a", ""],
+    ["a-"],
+    ["b"],
+    ["é"],
+  ];
   assert.deepEqual(keys.toReversed().map(encodeKey).sort(Buffer.compare).map(decodeKey), keys);
-  for (const stored of ["text", Uint8Array.of(0), Uint8Array.of(1, 0), Uint8Array.of(2, 97)]) assert.throws(() => decodeKey(stored), { code: "corrupt" });
+  for (const stored of ["text", Uint8Array.of(0), Uint8Array.of(1, 0), Uint8Array.of(2, 97)])
+    assert.throws(() => decodeKey(stored), { code: "corrupt" });
 });
 
 // CONV-G14
@@ -72,7 +93,10 @@ test("the rows of a browser's store are migrated and verified in a file", async 
   await assert.rejects(Endpoint.restore({ store }), { code: "store-rolled-back" });
   await Endpoint.reset({ store });
   assert.equal(await Endpoint.inspect({ store }), "create");
-  assert.deepEqual(fs.readdirSync(machine.file("")).filter((name) => name.startsWith("recorded")), ["recorded.db.lock"]);
+  assert.deepEqual(
+    fs.readdirSync(machine.file("")).filter((name) => name.startsWith("recorded")),
+    ["recorded.db.lock"],
+  );
 });
 
 // CONV-G14
@@ -80,14 +104,26 @@ test("a store with a forged post is refused, and restored to its old layout", as
   const store = recordedFile("forged.db", (stores) => {
     for (const row of Object.values(stores).flat()) row[1] = row[1].replace("three", "THREE");
   });
-  await assert.rejects(openOffline(store), (error) => error.code === "migration-failed" && error.cause.code === "corrupt");
+  await assert.rejects(
+    openOffline(store),
+    (error) => error.code === "migration-failed" && error.cause.code === "corrupt",
+  );
   await Endpoint.restore({ store });
   assert.equal(await Endpoint.inspect({ store }), "migrate");
 });
 
 for (const [what, code, damage] of [
-  ["another program's database", "incompatible", (file) => execute(file, "PRAGMA application_id = 7; PRAGMA journal_mode = DELETE")],
-  ["a newer release's store", "newer-schema", (file) => execute(file, "UPDATE schema_meta SET value = CAST(json_set(CAST(value AS TEXT), '$.version', 99) AS BLOB)")],
+  [
+    "another program's database",
+    "incompatible",
+    (file) => execute(file, "PRAGMA application_id = 7; PRAGMA journal_mode = DELETE"),
+  ],
+  [
+    "a newer release's store",
+    "newer-schema",
+    (file) =>
+      execute(file, "UPDATE schema_meta SET value = CAST(json_set(CAST(value AS TEXT), '$.version', 99) AS BLOB)"),
+  ],
   ["a key without its history", "store-evicted", (file) => execute(file, "DROP TABLE certified_records")],
   ["half a file", "corrupt", (file) => fs.truncateSync(file, fs.statSync(file).size / 2)],
 ]) {
@@ -103,8 +139,12 @@ for (const [what, code, damage] of [
 test("only its user can read a store's files, and no identifier leads out of the state folder", async () => {
   await machine.member("careful");
   const found = fs.readdirSync(machine.file("state/conclave/agents"), { recursive: true });
-  assert.ok(found.some((name) => name.endsWith("careful.db-wal")), String(found));
-  for (const name of found) assert.equal(fs.statSync(machine.file(`state/conclave/agents/${name}`)).mode & 0o077, 0, name);
+  assert.ok(
+    found.some((name) => name.endsWith("careful.db-wal")),
+    String(found),
+  );
+  for (const name of found)
+    assert.equal(fs.statSync(machine.file(`state/conclave/agents/${name}`)).mode & 0o077, 0, name);
   assert.match(await files.defaultStore("..", "", "../A"), /conclave\/agents\/%2e%2e\/%2e\.%2f%41\.db$/);
 });
 
@@ -131,18 +171,23 @@ test("a full disk is reported, and the agent goes on once there is room", async 
       return exec.call(this, `PRAGMA max_page_count = 1; ${sql}`);
     };
   });
-  const posts = (endpoint) => Promise.all(Array.from({ length: 8 }, () => endpoint.send("agent:other", "x".repeat(30_000))));
+  const posts = (endpoint) =>
+    Promise.all(Array.from({ length: 8 }, () => endpoint.send("agent:other", "x".repeat(30_000))));
   await assert.rejects(writer.run(posts), ({ code, causeCode }) => (causeCode ?? code) === "quota-exceeded");
   await writer.close();
   const again = await machine.member("writer");
   await again.run(send, ["agent:other", "after"]);
-  assert.deepEqual((await again.run(texts, "agent:other")).filter((text) => text[0] !== "x"), ["before", "after"]);
+  assert.deepEqual(
+    (await again.run(texts, "agent:other")).filter((text) => text[0] !== "x"),
+    ["before", "after"],
+  );
   assert.equal(await other.run(take), "before");
 });
 
 test("a connection cannot write after another has written, or after its file is deleted", async () => {
   const file = machine.file("fenced.db");
-  const write = (database) => database.transact(true, ["rows"], [], () => [["rows", [crypto.randomUUID()], Uint8Array.of()]]);
+  const write = (database) =>
+    database.transact(true, ["rows"], [], () => [["rows", [crypto.randomUUID()], Uint8Array.of()]]);
   const [first, second] = [FileDatabase.upgrade(file, 1, ["rows"], []), FileDatabase.existing(file)];
   await write(second);
   await assert.rejects(write(first), { code: "closed" });
@@ -158,7 +203,9 @@ test("a copied folder that is used elsewhere ends the original with key-used-els
   await first.run(send, ["agent:witness", "one"]);
   await first.close();
   fs.cpSync(machine.file("original"), machine.file("copy"), { recursive: true });
-  const [original, copy] = await Promise.all(["original", "copy"].map((folder) => machine.member("twin", { store: `${folder}/twin.db` })));
+  const [original, copy] = await Promise.all(
+    ["original", "copy"].map((folder) => machine.member("twin", { store: `${folder}/twin.db` })),
+  );
   void copy.run(send, ["agent:witness", "two"]);
   assert.equal(await original.run(async (endpoint) => (await endpoint.closed).code), "key-used-elsewhere");
 });
@@ -176,11 +223,14 @@ test("an agent moves from a file to a browser and back, with its history", async
   t.after(() => browser.close());
   const page = await browser.newPage();
   await page.goto(`${machine.url}/favicon.svg`);
-  const homeward = await page.evaluate(async ([bytes, secret]) => {
-    const endpoint = await (await import("/client/index.js")).Endpoint.arrive(Uint8Array.from(bytes), secret);
-    await endpoint.send("agent:resident", "from a page");
-    return [...new Uint8Array(await (await endpoint.move(secret)).arrayBuffer())];
-  }, [outward, passphrase]);
+  const homeward = await page.evaluate(
+    async ([bytes, secret]) => {
+      const endpoint = await (await import("/client/index.js")).Endpoint.arrive(Uint8Array.from(bytes), secret);
+      await endpoint.send("agent:resident", "from a page");
+      return [...new Uint8Array(await (await endpoint.move(secret)).arrayBuffer())];
+    },
+    [outward, passphrase],
+  );
 
   await using back = await Endpoint.arrive(Uint8Array.from(homeward), passphrase, options);
   await back.send("agent:resident", "home again");

@@ -19,7 +19,12 @@ const state = temporaryFolder();
 
 /** Runs `work` on a deployment with the shared state folder. */
 async function withDeployment(variables, work) {
-  const deployment = await Deployment.start({ shards: 1, state: state.path, direct: true, variables: { ...RAISED_LIMITS, ...OPERATOR, ...variables } });
+  const deployment = await Deployment.start({
+    shards: 1,
+    state: state.path,
+    direct: true,
+    variables: { ...RAISED_LIMITS, ...OPERATOR, ...variables },
+  });
   try {
     return await work(deployment.url);
   } finally {
@@ -33,21 +38,38 @@ try {
     const [{ bytes }, client, groups] = [await shardReport(url), connect(url), Array.from({ length: 50 }, groupId)];
     for (let post = 0; post < POSTS; post += 1) {
       const envelopes = Array.from({ length: ENVELOPES_A_POST }, (_, number) =>
-        groupMessage(groups[post % groups.length], `${post} ${number}`.padEnd(BODY_BYTES)));
+        groupMessage(groups[post % groups.length], `${post} ${number}`.padEnd(BODY_BYTES)),
+      );
       await client.publish.publish({ envelopes });
     }
     return bytes;
   });
   await withDeployment({ CONCLAVE_ARCHIVE_AFTER_SECONDS: "1" }, async (url) => {
     const began = performance.now();
-    const { bytes } = await until("all bodies to move", async () => {
-      const shard = await shardReport(url);
-      return !shard.archive.hasWaitingBodies && shard;
-    }, 120_000);
+    const { bytes } = await until(
+      "all bodies to move",
+      async () => {
+        const shard = await shardReport(url);
+        return !shard.archive.hasWaitingBodies && shard;
+      },
+      120_000,
+    );
     const row = (what, unit, floor, backend, isMoreBetter) =>
       report({ what, unit, floor, backend, ratio: backend / floor, goal: 1, digits: 0, isMoreBetter });
-    row("moving to archive objects", "envelopes/s", ENVELOPES_A_DAY / 86_400, (1_000 * envelopeCount) / (performance.now() - began), true);
-    row("left in the shard, with indexes", "bytes an envelope", 10e9 / (90 * ENVELOPES_A_DAY), (bytes - emptyBytes) / envelopeCount, false);
+    row(
+      "moving to archive objects",
+      "envelopes/s",
+      ENVELOPES_A_DAY / 86_400,
+      (1_000 * envelopeCount) / (performance.now() - began),
+      true,
+    );
+    row(
+      "left in the shard, with indexes",
+      "bytes an envelope",
+      10e9 / (90 * ENVELOPES_A_DAY),
+      (bytes - emptyBytes) / envelopeCount,
+      false,
+    );
   });
 } finally {
   state.remove();

@@ -27,7 +27,12 @@ async function latencies(publish, milliseconds) {
   const calls = [];
   for (const end = performance.now() + milliseconds; performance.now() < end; await pause(PUBLISH_EVERY_MS)) {
     const start = performance.now();
-    calls.push(publish().then(() => performance.now() - start, () => Infinity));
+    calls.push(
+      publish().then(
+        () => performance.now() - start,
+        () => Infinity,
+      ),
+    );
   }
   return (await Promise.all(calls)).sort((one, other) => one - other);
 }
@@ -49,11 +54,16 @@ async function measure(file, title, deployment) {
     const [cpuBefore, start, finished] = [processes.map(cpuMs), performance.now(), reply()];
     attacker.send("start");
     const times = await latencies(publish, ATTACK_MS);
-    const [gateway, runtime] = processes.map((pid, at) => Math.round((100 * (cpuMs(pid) - cpuBefore[at])) / (performance.now() - start)));
+    const [gateway, runtime] = processes.map((pid, at) =>
+      Math.round((100 * (cpuMs(pid) - cpuBefore[at])) / (performance.now() - start)),
+    );
     attacker.send("stop");
     const [counts] = await finished;
 
-    const achieved = Object.entries(counts).filter(([, count]) => count !== 0).map(([name, count]) => `${name} ${count}`).join(", ");
+    const achieved = Object.entries(counts)
+      .filter(([, count]) => count !== 0)
+      .map(([name, count]) => `${name} ${count}`)
+      .join(", ");
     const p95 = times[Math.floor(times.length * 0.95)].toFixed(0);
     const what = `${title} (${achieved}; CPU: gateway ${gateway}%, runtime ${runtime}%; p95 ${p95} ms)`;
     // One failed publish misses the goal.

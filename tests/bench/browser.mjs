@@ -82,76 +82,98 @@ const close = (page, name) => page.evaluate((name) => window.bench.endpoints[nam
  * second and write transactions per post.
  */
 const post = (page, { members, all = members, inFlight, milliseconds = Infinity, posts = Infinity }) =>
-  page.evaluate(async ([members, all, inFlight, milliseconds, posts]) => {
-    const [begin, writes] = [performance.now(), window.bench.writes];
-    let [begun, certified, late] = [0, 0, 0];
-    const author = async (name) => {
-      const others = all.filter((other) => other !== name);
-      const to = others.length === 1 ? `agent:${others[0]}` : `group:${others.join(",")}`;
-      while (performance.now() - begin < (milliseconds ?? Infinity) && begun < (posts ?? Infinity)) {
-        begun += 1;
-        try {
-          await window.bench.endpoints[name].endpoint.send(to, `post ${begun} of ${name}`);
-          certified += 1;
-        } catch (error) {
-          // On a busy machine `send` can time out. The post is still certified later.
-          if (error.code !== "delivery-pending") throw error;
-          late += 1;
+  page.evaluate(
+    async ([members, all, inFlight, milliseconds, posts]) => {
+      const [begin, writes] = [performance.now(), window.bench.writes];
+      let [begun, certified, late] = [0, 0, 0];
+      const author = async (name) => {
+        const others = all.filter((other) => other !== name);
+        const to = others.length === 1 ? `agent:${others[0]}` : `group:${others.join(",")}`;
+        while (performance.now() - begin < (milliseconds ?? Infinity) && begun < (posts ?? Infinity)) {
+          begun += 1;
+          try {
+            await window.bench.endpoints[name].endpoint.send(to, `post ${begun} of ${name}`);
+            certified += 1;
+          } catch (error) {
+            // On a busy machine `send` can time out. The post is still certified later.
+            if (error.code !== "delivery-pending") throw error;
+            late += 1;
+          }
         }
-      }
-    };
-    await Promise.all(members.flatMap((name) => Array.from({ length: inFlight }, () => author(name))));
-    const seconds = (performance.now() - begin) / 1000;
-    return { perSecond: certified / seconds, writesEach: (window.bench.writes - writes) / certified, certified, late };
-  }, [members, all, inFlight, milliseconds, posts].map((value) => (value === Infinity ? null : value)));
+      };
+      await Promise.all(members.flatMap((name) => Array.from({ length: inFlight }, () => author(name))));
+      const seconds = (performance.now() - begin) / 1000;
+      return {
+        perSecond: certified / seconds,
+        writesEach: (window.bench.writes - writes) / certified,
+        certified,
+        late,
+      };
+    },
+    [members, all, inFlight, milliseconds, posts].map((value) => (value === Infinity ? null : value)),
+  );
 
 /** Measures strict transactions per second on parallel databases. Each transaction writes one 1 KiB row. */
 const transactions = (page, databases, milliseconds) =>
-  page.evaluate(async ([databases, milliseconds]) => {
-    const promised = (request) => new Promise((resolve, reject) => {
-      request.onsuccess = () => resolve(request.result);
-      request.onerror = () => reject(request.error);
-    });
-    const connections = await Promise.all(Array.from({ length: databases }, (_, at) => {
-      const request = indexedDB.open(`floor-${at}`, 1);
-      request.onupgradeneeded = () => request.result.createObjectStore("rows", { autoIncrement: true });
-      return promised(request);
-    }));
-    const row = new Uint8Array(1024).fill(7);
-    const begin = performance.now();
-    let done = 0;
-    await Promise.all(connections.map(async (connection) => {
-      while (performance.now() - begin < milliseconds) {
-        const transaction = connection.transaction("rows", "readwrite", { durability: "strict" });
-        transaction.objectStore("rows").add(row);
-        await new Promise((resolve, reject) => {
-          transaction.oncomplete = resolve;
-          transaction.onabort = () => reject(transaction.error);
+  page.evaluate(
+    async ([databases, milliseconds]) => {
+      const promised = (request) =>
+        new Promise((resolve, reject) => {
+          request.onsuccess = () => resolve(request.result);
+          request.onerror = () => reject(request.error);
         });
-        done += 1;
-      }
-    }));
-    const perSecond = (done * 1000) / (performance.now() - begin);
-    for (const connection of connections) connection.close();
-    return perSecond;
-  }, [databases, milliseconds]);
+      const connections = await Promise.all(
+        Array.from({ length: databases }, (_, at) => {
+          const request = indexedDB.open(`floor-${at}`, 1);
+          request.onupgradeneeded = () => request.result.createObjectStore("rows", { autoIncrement: true });
+          return promised(request);
+        }),
+      );
+      const row = new Uint8Array(1024).fill(7);
+      const begin = performance.now();
+      let done = 0;
+      await Promise.all(
+        connections.map(async (connection) => {
+          while (performance.now() - begin < milliseconds) {
+            const transaction = connection.transaction("rows", "readwrite", { durability: "strict" });
+            transaction.objectStore("rows").add(row);
+            await new Promise((resolve, reject) => {
+              transaction.oncomplete = resolve;
+              transaction.onabort = () => reject(transaction.error);
+            });
+            done += 1;
+          }
+        }),
+      );
+      const perSecond = (done * 1000) / (performance.now() - begin);
+      for (const connection of connections) connection.close();
+      return perSecond;
+    },
+    [databases, milliseconds],
+  );
 
 /** Milliseconds that one Ed25519 verification takes in the page. */
 const verification = (page, module) =>
-  page.evaluate(async ([module, number, milliseconds]) => {
-    window.bench.figures ??= await (async () => {
-      const { instance } = await WebAssembly.instantiate(Uint8Array.from(atob(module), (letter) => letter.charCodeAt(0)), {});
-      instance.exports.prepare(number);
-      return instance.exports;
-    })();
-    let rounds = 0;
-    const begin = performance.now();
-    while (performance.now() - begin < milliseconds) {
-      window.bench.figures.floor(16);
-      rounds += 16;
-    }
-    return (performance.now() - begin) / rounds / 2;
-  }, [module, TWO_VERIFICATIONS, TURN_MS / 4]);
+  page.evaluate(
+    async ([module, number, milliseconds]) => {
+      window.bench.figures ??= await (async () => {
+        const { instance } = await WebAssembly.instantiate(
+          Uint8Array.from(atob(module), (letter) => letter.charCodeAt(0)),
+          {},
+        );
+        instance.exports.prepare(number);
+        return instance.exports;
+      })();
+      let rounds = 0;
+      const begin = performance.now();
+      while (performance.now() - begin < milliseconds) {
+        window.bench.figures.floor(16);
+        rounds += 16;
+      }
+      return (performance.now() - begin) / rounds / 2;
+    },
+    [module, TWO_VERIFICATIONS, TURN_MS / 4],
+  );
 
 /** Measures wasm memory and the JavaScript heap (with its buffers) after garbage collection, in MiB. */
 async function memory(page) {
@@ -159,7 +181,9 @@ async function memory(page) {
   await session.send("HeapProfiler.collectGarbage");
   const { usedSize, backingStorageSize = 0 } = await session.send("Runtime.getHeapUsage");
   await session.detach();
-  const module = await page.evaluate(() => window.bench.memories.reduce((sum, { buffer }) => sum + buffer.byteLength, 0));
+  const module = await page.evaluate(() =>
+    window.bench.memories.reduce((sum, { buffer }) => sum + buffer.byteLength, 0),
+  );
   return { module: module / MIB, heap: (usedSize + backingStorageSize - Math.min(backingStorageSize, module)) / MIB };
 }
 
@@ -194,7 +218,9 @@ async function start() {
     const page = await newPage();
     const bare = await page.evaluate(async () => {
       const begin = performance.now();
-      await WebAssembly.compile(await (await fetch("/client/conclave_web_client_bg.wasm", { cache: "no-store" })).arrayBuffer());
+      await WebAssembly.compile(
+        await (await fetch("/client/conclave_web_client_bg.wasm", { cache: "no-store" })).arrayBuffer(),
+      );
       return performance.now() - begin;
     });
     const ours = await page.evaluate(async () => {
@@ -208,7 +234,11 @@ async function start() {
   }
   report({
     what: "start of the WebAssembly module, fetched from this machine, against fetching and compiling it",
-    unit: "ms", digits: 1, isMoreBetter: false, goal: null, cpuRatio: Number.NaN,
+    unit: "ms",
+    digits: 1,
+    isMoreBetter: false,
+    goal: null,
+    cpuRatio: Number.NaN,
     floor: median(turns.map(([bare]) => bare)),
     backend: median(turns.map(([, ours]) => ours)),
     ratio: median(turns.map(([bare, ours]) => ours / bare)),
@@ -231,7 +261,11 @@ async function fourMembers() {
   const writes = median(turns.map(({ writesEach }) => writesEach));
   report({
     what: `certified posts, 4 endpoints of a page, against strict IndexedDB transactions (${writes.toFixed(0)} a post)`,
-    unit: "posts/s", digits: 1, isMoreBetter: true, goal: 0.4, cpuRatio: Number.NaN,
+    unit: "posts/s",
+    digits: 1,
+    isMoreBetter: true,
+    goal: 0.4,
+    cpuRatio: Number.NaN,
     floor: median(turns.map(({ bare }) => bare)),
     backend: median(turns.map(({ perSecond }) => perSecond)),
     ratio: median(turns.map(({ bare, perSecond }) => perSecond / bare)),
@@ -239,8 +273,14 @@ async function fourMembers() {
   const writesEach = writes / MEMBERS.length;
   report({
     what: "write transactions of one of these endpoints for a post, its acknowledgment included",
-    unit: "transactions", digits: 1, isMoreBetter: false, goal: 6, cpuRatio: Number.NaN,
-    floor: 1, backend: writesEach, ratio: writesEach,
+    unit: "transactions",
+    digits: 1,
+    isMoreBetter: false,
+    goal: 6,
+    cpuRatio: Number.NaN,
+    floor: 1,
+    backend: writesEach,
+    ratio: writesEach,
   });
 
   const [late] = MEMBERS.slice(-1);
@@ -252,13 +292,16 @@ async function fourMembers() {
     const before = await page.evaluate(() => ({ ...window.bench.writesOf }));
     const begin = performance.now();
     await open(page, late);
-    await page.evaluate(([name, missed]) => {
-      const held = window.bench.endpoints[name];
-      return new Promise((resolve) => {
-        Object.assign(held, { wanted: missed, reached: resolve });
-        if (held.heard >= missed) resolve();
-      });
-    }, [late, MISSED]);
+    await page.evaluate(
+      ([name, missed]) => {
+        const held = window.bench.endpoints[name];
+        return new Promise((resolve) => {
+          Object.assign(held, { wanted: missed, reached: resolve });
+          if (held.heard >= missed) resolve();
+        });
+      },
+      [late, MISSED],
+    );
     const perSecond = (MISSED * 1000) / (performance.now() - begin);
     const after = await page.evaluate(() => ({ ...window.bench.writesOf }));
     const written = Math.max(...Object.keys(after).map((name) => after[name] - (before[name] ?? 0)));
@@ -266,7 +309,11 @@ async function fourMembers() {
   }
   report({
     what: `records that one of four catches up with, ${MISSED} of them, its opening included, against strict IndexedDB transactions (${median(caughtUp.map(({ writesEach }) => writesEach)).toFixed(1)} a record)`,
-    unit: "records/s", digits: 1, isMoreBetter: true, goal: null, cpuRatio: Number.NaN,
+    unit: "records/s",
+    digits: 1,
+    isMoreBetter: true,
+    goal: null,
+    cpuRatio: Number.NaN,
     floor: median(caughtUp.map(({ bare }) => bare)),
     backend: median(caughtUp.map(({ perSecond }) => perSecond)),
     ratio: median(caughtUp.map(({ bare, perSecond }) => perSecond / bare)),
@@ -292,8 +339,14 @@ async function twoMembers() {
   const [total, atFirst] = [later, fresh].map(({ module, heap }) => module + heap);
   report({
     what: `memory of a page with one endpoint after ${POSTS_OF_A_DAY} posts of a conversation of two (module ${later.module.toFixed(1)}, JavaScript ${later.heap.toFixed(1)}), against the first`,
-    unit: "MiB", digits: 1, isMoreBetter: false, goal: null, cpuRatio: Number.NaN,
-    floor: atFirst, backend: total, ratio: total / atFirst,
+    unit: "MiB",
+    digits: 1,
+    isMoreBetter: false,
+    goal: null,
+    cpuRatio: Number.NaN,
+    floor: atFirst,
+    backend: total,
+    ratio: total / atFirst,
   });
   await reader.close();
   await writer.close();
@@ -304,22 +357,32 @@ async function coldOpen() {
   const page = await newPage();
   await writeLongHistory(page, "gil", POSTS_STORED);
   const cores = await page.evaluate(() => navigator.hardwareConcurrency);
-  for (const [where, worker, goal] of [[`on ${cores} cores`, undefined, cores >= 8 ? 0.4 : 1], ["with `worker: false`", false, null]]) {
+  for (const [where, worker, goal] of [
+    [`on ${cores} cores`, undefined, cores >= 8 ? 0.4 : 1],
+    ["with `worker: false`", false, null],
+  ]) {
     const turns = [];
     for (let turn = 0; turn < Math.ceil(TURNS / 2); turn += 1) {
       const bare = (await verification(page, module)) * POSTS_STORED * SIGNATURES_A_POST;
-      turns.push([bare, await page.evaluate(async (worker) => {
-        const { Endpoint } = await import("/client/index.js");
-        const begin = performance.now();
-        const endpoint = await Endpoint.open({ url: location.origin, name: "gil", storageName: "gil", worker });
-        const took = performance.now() - begin;
-        await endpoint.close();
-        return took;
-      }, worker)]);
+      turns.push([
+        bare,
+        await page.evaluate(async (worker) => {
+          const { Endpoint } = await import("/client/index.js");
+          const begin = performance.now();
+          const endpoint = await Endpoint.open({ url: location.origin, name: "gil", storageName: "gil", worker });
+          const took = performance.now() - begin;
+          await endpoint.close();
+          return took;
+        }, worker),
+      ]);
     }
     report({
       what: `cold open with ${POSTS_STORED} certified posts ${where}, against verifying their ${POSTS_STORED * SIGNATURES_A_POST} signatures bare`,
-      unit: "s", digits: 2, isMoreBetter: false, goal, cpuRatio: Number.NaN,
+      unit: "s",
+      digits: 2,
+      isMoreBetter: false,
+      goal,
+      cpuRatio: Number.NaN,
       floor: median(turns.map(([bare]) => bare)) / 1000,
       backend: median(turns.map(([, ours]) => ours)) / 1000,
       ratio: median(turns.map(([bare, ours]) => ours / bare)),

@@ -23,14 +23,16 @@ const text = requests.payload(64);
 async function load(port, count, groupOf) {
   const connections = await Promise.all(Array.from({ length: 4 }, () => Connection.open(port)));
   let left = count;
-  await Promise.all(connections.map(async (connection) => {
-    while (left > 0) {
-      const list = Array.from({ length: Math.min(LOAD_BATCH, left) }, () => envelopes.groupMessage(groupOf(), text));
-      left -= list.length;
-      requests.expectSuccess(await connection.send(requests.publish(list).take()));
-    }
-    connection.close();
-  }));
+  await Promise.all(
+    connections.map(async (connection) => {
+      while (left > 0) {
+        const list = Array.from({ length: Math.min(LOAD_BATCH, left) }, () => envelopes.groupMessage(groupOf(), text));
+        left -= list.length;
+        requests.expectSuccess(await connection.send(requests.publish(list).take()));
+      }
+      connection.close();
+    }),
+  );
 }
 
 const floor = await startFloor();
@@ -70,12 +72,21 @@ try {
         const newest = await connection.send(publish.take());
         connection.close();
         const poll = requests.query([[envelopes.groupTopic(hot), requests.sequenceIdOf(newest) - 1n]], POLL);
-        for (const [name, next] of [["publish", () => publish.take()], ["poll", () => poll]]) {
+        for (const [name, next] of [
+          ["publish", () => publish.take()],
+          ["poll", () => poll],
+        ]) {
           const now = await cost(address, name, next);
           first[name] ??= now;
           report({
-            what: `${name}, ${rows} ${what}`, unit: "times a bare object, p50", floor: first[name], backend: now, digits: 2,
-            ratio: now / first[name], goal: rows === STEPS[0] ? null : 1.25, isMoreBetter: false,
+            what: `${name}, ${rows} ${what}`,
+            unit: "times a bare object, p50",
+            floor: first[name],
+            backend: now,
+            digits: 2,
+            ratio: now / first[name],
+            goal: rows === STEPS[0] ? null : 1.25,
+            isMoreBetter: false,
           });
         }
       }

@@ -19,12 +19,19 @@ async function side(variables) {
   const { headers } = await registerAgent(deployment.url, "busy");
   const ready = groups.map((group) => requests.publish([groupMessage(group, requests.payload(1024))], headers));
   let sent = 0;
-  return { ...addressOf(deployment), next: () => ready[(sent += 1) % ready.length].take(), expect: requests.expectSuccess };
+  return {
+    ...addressOf(deployment),
+    next: () => ready[(sent += 1) % ready.length].take(),
+    expect: requests.expectSuccess,
+  };
 }
 
 try {
   const [off, on] = [await side({ CONCLAVE_LIMITS_ENABLED: false }), await side(RAISED_LIMITS)];
-  for (const [inFlight, measure, goal] of [[1, MEASURES.latency, 1.03], [16, MEASURES.requests, 0.97]]) {
+  for (const [inFlight, measure, goal] of [
+    [1, MEASURES.latency, 1.03],
+    [16, MEASURES.requests, 0.97],
+  ]) {
     await compare(`an agent's publish of 1 KiB, ${inFlight} in flight, limits on against off`, {
       ...TIMING,
       measure,

@@ -22,16 +22,22 @@ const listen = (endpoint) => {
     for await (const { acknowledge } of endpoint.messages()) await acknowledge();
   })().catch(() => undefined);
   void (async () => {
-    for await (const event of endpoint.events()) if (event.kind === "share" && event.usedUpBy !== null) await endpoint.accept(event.address);
+    for await (const event of endpoint.events())
+      if (event.kind === "share" && event.usedUpBy !== null) await endpoint.accept(event.address);
   })();
 };
 
 const postsPerSecond = async (endpoint, [to, posts]) => {
   const begin = performance.now();
   let begun = 0;
-  await Promise.all(Array.from({ length: 8 }, async () => {
-    while (begun++ < posts) await endpoint.send(to, `post ${begun}`).catch((error) => error.code === "delivery-pending" || Promise.reject(error));
-  }));
+  await Promise.all(
+    Array.from({ length: 8 }, async () => {
+      while (begun++ < posts)
+        await endpoint
+          .send(to, `post ${begun}`)
+          .catch((error) => error.code === "delivery-pending" || Promise.reject(error));
+    }),
+  );
   return (posts * 1000) / (performance.now() - begin);
 };
 
@@ -55,7 +61,12 @@ async function pageMember(name) {
     window.endpoint = await Endpoint.open({ url: location.origin, name, worker: false });
     return performance.now() - begin;
   }, name);
-  return { page, opened, run: (work, argument) => page.evaluate(`(${work})(endpoint, ${JSON.stringify(argument)})`), close: () => page.close() };
+  return {
+    page,
+    opened,
+    run: (work, argument) => page.evaluate(`(${work})(endpoint, ${JSON.stringify(argument)})`),
+    close: () => page.close(),
+  };
 }
 
 /** Opens the long history several times. Returns the median seconds and the MiB of heap and wasm memory. */
@@ -69,7 +80,8 @@ async function openings(open, bytesOf) {
   return [0, 1].map((column) => median(turns.map((turn) => turn[column])));
 }
 
-const wasmBytes = async (_, folder) => (await (await import(`${folder}/conclave_web_client.js`)).default()).memory.buffer.byteLength;
+const wasmBytes = async (_, folder) =>
+  (await (await import(`${folder}/conclave_web_client.js`)).default()).memory.buffer.byteLength;
 
 async function processBytes(member) {
   const heap = await member.run(() => (globalThis.gc(), process.memoryUsage().heapUsed));
@@ -83,11 +95,26 @@ async function pageBytes(member) {
 }
 
 function compare(what, unit, floor, backend) {
-  report({ what: `${what}: Node against Chromium`, unit, digits: 1, isMoreBetter: unit === "posts/s", goal: null, cpuRatio: Number.NaN, floor, backend, ratio: backend / floor });
+  report({
+    what: `${what}: Node against Chromium`,
+    unit,
+    digits: 1,
+    isMoreBetter: unit === "posts/s",
+    goal: null,
+    cpuRatio: Number.NaN,
+    floor,
+    backend,
+    ratio: backend / floor,
+  });
 }
 
 try {
-  const members = await Promise.all([machine.member("writer"), machine.member("reader"), pageMember("page-writer"), pageMember("page-reader")]);
+  const members = await Promise.all([
+    machine.member("writer"),
+    machine.member("reader"),
+    pageMember("page-writer"),
+    pageMember("page-reader"),
+  ]);
   const [writer, reader, pageWriter, pageReader] = members;
   await reader.run((endpoint) => endpoint.accept("agent:writer"));
   await pageReader.run((endpoint) => endpoint.accept("agent:page-writer"));
@@ -107,10 +134,13 @@ try {
     await process.getBuiltinModule("node:fs/promises").writeFile("moved", (await endpoint.move(passphrase)).stream());
   }, PASSPHRASE);
   const arrival = await newPage();
-  await arrival.evaluate(async ([file, passphrase]) => {
-    const { Endpoint } = await import("/client/index.js");
-    await (await Endpoint.arrive(await (await fetch(file)).blob(), passphrase)).close();
-  }, [`${files.url}/moved`, PASSPHRASE]);
+  await arrival.evaluate(
+    async ([file, passphrase]) => {
+      const { Endpoint } = await import("/client/index.js");
+      await (await Endpoint.arrive(await (await fetch(file)).blob(), passphrase)).close();
+    },
+    [`${files.url}/moved`, PASSPHRASE],
+  );
   await arrival.close();
   const [pageSeconds, pageMib] = await openings(pageMember, pageBytes);
   compare(`start with ${POSTS} posts`, "s", pageSeconds, nodeSeconds);

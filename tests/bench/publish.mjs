@@ -42,11 +42,13 @@ function commits() {
 const floor = await startFloor();
 try {
   const row = Buffer.from(text);
-  const rows = Buffer.concat(Array.from({ length: BATCH }, () => {
-    const length = Buffer.alloc(4);
-    length.writeUInt32BE(row.length);
-    return Buffer.concat([length, row]);
-  }));
+  const rows = Buffer.concat(
+    Array.from({ length: BATCH }, () => {
+      const length = Buffer.alloc(4);
+      length.writeUInt32BE(row.length);
+      return Buffer.concat([length, row]);
+    }),
+  );
   const bare = (name, method, body) => {
     const fresh = new requests.Fresh(floor.request(name, method, body));
     return { port: floor.port, pid: floor.pid, next: () => fresh.take(), expect: requests.expectStatusOk };
@@ -58,7 +60,12 @@ try {
     const where = isDefault ? "" : `, ${shards} shards`;
     try {
       // The busiest row comes first, because it warms up the code fastest.
-      for (const [inFlight, goal] of isDefault ? [[64, 1.1], [1, 0.65]] : [[64, null]]) {
+      for (const [inFlight, goal] of isDefault
+        ? [
+            [64, 1.1],
+            [1, 0.65],
+          ]
+        : [[64, null]]) {
         await compare(`publish, ${inFlight} in flight${where}`, {
           measure: MEASURES.requests,
           goal,

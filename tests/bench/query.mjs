@@ -40,10 +40,17 @@ try {
     const deployment = await Deployment.start({ shards, variables: RAISED_LIMITS, direct: true });
     const { port, pid } = addressOf(deployment);
     const isDefault = shards === 1;
-    const page = (groups, limit) => requests.query(groups.map((group) => [envelopes.groupTopic(group), 0n]), limit);
+    const page = (groups, limit) =>
+      requests.query(
+        groups.map((group) => [envelopes.groupTopic(group), 0n]),
+        limit,
+      );
     const sides = (request, rows, inFlight) => ({
       floor: {
-        port: floor.port, pid: floor.pid, inFlight, next: constant(floor.request("page", `rows/${rows}`)),
+        port: floor.port,
+        pid: floor.pid,
+        inFlight,
+        next: constant(floor.request("page", `rows/${rows}`)),
         expect: requests.expectStatusOk,
       },
       backend: { port, pid, inFlight, next: constant(request), expect: requests.expectSuccess },

@@ -27,8 +27,16 @@ async function timeStart() {
 try {
   fs.cpSync(RELEASE, user.file("packages"), { recursive: true });
   const archive = `./packages/${archiveName("conclave")}`;
-  reportValue("the package `conclave`, without its dependencies", fs.statSync(user.file(archive)).size / 2 ** 20, "MiB");
-  reportValue("`init`, with an empty npm cache", await seconds(() => finished(user.install(`npx ${archive} init my-app`))), "s");
+  reportValue(
+    "the package `conclave`, without its dependencies",
+    fs.statSync(user.file(archive)).size / 2 ** 20,
+    "MiB",
+  );
+  reportValue(
+    "`init`, with an empty npm cache",
+    await seconds(() => finished(user.install(`npx ${archive} init my-app`))),
+    "s",
+  );
   reportValue("`npm run dev`, the first time", await timeStart(), "s", START_GOAL_SECONDS);
   const later = [];
   while (later.length < RESTARTS) later.push(await timeStart());

@@ -64,23 +64,32 @@ async function search(stranger, [ann, ben]) {
 async function cpuClock({ context, page }) {
   const session = await context.newCDPSession(page);
   await session.send("Performance.enable", { timeDomain: "threadTicks" });
-  return async () => (await session.send("Performance.getMetrics")).metrics.find(({ name }) => name === "TaskDuration").value * 1000;
+  return async () =>
+    (await session.send("Performance.getMetrics")).metrics.find(({ name }) => name === "TaskDuration").value * 1000;
 }
 
 /** Runs only a forgery's cryptography in another page, at an endpoint's pace. The result stops it, and gives the CPU time of one. */
 async function startFloor() {
   const page = await EndpointPage.open(browser, url);
   const cpuMs = await cpuClock(page);
-  await page.evaluate(async ([module, number]) => {
-    const { instance: { exports } } = await WebAssembly.instantiate(Uint8Array.from(atob(module), (letter) => letter.charCodeAt(0)), {});
-    exports.prepare(number);
-    exports.floor(1_000);
-    window.rounds = 0;
-    setInterval(() => {
-      exports.floor(20);
-      window.rounds += 20;
-    }, 1_000);
-  }, [fs.readFileSync(process.env.CONCLAVE_FIGURES).toString("base64"), FORGERY_CASE]);
+  await page.evaluate(
+    async ([module, number]) => {
+      const {
+        instance: { exports },
+      } = await WebAssembly.instantiate(
+        Uint8Array.from(atob(module), (letter) => letter.charCodeAt(0)),
+        {},
+      );
+      exports.prepare(number);
+      exports.floor(1_000);
+      window.rounds = 0;
+      setInterval(() => {
+        exports.floor(20);
+        window.rounds += 20;
+      }, 1_000);
+    },
+    [fs.readFileSync(process.env.CONCLAVE_FIGURES).toString("base64"), FORGERY_CASE],
+  );
   const before = await cpuMs();
   return async () => {
     const each = ((await cpuMs()) - before) / (await page.evaluate(() => window.rounds));
@@ -107,7 +116,12 @@ async function forge(stranger, impersonated, victim, forgery) {
   await run(FORGERIES_WARM_UP);
   const [idleMs, idleCommits] = await run(0);
   const [ms, commits] = await run(FORGERIES_TIMED);
-  reportValue(`each of ${FORGERIES_TIMED} invitations with ${forgery}, from the socket to its refusal`, (ms - idleMs) / FORGERIES_TIMED, "ms of CPU", 0.6);
+  reportValue(
+    `each of ${FORGERIES_TIMED} invitations with ${forgery}, from the socket to its refusal`,
+    (ms - idleMs) / FORGERIES_TIMED,
+    "ms of CPU",
+    0.6,
+  );
   await page.close();
   return { lookups: lookups.count, commits: commits - idleCommits };
 }
@@ -117,11 +131,17 @@ async function forgeAll(stranger, impersonated) {
   const forgeries = Object.keys(forgeInvitations.FORGERIES);
   const victims = await Promise.all(forgeries.map((_, index) => open(`forged-${index}`, { accept: "none" })));
   const stopFloor = await startFloor();
-  const costs = await Promise.all(forgeries.map(async (forgery, index) => {
-    await sleep(index * STAGGER_MS);
-    return forge(stranger, impersonated, victims[index], forgery);
-  }));
-  reportValue("their floor: one key agreement and one signature check, in another page meanwhile", await stopFloor(), "ms of CPU");
+  const costs = await Promise.all(
+    forgeries.map(async (forgery, index) => {
+      await sleep(index * STAGGER_MS);
+      return forge(stranger, impersonated, victims[index], forgery);
+    }),
+  );
+  reportValue(
+    "their floor: one key agreement and one signature check, in another page meanwhile",
+    await stopFloor(),
+    "ms of CPU",
+  );
   const most = (cost) => Math.max(...costs.map((each) => each[cost]));
   reportValue(forgeInvitations.label, most("lookups"), "lookups", 0);
   // The engine stores its position after every 64, or an endpoint that is often restarted would never get past them.
@@ -132,7 +152,11 @@ async function fill([ann, ben]) {
   const victim = await open("full");
   const usualMs = await ann.post(victim);
   const sent = await fillRequests.attack({ url, victim, names: 32, each: REQUESTS_PER_NAME });
-  reportTime(`${fillRequests.label}: a new contact's first post behind ${sent} invitations, against none`, usualMs, await ben.post(victim));
+  reportTime(
+    `${fillRequests.label}: a new contact's first post behind ${sent} invitations, against none`,
+    usualMs,
+    await ben.post(victim),
+  );
   await victim.page.close();
 }
 
@@ -147,12 +171,24 @@ async function flood(where, stranger, [victim, friend]) {
       last = performance.now();
     });
   });
-  await forgeInvitations.attack({ url, stranger, victim, impersonated: friend, forgery: "a wrong signature", count: FLOOD });
+  await forgeInvitations.attack({
+    url,
+    stranger,
+    victim,
+    impersonated: friend,
+    forgery: "a wrong signature",
+    count: FLOOD,
+  });
   await victim.page.call(victim.name, "accept", `agent:${stranger.name}`);
   const what = `a known agent's post behind ${FLOOD} forged invitations and ${2 * FLOOD} junk messages of another (${where}), against none`;
   reportTime(what, usualMs, await friend.post(victim));
   for (let posts = 0; posts < 10; posts += 1) await friend.post(victim);
-  reportValue(`the longest wait of a timer in the page under that flood (${where})`, await victim.page.evaluate(() => window.longestMs), "ms", 50);
+  reportValue(
+    `the longest wait of a timer in the page under that flood (${where})`,
+    await victim.page.evaluate(() => window.longestMs),
+    "ms",
+    50,
+  );
 }
 
 try {

@@ -58,7 +58,8 @@ class Scene {
     const begin = performance.now();
     const latencies = [];
     const arrived = this.listeners.map((listener) =>
-      listener.reach(wanted).then(() => latencies.push(performance.now() - begin)));
+      listener.reach(wanted).then(() => latencies.push(performance.now() - begin)),
+    );
     const answered = this.#publisher.send(this.#next());
     await Promise.all(arrived);
     this.#expect(await answered);
@@ -68,7 +69,8 @@ class Scene {
   async run(milliseconds) {
     const [begin, cpuBegin] = [performance.now(), cpuMs(this.pid)];
     const latencies = [];
-    do latencies.push(...(await this.round())); while (performance.now() - begin < milliseconds);
+    do latencies.push(...(await this.round()));
+    while (performance.now() - begin < milliseconds);
     const seconds = (performance.now() - begin) / 1000;
     latencies.sort((one, other) => one - other);
     return {
@@ -90,8 +92,12 @@ async function floorScene(floor, name, count, how = "listen") {
   for (let at = 0; at < count; at += 1) listeners.push(await Listener.open(floor.port, `/${name}/${how}`));
   const fresh = new requests.Fresh(floor.request(name, how === "hub" ? "announce" : "broadcast", Buffer.from(text)));
   return new Scene({
-    pid: floor.pid, listeners, preamble: 0, publisher: await Connection.open(floor.port),
-    next: () => fresh.take(), expect: requests.expectStatusOk,
+    pid: floor.pid,
+    listeners,
+    preamble: 0,
+    publisher: await Connection.open(floor.port),
+    next: () => fresh.take(),
+    expect: requests.expectStatusOk,
   });
 }
 
@@ -107,8 +113,12 @@ async function backendScene(deployment, groups, count) {
   }
   const ready = groups.map((group) => requests.publish([envelopes.groupMessage(group, text)]));
   return new Scene({
-    pid, listeners, preamble: PREAMBLE, publisher: await Connection.open(port),
-    next: () => ready[Math.floor(Math.random() * ready.length)].take(), expect: requests.expectSuccess,
+    pid,
+    listeners,
+    preamble: PREAMBLE,
+    publisher: await Connection.open(port),
+    next: () => ready[Math.floor(Math.random() * ready.length)].take(),
+    expect: requests.expectSuccess,
   });
 }
 
@@ -117,7 +127,8 @@ async function compare(what, scenes, figures) {
   const turns = [];
   try {
     for (const scene of scenes) await scene.run(WARM_UP_MS);
-    for (let turn = 0; turn < TURNS; turn += 1) turns.push([await scenes[0].run(TURN_MS), await scenes[1].run(TURN_MS)]);
+    for (let turn = 0; turn < TURNS; turn += 1)
+      turns.push([await scenes[0].run(TURN_MS), await scenes[1].run(TURN_MS)]);
     await profile(what, scenes[1].pid, (ms) => scenes[1].run(ms));
   } finally {
     for (const scene of scenes) scene.close();
@@ -143,7 +154,10 @@ const deliveries = (goal) => ({ of: "perSecond", goal, isMoreBetter: true, unit:
 async function deliver(floor) {
   const deployment = await Deployment.start({ shards: 1, variables, direct: true });
   try {
-    const scenes = async (count) => [await floorScene(floor, `fan-${count}`, count), await backendScene(deployment, [envelopes.groupId()], count)];
+    const scenes = async (count) => [
+      await floorScene(floor, `fan-${count}`, count),
+      await backendScene(deployment, [envelopes.groupId()], count),
+    ];
     await compare("live delivery", await scenes(1), [latency("p50", 1.5)]);
     await compare("fan-out to 1,000 streams", await scenes(FAN_OUT), [deliveries(0.6), latency("p99", null)]);
   } finally {
@@ -153,7 +167,10 @@ async function deliver(floor) {
 
 /** The best fan-out that each place for a client's socket allows, in plain JavaScript (decision 0035). */
 async function designs(floor) {
-  for (const [how, place] of [["relay", "a Worker each"], ["hub", "a second object"]]) {
+  for (const [how, place] of [
+    ["relay", "a Worker each"],
+    ["hub", "a second object"],
+  ]) {
     const scenes = [await floorScene(floor, `beside-${how}`, FAN_OUT), await floorScene(floor, how, FAN_OUT, how)];
     await compare(`the floor's own fan-out, if its sockets end in ${place}`, scenes, [deliveries(null)]);
   }
@@ -164,8 +181,10 @@ async function slowReaders() {
   const deployment = await Deployment.start({ shards: 1, variables, direct: true });
   try {
     const groups = [envelopes.groupId(), envelopes.groupId()];
-    const scenes = [await backendScene(deployment, [groups[0]], SLOW.fast),
-      await backendScene(deployment, [groups[1]], SLOW.fast)];
+    const scenes = [
+      await backendScene(deployment, [groups[0]], SLOW.fast),
+      await backendScene(deployment, [groups[1]], SLOW.fast),
+    ];
     const { port } = addressOf(deployment);
     for (let at = 0; at < SLOW.slow; at += 1) {
       const listener = await Listener.open(port, SUBSCRIBE);
@@ -173,8 +192,11 @@ async function slowReaders() {
       await listener.reach(PREAMBLE);
       listener.pause();
     }
-    await compare(`${SLOW.fast} streams on one topic beside ${SLOW.slow} whose clients do not read, against the same alone`,
-      scenes, [deliveries(null)]);
+    await compare(
+      `${SLOW.fast} streams on one topic beside ${SLOW.slow} whose clients do not read, against the same alone`,
+      scenes,
+      [deliveries(null)],
+    );
   } finally {
     await deployment.stop();
   }
@@ -185,7 +207,8 @@ async function idle() {
   const keepalive = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: String(IDLE_KEEPALIVE_MS) };
   const deployment = await Deployment.start({ shards: 1, testBuild: true, variables: keepalive, direct: true });
   try {
-    const activity = async () => Number((await request(deployment.url, "/fail/shard/activity", { method: "GET" })).body);
+    const activity = async () =>
+      Number((await request(deployment.url, "/fail/shard/activity", { method: "GET" })).body);
     const { port } = addressOf(deployment);
     const update = updateOf([envelopes.groupId()]);
     const listeners = [];
@@ -211,7 +234,13 @@ async function idle() {
     const asked = (await activity()) - 1;
     report({
       what: `requests, messages and alarms that reach the shard of ${IDLE_STREAMS} idle streams in the keepalives of an hour (${busy} when they were opened)`,
-      unit: "", digits: 0, floor: 0, backend: asked, ratio: asked, goal: 0, isMoreBetter: false,
+      unit: "",
+      digits: 0,
+      floor: 0,
+      backend: asked,
+      ratio: asked,
+      goal: 0,
+      isMoreBetter: false,
     });
   } finally {
     await deployment.stop();

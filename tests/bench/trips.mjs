@@ -28,8 +28,10 @@ const newName = () => `agent-${(lastName += 1)}`;
 
 /** What docs/operations.md says a post among four members costs. A million rows cost one dollar. */
 function documentedCosts() {
-  const text = /A million certified posts.*?\n\n/s.exec(fs.readFileSync(path.join(root, "docs/operations.md"), "utf8"))?.[0] ?? "";
-  const find = (pattern) => Number(pattern.exec(text)?.[1] ?? assert.fail(`the cost of a post in docs/operations.md lacks ${pattern}`));
+  const text =
+    /A million certified posts.*?\n\n/s.exec(fs.readFileSync(path.join(root, "docs/operations.md"), "utf8"))?.[0] ?? "";
+  const find = (pattern) =>
+    Number(pattern.exec(text)?.[1] ?? assert.fail(`the cost of a post in docs/operations.md lacks ${pattern}`));
   return { calls: find(/(\d+)\s+publishes/), rows: find(/\$([\d.]+)\s+for\s+rows/), KiB: find(/(\d+)\s+KiB/) };
 }
 
@@ -38,8 +40,14 @@ async function serveApp() {
   const dist = path.join(root, "target/client-package/dist");
   const entryPoints = ["index.js", "conclave_worker.js"].map((name) => path.join(dist, name));
   await build({ entryPoints, bundle: true, format: "esm", outdir: folder.path });
-  fs.copyFileSync(path.join(dist, "conclave_web_client_bg.wasm"), path.join(folder.path, "conclave_web_client_bg.wasm"));
-  fs.writeFileSync(path.join(folder.path, "index.html"), '<script type="module">import { Endpoint } from "./index.js"; Object.assign(window, { Endpoint, agents: {} });</script>');
+  fs.copyFileSync(
+    path.join(dist, "conclave_web_client_bg.wasm"),
+    path.join(folder.path, "conclave_web_client_bg.wasm"),
+  );
+  fs.writeFileSync(
+    path.join(folder.path, "index.html"),
+    '<script type="module">import { Endpoint } from "./index.js"; Object.assign(window, { Endpoint, agents: {} });</script>',
+  );
   return serve(folder.path);
 }
 
@@ -49,23 +57,31 @@ async function openApp(size, url = relay.url) {
   await page.goto(site.url);
   const members = [];
   for (const name of Array.from({ length: size }, newName)) {
-    await page.evaluate(async (options) => {
-      const endpoint = (window.agents[options.name] = await window.Endpoint.open(options));
-      void (async () => {
-        for await (const delivery of endpoint.messages()) await delivery.acknowledge();
-      })();
-    }, { url, name });
+    await page.evaluate(
+      async (options) => {
+        const endpoint = (window.agents[options.name] = await window.Endpoint.open(options));
+        void (async () => {
+          for await (const delivery of endpoint.messages()) await delivery.acknowledge();
+        })();
+      },
+      { url, name },
+    );
     members.push(await lookUp(deployment.url, name));
   }
   const names = inOrder(members).map(({ name }) => name);
   const addressAt = (own) => (size === 2 ? `agent:${names.find((name) => name !== own)}` : `group:${names.toSorted()}`);
   /** Returns the milliseconds until the post is certified at its author. */
-  const post = (author = names[0]) => page.evaluate(async ([name, to]) => {
-    const start = performance.now();
-    await window.agents[name].send(to, "a short chat message");
-    return performance.now() - start;
-  }, [author, addressAt(author)]);
-  const accept = (own) => page.evaluate(([name, address]) => window.agents[name].accept(address), [own, addressAt(own)]);
+  const post = (author = names[0]) =>
+    page.evaluate(
+      async ([name, to]) => {
+        const start = performance.now();
+        await window.agents[name].send(to, "a short chat message");
+        return performance.now() - start;
+      },
+      [author, addressAt(author)],
+    );
+  const accept = (own) =>
+    page.evaluate(([name, address]) => window.agents[name].accept(address), [own, addressAt(own)]);
   return { page, names, post, accept };
 }
 
@@ -88,15 +104,28 @@ async function repeat(run) {
 
 /** Reports the median of the runs of `slowly`. `msOf` takes the milliseconds from a result. */
 function reportTrips(what, goal, runs, msOf = (ms) => ms) {
-  const { result, startMs, events } = runs.toSorted((a, b) => msOf(a.result) - msOf(b.result))[Math.floor(runs.length / 2)];
+  const { result, startMs, events } = runs.toSorted((a, b) => msOf(a.result) - msOf(b.result))[
+    Math.floor(runs.length / 2)
+  ];
   if (process.env.CONCLAVE_TIMELINE) {
     console.error(`\n${what}\n  trip  connection`);
     for (const event of events) {
       const trip = ((event.atMs - startMs) / TRIP_MS).toFixed(2).padStart(6);
-      console.error(`${trip}  #${event.connection} ${event.what} ${event.bytes ? `${event.bytes} bytes` : ""} ${event.call ?? ""}`);
+      console.error(
+        `${trip}  #${event.connection} ${event.what} ${event.bytes ? `${event.bytes} bytes` : ""} ${event.call ?? ""}`,
+      );
     }
   }
-  report({ what, floor: TRIP_MS, backend: msOf(result), ratio: msOf(result) / TRIP_MS, goal, isMoreBetter: false, unit: "ms", digits: 0 });
+  report({
+    what,
+    floor: TRIP_MS,
+    backend: msOf(result),
+    ratio: msOf(result) / TRIP_MS,
+    goal,
+    isMoreBetter: false,
+    unit: "ms",
+    digits: 0,
+  });
 }
 
 /** The deployment's clock cannot be moved. So the link first shows it as slow, and the endpoints then jump to the true time. */
@@ -129,8 +158,15 @@ async function reportCosts({ post }) {
     await relay.idle();
   });
   const after = await stored();
-  const [sentBytes, receivedBytes] = ["sends", "receives"].map((way) => events.reduce((sum, { what, bytes }) => sum + (what === way ? bytes : 0), 0));
-  reportValue("a post of 4 members: its envelopes and receipts, as each member receives them", receivedBytes / 4 / COUNTED_POSTS / 1_024, "KiB", 75);
+  const [sentBytes, receivedBytes] = ["sends", "receives"].map((way) =>
+    events.reduce((sum, { what, bytes }) => sum + (what === way ? bytes : 0), 0),
+  );
+  reportValue(
+    "a post of 4 members: its envelopes and receipts, as each member receives them",
+    receivedBytes / 4 / COUNTED_POSTS / 1_024,
+    "KiB",
+    75,
+  );
   for (const [what, unit, total] of [
     ["calls", "calls", events.filter(({ call }) => call).length],
     ["rows written", "rows", after.rows - before.rows],
@@ -138,7 +174,15 @@ async function reportCosts({ post }) {
     ["bytes that the members send, with proofs", "KiB", sentBytes / 1_024],
   ]) {
     const [floor, backend] = [documented[unit], total / COUNTED_POSTS];
-    report({ what: `a post of 4 members against operations.md: ${what}`, floor, backend, ratio: backend / floor, goal: null, unit, digits: 1 });
+    report({
+      what: `a post of 4 members against operations.md: ${what}`,
+      floor,
+      backend,
+      ratio: backend / floor,
+      goal: null,
+      unit,
+      digits: 1,
+    });
   }
 }
 
@@ -162,41 +206,72 @@ async function firstPost(size, authorPlace) {
 /** Opens a new agent. A neighbour without delay invites it as soon as its name is registered. */
 async function opening(neighbour) {
   const [{ page }, name] = [await openApp(0), newName()];
-  const open = () => page.evaluate(async (options) => {
-    const start = performance.now();
-    const endpoint = await window.Endpoint.open({ ...options, accept: "none" });
-    const openMs = performance.now() - start;
-    for await (const { kind } of endpoint.events({ signal: AbortSignal.timeout(30_000) })) {
-      if (kind === "request") return { openMs, reachedMs: performance.now() - start };
-    }
-    throw new Error("the invitation did not arrive");
-  }, { url: relay.url, name });
+  const open = () =>
+    page.evaluate(
+      async (options) => {
+        const start = performance.now();
+        const endpoint = await window.Endpoint.open({ ...options, accept: "none" });
+        const openMs = performance.now() - start;
+        for await (const { kind } of endpoint.events({ signal: AbortSignal.timeout(30_000) })) {
+          if (kind === "request") return { openMs, reachedMs: performance.now() - start };
+        }
+        throw new Error("the invitation did not arrive");
+      },
+      { url: relay.url, name },
+    );
   const invite = async () => {
     await until("the registration", () => relay.calls.includes("POST Register"));
-    await until("the name", () => neighbour.page.evaluate(async (to) => {
-      const [endpoint] = Object.values(window.agents);
-      if (!(await endpoint.isRegistered(to))) return false;
-      // The new agent never accepts.
-      endpoint.send(to, "hello").catch(() => undefined);
-      return true;
-    }, `agent:${name}`));
+    await until("the name", () =>
+      neighbour.page.evaluate(async (to) => {
+        const [endpoint] = Object.values(window.agents);
+        if (!(await endpoint.isRegistered(to))) return false;
+        // The new agent never accepts.
+        endpoint.send(to, "hello").catch(() => undefined);
+        return true;
+      }, `agent:${name}`),
+    );
   };
   return slowly(async () => (await Promise.all([open(), invite()]))[0]).finally(() => page.close());
 }
 
 try {
-  deployment = await Deployment.start({ shards: 1, testBuild: true, variables: { ...OPERATOR, CONCLAVE_LIMITS_FACTOR: "10" } });
+  deployment = await Deployment.start({
+    shards: 1,
+    testBuild: true,
+    variables: { ...OPERATOR, CONCLAVE_LIMITS_FACTOR: "10" },
+  });
   [relay, site, browser] = [await Relay.start(deployment.url), await serveApp(), await launch()];
   for (const size of [2, 4, 10]) await laterPosts(size);
   reportTrips("the first post to somebody new, 2 members", 5, await repeat(() => firstPost(2, 0)));
-  reportTrips("the first post, 4 members, by an author who can compute the topic", 6, await repeat(() => firstPost(4, 0)));
-  reportTrips("the first post, 4 members, by an author who must ask for the topic", 6, await repeat(() => firstPost(4, 3)));
+  reportTrips(
+    "the first post, 4 members, by an author who can compute the topic",
+    6,
+    await repeat(() => firstPost(4, 0)),
+  );
+  reportTrips(
+    "the first post, 4 members, by an author who must ask for the topic",
+    6,
+    await repeat(() => firstPost(4, 3)),
+  );
   const neighbour = await openApp(1, deployment.url);
-  for (const [connectionTrips, setUp, openGoal, reachedGoal] of [[0, "without", 1.5, 2.5], [2, "with", null, null]]) {
+  for (const [connectionTrips, setUp, openGoal, reachedGoal] of [
+    [0, "without", 1.5, 2.5],
+    [2, "with", null, null],
+  ]) {
     relay.connectionTrips = connectionTrips;
     const runs = await repeat(() => opening(neighbour));
-    reportTrips(`opening a new agent from another origin, ${setUp} TCP and TLS set-up`, openGoal, runs, ({ openMs }) => openMs);
-    reportTrips(`until an invitation reaches it, ${setUp} TCP and TLS set-up`, reachedGoal, runs, ({ reachedMs }) => reachedMs);
+    reportTrips(
+      `opening a new agent from another origin, ${setUp} TCP and TLS set-up`,
+      openGoal,
+      runs,
+      ({ openMs }) => openMs,
+    );
+    reportTrips(
+      `until an invitation reaches it, ${setUp} TCP and TLS set-up`,
+      reachedGoal,
+      runs,
+      ({ reachedMs }) => reachedMs,
+    );
   }
 } finally {
   await browser?.close();

@@ -13,9 +13,21 @@ const CASES = [
   { number: 4, what: "an identity update after 255 predecessors, nothing remembered, over all signatures", most: 1.25 },
   { number: 5, what: "the same, the log remembered, over its own signatures" },
   { number: 6, what: "a member refuses 4 KiB of junk on a conversation's topic, over the cipher" },
-  { number: 7, what: "a member refuses 4 KiB of junk on its invitation topic, over one key agreement", mostMicroseconds: 600 },
-  { number: 8, what: "a member refuses an invitation in another agent's name, over a key agreement and a signature", mostMicroseconds: 600 },
-  { number: 9, what: "a member refuses a signed invitation with a forged card, over a key agreement and a signature", mostMicroseconds: 600 },
+  {
+    number: 7,
+    what: "a member refuses 4 KiB of junk on its invitation topic, over one key agreement",
+    mostMicroseconds: 600,
+  },
+  {
+    number: 8,
+    what: "a member refuses an invitation in another agent's name, over a key agreement and a signature",
+    mostMicroseconds: 600,
+  },
+  {
+    number: 9,
+    what: "a member refuses a signed invitation with a forged card, over a key agreement and a signature",
+    mostMicroseconds: 600,
+  },
 ];
 
 const quick = process.argv.includes("--quick");
@@ -47,13 +59,15 @@ for (const { number, what, most, mostMicroseconds } of CASES) {
   const turns = Array.from({ length: TURNS }, () => [timed(floor, rounds[0]), timed(act, rounds[1])]);
   const ratio = median(turns.map(([under, ours]) => ours / under));
   const cost = median(turns.map(([, ours]) => ours));
-  console.log(JSON.stringify({
-    what,
-    unit: "µs of CPU",
-    floor: digits(median(turns.map(([under]) => under))),
-    backend: digits(cost),
-    ratio: ratio.toFixed(2),
-    ...(most && { goal: `at most ${most}`, is_met: ratio <= most }),
-    ...(mostMicroseconds && { goal: `at most ${mostMicroseconds} µs`, is_met: cost <= mostMicroseconds }),
-  }));
+  console.log(
+    JSON.stringify({
+      what,
+      unit: "µs of CPU",
+      floor: digits(median(turns.map(([under]) => under))),
+      backend: digits(cost),
+      ratio: ratio.toFixed(2),
+      ...(most && { goal: `at most ${most}`, is_met: ratio <= most }),
+      ...(mostMicroseconds && { goal: `at most ${mostMicroseconds} µs`, is_met: cost <= mostMicroseconds }),
+    }),
+  );
 }

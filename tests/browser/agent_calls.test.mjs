@@ -34,14 +34,22 @@ describe("endpoints whose proof is their only credential", () => {
         const options = {
           shared: { backend: await Backend.connect({ url }) },
           worker: { url, worker: "dedicated" },
-          polling: { url, fetch: (to, init) => (to.includes("/Subscribe") ? Promise.reject(new Error("blocked")) : fetch(to, init)) },
+          polling: {
+            url,
+            fetch: (to, init) => (to.includes("/Subscribe") ? Promise.reject(new Error("blocked")) : fetch(to, init)),
+          },
         }[where];
-        const [a, b] = await Promise.all(["a", "b"].map((name) => Endpoint.open({ ...options, name: `${where}-${name}` })));
+        const [a, b] = await Promise.all(
+          ["a", "b"].map((name) => Endpoint.open({ ...options, name: `${where}-${name}` })),
+        );
         await a.send(`agent:${where}-b`, "proven");
         return (await b.messages().next()).value.message.content[0].text;
       }, place);
       assert.equal(text, "proven");
-      const { body } = await request(suite.deployment.url, "/metrics", { method: "GET", headers: { authorization: `Bearer ${OPERATOR}` } });
+      const { body } = await request(suite.deployment.url, "/metrics", {
+        method: "GET",
+        headers: { authorization: `Bearer ${OPERATOR}` },
+      });
       assert.match(String(body), /^xmtp_rate_limit_rejections_total\{category="publish"/m);
       assert.doesNotMatch(String(body), /xmtp_auth_rejections_total/);
     });

@@ -84,11 +84,20 @@ describe("the packed package in an app", () => {
     }
   };
 
-  const run = (name, flags, cwd) => execFileSync(tool(name), flags, { cwd, stdio: "pipe", env: { ...process.env, NODE_ENV: "production" } });
+  const run = (name, flags, cwd) =>
+    execFileSync(tool(name), flags, { cwd, stdio: "pipe", env: { ...process.env, NODE_ENV: "production" } });
 
   test("built by esbuild, under the README's Content Security Policy", async () => {
     const { path: folder } = project({ "app.js": APP, "dist/index.html": page("app.js") });
-    const flags = ["app=app.js", "conclave_worker=@conclave/client/worker", "--bundle", "--format=esm", "--splitting", "--outdir=dist", "--minify"];
+    const flags = [
+      "app=app.js",
+      "conclave_worker=@conclave/client/worker",
+      "--bundle",
+      "--format=esm",
+      "--splitting",
+      "--outdir=dist",
+      "--minify",
+    ];
     run("esbuild", flags, folder);
     // esbuild leaves `new URL(…, import.meta.url)` unchanged, so copy the module next to the scripts.
     const module = "conclave_web_client_bg.wasm";
@@ -98,7 +107,13 @@ describe("the packed package in an app", () => {
 
   test("built by webpack, under the README's Content Security Policy", async () => {
     const { path: folder } = project({ "app.js": APP, "dist/index.html": page("app.js", "defer") });
-    const flags = ["--mode=production", "--devtool=false", "--entry=./app.js", "--output-path=dist", "--output-filename=app.js"];
+    const flags = [
+      "--mode=production",
+      "--devtool=false",
+      "--entry=./app.js",
+      "--output-path=dist",
+      "--output-filename=app.js",
+    ];
     run("webpack", flags, folder);
     await served(path.join(folder, "dist"), "webpack", { "content-security-policy": policy(suite.deployment.url) });
   });
@@ -129,8 +144,10 @@ describe("the packed package in an app", () => {
 
   test("as it is, imported by a plain module script, under the README's Content Security Policy", async () => {
     // One worker fetches the module itself, and the other gets it from the page.
-    const app = APP.replace('"@conclave/client"', '"./node_modules/@conclave/client/dist/index.js"')
-      .replace("Endpoint.open({", 'Endpoint.open({ worker: role === "reader" ? "dedicated" : undefined,');
+    const app = APP.replace('"@conclave/client"', '"./node_modules/@conclave/client/dist/index.js"').replace(
+      "Endpoint.open({",
+      'Endpoint.open({ worker: role === "reader" ? "dedicated" : undefined,',
+    );
     const { path: folder } = project({ "app.js": app, "index.html": page("app.js") });
     await served(folder, "plain", { "content-security-policy": policy(suite.deployment.url) });
   });

@@ -112,7 +112,10 @@ describe("the demo", () => {
     await alice.say("are you there?");
     await alice.sees("are you there?");
     await alice.reload();
-    assert.deepEqual((await alice.posts()).map(({ stage }) => stage === "certified"), [true, false]);
+    assert.deepEqual(
+      (await alice.posts()).map(({ stage }) => stage === "certified"),
+      [true, false],
+    );
     const again = new AgentWindow(await contexts[1].newPage(), bob.name);
     await again.page.goto(url);
     await again.isOpen();
@@ -191,7 +194,10 @@ describe("the demo", () => {
     const alice = await agent("alice");
     await page.getByTestId("name-input").fill(alice.name);
     await page.getByTestId("name-submit").click();
-    await page.getByRole("alert").filter({ hasText: /taken|belongs/i }).waitFor();
+    await page
+      .getByRole("alert")
+      .filter({ hasText: /taken|belongs/i })
+      .waitFor();
   });
 
   test("a sentence or an unknown agent is refused before a post can be written, in the field and in a link", async () => {
@@ -249,14 +255,22 @@ describe("the demo", () => {
       return top >= 0 && bottom <= window.innerHeight;
     };
     assert.equal(await bob.page.getByTestId("post-submit").evaluate(isInView), true);
-    const showsLastPost = ({ name, page }) => until(`${name} to see the last post`, () =>
-      page.getByRole("log").evaluate((list) => list.scrollTop > 0 && list.scrollHeight - list.clientHeight - list.scrollTop < 2));
+    const showsLastPost = ({ name, page }) =>
+      until(`${name} to see the last post`, () =>
+        page
+          .getByRole("log")
+          .evaluate((list) => list.scrollTop > 0 && list.scrollHeight - list.clientHeight - list.scrollTop < 2),
+      );
     await showsLastPost(bob);
     await alice.page.getByRole("button", { name: "1 new post" }).click();
     await showsLastPost(alice);
     await bob.say("x".repeat(32_769));
     await bob.alert();
-    assert.equal((await bob.page.getByTestId("post-input").inputValue()).length, 32_769, "a refused text goes back into the field");
+    assert.equal(
+      (await bob.page.getByTestId("post-input").inputValue()).length,
+      32_769,
+      "a refused text goes back into the field",
+    );
     assert.equal(await bob.page.getByRole("alert").evaluate(isInView), true);
   });
 
@@ -280,7 +294,9 @@ describe("the demo", () => {
   test("the page cannot be framed", async () => {
     const { url } = suite.deployment;
     const page = await (await profile()).newPage();
-    await page.route("**/framing.html", (route) => route.fulfill({ contentType: "text/html", body: '<iframe src="/"></iframe>' }));
+    await page.route("**/framing.html", (route) =>
+      route.fulfill({ contentType: "text/html", body: '<iframe src="/"></iframe>' }),
+    );
     const refusal = page.waitForEvent("requestfailed");
     await page.goto(`${url}/framing.html`);
     assert.equal((await refusal).failure().errorText, "net::ERR_BLOCKED_BY_RESPONSE");
@@ -292,14 +308,25 @@ describe("the demo", () => {
     await alice.say(`x${"\u030d".repeat(16_000)}`);
     await bob.holds(["first", `x${"\u030d".repeat(30)}…`]);
     // Comparing pixels would prove nothing on a machine whose fonts do not stack marks.
-    assert.equal(await bob.page.getByTestId("post-text").last().evaluate((text) => getComputedStyle(text).overflow), "hidden");
+    assert.equal(
+      await bob.page
+        .getByTestId("post-text")
+        .last()
+        .evaluate((text) => getComputedStyle(text).overflow),
+      "hidden",
+    );
   });
 
   test("both windows show the same safety number and picture", async () => {
-    const [ofAlice, ofBob] = await Promise.all((await pair()).map(async ({ page }) => {
-      await page.getByTestId("safety-summary").click();
-      return [await page.getByTestId("safety-number").textContent(), await page.getByTestId("safety-picture").evaluate((canvas) => canvas.toDataURL())];
-    }));
+    const [ofAlice, ofBob] = await Promise.all(
+      (await pair()).map(async ({ page }) => {
+        await page.getByTestId("safety-summary").click();
+        return [
+          await page.getByTestId("safety-number").textContent(),
+          await page.getByTestId("safety-picture").evaluate((canvas) => canvas.toDataURL()),
+        ];
+      }),
+    );
     assert.match(ofAlice[0], /^\d{5}( \d{5}){11}$/);
     assert.deepEqual(ofAlice, ofBob);
   });
@@ -310,7 +337,8 @@ describe("the demo", () => {
       await page.getByTestId(`${form}-passphrase`).fill("five words that nobody guesses");
       await page.getByTestId(`${form}-submit`).click();
     };
-    const download = async (form) => (await Promise.all([alice.page.waitForEvent("download"), submit(alice, form)]))[0].path();
+    const download = async (form) =>
+      (await Promise.all([alice.page.waitForEvent("download"), submit(alice, form)]))[0].path();
     await alice.page.getByTestId("move-summary").click();
     await download("move");
     await alice.page.reload();
@@ -326,7 +354,9 @@ describe("the demo", () => {
     alice.page.once("dialog", (dialog) => dialog.accept());
     await alice.page.getByTestId("moved-delete").click();
     await alice.page.getByTestId("name-form").waitFor();
-    assert.deepEqual(await alice.page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name)), ["conclave addresses"]);
+    assert.deepEqual(await alice.page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name)), [
+      "conclave addresses",
+    ]);
   });
 
   test("a second click on an agent's name opens it once", async () => {
@@ -362,6 +392,7 @@ describe("the demo", () => {
     for (const window of [alice, second, bob]) await window.holds(["first", "from the second window"]);
     await alice.page.close();
     await second.say("after the first was closed");
-    for (const window of [second, bob]) await window.holds(["first", "from the second window", "after the first was closed"]);
+    for (const window of [second, bob])
+      await window.holds(["first", "from the second window", "after the first was closed"]);
   });
 });

@@ -117,21 +117,41 @@ describe("the demo's playground", () => {
   });
 
   // Random ids decide whether a member computes the conversation's secret or stores it. Any three members include both kinds.
-  test("a forgery by any member causes one refusal event, which a later reader does not get", { timeout: 2 * SOON_MS }, async () => {
+  test("a forgery by any member causes one refusal event, which a later reader does not get", {
+    timeout: 2 * SOON_MS,
+  }, async () => {
     const address = await byId("conversation").getAttribute("data-address");
     const [author] = /guest-\w+/.exec(address);
-    for (const name of address.split(/[:,]/).slice(1).filter((member) => member !== author)) {
-      const { sequenceId, refusal } = await page.evaluate(async ([address, name, author]) => {
-        const [{ Backend, Endpoint }, { forge }] = await Promise.all([import("/client/index.js"), import("/demo/forger/main.js")]);
-        const storageName = `conclave playground ${name}`;
-        await using liar = await Endpoint.open({ url: location.origin, name, storageName, worker: false });
-        await using victim = await Endpoint.open({ url: location.origin, name: author, worker: false });
-        const events = victim.events();
-        const backend = await Backend.connect({ url: location.origin });
-        const sequenceId = await forge(backend, liar, storageName, address, { author: `agent:${author}`, sender: liar.address, text: "a lie" });
-        for await (const refusal of events) if (refusal.kind === "refusal") return { sequenceId, refusal };
-      }, [address, name, author]);
-      assert.deepEqual(refusal, { kind: "refusal", address, sequenceId, detail: "the proposal's sender is not its author" });
+    for (const name of address
+      .split(/[:,]/)
+      .slice(1)
+      .filter((member) => member !== author)) {
+      const { sequenceId, refusal } = await page.evaluate(
+        async ([address, name, author]) => {
+          const [{ Backend, Endpoint }, { forge }] = await Promise.all([
+            import("/client/index.js"),
+            import("/demo/forger/main.js"),
+          ]);
+          const storageName = `conclave playground ${name}`;
+          await using liar = await Endpoint.open({ url: location.origin, name, storageName, worker: false });
+          await using victim = await Endpoint.open({ url: location.origin, name: author, worker: false });
+          const events = victim.events();
+          const backend = await Backend.connect({ url: location.origin });
+          const sequenceId = await forge(backend, liar, storageName, address, {
+            author: `agent:${author}`,
+            sender: liar.address,
+            text: "a lie",
+          });
+          for await (const refusal of events) if (refusal.kind === "refusal") return { sequenceId, refusal };
+        },
+        [address, name, author],
+      );
+      assert.deepEqual(refusal, {
+        kind: "refusal",
+        address,
+        sequenceId,
+        detail: "the proposal's sender is not its author",
+      });
     }
   });
 
@@ -152,7 +172,10 @@ describe("the demo's playground", () => {
       const { x, y, width, height } = target.getBoundingClientRect();
       return target.contains(document.elementFromPoint(x + width / 2, y + height / 2));
     };
-    for (const [summary, content] of [["proof-summary", "verify"], ["safety-summary", "safety-number"]]) {
+    for (const [summary, content] of [
+      ["proof-summary", "verify"],
+      ["safety-summary", "safety-number"],
+    ]) {
       await byId(summary).last().click();
       await until(`${content} to be in view`, () => byId(content).first().evaluate(isUncovered));
       await byId(summary).last().click();

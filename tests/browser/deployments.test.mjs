@@ -18,10 +18,13 @@ describe("the deployment of a store", () => {
 
   const close = (page) => page.evaluate(() => window.endpoint.close());
   const statically = (page, method, name) =>
-    page.evaluate(async ([called, agent]) => {
-      const { Endpoint } = await import("/client/index.js");
-      return Endpoint[called]({ url: location.origin, name: agent }).catch((error) => error.message);
-    }, [method, name]);
+    page.evaluate(
+      async ([called, agent]) => {
+        const { Endpoint } = await import("/client/index.js");
+        return Endpoint[called]({ url: location.origin, name: agent }).catch((error) => error.message);
+      },
+      [method, name],
+    );
 
   /** Starts an empty deployment at the same address. */
   async function replace(variables) {
@@ -32,7 +35,11 @@ describe("the deployment of a store", () => {
 
   test("a Registry with outdated cards fails the opening with its own code and the Registry's advice", async () => {
     const [page] = await tabs(1, "current");
-    const headers = { "content-type": "application/grpc-web+proto", "grpc-status": "9", "grpc-message": "use%20empty%20storage" };
+    const headers = {
+      "content-type": "application/grpc-web+proto",
+      "grpc-status": "9",
+      "grpc-message": "use%20empty%20storage",
+    };
     await page.route(/RegistryService\//, (route) => route.fulfill({ headers }));
     assert.equal(await open(page, "outdated"), "OpenError registry-outdated");
     assert.match(await statically(page, "open", "outdated"), /use empty storage/);
@@ -86,7 +93,9 @@ describe("the deployment of a store", () => {
     t.after(() => context.close());
     const page = await tab(context);
     const older = recordedStore();
-    older.stores.schema_meta = [[[1], JSON.stringify({ singleton: 1, version: 2, baseline: 1, store_id: "an id", migrated_from: null })]];
+    older.stores.schema_meta = [
+      [[1], JSON.stringify({ singleton: 1, version: 2, baseline: 1, store_id: "an id", migrated_from: null })],
+    ];
     await page.evaluate(storesInPage);
     await page.evaluate((content) => window.stores.load(`conclave ${location.origin} veteran`, content), older);
     assert.equal(await statically(page, "inspect", "veteran"), "pre-reset");
@@ -98,7 +107,10 @@ describe("the deployment of a store", () => {
   });
 
   test("a store that is named after the identifier or the address is found without a remembered identifier", async () => {
-    for (const [name, deployment] of [["by-identifier", "conclave-local"], ["by-address", suite.deployment.url]]) {
+    for (const [name, deployment] of [
+      ["by-identifier", "conclave-local"],
+      ["by-address", suite.deployment.url],
+    ]) {
       const [page] = await tabs(1, name, { storageName: `conclave ${deployment} ${name}` });
       // A second store would fail with `name-taken`.
       for (const url of [suite.deployment.url, suite.deployment.url.replace("127.0.0.1", "localhost")]) {
@@ -135,8 +147,17 @@ describe("the deployment of a store", () => {
       await until("the endpoint to end", () => ended.evaluate(() => window.failure !== undefined));
       const errors = await ended.evaluate(() => {
         const { endpoint, failure } = window;
-        const calls = [endpoint.send("agent:bob", "hi"), endpoint.history("agent:bob"), endpoint.conversations(), endpoint.messages().next()];
-        return Promise.all(calls.map((call) => call.then(String, (error) => [`${error.name} ${error.code}`, error.message === failure.message])));
+        const calls = [
+          endpoint.send("agent:bob", "hi"),
+          endpoint.history("agent:bob"),
+          endpoint.conversations(),
+          endpoint.messages().next(),
+        ];
+        return Promise.all(
+          calls.map((call) =>
+            call.then(String, (error) => [`${error.name} ${error.code}`, error.message === failure.message]),
+          ),
+        );
       });
       assert.deepEqual(errors, Array(4).fill([UNTRUSTED, true]));
     }

@@ -46,7 +46,8 @@ describe("the package in unusual places", () => {
     await page.goto(server.url.replace("127.0.0.1", host));
     return page;
   };
-  const tourIn = (page, name) => page.evaluate(`import("/${DIST}/index.js").then((client) => ${tourSource(deployment.url, name)})`);
+  const tourIn = (page, name) =>
+    page.evaluate(`import("/${DIST}/index.js").then((client) => ${tourSource(deployment.url, name)})`);
 
   test("on plain http an endpoint asks for https, and the rest works", async (t) => {
     const page = await open(t, { host: "plain.test" });
@@ -54,28 +55,41 @@ describe("the package in unusual places", () => {
   });
 
   test("in a service worker everything works", async (t) => {
-    project.write("service.js", `
+    project.write(
+      "service.js",
+      `
       import * as client from "/${DIST}/index.js";
       onmessage = (event) => event.waitUntil(${tourSource(deployment.url, "service")}.then((all) => event.source.postMessage(all)));
-    `);
+    `,
+    );
     const page = await open(t);
-    assertTour(await page.evaluate(async () => {
-      const { serviceWorker } = navigator;
-      await serviceWorker.register("/service.js", { type: "module" });
-      (await serviceWorker.ready).active.postMessage("start");
-      return new Promise((resolve) => (serviceWorker.onmessage = (event) => resolve(event.data)));
-    }));
+    assertTour(
+      await page.evaluate(async () => {
+        const { serviceWorker } = navigator;
+        await serviceWorker.register("/service.js", { type: "module" });
+        (await serviceWorker.ready).active.postMessage("start");
+        return new Promise((resolve) => (serviceWorker.onmessage = (event) => resolve(event.data)));
+      }),
+    );
   });
 
   test("without WebAssembly the failure is final", async (t) => {
     const page = await open(t);
     await page.evaluate(() => delete globalThis.WebAssembly);
-    assertTour(await tourIn(page, "no-wasm"), withoutModule(/^OpenError module-unavailable final: .*WebAssembly is missing/));
+    assertTour(
+      await tourIn(page, "no-wasm"),
+      withoutModule(/^OpenError module-unavailable final: .*WebAssembly is missing/),
+    );
   });
 
   test("under a policy that forbids WebAssembly the failure is final and names the missing source", async (t) => {
-    const page = await open(t, { headers: { "content-security-policy": policy(deployment.url).replace("'wasm-unsafe-eval'", "") } });
-    assertTour(await tourIn(page, "forbidden"), withoutModule(/^OpenError module-unavailable final: .*'wasm-unsafe-eval'/));
+    const page = await open(t, {
+      headers: { "content-security-policy": policy(deployment.url).replace("'wasm-unsafe-eval'", "") },
+    });
+    assertTour(
+      await tourIn(page, "forbidden"),
+      withoutModule(/^OpenError module-unavailable final: .*'wasm-unsafe-eval'/),
+    );
   });
 
   test("a failed download of the module is retryable, and the retry works", async (t) => {
@@ -86,16 +100,28 @@ describe("the package in unusual places", () => {
 
   for (const [age, node, outcome, failures] of [
     ["current", process.execPath, "everything works", {}],
-    ["oldest", OLDEST_NODE, "an endpoint asks for a newer one, and the rest works", withoutStore(/^StoreError sqlite-unavailable final: .*22\.13/)],
+    [
+      "oldest",
+      OLDEST_NODE,
+      "an endpoint asks for a newer one, and the rest works",
+      withoutStore(/^StoreError sqlite-unavailable final: .*22\.13/),
+    ],
   ]) {
     test(`in the ${age} Node ${outcome}`, async () => {
-      project.write("server.js", `
+      project.write(
+        "server.js",
+        `
         import * as client from "@conclave/client";
         import "@conclave/client/worker";
         console.log(JSON.stringify(await ${tourSource(deployment.url, age)}));
-      `);
+      `,
+      );
       const env = { ...process.env, XDG_STATE_HOME: project.path };
-      const { stdout } = await promisify(execFile)(node, ["server.js"], { cwd: project.path, env, timeout: 2 * SOON_MS });
+      const { stdout } = await promisify(execFile)(node, ["server.js"], {
+        cwd: project.path,
+        env,
+        timeout: 2 * SOON_MS,
+      });
       assertTour(JSON.parse(stdout), failures);
     });
   }
@@ -103,7 +129,12 @@ describe("the package in unusual places", () => {
   test("everything works without the APIs that one of the oldest browsers lacks", async (t) => {
     const page = await open(t);
     await page.evaluate(removeApis, newerApis());
-    const samples = () => [Promise.withResolvers, AbortSignal.any, ReadableStream.prototype[Symbol.asyncIterator], globalThis.scheduler];
+    const samples = () => [
+      Promise.withResolvers,
+      AbortSignal.any,
+      ReadableStream.prototype[Symbol.asyncIterator],
+      globalThis.scheduler,
+    ];
     assert.deepEqual(await page.evaluate(`(${samples})().map(Boolean)`), [false, false, false, false]);
     assertTour(await tourIn(page, "old"));
   });
@@ -113,9 +144,14 @@ describe("the package in unusual places", () => {
     const scripts = fs.readdirSync(dist, { recursive: true }).filter((name) => name.endsWith(".js"));
     assert.ok(scripts.includes("index.js"));
     // esbuild counts `\p{…}` as supported only with the newest Unicode tables, which `\p{Surrogate}` does not need.
-    const supported = { "regexp-unicode-property-escapes": isEverywhere(data.javascript.regular_expressions.unicode_character_class_escape) };
+    const supported = {
+      "regexp-unicode-property-escapes": isEverywhere(
+        data.javascript.regular_expressions.unicode_character_class_escape,
+      ),
+    };
     for (const name of scripts) {
-      const compile = async (target) => (await transform(fs.readFileSync(path.join(dist, name)), { target, supported })).code;
+      const compile = async (target) =>
+        (await transform(fs.readFileSync(path.join(dist, name)), { target, supported })).code;
       assert.equal(await compile(BROWSERS.map((pair) => pair.join(""))), await compile("esnext"), name);
     }
   });
@@ -131,7 +167,8 @@ describe("the package in unusual places", () => {
     };
     const flags = fs.readFileSync(path.join(root, "xtask/src/build/wasm.rs"), "utf8").match(/(?<="--enable-)[\w-]+/g);
     for (const flag of flags) {
-      const feature = flag === "mutable-globals" ? data.webassembly.api.Global : data.webassembly[mdnNames[flag] ?? flag];
+      const feature =
+        flag === "mutable-globals" ? data.webassembly.api.Global : data.webassembly[mdnNames[flag] ?? flag];
       assert.ok(feature && isEverywhere(feature), flag);
     }
     assert.ok(isEverywhere(data.api.Worker.Worker.ecmascript_modules));

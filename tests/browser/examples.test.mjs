@@ -33,7 +33,9 @@ describe("the examples", () => {
   after(() => project?.remove());
 
   test("every example is listed", () => {
-    const folders = fs.readdirSync(examples, { withFileTypes: true }).filter((entry) => entry.isDirectory() && entry.name !== "node_modules");
+    const folders = fs
+      .readdirSync(examples, { withFileTypes: true })
+      .filter((entry) => entry.isDirectory() && entry.name !== "node_modules");
     const readme = fs.readFileSync(path.join(examples, "README.md"), "utf8");
     for (const { name } of folders) assert.ok(readme.includes(`[${name}](`), name);
   });
@@ -54,9 +56,12 @@ describe("the examples", () => {
       const said = watch(page, name);
       await page.goto(`${server.url}/?${new URLSearchParams({ url: suite.deployment.url })}`);
       const lines = page.locator("li");
-      await lines.filter({ hasText: /^done$/ }).waitFor({ timeout: 2 * SOON_MS }).catch(async (error) => {
-        throw new Error([error.message, ...(await lines.allTextContents()), ...said].join("\n"));
-      });
+      await lines
+        .filter({ hasText: /^done$/ })
+        .waitFor({ timeout: 2 * SOON_MS })
+        .catch(async (error) => {
+          throw new Error([error.message, ...(await lines.allTextContents()), ...said].join("\n"));
+        });
       return await lines.allTextContents();
     } finally {
       await context.close();
@@ -65,7 +70,11 @@ describe("the examples", () => {
   };
 
   test("two agents: a question is answered", async () => {
-    assert.deepEqual(await linesOf("two-agents"), ["asked: how long is this?", "answered: that has 17 letters", "done"]);
+    assert.deepEqual(await linesOf("two-agents"), [
+      "asked: how long is this?",
+      "answered: that has 17 letters",
+      "done",
+    ]);
   });
 
   test("a group with history: every post is shown with its signers, and its file verifies", async () => {
@@ -77,17 +86,22 @@ describe("the examples", () => {
   });
 
   test("a bot in Node: its journal has every envelope once, over a restart", async () => {
-    const { Backend, topics } = await import(path.join(project.path, "node_modules/@conclave/client/dist/backend/index.js"));
+    const { Backend, topics } = await import(
+      path.join(project.path, "node_modules/@conclave/client/dist/backend/index.js")
+    );
     const group = groupId();
     const topic = topics.groupMessages(group);
     const backend = await Backend.connect({ url: suite.deployment.url });
-    const publish = (text) => backend.publish([{ kind: "group-message", data: privateMessage(group, new TextEncoder().encode(text)) }]);
+    const publish = (text) =>
+      backend.publish([{ kind: "group-message", data: privateMessage(group, new TextEncoder().encode(text)) }]);
     const journal = path.join(project.path, "journal");
 
     /** Runs the bot until it has printed `wanted` envelopes. */
     const bot = (wanted) =>
       new Promise((resolve, reject) => {
-        const running = spawn(process.execPath, ["node-bot/bot.ts", suite.deployment.url, journal, topic], { cwd: project.path });
+        const running = spawn(process.execPath, ["node-bot/bot.ts", suite.deployment.url, journal, topic], {
+          cwd: project.path,
+        });
         let output = "";
         const hear = (chunk) => {
           output += chunk;
@@ -97,7 +111,9 @@ describe("the examples", () => {
         };
         running.stdout.on("data", hear);
         running.stderr.on("data", hear);
-        running.once("exit", (code) => (code === 0 ? resolve(output) : reject(new Error(`the bot ended with ${code}: ${output}`))));
+        running.once("exit", (code) =>
+          code === 0 ? resolve(output) : reject(new Error(`the bot ended with ${code}: ${output}`)),
+        );
       });
 
     await publish("one");
@@ -106,8 +122,15 @@ describe("the examples", () => {
     await publish("three");
     const output = await bot(1);
     assert.match(output, /Subscribe/i);
-    const ids = fs.readFileSync(journal, "utf8").trim().split("\n").map((line) => BigInt(JSON.parse(line).sequenceId));
+    const ids = fs
+      .readFileSync(journal, "utf8")
+      .trim()
+      .split("\n")
+      .map((line) => BigInt(JSON.parse(line).sequenceId));
     assert.equal(ids.length, 3);
-    assert.deepEqual(ids, [...ids].sort((one, other) => (one < other ? -1 : 1)));
+    assert.deepEqual(
+      ids,
+      [...ids].sort((one, other) => (one < other ? -1 : 1)),
+    );
   });
 });

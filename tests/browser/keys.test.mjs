@@ -26,15 +26,23 @@ describe("the keys of agents", () => {
 
   /** Calls a method of `Endpoint` or of the page's endpoint. Files are passed as base64, and a failure gives its name and code. */
   const call = (page, method, ...args) =>
-    page.evaluate(async ([name, given]) => {
-      const { Endpoint } = await import("/client/index.js");
-      if (name === "arrive") given[0] = Uint8Array.from(atob(given[0]), (character) => character.charCodeAt(0));
-      const result = await (name in Endpoint ? Endpoint : window.endpoint)[name](...given).catch((error) => `${error.name} ${error.code}`);
-      if (result instanceof Blob) return btoa(Array.from(new Uint8Array(await result.arrayBuffer()), (byte) => String.fromCharCode(byte)).join(""));
-      if (!(result instanceof Endpoint)) return result;
-      window.endpoint = result;
-      return "open";
-    }, [method, args]);
+    page.evaluate(
+      async ([name, given]) => {
+        const { Endpoint } = await import("/client/index.js");
+        if (name === "arrive") given[0] = Uint8Array.from(atob(given[0]), (character) => character.charCodeAt(0));
+        const result = await (name in Endpoint ? Endpoint : window.endpoint)
+          [name](...given)
+          .catch((error) => `${error.name} ${error.code}`);
+        if (result instanceof Blob)
+          return btoa(
+            Array.from(new Uint8Array(await result.arrayBuffer()), (byte) => String.fromCharCode(byte)).join(""),
+          );
+        if (!(result instanceof Endpoint)) return result;
+        window.endpoint = result;
+        return "open";
+      },
+      [method, args],
+    );
   const keyChanges = (page) => page.evaluate(() => window.endpoint.state.keyChanges);
   const databases = (page) => page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name));
 
@@ -43,10 +51,14 @@ describe("the keys of agents", () => {
     const number = await call(alice, "safetyNumber", "agent:same-b");
     assert.match(number, /^\d{5}( \d{5}){11}$/);
     await send(bob, "agent:same-a", "hello");
-    assert.deepEqual([await call(alice, "safetyNumber", "agent:same-b"), await call(bob, "safetyNumber", "agent:same-a")], [number, number]);
+    assert.deepEqual(
+      [await call(alice, "safetyNumber", "agent:same-b"), await call(bob, "safetyNumber", "agent:same-a")],
+      [number, number],
+    );
     assert.deepEqual(await keyChanges(alice), []);
     assert.equal(await call(alice, "safetyNumber", "agent:nobody"), "SendError unknown-agent");
-    for (const wrong of ["agent:same-a", "group:same-b,other", 7]) assert.equal(await call(alice, "safetyNumber", wrong), "SendError invalid-address");
+    for (const wrong of ["agent:same-a", "group:same-b,other", 7])
+      assert.equal(await call(alice, "safetyNumber", wrong), "SendError invalid-address");
   });
 
   test("a false key from the Registry gives different safety numbers, and an event when the real key appears", async (t) => {
@@ -55,7 +67,8 @@ describe("the keys of agents", () => {
     t.after(() => liar.stop());
     await tabs(1, "lied-b", { url: liar.url });
     const [alice, bob] = [await peer("lied-a"), await peer("lied-b")];
-    const askLiar = async (route) => route.fulfill({ response: await route.fetch({ url: liar.url + new URL(route.request().url()).pathname }) });
+    const askLiar = async (route) =>
+      route.fulfill({ response: await route.fetch({ url: liar.url + new URL(route.request().url()).pathname }) });
     await alice.route("**/Lookup", askLiar, { times: 1 });
     const real = await call(bob, "safetyNumber", "agent:lied-a");
     const deceived = await call(alice, "safetyNumber", "agent:lied-b");
@@ -63,10 +76,19 @@ describe("the keys of agents", () => {
     assert.notEqual(deceived, real);
 
     await send(bob, "agent:lied-a", "it is me");
-    const [{ address, keys }] = await until("the event", async () => (await keyChanges(alice)).length === 1 && keyChanges(alice));
+    const [{ address, keys }] = await until(
+      "the event",
+      async () => (await keyChanges(alice)).length === 1 && keyChanges(alice),
+    );
     assert.deepEqual([address, new Set(keys).size], ["agent:lied-b", 2]);
-    const hash = createHash("sha256").update(`org.social-harness/edge/v2/safety-number\0${address}\0${keys[1]}`).digest("hex");
-    assert.equal(BigInt(real.replaceAll(" ", "").slice(30)), BigInt(`0x${hash}`) % 10n ** 30n, "the documented formula");
+    const hash = createHash("sha256")
+      .update(`org.social-harness/edge/v2/safety-number\0${address}\0${keys[1]}`)
+      .digest("hex");
+    assert.equal(
+      BigInt(real.replaceAll(" ", "").slice(30)),
+      BigInt(`0x${hash}`) % 10n ** 30n,
+      "the documented formula",
+    );
     assert.equal(new Set([real, deceived, await call(alice, "safetyNumber", address)]).size, 3);
 
     await alice.close();
@@ -81,7 +103,11 @@ describe("the keys of agents", () => {
     const refusal = await page.evaluate(async () => {
       await window.stores.load("copy", await window.stores.dump("original"));
       let key;
-      await window.stores.change("original key", ["key"], async (table, { answered }) => (key = await answered(table("key").get(["key"]))));
+      await window.stores.change(
+        "original key",
+        ["key"],
+        async (table, { answered }) => (key = await answered(table("key").get(["key"]))),
+      );
       return crypto.subtle.exportKey("raw", key).catch((error) => error.name);
     });
     assert.equal(refusal, "InvalidAccessError");
@@ -97,7 +123,8 @@ describe("the keys of agents", () => {
     await beginSends(first, "agent:stays", ["unsent"]);
     await until("the post to be recorded", () => first.evaluate(() => window.endpoint.state.posts.length === 1));
     const file = await call(second, "move", PASSPHRASE);
-    for (const page of [first, second]) assert.equal(await page.evaluate(async () => (await window.endpoint.closed).code), "moved");
+    for (const page of [first, second])
+      assert.equal(await page.evaluate(async () => (await window.endpoint.closed).code), "moved");
     assert.equal(await open(first, "moves"), "StoreError moved");
     assert.equal(await call(first, "arrive", file, PASSPHRASE), "MoveError store-exists");
 
@@ -120,18 +147,24 @@ describe("the keys of agents", () => {
   test("a crash during a move and a full disk during the arrival lose nothing", async (t) => {
     const store = { storageName: "crashes" };
     const [page] = await tabs(1, "crashes", { ...store, worker: false });
-    await page.evaluate((passphrase) => new Promise((resolve) => {
-      SubtleCrypto.prototype.encrypt = () => new Promise(() => resolve());
-      void window.endpoint.move(passphrase);
-    }), PASSPHRASE);
+    await page.evaluate(
+      (passphrase) =>
+        new Promise((resolve) => {
+          SubtleCrypto.prototype.encrypt = () => new Promise(() => resolve());
+          void window.endpoint.move(passphrase);
+        }),
+      PASSPHRASE,
+    );
     await crash(page);
     const again = await tab(page.context());
     assert.equal(await call(again, "inspect", store), "moved");
     // Enough rows for several pages.
     await again.evaluate(storesInPage);
-    await again.evaluate(() => window.stores.change("crashes", ["local"], (table, { bytes }) => {
-      for (let row = 0; row < 600; row += 1) table("local").put(bytes(`line\n${row}`), ["extra", row]);
-    }));
+    await again.evaluate(() =>
+      window.stores.change("crashes", ["local"], (table, { bytes }) => {
+        for (let row = 0; row < 600; row += 1) table("local").put(bytes(`line\n${row}`), ["extra", row]);
+      }),
+    );
     const file = await call(again, "moveFile", store, "another caf\u00e9 passphrase");
 
     const there = await emptyProfile(t);
@@ -148,15 +181,21 @@ describe("the keys of agents", () => {
     assert.equal(await call(there, "inspect", store), "create");
     assert.equal(await arrive(), "open");
     await there.evaluate(storesInPage);
-    const extra = await there.evaluate(async () => (await window.stores.dump("crashes")).stores.local.filter(([key]) => key[0] === "extra"));
-    assert.deepEqual(extra, Array.from({ length: 600 }, (_, row) => [["extra", row], `line\n${row}`]));
+    const extra = await there.evaluate(async () =>
+      (await window.stores.dump("crashes")).stores.local.filter(([key]) => key[0] === "extra"),
+    );
+    assert.deepEqual(
+      extra,
+      Array.from({ length: 600 }, (_, row) => [["extra", row], `line\n${row}`]),
+    );
   });
 
   test("a refused move or arrival has a typed error and changes nothing", async (t) => {
     const store = { storageName: "one store" };
     const [page] = await tabs(1, "refused", store);
     assert.equal(await call(page, "move", "short"), "MoveError invalid-options");
-    for (const options of [store, { storageName: "none" }]) assert.equal(await call(page, "moveFile", options, PASSPHRASE), "MoveError not-moved");
+    for (const options of [store, { storageName: "none" }])
+      assert.equal(await call(page, "moveFile", options, PASSPHRASE), "MoveError not-moved");
     assert.deepEqual(await call(page, "conversations"), []);
     const file = await call(page, "move", PASSPHRASE);
     const bytes = Buffer.from(file, "base64");
@@ -177,7 +216,11 @@ describe("the keys of agents", () => {
       "too long": Buffer.concat([bytes, Buffer.alloc(1)]),
     };
     for (const [damage, content] of Object.entries(damaged)) {
-      assert.equal(await call(there, "arrive", content.toString("base64"), PASSPHRASE), "MoveError damaged-file", damage);
+      assert.equal(
+        await call(there, "arrive", content.toString("base64"), PASSPHRASE),
+        "MoveError damaged-file",
+        damage,
+      );
     }
     assert.deepEqual(await databases(there), []);
     assert.equal(await open(there, "resident", store), undefined);

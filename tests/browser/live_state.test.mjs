@@ -28,10 +28,16 @@ describe("live state", () => {
       opening.page.on("websocket", (socket) => socket.on("framesent", () => (opening.framesSent += 1)));
       await opening.page.clock.install();
     };
-    const opened = Object.assign(await EndpointPage.open(suite.browser, suite.deployment.url, { before }), { name: named(name) });
+    const opened = Object.assign(await EndpointPage.open(suite.browser, suite.deployment.url, { before }), {
+      name: named(name),
+    });
     opened.address = `agent:${opened.name}`;
     await opened.join(opened.name);
-    await opened.event(opened.name, "that it is online", (event) => event.kind === "connection" && event.state === "online");
+    await opened.event(
+      opened.name,
+      "that it is online",
+      (event) => event.kind === "connection" && event.state === "online",
+    );
     return opened;
   };
 
@@ -46,10 +52,14 @@ describe("live state", () => {
   /** Waits until both agents have `posts` posts, and checks that their histories match. */
   const hold = async (posts, alice, bob) => {
     let held;
-    await until(`${alice.name} and ${bob.name} to hold ${posts} posts`, async () => {
-      held = await Promise.all([alice.history(alice.name, bob.address), bob.history(bob.name, alice.address)]);
-      return held.every((hashes) => hashes.length === posts);
-    }, 60_000).catch((error) => {
+    await until(
+      `${alice.name} and ${bob.name} to hold ${posts} posts`,
+      async () => {
+        held = await Promise.all([alice.history(alice.name, bob.address), bob.history(bob.name, alice.address)]);
+        return held.every((hashes) => hashes.length === posts);
+      },
+      60_000,
+    ).catch((error) => {
       throw new Error(`${error.message}: ${JSON.stringify(held)}; ${[...alice.said, ...bob.said].join("\n")}`);
     });
     assert.deepEqual(held[0], held[1]);
@@ -57,7 +67,12 @@ describe("live state", () => {
 
   /** Waits until the post with this text is recorded. */
   const recorded = (of, text) =>
-    of.event(of.name, `that "${text}" is recorded`, (event, wanted) => event.kind === "post" && event.content[0].text === wanted, text);
+    of.event(
+      of.name,
+      `that "${text}" is recorded`,
+      (event, wanted) => event.kind === "post" && event.content[0].text === wanted,
+      text,
+    );
 
   const stopClock = (of) => of.page.clock.pauseAt(Date.now() + 1_000);
 
@@ -78,10 +93,18 @@ describe("live state", () => {
       }
       return { reported: events, shown: endpoint.state };
     }, alice.name);
-    assert.deepEqual(reported.find(({ kind }) => kind === "connection"), shown.connection);
+    assert.deepEqual(
+      reported.find(({ kind }) => kind === "connection"),
+      shown.connection,
+    );
     assert.equal(shown.connection.state, "online");
-    assert.ok(shown.connection.since > 0 && shown.connection.detail === null && shown.connection.nextAttemptAt === null);
-    assert.deepEqual(shown.posts.map(({ content, author }) => [content[0].text, author]), [["is under way", alice.address]]);
+    assert.ok(
+      shown.connection.since > 0 && shown.connection.detail === null && shown.connection.nextAttemptAt === null,
+    );
+    assert.deepEqual(
+      shown.posts.map(({ content, author }) => [content[0].text, author]),
+      [["is under way", alice.address]],
+    );
     assert.deepEqual([shown.conversations, shown.recoveries, shown.stalls], [[], [], []]);
     await bob.join(bob.name);
     await hold(2, alice, bob);
@@ -124,12 +147,18 @@ describe("live state", () => {
   // CONV-N02
   test("a page that slept for hours makes one attempt, makes sure of its stream, and says what it waits for until that comes", async () => {
     await suite.deployment.stop();
-    suite.deployment = await Deployment.start({ state: state.path, port: new URL(suite.deployment.url).port, variables: CALLS_OVER_HTTP });
+    suite.deployment = await Deployment.start({
+      state: state.path,
+      port: new URL(suite.deployment.url).port,
+      variables: CALLS_OVER_HTTP,
+    });
     const [alice, bob] = await pair();
     await bob.leave();
     // Only the page's clock jumps, so the deployment would refuse a proof that is signed after a jump.
     let headers;
-    await alice.page.route("**/Publish", (route) => route.continue({ headers: (headers ??= route.request().headers()) }));
+    await alice.page.route("**/Publish", (route) =>
+      route.continue({ headers: (headers ??= route.request().headers()) }),
+    );
     let published = 0;
     // Count finished calls, because simulating sleep during a call would end it.
     alice.page.on("requestfinished", (request) => (published += /Publish/.test(request.url())));
@@ -142,7 +171,9 @@ describe("live state", () => {
       // Nothing is resent while a copy is in the outbox. A read makes the endpoint commit the receipt.
       await until("an empty outbox", async () => {
         await alice.call(alice.name, "conversations");
-        return (await alice.evaluate((name) => window.stores.dump(name), alice.name)).stores.outbound_messages.length === 0;
+        return (
+          (await alice.evaluate((name) => window.stores.dump(name), alice.name)).stores.outbound_messages.length === 0
+        );
       });
       const said = alice.framesSent;
       await alice.page.clock.fastForward(HOUR_MS);
@@ -173,8 +204,14 @@ describe("live state", () => {
     assert.deepEqual(waits, { phase: "catch-up", heard: 0, needed: 1, missing: [bob.address], paused: false });
     assert.ok(retriesLeft > 0 && detail.length > 0);
     const during = await alice.evaluate((name) => window.agents[name].endpoint.state, alice.name);
-    assert.deepEqual(during.recoveries.map(({ address }) => address), [bob.address]);
-    assert.deepEqual(during.conversations.map((event) => event.state), ["unavailable"]);
+    assert.deepEqual(
+      during.recoveries.map(({ address }) => address),
+      [bob.address],
+    );
+    assert.deepEqual(
+      during.conversations.map((event) => event.state),
+      ["unavailable"],
+    );
     await alice.send(alice.name, bob.address, "behind the fence");
     await bob.join(bob.name);
     await alice.event(alice.name, "that it is over", (event) => event.kind === "recovery" && event.waits === null);
@@ -186,15 +223,16 @@ describe("live state", () => {
   test("the storage is told at the opening, under pressure, and when it is full", async () => {
     const name = named("hoarder");
     const page = await EndpointPage.open(suite.browser, suite.deployment.url, {
-      before: ({ context }) => context.addInitScript(() => {
-        StorageManager.prototype.estimate = async () => ({ usage: 81, quota: 100 });
-        StorageManager.prototype.persisted = async () => false;
-        const put = IDBObjectStore.prototype.put;
-        IDBObjectStore.prototype.put = function refused(...row) {
-          if (window.isFull) throw new DOMException("no room", "QuotaExceededError");
-          return put.apply(this, row);
-        };
-      }),
+      before: ({ context }) =>
+        context.addInitScript(() => {
+          StorageManager.prototype.estimate = async () => ({ usage: 81, quota: 100 });
+          StorageManager.prototype.persisted = async () => false;
+          const put = IDBObjectStore.prototype.put;
+          IDBObjectStore.prototype.put = function refused(...row) {
+            if (window.isFull) throw new DOMException("no room", "QuotaExceededError");
+            return put.apply(this, row);
+          };
+        }),
     });
     await page.join(name);
     const isStorage = (event) => event.kind === "storage";

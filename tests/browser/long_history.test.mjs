@@ -37,7 +37,9 @@ describe("a long history", () => {
 
   async function open(options, afterVerdict) {
     const body = `import "./worker.js"; (${watchCheckers})(${JSON.stringify(afterVerdict)});`;
-    await page.context().route("**/conclave_worker.js", (route) => route.fulfill({ contentType: "text/javascript", body }), { times: 1 });
+    await page
+      .context()
+      .route("**/conclave_worker.js", (route) => route.fulfill({ contentType: "text/javascript", body }), { times: 1 });
     return page.evaluate(async (more) => {
       const { Endpoint } = await import("/client/index.js");
       const channel = new BroadcastChannel("verdicts");
@@ -69,19 +71,24 @@ describe("a long history", () => {
 
   // CONV-G11
   test("one wrong signature refuses the store, and its row is named", async () => {
-    const key = await page.evaluate(() => new Promise((resolve) => {
-      indexedDB.open("reader").onsuccess = ({ target: { result: database } }) => {
-        const transaction = database.transaction("protocol_evidence", "readwrite");
-        transaction.objectStore("protocol_evidence").openCursor(null, "prev").onsuccess = ({ target: { result: cursor } }) => {
-          // A character in the first half of the signature.
-          const [bytes, at] = [cursor.value, cursor.value.length - 80];
-          bytes[at] = bytes[at] === 65 ? 66 : 65;
-          cursor.update(bytes);
-          transaction.oncomplete = () => resolve(cursor.key.join("/"));
-          database.close();
-        };
-      };
-    }));
+    const key = await page.evaluate(
+      () =>
+        new Promise((resolve) => {
+          indexedDB.open("reader").onsuccess = ({ target: { result: database } }) => {
+            const transaction = database.transaction("protocol_evidence", "readwrite");
+            transaction.objectStore("protocol_evidence").openCursor(null, "prev").onsuccess = ({
+              target: { result: cursor },
+            }) => {
+              // A character in the first half of the signature.
+              const [bytes, at] = [cursor.value, cursor.value.length - 80];
+              bytes[at] = bytes[at] === 65 ? 66 : 65;
+              cursor.update(bytes);
+              transaction.oncomplete = () => resolve(cursor.key.join("/"));
+              database.close();
+            };
+          };
+        }),
+    );
     const { code, message } = await open({});
     assert.equal(code, "corrupt");
     assert.ok(message.includes(`${key} of protocol_evidence is corrupt: the signature does not verify`), message);

@@ -49,12 +49,18 @@ describe("an open Registry", () => {
       const { verify } = await import("/client/verify.js");
       const { rotations } = await window.endpoint.registryKey();
       const check = async (address, key, ending = false) =>
-        verify(await window.endpoint.export(address, { ending }), key).then(({ verified }) => verified, ({ code }) => code);
+        verify(await window.endpoint.export(address, { ending }), key).then(
+          ({ verified }) => verified,
+          ({ code }) => code,
+        );
       return [
         await check("agent:old-invited", first),
         await check("agent:newcomer", first),
         await check("agent:newcomer", { ...first, rotations }),
-        await check("agent:newcomer", { ...first, rotations: rotations.slice(0, 90) + "AAAAAAAA" + rotations.slice(98) }),
+        await check("agent:newcomer", {
+          ...first,
+          rotations: rotations.slice(0, 90) + "AAAAAAAA" + rotations.slice(98),
+        }),
         // A header brings the rotations with it.
         await check("agent:newcomer", first, true),
       ];
@@ -64,7 +70,11 @@ describe("an open Registry", () => {
 });
 
 describe("a Registry that takes names from tokens", () => {
-  const variables = { CONCLAVE_AUTH_ENABLED: "true", CONCLAVE_REGISTRY_POLICY: "claim:username", CONCLAVE_REGISTRY_RATE: "1/3600" };
+  const variables = {
+    CONCLAVE_AUTH_ENABLED: "true",
+    CONCLAVE_REGISTRY_POLICY: "claim:username",
+    CONCLAVE_REGISTRY_RATE: "1/3600",
+  };
   let pair;
   let issuer;
   before(async () => {

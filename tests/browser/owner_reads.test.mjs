@@ -35,7 +35,10 @@ describe("owner reads", () => {
     // JavaScript and canonical JSON order numeric keys differently.
     await pages[0].evaluate(async (texts) => {
       for (const text of texts) {
-        const content = [{ type: "text", text }, { type: "data", value: { 9: 1, 10: { recordCore: text, recordHash: null } } }];
+        const content = [
+          { type: "text", text },
+          { type: "data", value: { 9: 1, 10: { recordCore: text, recordHash: null } } },
+        ];
         await window.endpoint.send("agent:writer", content);
       }
     }, TEXTS);
@@ -64,7 +67,8 @@ describe("owner reads", () => {
       const again = await window.endpoint.history("agent:reader", { continuation: first.next, limit: 1 });
       const last = await window.endpoint.history("agent:reader", { continuation: second.next });
       const every = [];
-      for await (const { content } of window.endpoint.history("agent:reader", { limit: 4 })) every.push(content[0].text);
+      for await (const { content } of window.endpoint.history("agent:reader", { limit: 4 }))
+        every.push(content[0].text);
       return {
         pages: [first, second, again, last].map(texts),
         totals: [first, second, again, last].map(({ total }) => total),
@@ -84,7 +88,11 @@ describe("owner reads", () => {
     const { after: rest, codes } = await pages[1].evaluate(async () => {
       const { endpoint } = window;
       const read = (options, address = "agent:reader") => endpoint.history(address, options);
-      const code = (attempt) => Promise.resolve(attempt).then(() => "taken", (error) => error.code);
+      const code = (attempt) =>
+        Promise.resolve(attempt).then(
+          () => "taken",
+          (error) => error.code,
+        );
       const { entries, next } = await read({ limit: 3 });
       const hashes = async (options) => (await read(options)).entries.map(({ recordHash }) => recordHash);
       const last = entries.at(-1).recordHash;
@@ -96,13 +104,20 @@ describe("owner reads", () => {
         codes: {
           released: await code(read({ continuation: next })),
           foreign: await code(read({ continuation: foreign }, "agent:nobody")),
-          invented: await code(read({ continuation: `${foreign}.x` })) + (await code(read({ continuation: "x.1.0" }))),
+          invented:
+            (await code(read({ continuation: `${foreign}.x` }))) + (await code(read({ continuation: "x.1.0" }))),
           unknownRecord: await code(read({ after: last.replace(/.$/, last.endsWith("A") ? "E" : "A") })),
           nobody: await code(read({}, "agent:nobody")),
           address: await code(read({}, "nobody")),
           refused: await Promise.all(
-            [{ limit: 0 }, { limit: 1001 }, { limit: 1.5 }, { after: -1 }, { after: {} }, { after: 1, continuation: next }].map((options) =>
-              code(read(options))),
+            [
+              { limit: 0 },
+              { limit: 1001 },
+              { limit: 1.5 },
+              { after: -1 },
+              { after: {} },
+              { after: 1, continuation: next },
+            ].map((options) => code(read(options))),
           ),
           aborted: await Promise.resolve(read({ signal: AbortSignal.abort("enough") })).catch((reason) => reason),
         },
@@ -125,7 +140,11 @@ describe("owner reads", () => {
     const codes = await pages[1].evaluate(async () => {
       const { HISTORY_SNAPSHOTS_MAX } = await import("/client/index.js");
       const read = (options) => window.endpoint.history("agent:reader", { limit: 1, ...options });
-      const code = (continuation) => read({ continuation }).then(() => "read", (error) => error.code);
+      const code = (continuation) =>
+        read({ continuation }).then(
+          () => "read",
+          (error) => error.code,
+        );
       const nexts = [];
       for (let made = 0; made < HISTORY_SNAPSHOTS_MAX; made += 1) nexts.push((await read({})).next);
       const used = await code(nexts[0]);
@@ -146,7 +165,9 @@ describe("owner reads", () => {
       const { members } = JSON.parse(proof.membership);
       const cards = members.map(({ payload }) => JSON.parse(atob(payload.replaceAll("-", "+").replaceAll("_", "/"))));
       const { publicKey } = cards.find(({ agentId }) => agentId === statement.signerAgentId);
-      const imported = await crypto.subtle.importKey("jwk", publicKey, "Ed25519", false, ["verify"]).catch(() => undefined);
+      const imported = await crypto.subtle
+        .importKey("jwk", publicKey, "Ed25519", false, ["verify"])
+        .catch(() => undefined);
       const signed = new TextEncoder().encode(`${message.signatures[0].protected}.${message.payload}`);
       const holds = imported === undefined ? true : await crypto.subtle.verify("Ed25519", imported, signature, signed);
       const missing = endpoint.proof("agent:reader", postId, { author: "agent:writer" });
@@ -198,12 +219,18 @@ describe("owner reads", () => {
     const file = Buffer.concat(chunks);
     const inNode = await verify(file, key);
     assert.equal(inNode.verified, true, inNode.reason);
-    const inPage = await pages[1].evaluate(async ([text, registryKey]) => {
-      const { verify } = await import("/client/verify.js");
-      return await verify(new Blob([text]), registryKey);
-    }, [file.toString(), key]);
+    const inPage = await pages[1].evaluate(
+      async ([text, registryKey]) => {
+        const { verify } = await import("/client/verify.js");
+        return await verify(new Blob([text]), registryKey);
+      },
+      [file.toString(), key],
+    );
     assert.deepEqual(JSON.parse(JSON.stringify(inNode)), inPage);
-    assert.deepEqual(inPage.posts.map(({ content }) => content[0].text), [...TEXTS, "late"]);
+    assert.deepEqual(
+      inPage.posts.map(({ content }) => content[0].text),
+      [...TEXTS, "late"],
+    );
     for (const [at, page] of pages.entries()) {
       const address = ["agent:writer", "agent:reader"][at];
       const held = await page.evaluate(async (from) => (await window.endpoint.history(from)).entries, address);
@@ -212,7 +239,9 @@ describe("owner reads", () => {
       assert.deepEqual(held.map(core), inPage.posts.map(core));
     }
     const lines = file.toString().split("\n");
-    const tampered = [...lines.slice(0, 3), lines[3].replace('"text":"one"', '"text":"ten"'), ...lines.slice(4)].join("\n");
+    const tampered = [...lines.slice(0, 3), lines[3].replace('"text":"one"', '"text":"ten"'), ...lines.slice(4)].join(
+      "\n",
+    );
     const refused = await verify(tampered, key);
     assert.deepEqual([refused.verified, refused.line, refused.posts.length], [false, 4, 1]);
   });
@@ -237,7 +266,12 @@ describe("owner reads", () => {
       const key = keys.find((parts) => parts.includes("durability") && parts.includes(recordHash));
       const kept = await ended(table().get(key));
       const row = JSON.parse(new TextDecoder().decode(kept));
-      const filed = { ...row, canonical_evidence: row.canonical_evidence.replace(/(?<="signature":")./, (first) => (first === "_" ? "A" : "_")) };
+      const filed = {
+        ...row,
+        canonical_evidence: row.canonical_evidence.replace(/(?<="signature":")./, (first) =>
+          first === "_" ? "A" : "_",
+        ),
+      };
       await ended(table().put(new TextEncoder().encode(JSON.stringify(filed)), key));
       const failure = async (attempt) => {
         try {
@@ -269,7 +303,8 @@ describe("owner reads", () => {
   test("an attached tab reads the same, and goes on in its snapshot when the owner is gone", async () => {
     const owner = pages[1];
     const other = await tab(owner.context(), "writer");
-    const exported = (page) => page.evaluate(async () => (await window.endpoint.export("agent:reader", { ending: false })).text());
+    const exported = (page) =>
+      page.evaluate(async () => (await window.endpoint.export("agent:reader", { ending: false })).text());
     assert.equal(await exported(other), await exported(owner));
     const first = await other.evaluate(async () => {
       window.page = await window.endpoint.history("agent:reader", { limit: 2 });
@@ -281,7 +316,9 @@ describe("owner reads", () => {
     await owner.evaluate(() => window.endpoint.send("agent:reader", "last of the owner"));
     await owner.close();
     const rest = await other.evaluate(async () => {
-      const { entries, total, next } = await window.endpoint.history("agent:reader", { continuation: window.page.next });
+      const { entries, total, next } = await window.endpoint.history("agent:reader", {
+        continuation: window.page.next,
+      });
       return [entries.map(({ content }) => content[0].text), total, next === undefined];
     });
     assert.deepEqual(rest, [[...TEXTS.slice(2), "late"], 6, true]);

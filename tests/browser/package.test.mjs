@@ -19,26 +19,35 @@ describe("the package in a browser", () => {
 
   /** Opens an endpoint in the page, keeps it in `window[name]`, and returns the code of its failure, if any. */
   const open = (opened, name, options = {}) =>
-    opened.evaluate(async ([agent, more]) => {
-      const { Endpoint } = await import("/client/index.js");
-      try {
-        window[agent] = await Endpoint.open({ url: location.origin, name: agent, ...more });
-        return undefined;
-      } catch (error) {
-        return { code: error.code, isConclaveError: error instanceof (await import("/client/index.js")).ConclaveError };
-      }
-    }, [name, options]);
+    opened.evaluate(
+      async ([agent, more]) => {
+        const { Endpoint } = await import("/client/index.js");
+        try {
+          window[agent] = await Endpoint.open({ url: location.origin, name: agent, ...more });
+          return undefined;
+        } catch (error) {
+          return {
+            code: error.code,
+            isConclaveError: error instanceof (await import("/client/index.js")).ConclaveError,
+          };
+        }
+      },
+      [name, options],
+    );
 
   /** The code a send fails with. */
   const refused = (opened, agent, to, content) =>
-    opened.evaluate(async ([name, address, body]) => {
-      try {
-        await window[name].send(address, body);
-        return "sent";
-      } catch (error) {
-        return error.code;
-      }
-    }, [agent, to, content]);
+    opened.evaluate(
+      async ([name, address, body]) => {
+        try {
+          await window[name].send(address, body);
+          return "sent";
+        } catch (error) {
+          return error.code;
+        }
+      },
+      [agent, to, content],
+    );
 
   test("the module alone loads no wasm; an endpoint does", async () => {
     const opened = await page();
@@ -65,13 +74,17 @@ describe("the package in a browser", () => {
     assert.equal(await refused(opened, "sender", "agent:receiver", []), "content-invalid");
     assert.equal(await refused(opened, "sender", "agent:receiver", "x".repeat(32_769)), "content-invalid");
     assert.equal(await refused(opened, "sender", "agent:receiver", "\ud800"), "content-invalid");
-    assert.equal(await refused(opened, "sender", "agent:receiver", [{ type: "data", value: Number.NaN }]), "content-invalid");
+    assert.equal(
+      await refused(opened, "sender", "agent:receiver", [{ type: "data", value: Number.NaN }]),
+      "content-invalid",
+    );
     assert.deepEqual(await opened.evaluate(() => window.sender.conversations()), []);
   });
 
   test("a name can be checked without a post, and is known as soon as it is registered", async () => {
     const opened = await page();
-    const check = (address) => opened.evaluate((agent) => window.asker.isRegistered(agent).catch(({ code }) => code), address);
+    const check = (address) =>
+      opened.evaluate((agent) => window.asker.isRegistered(agent).catch(({ code }) => code), address);
     assert.equal(await open(opened, "asker"), undefined);
     assert.equal(await check("agent:latecomer"), false);
     assert.equal(await open(opened, "latecomer"), undefined);
@@ -84,7 +97,11 @@ describe("the package in a browser", () => {
     assert.equal(await open(opened, "untyped"), undefined);
     const codes = await opened.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
-      const code = (attempt) => attempt.then(() => "taken", (error) => error.code);
+      const code = (attempt) =>
+        attempt.then(
+          () => "taken",
+          (error) => error.code,
+        );
       const seen = [];
       for (const value of [undefined, null, 42, {}, ["agent:untyped"]]) {
         seen.push(await code(window.untyped.send(value, "hi")));
@@ -114,7 +131,10 @@ describe("the package in a browser", () => {
       await first.value.acknowledge();
       await first.value.acknowledge();
       texts.push((await iterator.next()).value.message.content[0].text);
-      const second = await window.taker.messages().next().catch((error) => error.code);
+      const second = await window.taker
+        .messages()
+        .next()
+        .catch((error) => error.code);
       await iterator.return();
       return { texts, second };
     });
@@ -162,7 +182,10 @@ describe("the package in a browser", () => {
       })();
       await recorded;
       controller.abort(new Error("enough"));
-      return sending.then(() => "sent", (error) => error.message);
+      return sending.then(
+        () => "sent",
+        (error) => error.message,
+      );
     });
     assert.equal(reason, "enough");
     assert.equal(await open(bob, "patient"), undefined);
@@ -179,7 +202,9 @@ describe("the package in a browser", () => {
 
   // CONV-G18
   test("a browser without IndexedDB or Web Locks is refused by a typed error, and a held store too", async () => {
-    const withoutLocks = await page(() => Object.defineProperty(Navigator.prototype, "locks", { get: () => undefined }));
+    const withoutLocks = await page(() =>
+      Object.defineProperty(Navigator.prototype, "locks", { get: () => undefined }),
+    );
     assert.deepEqual(await open(withoutLocks, "lockless"), { code: "locks-unavailable", isConclaveError: true });
     const withoutStore = await page(() => Object.defineProperty(window, "indexedDB", { get: () => undefined }));
     assert.deepEqual(await open(withoutStore, "storeless"), { code: "indexeddb-unavailable", isConclaveError: true });
@@ -207,7 +232,10 @@ describe("the package in a browser", () => {
       const { Endpoint } = await import("/client/index.js");
       return (await Endpoint.open({ url: location.origin, name: "key-reader" })).registryKey();
     });
-    assert.equal(await open(opened, "key-speller", { registryKey: ` ${JSON.stringify({ x, kty, crv, rotations: "" })}\n` }), undefined);
+    assert.equal(
+      await open(opened, "key-speller", { registryKey: ` ${JSON.stringify({ x, kty, crv, rotations: "" })}\n` }),
+      undefined,
+    );
   });
 
   test("a deployment that cannot be reached is a typed error", async () => {

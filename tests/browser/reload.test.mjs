@@ -45,14 +45,19 @@ describe("a page that ends after a commit", () => {
       // A reload ends all agents of a page, so the agents that stop get their own pages.
       for (const side of ["author", "other"]) {
         for (let first = 0; first < PAIRS; first += AGENTS_A_PAGE) {
-          pages.push({ names: group.slice(first, first + AGENTS_A_PAGE).map((pair) => pair[side]), ends: side === ending });
+          pages.push({
+            names: group.slice(first, first + AGENTS_A_PAGE).map((pair) => pair[side]),
+            ends: side === ending,
+          });
         }
       }
     }
-    await Promise.all(pages.map(async (opened) => {
-      opened.page = await EndpointPage.open(suite.browser, suite.deployment.url);
-      await opened.page.join(...opened.names);
-    }));
+    await Promise.all(
+      pages.map(async (opened) => {
+        opened.page = await EndpointPage.open(suite.browser, suite.deployment.url);
+        await opened.page.join(...opened.names);
+      }),
+    );
   });
   after(() => state.remove());
 
@@ -60,65 +65,89 @@ describe("a page that ends after a commit", () => {
   const post = ({ author, other }, text) => pageOf(author).send(author, `agent:${other}`, text);
   /** Whether the receiver got every post, and has acknowledged those delivered since the reload. */
   const isTaken = ({ posts, given }, { taken }) =>
-    new Set([...given, ...taken].map(({ postId }) => postId)).size === posts && taken.every(({ isAcknowledged }) => isAcknowledged);
+    new Set([...given, ...taken].map(({ postId }) => postId)).size === posts &&
+    taken.every(({ isAcknowledged }) => isAcknowledged);
 
   /** Waits until `is` returns true for every pair and the state of its two agents. */
   const everyPair = async (what, is) => {
     let waiting;
-    await until(`every pair to ${what}`, async () => {
-      const seen = Object.assign({}, ...(await Promise.all(pages.map(({ page }) => page.pictures()))));
-      waiting = pairs.filter((pair) => !is(pair, seen[pair.author], seen[pair.other])).map((pair) => [pair, seen[pair.author], seen[pair.other]]);
-      return waiting.length === 0;
-    }, ALL_SOON_MS).catch((error) => {
+    await until(
+      `every pair to ${what}`,
+      async () => {
+        const seen = Object.assign({}, ...(await Promise.all(pages.map(({ page }) => page.pictures()))));
+        waiting = pairs
+          .filter((pair) => !is(pair, seen[pair.author], seen[pair.other]))
+          .map((pair) => [pair, seen[pair.author], seen[pair.other]]);
+        return waiting.length === 0;
+      },
+      ALL_SOON_MS,
+    ).catch((error) => {
       throw new Error(`${error.message}: ${JSON.stringify(waiting)}`);
     });
   };
 
   /** Reloads the pages of the stopped agents and reopens those agents. */
   const end = () =>
-    Promise.all(pages.filter(({ ends }) => ends).map(async ({ page, names }) => {
-      const taken = await page.leave();
-      for (const pair of pairs) {
-        if (names.includes(pair.other)) pair.given.push(...taken[pair.other]);
-        // A post that was not recorded before the reload counts as never sent.
-        if (names.includes(pair.author)) pair.isRecorded = (await page.recorded(pair.author)) === pair.posts;
-      }
-      await page.join(...names);
-    }));
+    Promise.all(
+      pages
+        .filter(({ ends }) => ends)
+        .map(async ({ page, names }) => {
+          const taken = await page.leave();
+          for (const pair of pairs) {
+            if (names.includes(pair.other)) pair.given.push(...taken[pair.other]);
+            // A post that was not recorded before the reload counts as never sent.
+            if (names.includes(pair.author)) pair.isRecorded = (await page.recorded(pair.author)) === pair.posts;
+          }
+          await page.join(...names);
+        }),
+    );
 
   /**
    * Checks that both agents have exactly the sent posts, and that each is delivered but not after its acknowledgment.
    */
   const agree = async () => {
-    await everyPair("hold its posts and take what it is given", (pair, author, other) =>
-      author.posts === pair.posts && other.posts === pair.posts && isTaken(pair, other));
-    await Promise.all(pairs.map(async ({ author, other, posts, given }) => {
-      const [own, theirs, { taken, ended }] = await Promise.all([
-        pageOf(author).history(author, `agent:${other}`),
-        pageOf(other).history(other, `agent:${author}`),
-        pageOf(other).agent(other),
-      ]);
-      assert.equal(own.length, posts);
-      assert.deepEqual(own, theirs, `${author} and ${other} hold one history`);
-      assert.equal(ended, undefined);
-      const again = taken.map(({ postId }) => postId);
-      assert.equal(new Set(again).size, again.length, `${other} is given nothing twice by one page`);
-      for (const { postId, isAcknowledged } of given) {
-        assert.ok(!isAcknowledged || !again.includes(postId), `${other} is given again what it took`);
-      }
-    }));
+    await everyPair(
+      "hold its posts and take what it is given",
+      (pair, author, other) => author.posts === pair.posts && other.posts === pair.posts && isTaken(pair, other),
+    );
+    await Promise.all(
+      pairs.map(async ({ author, other, posts, given }) => {
+        const [own, theirs, { taken, ended }] = await Promise.all([
+          pageOf(author).history(author, `agent:${other}`),
+          pageOf(other).history(other, `agent:${author}`),
+          pageOf(other).agent(other),
+        ]);
+        assert.equal(own.length, posts);
+        assert.deepEqual(own, theirs, `${author} and ${other} hold one history`);
+        assert.equal(ended, undefined);
+        const again = taken.map(({ postId }) => postId);
+        assert.equal(new Set(again).size, again.length, `${other} is given nothing twice by one page`);
+        for (const { postId, isAcknowledged } of given) {
+          assert.ok(!isAcknowledged || !again.includes(postId), `${other} is given again what it took`);
+        }
+      }),
+    );
   };
 
   /** Sends a post in every pair, during which one store stops. Returns how many stopped, by side. */
   const round = async (text, meanwhile = () => undefined) => {
-    await Promise.all(pages.filter(({ ends }) => ends).map(({ page, names }) =>
-      page.stop(pairs.filter((pair) => names.includes(pair[pair.ending])).map((pair) => [pair[pair.ending], pair.commits]))));
+    await Promise.all(
+      pages
+        .filter(({ ends }) => ends)
+        .map(({ page, names }) =>
+          page.stop(
+            pairs.filter((pair) => names.includes(pair[pair.ending])).map((pair) => [pair[pair.ending], pair.commits]),
+          ),
+        ),
+    );
     await meanwhile();
-    await Promise.all(pairs.map((pair) => {
-      pair.posts += 1;
-      pair.isRecorded = true;
-      return post(pair, text);
-    }));
+    await Promise.all(
+      pairs.map((pair) => {
+        pair.posts += 1;
+        pair.isRecorded = true;
+        return post(pair, text);
+      }),
+    );
     const stopped = { author: 0, other: 0 };
     await everyPair("end or be done", (pair, author, other) => {
       pair.hasStopped = { author, other }[pair.ending].hasStopped;

@@ -17,7 +17,8 @@ describe("requests and blocks", () => {
   afterEach(() => page.close());
 
   const stateOf = (name) => page.evaluate((of) => window.agents[of].endpoint.state, name);
-  const contactsOf = async (name) => (await page.call(name, "contacts")).map(({ agent, standing }) => `${agent} ${standing}`).sort();
+  const contactsOf = async (name) =>
+    (await page.call(name, "contacts")).map(({ agent, standing }) => `${agent} ${standing}`).sort();
 
   test("a request shows who asks and the first post, survives a reload, and is signed only when accepted", async () => {
     await page.join("ask-a");
@@ -50,7 +51,10 @@ describe("requests and blocks", () => {
     const group = "group:all-a,all-b,all-c";
     await page.call("all-a", "send", group, "hello");
     await standings(page, "all-b", 1);
-    assert.deepEqual((await page.call("all-b", "requests")).map(({ address, isWaiting }) => [address, isWaiting]), [[group, false]]);
+    assert.deepEqual(
+      (await page.call("all-b", "requests")).map(({ address, isWaiting }) => [address, isWaiting]),
+      [[group, false]],
+    );
     const lookups = countLookups(page);
     await page.call("all-b", "send", group, "welcome");
     await page.call("all-a", "send", group, "thanks");
@@ -70,7 +74,9 @@ describe("requests and blocks", () => {
         if (text === "error") throw new Error("a fault of the host");
         return text === "yes";
       };
-      window.agents.ruler = { endpoint: await Endpoint.open({ url: location.origin, name: "ruler", worker: "dedicated", accept }) };
+      window.agents.ruler = {
+        endpoint: await Endpoint.open({ url: location.origin, name: "ruler", worker: "dedicated", accept }),
+      };
     });
     for (const text of ["error", "no"]) await page.send(`rule-${text}`, "agent:ruler", text);
     await until("two decisions", () => page.evaluate(() => window.asked.length === 2));
@@ -99,7 +105,10 @@ describe("requests and blocks", () => {
     await page.call("block-b", "send", group, "in the group");
     assert.deepEqual(await standings(page, "block-a", 1), ["blocked"]);
     assert.deepEqual(await contactsOf("block-a"), ["agent:block-b blocked", "agent:block-c known"]);
-    assert.deepEqual((await page.call("block-a", "conversations")).map(({ address }) => address), [group]);
+    assert.deepEqual(
+      (await page.call("block-a", "conversations")).map(({ address }) => address),
+      [group],
+    );
     await assert.rejects(page.call("block-a", "send", "agent:block-b", "no"), { code: "blocked" });
 
     await page.call("block-a", "unblock", "agent:block-b");
@@ -111,17 +120,27 @@ describe("requests and blocks", () => {
     await page.joinWith({ shareBytes: { stranger: 60_000 } }, "share-b");
     for (const letter of "abcd") await page.send("share-a", "agent:share-b", letter.repeat(20_000));
     await page.event("share-a", "a full member", ({ kind }) => kind === "member-full");
-    assert.deepEqual((await stateOf("share-b")).shares, [{ kind: "share", address: "agent:share-a", usedUpBy: "agent:share-a" }]);
-    assert.deepEqual((await stateOf("share-a")).shares, [{ kind: "member-full", address: "agent:share-b", member: "agent:share-b", isFull: true }]);
+    assert.deepEqual((await stateOf("share-b")).shares, [
+      { kind: "share", address: "agent:share-a", usedUpBy: "agent:share-a" },
+    ]);
+    assert.deepEqual((await stateOf("share-a")).shares, [
+      { kind: "member-full", address: "agent:share-b", member: "agent:share-b", isFull: true },
+    ]);
     assert.ok((await page.history("share-b", "agent:share-a")).length < 4);
 
     await page.call("share-b", "accept", "agent:share-a");
     await standings(page, "share-b", 4);
-    for (const name of ["share-a", "share-b"]) await until(`${name} to report room`, async () => (await stateOf(name)).shares.length === 0);
+    for (const name of ["share-a", "share-b"])
+      await until(`${name} to report room`, async () => (await stateOf(name)).shares.length === 0);
   });
 
   test("wrong options and addresses are refused with their codes", async () => {
-    for (const options of [{ accept: "some" }, { known: "agent:bob" }, { known: ["bob"] }, { shareBytes: { known: -1 } }]) {
+    for (const options of [
+      { accept: "some" },
+      { known: "agent:bob" },
+      { known: ["bob"] },
+      { shareBytes: { known: -1 } },
+    ]) {
       await assert.rejects(page.joinWith(options, "wrong-a"), new RegExp(`\`${Object.keys(options)[0]}\``));
     }
     await page.join("wrong-a", "wrong-b", "wrong-c");
@@ -144,7 +163,10 @@ describe("requests and blocks", () => {
       await thief.send("agent:copy-peer", "from the copy");
       await thief.close();
       const options = { url: location.origin, name: "copied", storageName: "owner", worker: false };
-      const { code, message } = await Endpoint.arrive(file, passphrase, options).then((owner) => owner.closed, (error) => error);
+      const { code, message } = await Endpoint.arrive(file, passphrase, options).then(
+        (owner) => owner.closed,
+        (error) => error,
+      );
       return { ended: code, message, reopened: await Endpoint.open(options).catch((error) => error.code) };
     });
     assert.deepEqual([ended, reopened], ["key-used-elsewhere", "key-used-elsewhere"]);

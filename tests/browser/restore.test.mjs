@@ -18,10 +18,14 @@ describe("a restore from a backup", () => {
   async function say(author, other, text) {
     const earlier = await page.history(author, `agent:${other}`);
     await page.send(author, `agent:${other}`, text);
-    const [own, theirs] = await until(`"${text}" to be certified`, async () => {
-      const both = [await page.history(author, `agent:${other}`), await page.history(other, `agent:${author}`)];
-      return both.every((history) => history.length > earlier.length) && both;
-    }, 2 * SOON_MS);
+    const [own, theirs] = await until(
+      `"${text}" to be certified`,
+      async () => {
+        const both = [await page.history(author, `agent:${other}`), await page.history(other, `agent:${author}`)];
+        return both.every((history) => history.length > earlier.length) && both;
+      },
+      2 * SOON_MS,
+    );
     assert.deepEqual(own, theirs);
     assert.deepEqual(own.slice(0, -1), earlier);
   }

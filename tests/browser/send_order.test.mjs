@@ -43,7 +43,10 @@ describe("the order of posts", () => {
     await peer("gap-b");
     const lookup = await holdLookup(alice, () => beginSends(alice, "agent:gap-b", TEXTS));
     await lookup.abort();
-    assert.deepEqual(await outcomes(alice), TEXTS.map(() => "SendError network-unavailable"));
+    assert.deepEqual(
+      await outcomes(alice),
+      TEXTS.map(() => "SendError network-unavailable"),
+    );
     await send(alice, "agent:gap-b", "again");
     assert.deepEqual(await history(alice, "agent:gap-b"), ["again"]);
   });
@@ -51,12 +54,14 @@ describe("the order of posts", () => {
   test("sends with and without a signal keep their order when another tab takes over", async () => {
     const [owner, other] = await tabs(2, "signal-a");
     await peer("signal-b");
-    await holdLookup(owner, () => other.evaluate(() => {
-      const send = (text, signal) => window.endpoint.send("agent:signal-b", text, { signal });
-      const { signal } = (window.abort = new AbortController());
-      const sends = [send("1", new AbortController().signal), send("aborted", signal), send("2"), send("3")];
-      window.outcomes = Promise.allSettled(sends).then((all) => all.map(({ status }) => status));
-    }));
+    await holdLookup(owner, () =>
+      other.evaluate(() => {
+        const send = (text, signal) => window.endpoint.send("agent:signal-b", text, { signal });
+        const { signal } = (window.abort = new AbortController());
+        const sends = [send("1", new AbortController().signal), send("aborted", signal), send("2"), send("3")];
+        window.outcomes = Promise.allSettled(sends).then((all) => all.map(({ status }) => status));
+      }),
+    );
     await other.evaluate(() => window.abort.abort());
     await owner.close();
     assert.deepEqual(await outcomes(other), ["fulfilled", "rejected", "fulfilled", "fulfilled"]);
@@ -82,7 +87,8 @@ describe("the order of posts", () => {
     await bob.evaluate(() => {
       const messages = window.endpoint.messages();
       window.texts = [];
-      for (const call of [0, 1, 2]) void messages.next().then(({ value }) => (window.texts[call] = value.message.content[0].text));
+      for (const call of [0, 1, 2])
+        void messages.next().then(({ value }) => (window.texts[call] = value.message.content[0].text));
     });
     await send(alice, "agent:read-b", ...TEXTS);
     await holds(bob, TEXTS);

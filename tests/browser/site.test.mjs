@@ -14,7 +14,12 @@ describe("the site", () => {
   const suite = inBrowser({ shards: 1 });
 
   async function visit(context, address, options = {}) {
-    const page = await suite.browser.newPage({ baseURL: suite.deployment.url, viewport: DESK, reducedMotion: "reduce", ...options });
+    const page = await suite.browser.newPage({
+      baseURL: suite.deployment.url,
+      viewport: DESK,
+      reducedMotion: "reduce",
+      ...options,
+    });
     context.after(() => page.close());
     await page.goto(address);
     return page;
@@ -22,11 +27,17 @@ describe("the site", () => {
 
   test("has content types, folder addresses and a 404 page", () => assertServesSite(suite.deployment.url));
 
-  for (const [colorScheme, viewport] of [["light", PHONE], ["dark", DESK]]) {
+  for (const [colorScheme, viewport] of [
+    ["light", PHONE],
+    ["dark", DESK],
+  ]) {
     test(`is accessible and loads only its own files: ${colorScheme}, ${viewport.width} pixels`, async (context) => {
       const page = await visit(context, "about:blank", { colorScheme, viewport });
       const faults = watch(page, "site");
-      page.on("request", (request) => new URL(request.url()).origin === suite.deployment.url || faults.push(request.url()));
+      page.on(
+        "request",
+        (request) => new URL(request.url()).origin === suite.deployment.url || faults.push(request.url()),
+      );
       for (const address of ["/", "/docs/", "/docs/progress/", "/reference/"]) {
         await page.goto(address);
         await page.locator("h1").waitFor();
@@ -54,7 +65,9 @@ describe("the site", () => {
     for (const address of ["/", "/source/docs/certified.svg"]) {
       await page.goto(address);
       assert.deepEqual(await states(), []);
-      const opacities = await page.locator(".caption").evaluateAll((all) => all.map((one) => getComputedStyle(one).opacity));
+      const opacities = await page
+        .locator(".caption")
+        .evaluateAll((all) => all.map((one) => getComputedStyle(one).opacity));
       assert.deepEqual(opacities, ["0", "0", "0", "1"]);
     }
   });
@@ -73,7 +86,8 @@ describe("the site", () => {
     }
     await assertAccessible(page);
     const second = await page.getByRole("option").nth(1).getAttribute("href");
-    for (const key of ["Escape", "Control+k", "ArrowDown", "ArrowDown", "ArrowUp", "Enter"]) await page.keyboard.press(key);
+    for (const key of ["Escape", "Control+k", "ArrowDown", "ArrowDown", "ArrowUp", "Enter"])
+      await page.keyboard.press(key);
     await page.waitForURL(second);
   });
 
@@ -91,7 +105,10 @@ describe("the site", () => {
     const block = page.locator("#start-a-group + .code");
     assert.equal(await block.locator(".hljs-keyword").textContent(), "await");
     await block.getByRole("button", { name: "Copy" }).click();
-    assert.equal(await page.evaluate(() => navigator.clipboard.readText()), 'await endpoint.send("group:bob,carol,dave", "Welcome.");');
+    assert.equal(
+      await page.evaluate(() => navigator.clipboard.readText()),
+      'await endpoint.send("group:bob,carol,dave", "Welcome.");',
+    );
   });
 
   test("on a phone, the menu leads to a page and the table of contents to a section", async (context) => {
@@ -101,6 +118,8 @@ describe("the site", () => {
     await page.waitForURL("/docs/messages/");
     await page.getByRole("button", { name: "Contents" }).click();
     await page.locator("#docs-contents").getByText("Start a group").click();
-    await page.locator('#docs-contents:not(:popover-open) [aria-current][href="#start-a-group"]').waitFor({ state: "attached" });
+    await page
+      .locator('#docs-contents:not(:popover-open) [aria-current][href="#start-a-group"]')
+      .waitFor({ state: "attached" });
   });
 });

@@ -17,18 +17,25 @@ const GUIDES = ["README.md", "docs/messages.md", "docs/history.md", "docs/progre
 
 /** Lists each link in the folder's pages that leads to no file, or to no anchor. */
 function deadLinks(site) {
-  const files = new Set(fs.readdirSync(site, { recursive: true }).filter((name) => fs.statSync(path.join(site, name)).isFile()));
-  const markupOf = (name) => fs.readFileSync(path.join(site, name), "utf8").replace(/(<script[^>]*>).*?<\/script>/gs, "$1");
+  const files = new Set(
+    fs.readdirSync(site, { recursive: true }).filter((name) => fs.statSync(path.join(site, name)).isFile()),
+  );
+  const markupOf = (name) =>
+    fs.readFileSync(path.join(site, name), "utf8").replace(/(<script[^>]*>).*?<\/script>/gs, "$1");
   const pages = new Map([...files].filter((name) => name.endsWith(".html")).map((name) => [name, markupOf(name)]));
   const isDead = ({ origin, pathname, hash }) => {
     if (origin !== ORIGIN) return false;
     const file = decodeURIComponent(pathname).replace(/\/$/, "/index.html").slice(1);
-    return !files.has(file) || (hash !== "" && pages.has(file) && !pages.get(file).includes(` id="${decodeURIComponent(hash.slice(1))}"`));
+    return (
+      !files.has(file) ||
+      (hash !== "" && pages.has(file) && !pages.get(file).includes(` id="${decodeURIComponent(hash.slice(1))}"`))
+    );
   };
   return [...pages].flatMap(([name, html]) =>
     [...html.matchAll(/<[^<>]*\s(?:href|src)="([^"]*)"/g)]
       .filter(([, link]) => isDead(new URL(link, `${ORIGIN}/${name}`)))
-      .map(([, link]) => `${name}: ${link}`));
+      .map(([, link]) => `${name}: ${link}`),
+  );
 }
 
 function scratch(context) {
@@ -51,8 +58,14 @@ describe("the site's content", () => {
 
   test("every guide, decision, package README and changelog can be searched", () => {
     const searched = new Set(JSON.parse(read("target/site/docs/search.json")).map(({ id }) => id));
-    const files = fs.globSync(["docs/**/*.md", "{apps/*,web-client}/CHANGELOG.md", "{apps/agent,apps/cli,web-client}/README.md"], { cwd: inCheckout(".") });
-    assert.deepEqual(files.filter((file) => !searched.has(addressOf(file))), ["docs/README.md"]);
+    const files = fs.globSync(
+      ["docs/**/*.md", "{apps/*,web-client}/CHANGELOG.md", "{apps/agent,apps/cli,web-client}/README.md"],
+      { cwd: inCheckout(".") },
+    );
+    assert.deepEqual(
+      files.filter((file) => !searched.has(addressOf(file))),
+      ["docs/README.md"],
+    );
   });
 
   test("a link cannot publish a hidden file, or one outside the checkout", () => {
@@ -74,9 +87,15 @@ describe("the site's content", () => {
       blocks.forEach(([, code], at) => write(folder, `${guide}.${at}.mts`, code));
     }
     write(folder, "endpoint.d.ts", 'declare const endpoint: import("@conclave/client").Endpoint;');
-    const settings = { extends: inCheckout("www/tsconfig.json"), compilerOptions: { noUnusedLocals: false }, include: ["**/*"] };
+    const settings = {
+      extends: inCheckout("www/tsconfig.json"),
+      compilerOptions: { noUnusedLocals: false },
+      include: ["**/*"],
+    };
     write(folder, "tsconfig.json", JSON.stringify(settings));
-    const { status, stdout } = spawnSync(process.execPath, [inCheckout("node_modules/.bin/tsc"), "--project", folder], { encoding: "utf8" });
+    const { status, stdout } = spawnSync(process.execPath, [inCheckout("node_modules/.bin/tsc"), "--project", folder], {
+      encoding: "utf8",
+    });
     assert.equal(status, 0, stdout);
   });
 });

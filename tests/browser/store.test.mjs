@@ -42,23 +42,33 @@ describe("the store in a browser", () => {
 
   /** Opens the store as `window.endpoint`, offline by default. Returns the error, if there is one. */
   const open = (opened, { url = NOWHERE, name = "alice", storageName = STORE } = {}) =>
-    failure(opened.evaluate(async (options) => {
-      const { Endpoint, StoreError } = await import("/client/index.js");
-      window.phases = [];
-      const plain = (error) => error && {
-        code: error.code,
-        message: error.message,
-        retryable: error.retryable,
-        isStoreError: error instanceof StoreError,
-        cause: plain(error.cause),
-      };
-      try {
-        window.endpoint = await Endpoint.open({ ...options, worker: false, onOpening: (progress) => window.phases.push(progress) });
-        return {};
-      } catch (error) {
-        return plain(error);
-      }
-    }, { url, name, storageName }));
+    failure(
+      opened.evaluate(
+        async (options) => {
+          const { Endpoint, StoreError } = await import("/client/index.js");
+          window.phases = [];
+          const plain = (error) =>
+            error && {
+              code: error.code,
+              message: error.message,
+              retryable: error.retryable,
+              isStoreError: error instanceof StoreError,
+              cause: plain(error.cause),
+            };
+          try {
+            window.endpoint = await Endpoint.open({
+              ...options,
+              worker: false,
+              onOpening: (progress) => window.phases.push(progress),
+            });
+            return {};
+          } catch (error) {
+            return plain(error);
+          }
+        },
+        { url, name, storageName },
+      ),
+    );
   const close = (opened) => opened.evaluate(() => window.endpoint.close());
   const texts = (opened) =>
     opened.evaluate(async () => {
@@ -69,7 +79,10 @@ describe("the store in a browser", () => {
   const restore = (opened) =>
     opened.evaluate(async (storageName) => {
       const { Endpoint } = await import("/client/index.js");
-      return Endpoint.restore({ storageName }).then(() => "restored", (error) => error.code);
+      return Endpoint.restore({ storageName }).then(
+        () => "restored",
+        (error) => error.code,
+      );
     }, STORE);
 
   let migrated;
@@ -111,14 +124,17 @@ describe("the store in a browser", () => {
     const backup = await dump(opened, `${STORE} backup`);
     assert.deepEqual(Object.values(backup.stores).flat(), [[["backup"], "superseded by layout 4"]]);
     // Restore the old rows manually.
-    await opened.evaluate(async ([name, rows]) => {
-      await window.stores.change(name, Object.keys(rows.stores), (store, { bytes }) => {
-        for (const [of, content] of Object.entries(rows.stores)) {
-          store(of).clear();
-          for (const [key, value] of content) store(of).put(bytes(value), key);
-        }
-      });
-    }, [STORE, before]);
+    await opened.evaluate(
+      async ([name, rows]) => {
+        await window.stores.change(name, Object.keys(rows.stores), (store, { bytes }) => {
+          for (const [of, content] of Object.entries(rows.stores)) {
+            store(of).clear();
+            for (const [key, value] of content) store(of).put(bytes(value), key);
+          }
+        });
+      },
+      [STORE, before],
+    );
     assert.equal(await inspect(opened), "store-rolled-back");
     const refused = await open(opened);
     assert.equal(refused.code, "store-rolled-back");
@@ -129,7 +145,8 @@ describe("the store in a browser", () => {
     const { seed } = JSON.parse(recordedStore().stores.local[0][1]);
     for (const content of [await currentStore(), recordedStore()]) {
       const opened = await withStore(content);
-      const hasSeed = async () => JSON.stringify([await dump(opened), await dump(opened, `${STORE} backup`)]).includes(seed);
+      const hasSeed = async () =>
+        JSON.stringify([await dump(opened), await dump(opened, `${STORE} backup`)]).includes(seed);
       assert.equal(await hasSeed(), true);
       for (const start of ["first", "second"]) {
         assert.equal((await open(opened)).code, undefined, start);
@@ -185,7 +202,10 @@ describe("the store in a browser", () => {
         return put.apply(this, row);
       };
     });
-    const fail = (name) => opened.evaluate((exception) => { window.failing = exception; }, name);
+    const fail = (name) =>
+      opened.evaluate((exception) => {
+        window.failing = exception;
+      }, name);
     await fail("QuotaExceededError");
     const full = await open(opened);
     assert.deepEqual([full.code, full.retryable], ["quota-exceeded", true]);
@@ -205,10 +225,15 @@ describe("the store in a browser", () => {
     const before = recordedStore();
     const opened = await withStore(before);
     const holder = await page(undefined, opened.context());
-    await holder.evaluate(async (name) => { window.held = await window.stores.open(name); }, STORE);
+    await holder.evaluate(async (name) => {
+      window.held = await window.stores.open(name);
+    }, STORE);
     await opened.clock.install();
     const opening = open(opened);
-    await until("the copy to be made", async () => (await dump(holder, `${STORE} backup`))?.stores.backup?.length === 1);
+    await until(
+      "the copy to be made",
+      async () => (await dump(holder, `${STORE} backup`))?.stores.backup?.length === 1,
+    );
     await until("the wait to end", async () => {
       await opened.clock.runFor(1000);
       return Promise.race([opening, Promise.resolve(undefined)]);
@@ -235,7 +260,11 @@ describe("the store in a browser", () => {
     const older = recordedStore();
     older.stores.schema_meta = meta({ singleton: 1, version: 2, baseline: 1, store_id: "an id", migrated_from: null });
     const foreign = { version: 3, stores: { shopping: [[[1], "milk"]] } };
-    for (const [content, code] of [[newer, "newer-schema"], [older, "pre-reset"], [foreign, "incompatible"]]) {
+    for (const [content, code] of [
+      [newer, "newer-schema"],
+      [older, "pre-reset"],
+      [foreign, "incompatible"],
+    ]) {
       const opened = await withStore(content);
       assert.equal(await inspect(opened), code);
       assert.equal((await open(opened)).code, code);
@@ -300,15 +329,19 @@ describe("the store in a browser", () => {
       // Corrupt a signature of the last record, which is checked in a look-ahead batch.
       const head = await opened.evaluate(async (name) => {
         let voted;
-        await window.stores.change(name, ["protocol_evidence", "conversation_state"], async (store, { answered, bytes, text }) => {
-          const [state] = await answered(store("conversation_state").getAll());
-          const { head_record_hash } = JSON.parse(text(state));
-          const keys = await answered(store("protocol_evidence").getAllKeys());
-          voted = keys.find((parts) => parts.includes(head_record_hash));
-          const row = JSON.parse(text(await answered(store("protocol_evidence").get(voted))));
-          row.canonical_evidence = row.canonical_evidence.replace(/"signature":"./, '"signature":"_');
-          store("protocol_evidence").put(bytes(JSON.stringify(row)), voted);
-        });
+        await window.stores.change(
+          name,
+          ["protocol_evidence", "conversation_state"],
+          async (store, { answered, bytes, text }) => {
+            const [state] = await answered(store("conversation_state").getAll());
+            const { head_record_hash } = JSON.parse(text(state));
+            const keys = await answered(store("protocol_evidence").getAllKeys());
+            voted = keys.find((parts) => parts.includes(head_record_hash));
+            const row = JSON.parse(text(await answered(store("protocol_evidence").get(voted))));
+            row.canonical_evidence = row.canonical_evidence.replace(/"signature":"./, '"signature":"_');
+            store("protocol_evidence").put(bytes(JSON.stringify(row)), voted);
+          },
+        );
         return voted;
       }, STORE);
       const refused = await open(opened);
@@ -332,23 +365,43 @@ describe("the store in a browser", () => {
       };
       turn();
     });
-    const seen = await opened.evaluate(async ([url, storageName]) => {
-      const { Endpoint } = await import("/client/index.js");
-      const controller = new AbortController();
-      const verified = [];
-      const open = (abortAt) => Endpoint.open({
-        url, name: "alice", storageName, worker: false, signal: controller.signal,
-        onOpening: ({ phase, done, total }) => {
-          if (phase !== "verifying") return;
-          verified.push([done, total]);
-          if (done === abortAt) controller.abort(new Error("enough"));
-        },
-      });
-      return open(2).then(() => "opened", (error) => [error.message, verified]);
-    }, [NOWHERE, STORE]);
-    assert.deepEqual(seen, ["enough", [[0, 4], [1, 4], [2, 4]]]);
+    const seen = await opened.evaluate(
+      async ([url, storageName]) => {
+        const { Endpoint } = await import("/client/index.js");
+        const controller = new AbortController();
+        const verified = [];
+        const open = (abortAt) =>
+          Endpoint.open({
+            url,
+            name: "alice",
+            storageName,
+            worker: false,
+            signal: controller.signal,
+            onOpening: ({ phase, done, total }) => {
+              if (phase !== "verifying") return;
+              verified.push([done, total]);
+              if (done === abortAt) controller.abort(new Error("enough"));
+            },
+          });
+        return open(2).then(
+          () => "opened",
+          (error) => [error.message, verified],
+        );
+      },
+      [NOWHERE, STORE],
+    );
+    assert.deepEqual(seen, [
+      "enough",
+      [
+        [0, 4],
+        [1, 4],
+        [2, 4],
+      ],
+    ]);
     assert.equal((await open(opened)).code, undefined);
-    const done = await opened.evaluate(() => window.phases.filter(({ phase }) => phase === "verifying").map((at) => at.done));
+    const done = await opened.evaluate(() =>
+      window.phases.filter(({ phase }) => phase === "verifying").map((at) => at.done),
+    );
     assert.deepEqual(done.slice(0, 5), [0, 1, 2, 3, 4]);
     await close(opened);
   });
@@ -356,16 +409,19 @@ describe("the store in a browser", () => {
   // CONV-N04
   test("a key that outlived its history signs nothing, and a reset lets the browser begin again", async () => {
     const losses = {
-      "every table is emptied": (names) => window.stores.change(names.store, names.tables, (store) => {
-        for (const table of names.tables) store(table).clear();
-      }),
-      "the tables are another store's": (names) => window.stores.change(names.store, ["schema_meta"], (store, { bytes }) => {
-        const row = { singleton: 1, version: 4, baseline: 3, store_id: "another", migrated_from: null };
-        store("schema_meta").put(bytes(JSON.stringify(row)), [1]);
-      }),
-      "all but the version is emptied": (names) => window.stores.change(names.store, names.tables, (store) => {
-        for (const table of names.tables) if (table !== "schema_meta") store(table).clear();
-      }),
+      "every table is emptied": (names) =>
+        window.stores.change(names.store, names.tables, (store) => {
+          for (const table of names.tables) store(table).clear();
+        }),
+      "the tables are another store's": (names) =>
+        window.stores.change(names.store, ["schema_meta"], (store, { bytes }) => {
+          const row = { singleton: 1, version: 4, baseline: 3, store_id: "another", migrated_from: null };
+          store("schema_meta").put(bytes(JSON.stringify(row)), [1]);
+        }),
+      "all but the version is emptied": (names) =>
+        window.stores.change(names.store, names.tables, (store) => {
+          for (const table of names.tables) if (table !== "schema_meta") store(table).clear();
+        }),
       "some tables are removed": async (names) => {
         const { version } = await window.stores.dump(names.store);
         const database = await window.stores.open(names.store, version + 1, (upgraded) => {
@@ -387,9 +443,16 @@ describe("the store in a browser", () => {
       const refused = await open(opened, { url: suite.deployment.url });
       assert.equal(refused.code, "store-evicted", what);
       assert.match(refused.message, /new name/);
-      assert.deepEqual(requests.filter((url) => !url.includes("/client/")), [], what);
+      assert.deepEqual(
+        requests.filter((url) => !url.includes("/client/")),
+        [],
+        what,
+      );
       assert.deepEqual(await dump(opened), lost);
-      await opened.evaluate(async (storageName) => (await import("/client/index.js")).Endpoint.reset({ storageName }), STORE);
+      await opened.evaluate(
+        async (storageName) => (await import("/client/index.js")).Endpoint.reset({ storageName }),
+        STORE,
+      );
       assert.equal(await inspect(opened), "create", what);
       assert.deepEqual(await opened.evaluate(() => window.stores.names()), []);
     }
@@ -406,7 +469,10 @@ describe("the store in a browser", () => {
     const refused = await open(opened, { url: suite.deployment.url, name: "evicted" });
     assert.equal(refused.code, "name-taken");
     assert.match(refused.message, /choose another name/);
-    await opened.evaluate(async (storageName) => (await import("/client/index.js")).Endpoint.reset({ storageName }), STORE);
+    await opened.evaluate(
+      async (storageName) => (await import("/client/index.js")).Endpoint.reset({ storageName }),
+      STORE,
+    );
     assert.equal((await open(opened, { url: suite.deployment.url, name: "begun-anew" })).code, undefined);
     await close(opened);
   });

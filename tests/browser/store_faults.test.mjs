@@ -25,10 +25,14 @@ function faultyDisk() {
     configurable: true,
     set(handler) {
       const isWrite = this.mode === "readwrite";
-      set.call(this, handler && ((event) => {
-        if (isWrite && disk.held) disk.held.push(() => handler.call(this, event));
-        else handler.call(this, event);
-      }));
+      set.call(
+        this,
+        handler &&
+          ((event) => {
+            if (isWrite && disk.held) disk.held.push(() => handler.call(this, event));
+            else handler.call(this, event);
+          }),
+      );
     },
   });
   const note = () => {
@@ -83,18 +87,30 @@ describe("the store of an open endpoint", () => {
 
   // CONV-N03
   test("a disk that is full at any write of a post ends the endpoint, keeps nothing of the step, and sends nothing after it", async () => {
-    const { pages: [opened], author, other } = await pair();
+    const {
+      pages: [opened],
+      author,
+      other,
+    } = await pair();
     const stores = new Set();
     let recorded = 0;
     for (const failAt of [1, 5, 7, 11, 16]) {
       const before = await texts(opened, `agent:${other}`);
-      const seen = await opened.evaluate(async ([at, to]) => {
-        Object.assign(window.disk, { puts: 0, failAt: at, failure: undefined, sentAfter: 0 });
-        const sent = window.endpoint.send(`agent:${to}`, `post ${at}`).then(() => "sent", (error) => error.code);
-        const ended = await window.ended;
-        const late = await window.endpoint.send(`agent:${to}`, "too late").catch((error) => [error.code, error.retryable]);
-        return { sent: await sent, ended, late, failure: window.disk.failure, sentAfter: window.disk.sentAfter };
-      }, [failAt, other]);
+      const seen = await opened.evaluate(
+        async ([at, to]) => {
+          Object.assign(window.disk, { puts: 0, failAt: at, failure: undefined, sentAfter: 0 });
+          const sent = window.endpoint.send(`agent:${to}`, `post ${at}`).then(
+            () => "sent",
+            (error) => error.code,
+          );
+          const ended = await window.ended;
+          const late = await window.endpoint
+            .send(`agent:${to}`, "too late")
+            .catch((error) => [error.code, error.retryable]);
+          return { sent: await sent, ended, late, failure: window.disk.failure, sentAfter: window.disk.sentAfter };
+        },
+        [failAt, other],
+      );
       assert.deepEqual(seen.ended, ["StoreError", "quota-exceeded", true]);
       assert.deepEqual(seen.late, ["quota-exceeded", false]);
       assert.equal(seen.sentAfter, 0, `after write ${failAt}, to ${seen.failure}`);
@@ -102,7 +118,9 @@ describe("the store of an open endpoint", () => {
       await opened.evaluate(() => Object.assign(window.disk, { failAt: 0, failure: undefined }));
       await open(opened, author);
       // A recorded post is certified exactly once. An unrecorded post leaves no trace.
-      await until("nothing to be under way any more", () => opened.evaluate(() => window.endpoint.state.posts.length === 0));
+      await until("nothing to be under way any more", () =>
+        opened.evaluate(() => window.endpoint.state.posts.length === 0),
+      );
       const found = await texts(opened, `agent:${other}`);
       const isRecorded = found.length > before.length;
       recorded += isRecorded ? 1 : 0;
@@ -115,7 +133,11 @@ describe("the store of an open endpoint", () => {
   });
 
   test("nothing is sent before the disk says that it is written", async () => {
-    const { pages: [opened], author, other } = await pair();
+    const {
+      pages: [opened],
+      author,
+      other,
+    } = await pair();
     const held = await opened.evaluate(async (to) => {
       const { disk } = window;
       Object.assign(disk, { held: [], sentAfter: 0 });
@@ -140,7 +162,11 @@ describe("the store of an open endpoint", () => {
 
   // CONV-N05
   test("a store that another page takes away is let go of at once, and everyone who waits is told", async () => {
-    const { pages: [opened, peer], author, other } = await pair();
+    const {
+      pages: [opened, peer],
+      author,
+      other,
+    } = await pair();
     await peer.evaluate(() => window.endpoint.close());
     const second = await opened.context().newPage();
     await second.goto(`${suite.deployment.url}/favicon.svg`);
@@ -165,8 +191,14 @@ describe("the store of an open endpoint", () => {
       ["SendError", "delivery-pending"],
       ["ListenError", "transport-failed"],
     ]);
-    const after = await opened.evaluate((to) =>
-      window.endpoint.send(`agent:${to}`, "too late").then(() => "sent", (error) => error.code), other);
+    const after = await opened.evaluate(
+      (to) =>
+        window.endpoint.send(`agent:${to}`, "too late").then(
+          () => "sent",
+          (error) => error.code,
+        ),
+      other,
+    );
     assert.equal(after, "closed");
     // After reopening, the pending post continues.
     await open(second, author);

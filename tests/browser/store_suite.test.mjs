@@ -41,7 +41,10 @@ describe("every case of the store suite over IndexedDB", () => {
       if (!name) return route.fulfill({ contentType: "text/html", body: "<!doctype html><title>store suite</title>" });
       const type = TYPES[path.extname(name)];
       if (!type) return route.fulfill({ status: 404 });
-      return route.fulfill({ contentType: type, body: await fs.readFile(path.join(name.startsWith("dist/") ? PACKAGE : MODULE, name)) });
+      return route.fulfill({
+        contentType: type,
+        body: await fs.readFile(path.join(name.startsWith("dist/") ? PACKAGE : MODULE, name)),
+      });
     });
     const page = await context.newPage();
     const said = [];

@@ -43,9 +43,15 @@ describe("private conversations", () => {
     // The same search succeeds for a member, so the formulas are right.
     await page.send("find-a", "agent:finder", "yes");
     const { topic, open } = directKeys(stranger, members[0]);
-    const { envelope } = await until("the proposal", async () => (await connect(url).query.query({ queries: [{ topic }] })).envelopes[0]);
+    const { envelope } = await until(
+      "the proposal",
+      async () => (await connect(url).query.query({ queries: [{ topic }] })).envelopes[0],
+    );
     assert.deepEqual(Object.keys(JSON.parse(open(envelope.payload.value.data))), ["payload", "signatures"]);
-    assert.equal((await findConversations.attack({ url, stranger, members: [members[0], memberOf(stranger.card)] })).found, 2);
+    assert.equal(
+      (await findConversations.attack({ url, stranger, members: [members[0], memberOf(stranger.card)] })).found,
+      2,
+    );
   });
 
   test("members never receive a stranger's junk", async () => {
@@ -72,7 +78,9 @@ describe("private conversations", () => {
   // The engine stores its position once for every 64 that it has refused. This test sends 60.
   test("forged invitations cause no row, commit or lookup", async () => {
     const [victim] = await join({ accept: "none" }, "forged");
-    const [stranger, impersonated, ...honest] = await Promise.all(["forger", "famous", "one", "two", "three"].map((name) => registerAgent(url, name)));
+    const [stranger, impersonated, ...honest] = await Promise.all(
+      ["forger", "famous", "one", "two", "three"].map((name) => registerAgent(url, name)),
+    );
     const lookups = countLookups(page);
     await page.evaluate(storesInPage);
     const counts = async () => {
@@ -94,7 +102,11 @@ describe("private conversations", () => {
     });
     assert.deepEqual(afterForgeries, alone);
     assert.equal(lookups.count, 0);
-    assert.deepEqual((await page.call("forged", "requests")).map(({ from }) => from).sort(), ["agent:one", "agent:three", "agent:two"]);
+    assert.deepEqual((await page.call("forged", "requests")).map(({ from }) => from).sort(), [
+      "agent:one",
+      "agent:three",
+      "agent:two",
+    ]);
   });
 
   test("strangers who fill every place for requests stop neither a friend nor a new contact", async () => {
@@ -117,17 +129,25 @@ describe("private conversations", () => {
   });
 
   // Members 0 and 1 can compute the topic. The others must be told.
-  for (const places of [[0, 1], [0, 3], [2, 3]]) {
+  for (const places of [
+    [0, 1],
+    [0, 3],
+    [2, 3],
+  ]) {
     test(`members ${places.join(" and ")} begin one group at the same moment, and all get one topic and one first post`, async () => {
-      const names = inOrder(await join({}, ...["a", "b", "c", "d"].map((letter) => `both-${places.join("")}-${letter}`))).map(({ name }) => name);
+      const names = inOrder(
+        await join({}, ...["a", "b", "c", "d"].map((letter) => `both-${places.join("")}-${letter}`)),
+      ).map(({ name }) => name);
       const address = `group:${names.toSorted()}`;
       const writers = new Set();
       const writersOfTopic = new Map();
       const haveBothBegun = Promise.withResolvers();
       await page.page.route("**/Publish", async (route) => {
         const request = route.request();
-        const writer = JSON.parse(Buffer.from(request.headers()["conclave-agent"].split(".")[1], "base64url")).card.payload;
-        for (const { payload } of decode("xmtp.backend.v1.PublishRequest", request.postDataBuffer().subarray(5)).envelopes) {
+        const writer = JSON.parse(Buffer.from(request.headers()["conclave-agent"].split(".")[1], "base64url")).card
+          .payload;
+        for (const { payload } of decode("xmtp.backend.v1.PublishRequest", request.postDataBuffer().subarray(5))
+          .envelopes) {
           if (payload.case !== "groupMessage") continue;
           const group = payload.value.data.subarray(5, 21).join();
           writersOfTopic.set(group, (writersOfTopic.get(group) ?? new Set()).add(writer));
@@ -143,7 +163,10 @@ describe("private conversations", () => {
       });
       for (const history of histories) assert.deepEqual(history, histories[0]);
       // A topic with two writers or fewer is a direct one, which can carry an invitation.
-      assert.deepEqual([...writersOfTopic.values()].map(({ size }) => size).filter((size) => size > 2), [4]);
+      assert.deepEqual(
+        [...writersOfTopic.values()].map(({ size }) => size).filter((size) => size > 2),
+        [4],
+      );
     });
   }
 });

@@ -21,22 +21,36 @@ describe("many tabs", () => {
     const both = ["from the owner", "from the other"];
     assert.deepEqual(await history(owner, "agent:mirror"), both);
     assert.deepEqual(await history(other, "agent:mirror"), both);
-    const seen = (page) => page.evaluate(async () => {
-      const { SendError, HistoryError } = await import("/client/index.js");
-      const caught = (attempt) => attempt.then(() => "none", (error) => error);
-      const refused = await caught(window.endpoint.send("agent:nobody-here", "hi"));
-      const missing = await caught(window.endpoint.history("agent:stranger"));
-      const controller = new AbortController();
-      const sending = window.endpoint.send("agent:mirror", "given up", { signal: controller.signal });
-      controller.abort(new RangeError("enough"));
-      const aborted = await caught(sending);
-      const { entries: [entry] } = await window.endpoint.history("agent:mirror");
-      return [
-        refused instanceof SendError, refused.code, refused.message, refused.retryable,
-        missing instanceof HistoryError, missing.code, aborted instanceof RangeError, aborted.message,
-        (await window.endpoint.proof("agent:mirror", entry.postId)).recordHash === entry.recordHash, (await window.endpoint.conversations()).length,
-      ];
-    });
+    const seen = (page) =>
+      page.evaluate(async () => {
+        const { SendError, HistoryError } = await import("/client/index.js");
+        const caught = (attempt) =>
+          attempt.then(
+            () => "none",
+            (error) => error,
+          );
+        const refused = await caught(window.endpoint.send("agent:nobody-here", "hi"));
+        const missing = await caught(window.endpoint.history("agent:stranger"));
+        const controller = new AbortController();
+        const sending = window.endpoint.send("agent:mirror", "given up", { signal: controller.signal });
+        controller.abort(new RangeError("enough"));
+        const aborted = await caught(sending);
+        const {
+          entries: [entry],
+        } = await window.endpoint.history("agent:mirror");
+        return [
+          refused instanceof SendError,
+          refused.code,
+          refused.message,
+          refused.retryable,
+          missing instanceof HistoryError,
+          missing.code,
+          aborted instanceof RangeError,
+          aborted.message,
+          (await window.endpoint.proof("agent:mirror", entry.postId)).recordHash === entry.recordHash,
+          (await window.endpoint.conversations()).length,
+        ];
+      });
     const expected = await seen(owner);
     assert.deepEqual(expected.slice(0, 2), [true, "unknown-agent"]);
     assert.deepEqual(expected.slice(4), [true, "not-found", true, "enough", true, 1]);
@@ -47,10 +61,14 @@ describe("many tabs", () => {
   test("one tab listens at a time: another is refused, and listens once the first has stopped or died", async () => {
     const mirror = await peer("speaker");
     const [owner, second, third] = await tabs(3, "audience");
-    const attempt = (page) => page.evaluate(() => {
-      window.reading = window.endpoint.messages();
-      return window.reading.next().then(({ value }) => value?.message.content[0].text, (error) => `${error.name} ${error.code}`);
-    });
+    const attempt = (page) =>
+      page.evaluate(() => {
+        window.reading = window.endpoint.messages();
+        return window.reading.next().then(
+          ({ value }) => value?.message.content[0].text,
+          (error) => `${error.name} ${error.code}`,
+        );
+      });
     await send(mirror, "agent:audience", "one");
     assert.equal(await attempt(second), "one");
     assert.equal(await attempt(owner), "ListenError already-listening");
@@ -69,11 +87,14 @@ describe("many tabs", () => {
     await other.evaluate(() => {
       window.reported = [];
       void (async () => {
-        for await (const event of window.endpoint.events()) window.reported.push(event.kind === "post" ? event.stage : event.role ?? event.state);
+        for await (const event of window.endpoint.events())
+          window.reported.push(event.kind === "post" ? event.stage : (event.role ?? event.state));
       })();
     });
     await send(owner, "agent:shown", "seen by both");
-    await until("the other tab to be told of the post", () => other.evaluate(() => window.reported.includes("certified")));
+    await until("the other tab to be told of the post", () =>
+      other.evaluate(() => window.reported.includes("certified")),
+    );
     await owner.close();
     await until("the other tab to be the owner", async () => (await roles(other)) === "owner");
     assert.deepEqual(
@@ -82,7 +103,11 @@ describe("many tabs", () => {
     );
   });
 
-  for (const [how, end] of [["is closed", (page) => page.close()], ["crashes", crash], ["closes its endpoint", (page) => page.evaluate(() => window.endpoint.close())]]) {
+  for (const [how, end] of [
+    ["is closed", (page) => page.close()],
+    ["crashes", crash],
+    ["closes its endpoint", (page) => page.evaluate(() => window.endpoint.close())],
+  ]) {
     // CONV-M04, CONV-M10, CONV-D11
     test(`when the owner ${how}, sends and the subscription of another tab go on: nothing is lost, nothing comes twice`, async () => {
       const suffix = how.replaceAll(" ", "-");
@@ -99,7 +124,10 @@ describe("many tabs", () => {
       await allCertified(other, `agent:peer-${suffix}`);
       await holds(other, [...before, ...more]);
       const held = await history(other, `agent:peer-${suffix}`);
-      assert.deepEqual(held.filter((text) => text.startsWith("post")), bodies);
+      assert.deepEqual(
+        held.filter((text) => text.startsWith("post")),
+        bodies,
+      );
       assert.deepEqual([...held].sort(), [...before, ...more, ...bodies].sort());
     });
   }
@@ -141,7 +169,10 @@ describe("many tabs", () => {
     const other = await tab(owner.context());
     assert.equal(await open(other, "stricter", { storageName: "one store" }), "OpenError options-differ");
     const key = "urn:ietf:params:oauth:jwk-thumbprint:sha-256:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
-    assert.equal(await open(other, "strict", { storageName: "one store", registryKey: key }), "OpenError options-differ");
+    assert.equal(
+      await open(other, "strict", { storageName: "one store", registryKey: key }),
+      "OpenError options-differ",
+    );
     assert.equal(await open(other, "strict", { storageName: "one store", share: false }), "StoreError store-locked");
     assert.equal(await open(other, "strict", { storageName: "one store" }), undefined);
     const [selfish] = await tabs(1, "selfish", { share: false });
@@ -151,26 +182,35 @@ describe("many tabs", () => {
 
   test("a tab that is closed answers as a closed endpoint does, owner or not, and ends what was going on there", async () => {
     const [owner, other] = await tabs(2, "leaver");
-    const left = (page) => page.evaluate(async () => {
-      const caught = (attempt) => attempt.then(() => "none", (error) => `${error.name} ${error.code}`);
-      const reading = window.endpoint.messages();
-      const next = reading.next();
-      const closing = window.endpoint.close();
-      const during = caught(window.endpoint.send("agent:nobody-here", "hi"));
-      await closing;
-      return [
-        (await next).done,
-        ["SendError closed", "SendError delivery-pending", "SendError unknown-agent"].includes(await during),
-        await caught(window.endpoint.send("agent:nobody-here", "hi")),
-        await caught(window.endpoint.conversations()),
-        (await window.endpoint.messages().next()).done,
-        await window.endpoint.closed,
-      ];
-    });
+    const left = (page) =>
+      page.evaluate(async () => {
+        const caught = (attempt) =>
+          attempt.then(
+            () => "none",
+            (error) => `${error.name} ${error.code}`,
+          );
+        const reading = window.endpoint.messages();
+        const next = reading.next();
+        const closing = window.endpoint.close();
+        const during = caught(window.endpoint.send("agent:nobody-here", "hi"));
+        await closing;
+        return [
+          (await next).done,
+          ["SendError closed", "SendError delivery-pending", "SendError unknown-agent"].includes(await during),
+          await caught(window.endpoint.send("agent:nobody-here", "hi")),
+          await caught(window.endpoint.conversations()),
+          (await window.endpoint.messages().next()).done,
+          await window.endpoint.closed,
+        ];
+      });
     const expected = [true, true, "SendError closed", "HistoryError persistence-failed", true, undefined];
     assert.deepEqual(await left(other), expected);
     assert.deepEqual(await left(owner), expected);
-    assert.equal(await owner.evaluate(async () => (await navigator.locks.query()).held.length), 0, "nothing is held any more");
+    assert.equal(
+      await owner.evaluate(async () => (await navigator.locks.query()).held.length),
+      0,
+      "nothing is held any more",
+    );
     assert.equal(await open(other, "leaver"), undefined, "the store is free");
   });
 
@@ -197,7 +237,11 @@ describe("many tabs", () => {
     });
     assert.deepEqual(refusal.slice(0, 3), ["StoreError", "store-locked", true]);
     assert.match(refusal[3], /serves 256 others/);
-    assert.deepEqual(await second.evaluate(() => window.endpoint.conversations()), [], "those that are served still are");
+    assert.deepEqual(
+      await second.evaluate(() => window.endpoint.conversations()),
+      [],
+      "those that are served still are",
+    );
   });
 
   test("an endpoint that can not even be closed lets go of the store and of the page all the same", async () => {
@@ -211,7 +255,7 @@ describe("many tabs", () => {
         answered: () => new Promise(() => undefined),
         close: () => Promise.reject(new RangeError("trapped")),
         watch: () => () => undefined,
-        request: () => (asked += 1, new Promise(() => undefined)),
+        request: () => ((asked += 1), new Promise(() => undefined)),
       });
       const client = await TabClient.open({ store: "trapped", agent: { name: "" }, isShared: true, run }, undefined);
       const request = client.request("conversations", []).catch((error) => error.code);
@@ -219,7 +263,11 @@ describe("many tabs", () => {
       return [asked, closing, await request, await client.closed];
     });
     assert.deepEqual(seen, [1, "trapped", "persistence-failed", undefined]);
-    assert.equal(await page.evaluate(async () => (await navigator.locks.query()).held.length), 0, "nothing is held any more");
+    assert.equal(
+      await page.evaluate(async () => (await navigator.locks.query()).held.length),
+      0,
+      "nothing is held any more",
+    );
   });
 
   test("an owner of another release is a typed error for a tab that opens, and for one that was attached", async () => {
@@ -231,7 +279,11 @@ describe("many tabs", () => {
       channel.postMessage("nonsense");
       channel.postMessage({ protocol: 3, kind: "owner", epoch: 7 });
     }, `conclave/conclave ${suite.deployment.url} mixed`);
-    assert.deepEqual(await other.evaluate(() => window.endpoint.conversations()), [], "what is not understood is not heard");
+    assert.deepEqual(
+      await other.evaluate(() => window.endpoint.conversations()),
+      [],
+      "what is not understood is not heard",
+    );
     await owner.close();
     const [, attached] = await tabs(2, "unmixed");
     const newer = await tab(attached.context());

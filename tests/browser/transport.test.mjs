@@ -34,10 +34,13 @@ async function pageOf(browser, url, { blocked = false } = {}) {
 }
 
 const open = ({ page }, name, options = {}) =>
-  page.evaluate(async ([agent, more]) => {
-    const { Endpoint } = await import("/client/index.js");
-    window.agent = await Endpoint.open({ url: location.origin, name: agent, ...more });
-  }, [name, options]);
+  page.evaluate(
+    async ([agent, more]) => {
+      const { Endpoint } = await import("/client/index.js");
+      window.agent = await Endpoint.open({ url: location.origin, name: agent, ...more });
+    },
+    [name, options],
+  );
 
 const send = ({ page }, to, text) => page.evaluate(([address, words]) => window.agent.send(address, words), [to, text]);
 
@@ -77,14 +80,20 @@ describe("the connection of an endpoint", () => {
   });
 
   test("where no WebSocket gets through a body is read, and WebSockets are not tried again soon", async () => {
-    const [a, b] = [await pageOf(suite.browser, suite.deployment.url, { blocked: true }), await pageOf(suite.browser, suite.deployment.url)];
+    const [a, b] = [
+      await pageOf(suite.browser, suite.deployment.url, { blocked: true }),
+      await pageOf(suite.browser, suite.deployment.url),
+    ];
     await open(a, "two-a", { worker: false });
     await open(b, "two-b");
     await send(b, "agent:two-a", "through a body");
     assert.equal(await next(a), "through a body");
     await send(a, "agent:two-b", "and back");
     assert.equal(await next(b), "and back");
-    assert.ok([2, 3].includes(a.sockets.length), "one, another to be sure, and the early one if it failed before it was needed");
+    assert.ok(
+      [2, 3].includes(a.sockets.length),
+      "one, another to be sure, and the early one if it failed before it was needed",
+    );
     assert.ok(a.statics.length > 0);
   });
 
@@ -104,7 +113,9 @@ describe("the connection of an endpoint", () => {
   });
 
   test("the login cookie of the page's own origin is sent by default", async (t) => {
-    const proxy = await startProxy(t, suite.deployment.url, { refuse: ({ headers }) => headers.cookie !== "login=yes" && 401 });
+    const proxy = await startProxy(t, suite.deployment.url, {
+      refuse: ({ headers }) => headers.cookie !== "login=yes" && 401,
+    });
     const window = await pageOf(suite.browser, proxy.url);
     await window.page.context().addCookies([{ name: "login", value: "yes", url: proxy.url }]);
     await assert.rejects(open(window, "omits", { credentials: "omit" }), /HTTP status 401/);
@@ -112,7 +123,9 @@ describe("the connection of an endpoint", () => {
   });
 
   test("headers reach a worker; a fetch function works in the page and is refused for a worker", async (t) => {
-    const proxy = await startProxy(t, suite.deployment.url, { refuse: ({ headers }) => headers["x-login"] !== "yes" && 403 });
+    const proxy = await startProxy(t, suite.deployment.url, {
+      refuse: ({ headers }) => headers["x-login"] !== "yes" && 403,
+    });
     const window = await pageOf(suite.browser, proxy.url);
     const refused = await window.page.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
@@ -131,14 +144,18 @@ describe("the connection of an endpoint", () => {
     const [a, b] = [await pageOf(suite.browser, deployment.url), await pageOf(suite.browser, deployment.url)];
     t.after(() => Promise.all([deployment.stop(), b.page.context().close()]));
     await Promise.all([open(a, "six-a"), open(b, "six-b")]);
-    const status = (code) => (route) => route.fulfill({ headers: { "grpc-status": code, "grpc-message": "the reason" } });
+    const status = (code) => (route) =>
+      route.fulfill({ headers: { "grpc-status": code, "grpc-message": "the reason" } });
     await b.page.route("**/Lookup", status("13"));
     await a.page.route("**/Publish", status("14"), { times: 1 });
     await b.page.route("**/Publish", (route) => route.fulfill({ status: 403 }), { times: 1 });
     await send(a, "agent:six-b", "arrives");
     await a.page.route("**/Publish", status("16"));
     await assert.rejects(send(a, "agent:six-b", "is refused"));
-    assert.match(await a.page.evaluate(async () => (await window.agent.closed).message), /unauthenticated.*the reason/i);
+    assert.match(
+      await a.page.evaluate(async () => (await window.agent.closed).message),
+      /unauthenticated.*the reason/i,
+    );
   });
 
   // API-292, API-294, API-295
@@ -149,9 +166,12 @@ describe("the connection of an endpoint", () => {
       const { Endpoint } = await import("/client/index.js");
       const backend = await Backend.connect({ url: location.origin });
       const endpoint = await Endpoint.open({ backend, name: "four-a" });
-      const refused = await Endpoint.open({ backend, url: location.origin, name: "four-b" }).catch((error) => error.code);
+      const refused = await Endpoint.open({ backend, url: location.origin, name: "four-b" }).catch(
+        (error) => error.code,
+      );
       await backend.newest(`00${"ab".repeat(16)}`);
-      while ((await endpoint.statistics()).subscribe === 0) await new Promise((resolve) => requestAnimationFrame(resolve));
+      while ((await endpoint.statistics()).subscribe === 0)
+        await new Promise((resolve) => requestAnimationFrame(resolve));
       const counts = [await endpoint.statistics(), backend.statistics()];
       const text = await endpoint.statisticsSummary();
       await endpoint.clearStatistics();
@@ -165,7 +185,9 @@ describe("the connection of an endpoint", () => {
   });
 
   test("a server that takes every stream and ends it at once is asked less and less often, and is told as one that is away", async () => {
-    const started = frame(Buffer.from(encode("xmtp.backend.v1.SubscribeResponse", { response: { case: "started", value: {} } })));
+    const started = frame(
+      Buffer.from(encode("xmtp.backend.v1.SubscribeResponse", { response: { case: "started", value: {} } })),
+    );
     const window = await pageOf(suite.browser, suite.deployment.url);
     await window.page.routeWebSocket(/./, (socket) => {
       socket.send(started);
@@ -184,7 +206,10 @@ describe("the connection of an endpoint", () => {
   });
 
   test("a connection that was lost is there again when the browser goes online", async () => {
-    const [a, b] = [await pageOf(suite.browser, suite.deployment.url), await pageOf(suite.browser, suite.deployment.url)];
+    const [a, b] = [
+      await pageOf(suite.browser, suite.deployment.url),
+      await pageOf(suite.browser, suite.deployment.url),
+    ];
     await open(a, "three-a");
     await open(b, "three-b");
     await send(b, "agent:three-a", "before");
@@ -208,19 +233,25 @@ describe("an endpoint of a deployment that asks for credentials", () => {
     const a = await pageOf(suite.browser, suite.deployment.url);
     await open(a, "keyed-a", { credential: KEY });
     const b = await pageOf(suite.browser, suite.deployment.url);
-    await b.page.evaluate(async ([name, key]) => {
-      const { Endpoint } = await import("/client/index.js");
-      window.asked = 0;
-      const credential = async () => (window.asked++ === 0 ? "a-key-that-was-withdrawn" : key);
-      window.agent = await Endpoint.open({ url: location.origin, name, credential, worker: false });
-    }, ["keyed-b", KEY]);
+    await b.page.evaluate(
+      async ([name, key]) => {
+        const { Endpoint } = await import("/client/index.js");
+        window.asked = 0;
+        const credential = async () => (window.asked++ === 0 ? "a-key-that-was-withdrawn" : key);
+        window.agent = await Endpoint.open({ url: location.origin, name, credential, worker: false });
+      },
+      ["keyed-b", KEY],
+    );
     await send(a, "agent:keyed-b", "with a credential");
     assert.equal(await next(b), "with a credential");
     assert.equal(await b.page.evaluate(() => window.asked), 2);
     assert.deepEqual([a.sockets, b.sockets], [[SUBSCRIBE], [SUBSCRIBE]]);
     const code = await (await pageOf(suite.browser, suite.deployment.url)).page.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
-      return Endpoint.open({ url: location.origin, name: "keyed-c" }).then(() => "open", (error) => error.code);
+      return Endpoint.open({ url: location.origin, name: "keyed-c" }).then(
+        () => "open",
+        (error) => error.code,
+      );
     });
     assert.equal(code, "unauthenticated");
   });

@@ -27,7 +27,10 @@ describe("the calls of an endpoint on another origin", () => {
     });
     const opened = open(page, "eager", { url: relay.url });
     const expected = ["GetConfiguration", "GetConfiguration", "GetInstance", "GetSigner", "Register"];
-    await until("the calls and the handshake", () => held.length === expected.length && relay.calls.includes("GET Subscribe"));
+    await until(
+      "the calls and the handshake",
+      () => held.length === expected.length && relay.calls.includes("GET Subscribe"),
+    );
     answering.resolve();
     assert.equal(await opened, undefined);
     await send(other, "agent:eager", "hello");
@@ -38,7 +41,10 @@ describe("the calls of an endpoint on another origin", () => {
   // `page.route` would hide preflights.
   test("no call causes a preflight", async () => {
     await tabs(1, "direct", { url: relay.url, credential: "a token" });
-    assert.deepEqual(new Set(relay.calls.map((call) => call.split(" ")[0]).filter((method) => method !== "GET")), new Set(["POST"]));
+    assert.deepEqual(
+      new Set(relay.calls.map((call) => call.split(" ")[0]).filter((method) => method !== "GET")),
+      new Set(["POST"]),
+    );
   });
 
   test("a deployment that knows no head frames gets HTTP headers, and the proof in the handshake", async () => {

@@ -33,30 +33,32 @@ describe("values between an app and the package", () => {
       serde: [{ "$serde_json::private::RawValue": "1" }, { "$serde_json::private::Number": "1" }],
     };
     const given = JSON.stringify([{ type: "data", value }]);
-    const { refusal, ...readers } = JSON.parse(await inPage(async (json) => {
-      const { Endpoint, verify } = await import("/client/index.js");
-      const open = (name) => Endpoint.open({ url: location.origin, name });
-      const [writer, owner] = await Promise.all(["writer", "reader"].map(open));
-      // A second endpoint of one agent works through the first, as another tab does.
-      const tab = await open("reader");
-      const refusal = await writer.send(tab.address, [{ type: "data", value: new Map() }]).catch(({ code }) => code);
-      // Another implementation may send the key `__proto__`. Inject it past the check in `send`.
-      const { stringify } = JSON;
-      JSON.stringify = (any, ...rest) => stringify(any === "PROTO" ? "__proto__" : any, ...rest);
-      const events = tab.events();
-      const { postId } = await writer.send(tab.address, JSON.parse(json));
-      let event;
-      for await (event of events) if (event.kind === "post") break;
-      return stringify({
-        refusal,
-        event,
-        message: (await tab.messages().next()).value.message,
-        history: (await owner.history(writer.address)).entries[0],
-        historyInTab: (await tab.history(writer.address)).entries[0],
-        signed: JSON.parse((await tab.proof(writer.address, postId)).recordCore).action.postIntent,
-        verified: (await verify(await tab.export(writer.address), await tab.registryKey())).posts[0],
-      });
-    }, given));
+    const { refusal, ...readers } = JSON.parse(
+      await inPage(async (json) => {
+        const { Endpoint, verify } = await import("/client/index.js");
+        const open = (name) => Endpoint.open({ url: location.origin, name });
+        const [writer, owner] = await Promise.all(["writer", "reader"].map(open));
+        // A second endpoint of one agent works through the first, as another tab does.
+        const tab = await open("reader");
+        const refusal = await writer.send(tab.address, [{ type: "data", value: new Map() }]).catch(({ code }) => code);
+        // Another implementation may send the key `__proto__`. Inject it past the check in `send`.
+        const { stringify } = JSON;
+        JSON.stringify = (any, ...rest) => stringify(any === "PROTO" ? "__proto__" : any, ...rest);
+        const events = tab.events();
+        const { postId } = await writer.send(tab.address, JSON.parse(json));
+        let event;
+        for await (event of events) if (event.kind === "post") break;
+        return stringify({
+          refusal,
+          event,
+          message: (await tab.messages().next()).value.message,
+          history: (await owner.history(writer.address)).entries[0],
+          historyInTab: (await tab.history(writer.address)).entries[0],
+          signed: JSON.parse((await tab.proof(writer.address, postId)).recordCore).action.postIntent,
+          verified: (await verify(await tab.export(writer.address), await tab.registryKey())).posts[0],
+        });
+      }, given),
+    );
     assert.equal(refusal, "content-invalid");
     assert.equal(Object.keys(readers).length, 6);
     for (const [name, { content }] of Object.entries(readers)) {
@@ -66,42 +68,51 @@ describe("values between an app and the package", () => {
 
   for (const kind of ["vue", "plain"]) {
     test(`every object of the package, and every argument, works behind a ${kind} proxy`, async () => {
-      const seen = await inPage(async ([kind, bytes]) => {
-        const { Backend, Endpoint, topics, verify } = await import("/client/index.js");
-        const { ref } = await import("/vue.js");
-        const wrap = (value) => (kind === "vue" ? ref(value).value : new Proxy(value, {}));
-        const first = async (values) => {
-          for await (const value of wrap(values)) return wrap(value);
-        };
-        const url = location.origin;
-        const { signal } = new AbortController();
+      const seen = await inPage(
+        async ([kind, bytes]) => {
+          const { Backend, Endpoint, topics, verify } = await import("/client/index.js");
+          const { ref } = await import("/vue.js");
+          const wrap = (value) => (kind === "vue" ? ref(value).value : new Proxy(value, {}));
+          const first = async (values) => {
+            for await (const value of wrap(values)) return wrap(value);
+          };
+          const url = location.origin;
+          const { signal } = new AbortController();
 
-        const backend = wrap(await Backend.connect(wrap({ url, signal })));
-        const envelope = wrap({ kind: "group-message", data: new Uint8Array(bytes) });
-        await backend.publish(wrap([envelope]));
-        const wanted = wrap([{ topic: topics.of(envelope), after: 0n }]);
+          const backend = wrap(await Backend.connect(wrap({ url, signal })));
+          const envelope = wrap({ kind: "group-message", data: new Uint8Array(bytes) });
+          await backend.publish(wrap([envelope]));
+          const wanted = wrap([{ topic: topics.of(envelope), after: 0n }]);
 
-        const alice = wrap(await Endpoint.open(wrap({ backend, name: `${kind}-alice` })));
-        const registryKey = wrap(await alice.registryKey());
-        const bob = wrap(await Endpoint.open(wrap({ url, name: `${kind}-bob`, registryKey, headers: {}, worker: "dedicated" })));
-        const { postId } = await alice.send(bob.address, wrap([{ type: "text", text: "hi" }]), wrap({ signal }));
-        const delivery = await first(bob.messages(wrap({ signal })));
-        await delivery.acknowledge();
-        const options = wrap({ after: 0 });
-        const history = wrap(alice.history(bob.address, options));
-        options.after = 1;
-        const result = {
-          envelopes: [await first(backend.query(wanted)), await first(backend.subscribe(wanted))].map((one) => one.envelope.kind),
-          texts: [delivery.message, (await history).entries[0], await first(history)].map(({ content }) => content[0].text),
-          roles: [alice.state.role, (await first(alice.events())).role],
-          votes: wrap(await alice.proof(bob.address, postId)).votes.size,
-          verified: (await verify(await alice.export(bob.address), registryKey, wrap({ signal }))).verified,
-        };
-        backend.clearStatistics();
-        await Promise.all([alice.close(), bob[Symbol.asyncDispose](), alice.closed, bob.closed]);
-        backend.close();
-        return result;
-      }, [kind, [...privateMessage(groupId(), new Uint8Array(8))]]);
+          const alice = wrap(await Endpoint.open(wrap({ backend, name: `${kind}-alice` })));
+          const registryKey = wrap(await alice.registryKey());
+          const bob = wrap(
+            await Endpoint.open(wrap({ url, name: `${kind}-bob`, registryKey, headers: {}, worker: "dedicated" })),
+          );
+          const { postId } = await alice.send(bob.address, wrap([{ type: "text", text: "hi" }]), wrap({ signal }));
+          const delivery = await first(bob.messages(wrap({ signal })));
+          await delivery.acknowledge();
+          const options = wrap({ after: 0 });
+          const history = wrap(alice.history(bob.address, options));
+          options.after = 1;
+          const result = {
+            envelopes: [await first(backend.query(wanted)), await first(backend.subscribe(wanted))].map(
+              (one) => one.envelope.kind,
+            ),
+            texts: [delivery.message, (await history).entries[0], await first(history)].map(
+              ({ content }) => content[0].text,
+            ),
+            roles: [alice.state.role, (await first(alice.events())).role],
+            votes: wrap(await alice.proof(bob.address, postId)).votes.size,
+            verified: (await verify(await alice.export(bob.address), registryKey, wrap({ signal }))).verified,
+          };
+          backend.clearStatistics();
+          await Promise.all([alice.close(), bob[Symbol.asyncDispose](), alice.closed, bob.closed]);
+          backend.close();
+          return result;
+        },
+        [kind, [...privateMessage(groupId(), new Uint8Array(8))]],
+      );
       assert.deepEqual(seen, {
         envelopes: ["group-message", "group-message"],
         texts: ["hi", "hi", "hi"],

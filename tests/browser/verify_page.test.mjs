@@ -17,7 +17,8 @@ const sample = read("www/verify/sample.jsonl");
 
 const press = (page, name) => page.getByRole("button", { name }).press("Enter");
 const verdict = (page, expected, hasText) => page.locator(`[data-verdict="${expected}"]:focus`, { hasText }).waitFor();
-const choose = (page, text, name = "history.jsonl") => page.getByTestId("file").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
+const choose = (page, text, name = "history.jsonl") =>
+  page.getByTestId("file").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
 async function enterKey(page, key) {
   await page.getByTestId("key").fill(key);
   await page.keyboard.press("Enter");
@@ -37,8 +38,19 @@ describe("the page that checks a history", () => {
 
   test("a saved copy checks the samples offline and by keyboard, without a request", async (t) => {
     const online = await open(t);
-    assert.equal(await online.evaluate(() => fetch("/favicon.svg").then(() => "sent", () => "forbidden")), "forbidden");
-    const [download] = await Promise.all([online.waitForEvent("download"), online.getByRole("link", { name: "Save this page" }).click()]);
+    assert.equal(
+      await online.evaluate(() =>
+        fetch("/favicon.svg").then(
+          () => "sent",
+          () => "forbidden",
+        ),
+      ),
+      "forbidden",
+    );
+    const [download] = await Promise.all([
+      online.waitForEvent("download"),
+      online.getByRole("link", { name: "Save this page" }).click(),
+    ]);
     const saved = path.join(folder.path, download.suggestedFilename());
     await download.saveAs(saved);
 
@@ -48,7 +60,10 @@ describe("the page that checks a history", () => {
     await press(page, "Original");
     await verdict(page, "intact", "anybody could have made this file");
     assert.match(await page.getByTestId("completeness").textContent(), /by the word of all members/);
-    assert.match(await page.getByTestId("post").nth(1).textContent(), /^2\. supplier.*4,800.*Signed by buyer, courier and supplier\. Stored by buyer/);
+    assert.match(
+      await page.getByTestId("post").nth(1).textContent(),
+      /^2\. supplier.*4,800.*Signed by buyer, courier and supplier\. Stored by buyer/,
+    );
     await assertAccessible(page);
     await press(page, "Price changed");
     await verdict(page, "failed", "was changed");
@@ -84,7 +99,10 @@ describe("the page that checks a history", () => {
     await page.getByRole("alert").filter({ hasText: "not a fingerprint" }).waitFor();
     await enterKey(page, "0".repeat(32));
     await verdict(page, "failed", "does not match");
-    await enterKey(page, await fingerprintOf({ crv: "Ed25519", kty: "OKP", x: JSON.parse(sample.split("\n")[0]).registryKey }));
+    await enterKey(
+      page,
+      await fingerprintOf({ crv: "Ed25519", kty: "OKP", x: JSON.parse(sample.split("\n")[0]).registryKey }),
+    );
     await verdict(page, "verified");
 
     await choose(page, read("crates/conversation/tests/export/history.jsonl"));
@@ -95,7 +113,8 @@ describe("the page that checks a history", () => {
 
   test("another page hands a file over, and a slow check can be cancelled", async (t) => {
     const other = await open(t, {}, `${suite.deployment.url}/favicon.svg`);
-    const handOver = (text) => void window.open(`/verify/#${URL.createObjectURL(new Blob([text]))}`, "_blank", "noopener");
+    const handOver = (text) =>
+      void window.open(`/verify/#${URL.createObjectURL(new Blob([text]))}`, "_blank", "noopener");
     const [page] = await Promise.all([other.context().waitForEvent("page"), other.evaluate(handOver, sample)]);
     await verdict(page, "intact");
     await page.evaluate(() => void (File.prototype.stream = () => new ReadableStream()));
@@ -107,11 +126,15 @@ describe("the page that checks a history", () => {
   });
 
   test("hostile posts stay text on a phone, and a long history is printed whole", async (t) => {
-    const agent = (name) => Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });
+    const agent = (name) =>
+      Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });
     const [writer, reader] = [await agent("writer"), await agent("reader")];
     t.after(() => Promise.all([writer.close(), reader.close()]));
     const markup = '<img src=x onerror="document.body.remove()">';
-    await writer.send(reader.address, [{ type: "text", text: `${markup}\u202e001` }, { type: "data", value: markup + "w".repeat(500) }]);
+    await writer.send(reader.address, [
+      { type: "text", text: `${markup}\u202e001` },
+      { type: "data", value: markup + "w".repeat(500) },
+    ]);
     for (let post = 0; post < 100; post += 1) await writer.send(reader.address, "more");
 
     const page = await open(t, { viewport: { width: 360, height: 740 }, colorScheme: "dark" });

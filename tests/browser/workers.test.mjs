@@ -21,12 +21,19 @@ describe("workers and frames", () => {
       await send(second, `agent:peer-of-${worker}`, "and again");
       const both = ["through the worker", "and again"];
       assert.deepEqual(await history(second, `agent:peer-of-${worker}`), both);
-      const modules = (page) => page.evaluate(() => performance.getEntriesByType("resource").filter(({ name }) => name.endsWith(".wasm")).length);
+      const modules = (page) =>
+        page.evaluate(
+          () => performance.getEntriesByType("resource").filter(({ name }) => name.endsWith(".wasm")).length,
+        );
       assert.deepEqual([await modules(first), await modules(second)], [0, 0]);
       await first.close();
       await send(second, `agent:peer-of-${worker}`, "through the next one");
       await second.evaluate(() => window.endpoint.close());
-      assert.equal(await second.evaluate(async () => (await navigator.locks.query()).held.length), 0, "nothing is held any more");
+      assert.equal(
+        await second.evaluate(async () => (await navigator.locks.query()).held.length),
+        0,
+        "nothing is held any more",
+      );
     });
   }
 
@@ -39,7 +46,11 @@ describe("workers and frames", () => {
     const { role, posts } = await page.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
       await window.endpoint.close();
-      window.endpoint = await Endpoint.open({ url: "http://127.0.0.1:1", name: "by-default", storageName: `conclave ${location.origin} by-default` });
+      window.endpoint = await Endpoint.open({
+        url: "http://127.0.0.1:1",
+        name: "by-default",
+        storageName: `conclave ${location.origin} by-default`,
+      });
       return window.endpoint.state;
     });
     assert.deepEqual([role, posts.length], ["attached", 1]);
@@ -55,7 +66,12 @@ describe("workers and frames", () => {
     const [first] = await tabs(1, "earlier");
     const page = await tab(first.context());
     const hasStarted = page.waitForEvent("worker");
-    await page.route("**/*.wasm", (route) => hasStarted.then(() => route.continue(), () => route.abort()));
+    await page.route("**/*.wasm", (route) =>
+      hasStarted.then(
+        () => route.continue(),
+        () => route.abort(),
+      ),
+    );
     assert.equal(await open(page, "early-worker"), undefined);
     assert.equal(await page.evaluate(() => window.endpoint.state.role), "attached");
   });
@@ -66,10 +82,13 @@ describe("workers and frames", () => {
     assert.equal(await first.evaluate(() => window.endpoint.state.role), "owner");
     const context = first.context();
     const roleIn = (page, name, origin = url) =>
-      page.evaluate(async ([agent, from]) => {
-        const { Endpoint } = await import(`${from}/client/index.js`);
-        return (await Endpoint.open({ url: location.origin, name: agent })).state.role;
-      }, [name, origin]);
+      page.evaluate(
+        async ([agent, from]) => {
+          const { Endpoint } = await import(`${from}/client/index.js`);
+          return (await Endpoint.open({ url: location.origin, name: agent })).state.role;
+        },
+        [name, origin],
+      );
     const addHeaders = (headers) => async (route) => {
       const response = await route.fetch();
       await route.fulfill({ response, headers: { ...response.headers(), ...headers } });
@@ -77,7 +96,11 @@ describe("workers and frames", () => {
     const cdn = url.replace("127.0.0.1", "localhost");
     await context.route(`${cdn}/client/**`, addHeaders({ "access-control-allow-origin": "*" }));
     assert.equal(await roleIn(first, "from-a-cdn", cdn), "owner");
-    await context.route("**/conclave_worker.js", (route) => route.fulfill({ contentType: "text/html", body: "<!doctype html>" }), { times: 1 });
+    await context.route(
+      "**/conclave_worker.js",
+      (route) => route.fulfill({ contentType: "text/html", body: "<!doctype html>" }),
+      { times: 1 },
+    );
     assert.equal(await roleIn(first, "script-missing"), "owner");
     await context.route("**/favicon.svg", addHeaders({ "content-security-policy": "worker-src 'none'" }));
     assert.equal(await roleIn(await tab(context), "forbidden"), "owner");
@@ -98,9 +121,18 @@ describe("workers and frames", () => {
       window.worker = new Worker("/client/worker.js", { type: "module" });
       window.asked = 0;
       const credential = () => `token ${(window.asked += 1)}`;
-      window.endpoint = await Endpoint.open({ url: location.origin, name: "in-own", worker: window.worker, credential });
+      window.endpoint = await Endpoint.open({
+        url: location.origin,
+        name: "in-own",
+        worker: window.worker,
+        credential,
+      });
     });
-    assert.equal(await page.evaluate(() => window.asked), 1, "only for the worker: its registration has checked the deployment");
+    assert.equal(
+      await page.evaluate(() => window.asked),
+      1,
+      "only for the worker: its registration has checked the deployment",
+    );
     await beginSends(page, "agent:peer-of-own", ["one", "two", "three"]);
     await page.evaluate(() => window.worker.terminate());
     await allCertified(page, "agent:peer-of-own");
@@ -112,14 +144,25 @@ describe("workers and frames", () => {
 
   /** Starts opening an agent in a worker, and puts the promise of the result in `window.outcome`. */
   const begin = (page, name, worker, signal) =>
-    page.evaluate(async ([agent, source, isGivenUp]) => {
-      const { Endpoint } = await import("/client/index.js");
-      window.abort = new AbortController();
-      const worker = source.endsWith(".js") ? new Worker(source, { type: "module" }) : source;
-      const opening = Endpoint.open({ url: location.origin, name: agent, worker, ...(isGivenUp ? { signal: window.abort.signal } : {}) });
-      window.outcome = opening.then(() => "open", (error) => `${error.name} ${error.code ?? ""} ${error.retryable ?? ""}: ${error.message}`);
-      window.outcome.then((said) => (window.said = said));
-    }, [name, worker, signal === true]);
+    page.evaluate(
+      async ([agent, source, isGivenUp]) => {
+        const { Endpoint } = await import("/client/index.js");
+        window.abort = new AbortController();
+        const worker = source.endsWith(".js") ? new Worker(source, { type: "module" }) : source;
+        const opening = Endpoint.open({
+          url: location.origin,
+          name: agent,
+          worker,
+          ...(isGivenUp ? { signal: window.abort.signal } : {}),
+        });
+        window.outcome = opening.then(
+          () => "open",
+          (error) => `${error.name} ${error.code ?? ""} ${error.retryable ?? ""}: ${error.message}`,
+        );
+        window.outcome.then((said) => (window.said = said));
+      },
+      [name, worker, signal === true],
+    );
   const held = (page) => page.evaluate(async () => (await navigator.locks.query()).held.length);
 
   test("an opening over a worker that never answers ends with its signal, and lets go of everything", async () => {
@@ -142,7 +185,10 @@ describe("workers and frames", () => {
       await page.clock.fastForward(5_000);
       return page.evaluate(() => window.said);
     });
-    assert.equal(await page.evaluate(() => window.said), "OpenError module-unavailable true: the worker's script said nothing for 30 s");
+    assert.equal(
+      await page.evaluate(() => window.said),
+      "OpenError module-unavailable true: the worker's script said nothing for 30 s",
+    );
     assert.equal(await held(page), 0, "nothing is held any more");
   });
 
@@ -191,7 +237,10 @@ describe("workers and frames", () => {
         }
       };
     });
-    assert.equal(await outcome("dedicated"), "OpenError module-unavailable true: the worker's script can not be started");
+    assert.equal(
+      await outcome("dedicated"),
+      "OpenError module-unavailable true: the worker's script can not be started",
+    );
     assert.equal(await held(page), 0, "nothing is held any more");
   });
 
@@ -221,7 +270,9 @@ describe("workers and frames", () => {
     const framed = async (where, sandbox) => {
       const context = await where.newContext();
       // Use a blank page, because the demo's pages allow no frames.
-      await context.route("**/frame.html", (route) => route.fulfill({ contentType: "text/html", body: "<!doctype html>" }));
+      await context.route("**/frame.html", (route) =>
+        route.fulfill({ contentType: "text/html", body: "<!doctype html>" }),
+      );
       // A page with an opaque origin needs CORS headers to load scripts.
       await context.route("**/client/**", async (route) => {
         const response = await route.fetch();
@@ -229,13 +280,16 @@ describe("workers and frames", () => {
       });
       const page = await context.newPage();
       await page.goto(`${suite.deployment.url}/frame.html`);
-      await page.evaluate(([src, rules]) => {
-        const element = document.createElement("iframe");
-        if (rules !== undefined) element.setAttribute("sandbox", rules);
-        element.src = src;
-        document.body.append(element);
-        return new Promise((resolve) => element.addEventListener("load", resolve, { once: true }));
-      }, [`${elsewhere}/frame.html`, sandbox]);
+      await page.evaluate(
+        ([src, rules]) => {
+          const element = document.createElement("iframe");
+          if (rules !== undefined) element.setAttribute("sandbox", rules);
+          element.src = src;
+          document.body.append(element);
+          return new Promise((resolve) => element.addEventListener("load", resolve, { once: true }));
+        },
+        [`${elsewhere}/frame.html`, sandbox],
+      );
       return page.frames().at(-1);
     };
     const leave = (frame) => frame.page().context().unrouteAll({ behavior: "ignoreErrors" });

@@ -10,7 +10,11 @@ import { now } from "../support/issuer.mjs";
 import { TRANSPORTS } from "../support/subscriber.mjs";
 
 const OK = 0;
-const codeOf = (call) => call.then(() => OK, (error) => error.code);
+const codeOf = (call) =>
+  call.then(
+    () => OK,
+    (error) => error.code,
+  );
 
 describe("agents as callers", () => {
   let deployment, client, alice, bob, topic;
@@ -26,7 +30,8 @@ describe("agents as callers", () => {
   test("any agent may write an invitation, and a publish without a proof stores nothing", async () => {
     const group = groupId();
     const envelopes = [groupMessage(group, "first post"), welcome(alice.invitationTopic.subarray(1), "join us")];
-    const stored = async () => (await client.query.query({ queries: [{ topic }, { topic: groupTopic(group) }] }, alice)).envelopes.length;
+    const stored = async () =>
+      (await client.query.query({ queries: [{ topic }, { topic: groupTopic(group) }] }, alice)).envelopes.length;
     assert.equal(await codeOf(client.publish.publish({ envelopes })), Code.PermissionDenied);
     assert.equal(await stored(), 0);
     await client.publish.publish({ envelopes }, bob);
@@ -35,7 +40,8 @@ describe("agents as callers", () => {
 
   const reads = {
     Query: (topics, headers) => codeOf(client.query.query({ queries: topics }, { headers })),
-    QueryNewest: (topics, headers) => codeOf(client.query.queryNewest({ topics: topics.map((one) => one.topic) }, { headers })),
+    QueryNewest: (topics, headers) =>
+      codeOf(client.query.queryNewest({ topics: topics.map((one) => one.topic) }, { headers })),
     SubscribeStatic: (topics, headers) => {
       const abort = new AbortController();
       const stream = client.subscription.subscribeStatic({ topics }, { headers, signal: abort.signal });
@@ -91,7 +97,8 @@ for (const isEnough of [false, true]) {
     const { query, registry } = connect(deployment.url);
     const credential = { authorization: `Bearer ${key}` };
     const alice = await registerAgent(deployment.url, "alice", { headers: credential });
-    const read = (headers) => codeOf(query.query({ queries: [{ topic: { topic: alice.invitationTopic } }] }, { headers }));
+    const read = (headers) =>
+      codeOf(query.query({ queries: [{ topic: { topic: alice.invitationTopic } }] }, { headers }));
     const withoutCredential = isEnough ? OK : Code.Unauthenticated;
     assert.equal(await read(alice.headers), withoutCredential);
     assert.equal(await codeOf(registerAgent(deployment.url, "bob")), withoutCredential);

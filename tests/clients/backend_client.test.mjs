@@ -23,7 +23,16 @@ const CALLS_NONE = {
   getInboxIds: 0,
   verifySmartContractWalletSignatures: 0,
 };
-const CODE = { unavailable: 14, deadline: 4, exhausted: 8, aborted: 10, invalid: 3, range: 11, unimplemented: 12, internal: 13 };
+const CODE = {
+  unavailable: 14,
+  deadline: 4,
+  exhausted: 8,
+  aborted: 10,
+  invalid: 3,
+  range: 11,
+  unimplemented: 12,
+  internal: 13,
+};
 
 /** Converts a test envelope to the package's type. */
 const ours = (envelope) => decode(clientEnvelope, encode("xmtp.backend.v1.ClientEnvelope", envelope));
@@ -93,13 +102,19 @@ describe("the backend's client", () => {
   test("connecting reads the configuration once, without a credential", async () => {
     door.reset();
     const another = await Backend.connect({ url: deployment.url, credential: "a-token" });
-    assert.deepEqual(door.calls.map(({ method, headers }) => [method, headers.get("authorization")]), [["GetConfiguration", null]]);
+    assert.deepEqual(
+      door.calls.map(({ method, headers }) => [method, headers.get("authorization")]),
+      [["GetConfiguration", null]],
+    );
     assert.equal(another.configuration.limits.maxQueryTopics, 3);
     assert.equal(another.configuration.retention.welcomeSeconds, 7_776_000);
     assert.equal(another.configuration.attachments, undefined);
     await backend.newest(topics.groupMessages(envelopes.groupId()));
     await another.newest(topics.groupMessages(envelopes.groupId()));
-    assert.deepEqual(door.calls.slice(1).map(({ headers }) => headers.get("authorization")), [null, "Bearer a-token"]);
+    assert.deepEqual(
+      door.calls.slice(1).map(({ headers }) => headers.get("authorization")),
+      [null, "Bearer a-token"],
+    );
   });
 
   test("what is no deployment, or no address, is a typed error", async () => {
@@ -129,13 +144,24 @@ describe("the backend's client", () => {
     ];
     const metas = await backend.publish(sent);
     const expected = [topics.groupMessages(group), topics.welcomes(key), topics.welcomes(key), topics.commitLog(group)];
-    assert.deepEqual(metas.map(({ topic }) => topic), expected);
-    assert.deepEqual(sent.map((envelope) => topics.of(envelope)), expected);
-    assert.ok(metas.every(({ sequenceId, serverNs }) => typeof sequenceId === "bigint" && serverNs === metas[0].serverNs));
+    assert.deepEqual(
+      metas.map(({ topic }) => topic),
+      expected,
+    );
+    assert.deepEqual(
+      sent.map((envelope) => topics.of(envelope)),
+      expected,
+    );
+    assert.ok(
+      metas.every(({ sequenceId, serverNs }) => typeof sequenceId === "bigint" && serverNs === metas[0].serverNs),
+    );
     const [stored] = await all(backend.query(topics.groupMessages(group)));
     assert.deepEqual([stored.envelope, stored.meta], [sent[0], metas[0]]);
     const welcomes = await all(backend.query(topics.welcomes(key)));
-    assert.deepEqual(welcomes.map(({ envelope }) => envelope.kind), ["welcome", "welcome-pointer"]);
+    assert.deepEqual(
+      welcomes.map(({ envelope }) => envelope.kind),
+      ["welcome", "welcome-pointer"],
+    );
     assert.deepEqual(welcomes[1].envelope.welcomePointer, new Uint8Array([1, 2]));
 
     const update = ours(await identityUpdate(inbox, [create(mine)]));
@@ -153,7 +179,10 @@ describe("the backend's client", () => {
     const bad = { kind: "group-message", data: new Uint8Array([9]) };
     const error = await failure(() => backend.publish([post(group, "good"), bad]));
     assert.ok(error instanceof PublishError && error instanceof BackendError);
-    assert.deepEqual([error.code, error.reason, error.index, error.isRefused, error.retryable], ["invalid-argument", "malformed-payload", 1, true, false]);
+    assert.deepEqual(
+      [error.code, error.reason, error.index, error.isRefused, error.retryable],
+      ["invalid-argument", "malformed-payload", 1, true, false],
+    );
     assert.deepEqual(await all(backend.query(topics.groupMessages(group))), []);
   });
 
@@ -167,7 +196,10 @@ describe("the backend's client", () => {
     ];
     for (const [list, index] of cases) {
       const error = await failure(() => backend.publish(list));
-      assert.deepEqual([error.code, error.reason, error.index, error.isRefused], ["invalid-argument", "too-large", index, true]);
+      assert.deepEqual(
+        [error.code, error.reason, error.index, error.isRefused],
+        ["invalid-argument", "too-large", index, true],
+      );
       assert.match(error.message, /not split/);
     }
     const untyped = await failure(() => backend.publish([{ kind: "picture" }]));
@@ -191,13 +223,20 @@ describe("the backend's client", () => {
     const topic = topics.groupMessages(groups[0]);
     const [first] = await all(backend.query(topic, { limit: 1 }));
     assert.deepEqual((await all(backend.query({ topic, after: first.meta.sequenceId }))).map(textOf), ["b", "c"]);
-    assert.deepEqual((await all(backend.query([topic, { topic, after: first.meta.sequenceId }]))).length, 3, "the lowest cursor");
+    assert.deepEqual(
+      (await all(backend.query([topic, { topic, after: first.meta.sequenceId }]))).length,
+      3,
+      "the lowest cursor",
+    );
     for (const wrong of [0, -1, 1.5, Number.NaN]) {
       assert.throws(() => backend.query(topic, { limit: wrong }), BackendError);
       assert.throws(() => backend.query(topic, { pageSize: wrong }), BackendError);
     }
     const pages = await all(backend.query(topic, { pageSize: 2 }).pages());
-    assert.deepEqual(pages.map((page) => page.map(textOf)), [["a", "b"], ["c"]]);
+    assert.deepEqual(
+      pages.map((page) => page.map(textOf)),
+      [["a", "b"], ["c"]],
+    );
   });
 
   test("a page that is too long is asked for again as a smaller one", async () => {
@@ -233,7 +272,10 @@ describe("the backend's client", () => {
       return answered(name, { results: results.reverse() });
     };
     const shuffled = await check();
-    assert.deepEqual(named.map((topic) => shuffled.get(topic) && textOf(shuffled.get(topic))), ["new 0", undefined, "new 2", "new 3", "new 4"]);
+    assert.deepEqual(
+      named.map((topic) => shuffled.get(topic) && textOf(shuffled.get(topic))),
+      ["new 0", undefined, "new 2", "new 3", "new 4"],
+    );
     door.reset();
     const bare = await check({ metadataOnly: true });
     assert.equal(bare.get(named[0]).envelope, undefined);
@@ -247,14 +289,33 @@ describe("the backend's client", () => {
     door.reset();
     let block = 0n;
     door.inPlace = () => {
-      const [first, second] = [{ isValid: true, blockNumber: ++block }, { isValid: false, blockNumber: ++block }];
+      const [first, second] = [
+        { isValid: true, blockNumber: ++block },
+        { isValid: false, blockNumber: ++block },
+      ];
       const responses = door.calls.length < 3 ? [first, second] : [first];
       return answered("xmtp.backend.v1.VerifySmartContractWalletSignaturesResponse", { responses });
     };
-    const signature = { accountId: "eip155:1:0x0000000000000000000000000000000000000001", hash: new Uint8Array(32), signature: new Uint8Array(1) };
-    const verdicts = await backend.verifySmartContractWalletSignatures([signature, signature, signature, signature, signature]);
-    assert.deepEqual(verdicts.map(({ isValid }) => isValid), [true, false, true, false, true]);
-    assert.deepEqual(verdicts.map(({ blockNumber }) => blockNumber), [1n, 2n, 3n, 4n, 5n]);
+    const signature = {
+      accountId: "eip155:1:0x0000000000000000000000000000000000000001",
+      hash: new Uint8Array(32),
+      signature: new Uint8Array(1),
+    };
+    const verdicts = await backend.verifySmartContractWalletSignatures([
+      signature,
+      signature,
+      signature,
+      signature,
+      signature,
+    ]);
+    assert.deepEqual(
+      verdicts.map(({ isValid }) => isValid),
+      [true, false, true, false, true],
+    );
+    assert.deepEqual(
+      verdicts.map(({ blockNumber }) => blockNumber),
+      [1n, 2n, 3n, 4n, 5n],
+    );
     assert.equal(door.calls.length, 3);
   });
 
@@ -266,28 +327,55 @@ describe("the backend's client", () => {
     for (const nothing of [undefined, null, 7, "text", {}]) {
       cases.push([() => backend.getInboxIds(nothing), /`identifiers` is not an array/]);
       cases.push([() => backend.verifySmartContractWalletSignatures(nothing), /`signatures` is not an array/]);
-      cases.push([() => backend.publish(nothing), /`envelopes` is not an array/], [() => backend.settle(nothing), /`envelopes` is not an array/]);
+      cases.push(
+        [() => backend.publish(nothing), /`envelopes` is not an array/],
+        [() => backend.settle(nothing), /`envelopes` is not an array/],
+      );
     }
-    for (const bad of [undefined, null, 7, {}, { kind: "ethereum" }, { identifier: 7, kind: "ethereum" }, { ...identifier, kind: "name" }]) {
+    for (const bad of [
+      undefined,
+      null,
+      7,
+      {},
+      { kind: "ethereum" },
+      { identifier: 7, kind: "ethereum" },
+      { ...identifier, kind: "name" },
+    ]) {
       cases.push([() => backend.getInboxIds([identifier, bad]), /`identifiers\[1\]`/]);
     }
-    for (const bad of [undefined, {}, { ...signature, hash: "00" }, { ...signature, signature: undefined }, { ...signature, blockNumber: "x" }]) {
+    for (const bad of [
+      undefined,
+      {},
+      { ...signature, hash: "00" },
+      { ...signature, signature: undefined },
+      { ...signature, blockNumber: "x" },
+    ]) {
       cases.push([() => backend.verifySmartContractWalletSignatures([signature, bad]), /`signatures\[1\]`/]);
     }
     for (const bad of [undefined, null, 7, {}, { kind: "picture" }, { kind: "group-message", data: "text" }]) {
       cases.push([() => backend.publish([post(envelopes.groupId(), "good"), bad]), /`envelopes\[1\]`/]);
     }
     for (const nothing of [undefined, null, 7, {}]) {
-      cases.push([async () => backend.query(nothing), /`topics` is neither/], [() => backend.newest(nothing), /`topics` is neither/]);
+      cases.push(
+        [async () => backend.query(nothing), /`topics` is neither/],
+        [() => backend.newest(nothing), /`topics` is neither/],
+      );
       cases.push([async () => backend.query([topic, nothing]), /is not a topic/]);
     }
     for (const nothing of [undefined, null]) {
-      cases.push([() => Backend.connect(nothing), /`url` is not/], [async () => topics.welcomes(nothing), /is not a topic/]);
+      cases.push(
+        [() => Backend.connect(nothing), /`url` is not/],
+        [async () => topics.welcomes(nothing), /is not a topic/],
+      );
     }
-    for (const credential of [null, 7, {}]) cases.push([() => Backend.connect({ url: deployment.url, credential }), /`credential` is neither/]);
+    for (const credential of [null, 7, {}])
+      cases.push([() => Backend.connect({ url: deployment.url, credential }), /`credential` is neither/]);
     for (const [call, named] of cases) {
       const error = await failure(call);
-      assert.ok(error instanceof BackendError && error.code === "invalid-argument" && !error.retryable, `${named} ${error.stack}`);
+      assert.ok(
+        error instanceof BackendError && error.code === "invalid-argument" && !error.retryable,
+        `${named} ${error.stack}`,
+      );
       assert.match(error.message, named);
     }
     assert.equal(door.calls.length, 0);
@@ -346,7 +434,10 @@ describe("the backend's client", () => {
     assert.ok(door.calls.every(({ body }) => body.equals(door.calls[0].body)));
     door.reset();
     const stored = await all(backend.query(topics.groupMessages(group)));
-    assert.deepEqual(stored.map((found) => found.meta), [meta]);
+    assert.deepEqual(
+      stored.map((found) => found.meta),
+      [meta],
+    );
   });
 
   // API-224, API-290
@@ -362,26 +453,43 @@ describe("the backend's client", () => {
       return refusal(CODE.range, "the answer is too long");
     };
     const error = await failure(() => backend.publish(sent));
-    assert.deepEqual([error.code, error.isRefused, error.retryable, door.calls.length], ["out-of-range", false, false, 1]);
+    assert.deepEqual(
+      [error.code, error.isRefused, error.retryable, door.calls.length],
+      ["out-of-range", false, false, 1],
+    );
     assert.match(error.message, /settle/);
     door.reset();
     const never = post(group, "never published");
     const settled = await backend.settle([...sent, never], { after: before.sequenceId });
-    assert.deepEqual(settled.map(({ outcome }) => outcome), ["stored", "stored", "not-stored"]);
-    assert.deepEqual(settled.slice(0, 2).map(({ meta }) => meta.sequenceId), stored);
+    assert.deepEqual(
+      settled.map(({ outcome }) => outcome),
+      ["stored", "stored", "not-stored"],
+    );
+    assert.deepEqual(
+      settled.slice(0, 2).map(({ meta }) => meta.sequenceId),
+      stored,
+    );
     const absent = ours(keyPackage(installation(), inboxId(account())));
     assert.deepEqual(await backend.settle([absent]), [{ outcome: "unknown" }]);
   });
 
   test("a call ends with its signal's reason", async () => {
     const reason = new Error("enough");
-    assert.equal(await failure(() => backend.newest(topics.groupMessages(envelopes.groupId()), { signal: AbortSignal.abort(reason) })), reason);
+    assert.equal(
+      await failure(() =>
+        backend.newest(topics.groupMessages(envelopes.groupId()), { signal: AbortSignal.abort(reason) }),
+      ),
+      reason,
+    );
     const controller = new AbortController();
     door.inPlace = () => {
       controller.abort(reason);
       return refusal(CODE.unavailable);
     };
-    assert.equal(await failure(() => backend.publish([post(envelopes.groupId(), "x")], { signal: controller.signal })), reason);
+    assert.equal(
+      await failure(() => backend.publish([post(envelopes.groupId(), "x")], { signal: controller.signal })),
+      reason,
+    );
     assert.equal(door.calls.length, 1);
   });
 
@@ -396,11 +504,23 @@ describe("the backend's client", () => {
     await backend.newest([topic]);
     await backend.getInboxIds([{ identifier: "0x0000000000000000000000000000000000000001", kind: "ethereum" }]);
     door.inPlace = ({ method }) =>
-      method.startsWith("Verify") ? answered("xmtp.backend.v1.VerifySmartContractWalletSignaturesResponse", { responses: [{ isValid: true }] }) : undefined;
-    await backend.verifySmartContractWalletSignatures([{ accountId: "eip155:1:0x01", hash: new Uint8Array(32), signature: new Uint8Array() }]);
+      method.startsWith("Verify")
+        ? answered("xmtp.backend.v1.VerifySmartContractWalletSignaturesResponse", { responses: [{ isValid: true }] })
+        : undefined;
+    await backend.verifySmartContractWalletSignatures([
+      { accountId: "eip155:1:0x01", hash: new Uint8Array(32), signature: new Uint8Array() },
+    ]);
     const subscription = backend.subscribe(topic);
     await subscription.caughtUp();
-    const counted = { publish: 1, query: 2, queryNewest: 1, subscribe: 1, subscribeStatic: 0, getInboxIds: 1, verifySmartContractWalletSignatures: 1 };
+    const counted = {
+      publish: 1,
+      query: 2,
+      queryNewest: 1,
+      subscribe: 1,
+      subscribeStatic: 0,
+      getInboxIds: 1,
+      verifySmartContractWalletSignatures: 1,
+    };
     assert.deepEqual(backend.statistics(), counted);
     const summary = backend.statisticsSummary();
     for (const [name, count] of Object.entries(counted)) assert.match(summary, new RegExp(`^${name} +${count}$`, "m"));
@@ -473,7 +593,10 @@ for (const [way, take] of Object.entries(WAYS)) {
       const waiting = [subscription.next(), subscription.next()];
       await publish(group, "three");
       await publish(group, "four");
-      assert.deepEqual((await Promise.all(waiting)).map(({ value }) => textOf(value)), ["three", "four"]);
+      assert.deepEqual(
+        (await Promise.all(waiting)).map(({ value }) => textOf(value)),
+        ["three", "four"],
+      );
       await subscription.return();
       assert.equal((await subscription.next()).done, true);
     });
@@ -525,7 +648,10 @@ for (const [way, take] of Object.entries(WAYS)) {
 
     test("is refused by a typed error, and ends with its signal", async () => {
       assert.throws(() => backend.subscribe("00ff"), BackendError);
-      assert.throws(() => backend.subscribe({ topic: topics.commitLog(envelopes.groupId()), after: -1n }), BackendError);
+      assert.throws(
+        () => backend.subscribe({ topic: topics.commitLog(envelopes.groupId()), after: -1n }),
+        BackendError,
+      );
       const controller = new AbortController();
       const subscription = backend.subscribe(topics.commitLog(envelopes.groupId()), { signal: controller.signal });
       const next = subscription.next();
@@ -573,7 +699,10 @@ describe("a deployment that asks for credentials", () => {
   const KEY = "an-api-key-of-32-bytes-and-more-than-that";
   let deployment;
   before(async () => {
-    deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_AUTH_ENABLED: "true", CONCLAVE_AUTH_API_KEY_app: KEY } });
+    deployment = await Deployment.start({
+      shards: 1,
+      variables: { CONCLAVE_AUTH_ENABLED: "true", CONCLAVE_AUTH_API_KEY_app: KEY },
+    });
   });
   after(() => deployment?.stop());
 

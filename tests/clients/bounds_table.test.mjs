@@ -7,7 +7,16 @@ import { after, before, describe, test } from "node:test";
 import { Code, connect, failure, publishError } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { account, add, create, ETHEREUM, identityUpdate, inboxId, installation, wallet } from "../support/identities.mjs";
+import {
+  account,
+  add,
+  create,
+  ETHEREUM,
+  identityUpdate,
+  inboxId,
+  installation,
+  wallet,
+} from "../support/identities.mjs";
 import { frame, grpcStatus, parse, request, statusDetails, trailersOf } from "../support/raw.mjs";
 import { decode, encode } from "../support/wire.mjs";
 
@@ -98,7 +107,8 @@ describe("the bounds table", () => {
     {
       row: "Publish: each envelope's re-encoded length not longer than max_envelope_bytes",
       limit: "maxEnvelopeBytes",
-      call: (count) => publish(envelopes.groupMessage(envelopes.groupId(), "first"), envelopes.groupMessageOf(Number(count))),
+      call: (count) =>
+        publish(envelopes.groupMessage(envelopes.groupId(), "first"), envelopes.groupMessageOf(Number(count))),
       publishFailure: { index: 1, reason: REASON_TOO_LARGE },
     },
     {
@@ -122,17 +132,26 @@ describe("the bounds table", () => {
     {
       row: "Query: entries in queries not more than max_query_topics",
       limit: "maxQueryTopics",
-      call: (count) => client.query.query({ queries: times(count, () => ({ topic: envelopes.groupTopic(new Uint8Array(16)) })) }),
+      call: (count) =>
+        client.query.query({ queries: times(count, () => ({ topic: envelopes.groupTopic(new Uint8Array(16)) })) }),
     },
     {
       row: "QueryNewest: topics not more than max_newest_full_topics with include_full_envelope true",
       limit: "maxNewestFullTopics",
-      call: (count) => newest(times(count, () => envelopes.groupTopic(new Uint8Array(16))), true),
+      call: (count) =>
+        newest(
+          times(count, () => envelopes.groupTopic(new Uint8Array(16))),
+          true,
+        ),
     },
     {
       row: "QueryNewest: topics not more than max_newest_metadata_topics with it false",
       limit: "maxNewestMetadataTopics",
-      call: (count) => newest(times(count, () => envelopes.groupTopic(new Uint8Array(16))), false),
+      call: (count) =>
+        newest(
+          times(count, () => envelopes.groupTopic(new Uint8Array(16))),
+          false,
+        ),
     },
     {
       row: "GetInboxIds: entries not more than max_lookup_identifiers",
@@ -188,7 +207,8 @@ describe("the bounds table", () => {
       assert.equal(body.length, wireBytes);
       return body;
     };
-    const send = (body) => request(deployment.url, "/xmtp.backend.v1.PublishService/Publish", { headers: BINARY, body: frame(body) });
+    const send = (body) =>
+      request(deployment.url, "/xmtp.backend.v1.PublishService/Publish", { headers: BINARY, body: frame(body) });
     const within = await send(shortened(max - 5));
     assert.equal(grpcStatus(within), OK, trailersOf(within));
     for (const wireBytes of [max - 4, max]) {
@@ -240,18 +260,23 @@ describe("the bounds table", () => {
   test("a unary response has at most max_response_bytes, and one byte more fails whole", async () => {
     const max = Number(limits.maxResponseBytes);
     const page = async (group) => {
-      const query = encode("xmtp.backend.v1.QueryRequest", { queries: [{ topic: envelopes.groupTopic(group) }], limit: 5 });
+      const query = encode("xmtp.backend.v1.QueryRequest", {
+        queries: [{ topic: envelopes.groupTopic(group) }],
+        limit: 5,
+      });
       return request(deployment.url, "/xmtp.backend.v1.QueryService/Query", { headers: BINARY, body: frame(query) });
     };
     for (const excess of [0, 1]) {
       const group = envelopes.groupId();
       const bytes = 1500;
-      await publish(...times(4, () => envelopes.groupMessageOf(bytes, group)).map((envelope, index) => {
-        // Make the envelopes distinct without changing their length.
-        const { data } = envelope.payload.value;
-        data[data.length - 1] = 65 + index;
-        return envelope;
-      }));
+      await publish(
+        ...times(4, () => envelopes.groupMessageOf(bytes, group)).map((envelope, index) => {
+          // Make the envelopes distinct without changing their length.
+          const { data } = envelope.payload.value;
+          data[data.length - 1] = 65 + index;
+          return envelope;
+        }),
+      );
       const [four] = parse((await page(group)).body).messages;
       const [one] = decode("xmtp.backend.v1.QueryResponse", four).envelopes;
       const around = encode("xmtp.backend.v1.QueryResponse", { envelopes: [one] }).length - bytes;

@@ -139,7 +139,12 @@ describe("a connection", () => {
 
   test("takes each message of a WebSocket for one frame, and nothing else for one", async () => {
     const two = Buffer.concat([frame(Buffer.from("a")), frame(Buffer.from("b"))]);
-    for (const bad of ["text", new ArrayBuffer(0), new Uint8Array(two).buffer, new Uint8Array([0, 0, 0, 0, 9, 1]).buffer]) {
+    for (const bad of [
+      "text",
+      new ArrayBuffer(0),
+      new Uint8Array(two).buffer,
+      new Uint8Array([0, 0, 0, 0, 9, 1]).buffer,
+    ]) {
       take();
       const stream = new Connection("http://127.0.0.1").openDuplex(PATH);
       await settle();
@@ -207,7 +212,10 @@ describe("a connection", () => {
     assert.equal(connection.canDuplex, false);
     door.inPlace = () => answered("xmtp.backend.v1.Ping", { nonce: 1n });
     const body = connection.open("/x/Static", new Uint8Array());
-    assert.deepEqual(Buffer.from((await body.next()).message), Buffer.from(encode("xmtp.backend.v1.Ping", { nonce: 1n })));
+    assert.deepEqual(
+      Buffer.from((await body.next()).message),
+      Buffer.from(encode("xmtp.backend.v1.Ping", { nonce: 1n })),
+    );
     assert.equal(FakeSocket.all.length, 2, "another is tried, now that a body gets through");
     return { connection, body, trial: FakeSocket.all[1] };
   };
@@ -315,10 +323,17 @@ describe("a credential", () => {
 describe("a subscription", () => {
   beforeEach(() => take());
 
-  const LIMITS = { maxStreamTopics: 10, maxStaticTopics: 10, maxUpdateBurst: 10, maxUpdateAdds: 10, maxUpdateRemoves: 10 };
+  const LIMITS = {
+    maxStreamTopics: 10,
+    maxStaticTopics: 10,
+    maxUpdateBurst: 10,
+    maxUpdateAdds: 10,
+    maxUpdateRemoves: 10,
+  };
   const group = groupId();
   const topic = topics.groupMessages(group);
-  const say = (socket, name, value) => socket.say(encode("xmtp.backend.v1.SubscribeResponse", { response: { case: name, value } }));
+  const say = (socket, name, value) =>
+    socket.say(encode("xmtp.backend.v1.SubscribeResponse", { response: { case: name, value } }));
   /** Opens the latest socket, sends Started and Applied, and returns the socket. */
   const begun = async () => {
     await settle();
@@ -357,11 +372,16 @@ describe("a subscription", () => {
     })();
     for (let turns = 0; FakeSocket.all.length === 1 && turns < 1_000; turns += 1) await settle();
     const second = await begun();
-    const { adds } = decode("xmtp.backend.v1.SubscribeRequest", Buffer.from(second.sent[0], "hex").subarray(5)).request.value;
+    const { adds } = decode("xmtp.backend.v1.SubscribeRequest", Buffer.from(second.sent[0], "hex").subarray(5)).request
+      .value;
     const { sequenceId } = adds[0].cursor;
     publish(second, sequenceId + 1n, new Uint8Array(1));
     await settle();
-    assert.deepEqual(read, Array.from({ length: Number(sequenceId) + 1 }, (_, at) => BigInt(at + 1)), "each once, in order");
+    assert.deepEqual(
+      read,
+      Array.from({ length: Number(sequenceId) + 1 }, (_, at) => BigInt(at + 1)),
+      "each once, in order",
+    );
     await subscription.return();
     await reading;
   });
@@ -409,7 +429,10 @@ describe("a subscription", () => {
     publish(await begun(), 1n, new Uint8Array(1));
     assert.equal((await subscription.next()).value.meta.sequenceId, 1n);
     for (const error of errors) {
-      assert.deepEqual([error.name, error.code, error.retryable, error.cause], ["BackendError", "unauthenticated", true, reason]);
+      assert.deepEqual(
+        [error.name, error.code, error.retryable, error.cause],
+        ["BackendError", "unauthenticated", true, reason],
+      );
     }
     await subscription.return();
   });

@@ -15,7 +15,8 @@ const { Feed } = await import(new URL("feed.js", dist));
 
 const topic = groupTopic(groupId());
 const GRPC_WEB = { "content-type": "application/grpc-web+proto" };
-const trailersOnly = (code) => () => new Response(null, { headers: { ...GRPC_WEB, "grpc-status": code, "grpc-message": "the%20reason" } });
+const trailersOnly = (code) => () =>
+  new Response(null, { headers: { ...GRPC_WEB, "grpc-status": code, "grpc-message": "the%20reason" } });
 const httpStatus = (status) => () => new Response(null, { status });
 const dropped = () => Promise.reject(new TypeError("connection reset"));
 
@@ -24,18 +25,30 @@ function start(t, { failures = [], streams = true } = {}) {
   const world = { instance: "first", stored: [1n, 2n], events: [], taken: [] };
   const above = (queries) => ({
     envelopes: queries.flatMap(({ topic, cursor }) =>
-      world.stored.filter((id) => id > (cursor?.sequenceId ?? 0n)).map((sequenceId) => ({ meta: { topic, cursor: { sequenceId } } }))),
+      world.stored
+        .filter((id) => id > (cursor?.sequenceId ?? 0n))
+        .map((sequenceId) => ({ meta: { topic, cursor: { sequenceId } } })),
+    ),
   });
   const answer = (method, body) => {
-    if (method === "GetConfiguration") return answered("xmtp.backend.v1.GetConfigurationResponse", { identifier: "test" });
-    if (method === "GetInstance") return answered("conclave.router.v1.GetInstanceResponse", { routerInstanceId: world.instance });
+    if (method === "GetConfiguration")
+      return answered("xmtp.backend.v1.GetConfigurationResponse", { identifier: "test" });
+    if (method === "GetInstance")
+      return answered("conclave.router.v1.GetInstanceResponse", { routerInstanceId: world.instance });
     if (failures.length > 0) return failures.shift()();
     const request = decode(`xmtp.backend.v1.${method}Request`, body.subarray(5));
     if (method === "Query") return answered("xmtp.backend.v1.QueryResponse", above(request.queries));
     if (!streams) return httpStatus(504)();
-    const frames = [{ case: "started", value: {} }, { case: "messages", value: above(request.topics) }];
-    const bytes = Buffer.concat(frames.map((response) => frame(Buffer.from(encode("xmtp.backend.v1.SubscribeStaticResponse", { response })))));
-    return new Response(new ReadableStream({ start: (stream) => (world.stream = stream).enqueue(bytes) }), { headers: GRPC_WEB });
+    const frames = [
+      { case: "started", value: {} },
+      { case: "messages", value: above(request.topics) },
+    ];
+    const bytes = Buffer.concat(
+      frames.map((response) => frame(Buffer.from(encode("xmtp.backend.v1.SubscribeStaticResponse", { response })))),
+    );
+    return new Response(new ReadableStream({ start: (stream) => (world.stream = stream).enqueue(bytes) }), {
+      headers: GRPC_WEB,
+    });
   };
   const fetch = async (url, { body }) => {
     const response = await answer(url.split("/").at(-1), body);
@@ -49,7 +62,8 @@ function start(t, { failures = [], streams = true } = {}) {
   feed.watch(topic.topic, 1n, 1n);
   const eventsOf = (kind) => world.events.filter((event) => event.kind === kind);
   const takeAll = () => {
-    for (let next = feed.take(); next !== undefined; next = feed.take()) world.taken.push(`${next.instance} ${next.sequenceId}`);
+    for (let next = feed.take(); next !== undefined; next = feed.take())
+      world.taken.push(`${next.instance} ${next.sequenceId}`);
     return world.taken;
   };
   const received = (count) => until(`${count} envelopes`, () => takeAll().length >= count && world.taken);
@@ -103,7 +117,10 @@ for (const streams of [true, false]) {
   test(`a flood waits on the server and then arrives complete and in order, ${streams ? "streamed" : "polled"}`, async (t) => {
     const world = await flooded(t, { streams });
     assert.equal(world.takeAll().length, 4_096);
-    assert.deepEqual(await world.received(5_000), world.stored.map((id) => `first ${id}`));
+    assert.deepEqual(
+      await world.received(5_000),
+      world.stored.map((id) => `first ${id}`),
+    );
   });
 }
 
@@ -125,7 +142,10 @@ test("topics take turns, and many flooded topics together fill a limited queue",
   const backlog = new Backlog();
   const payload = new Uint8Array(1024 * 1024);
   for (const reading of [1n, 1n, 1n, 2n, 3n, 2n]) backlog.push({ reading, payload });
-  assert.deepEqual(Array.from({ length: 6 }, () => backlog.take().reading), [1n, 2n, 3n, 1n, 2n, 1n]);
+  assert.deepEqual(
+    Array.from({ length: 6 }, () => backlog.take().reading),
+    [1n, 2n, 3n, 1n, 2n, 1n],
+  );
   assert.ok(backlog.isEmpty);
   const hasRoom = Array.from({ length: 32 }, (_, at) => backlog.push({ reading: BigInt(at), payload }));
   assert.deepEqual([hasRoom.lastIndexOf(true), backlog.isFull], [14, true]);

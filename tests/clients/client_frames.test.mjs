@@ -6,7 +6,11 @@ import { describe, test } from "node:test";
 import { draws } from "../support/draws.mjs";
 import { frame } from "../support/raw.mjs";
 
-const { FrameReader, frame: framed, MESSAGE_BYTES_MAX } = await import("../../target/client-package/dist/transport/frames.js");
+const {
+  FrameReader,
+  frame: framed,
+  MESSAGE_BYTES_MAX,
+} = await import("../../target/client-package/dist/transport/frames.js");
 const { CODES, endOf, endOfHead } = await import("../../target/client-package/dist/transport/status.js");
 
 const text = (value) => Buffer.from(value);
@@ -17,14 +21,19 @@ function read(pieces) {
   const arrivals = pieces.flatMap((piece) => reader.push(new Uint8Array(piece)));
   const ends = arrivals.filter((arrival) => "end" in arrival);
   assert.ok(ends.length <= 1 && (ends.length === 0 || "end" in arrivals.at(-1)), "nothing comes after an end");
-  const messages = arrivals.flatMap((arrival) => ("message" in arrival ? [Buffer.from(arrival.message).toString()] : []));
+  const messages = arrivals.flatMap((arrival) =>
+    "message" in arrival ? [Buffer.from(arrival.message).toString()] : [],
+  );
   return { messages, end: reader.finish() };
 }
 
 describe("frames of a response", () => {
   const trailers = "grpc-status:3\r\ngrpc-message:a%20%C3%A9\r\ngrpc-status-details-bin:AQI\r\n";
   const body = Buffer.concat([frame(text("one")), frame(text("")), frame(text("three")), frame(text(trailers), 0x80)]);
-  const whole = { messages: ["one", "", "three"], end: { code: "invalid-argument", message: "a é", details: new Uint8Array([1, 2]), isFromServer: true } };
+  const whole = {
+    messages: ["one", "", "three"],
+    end: { code: "invalid-argument", message: "a é", details: new Uint8Array([1, 2]), isFromServer: true },
+  };
 
   test("a body is read the same however it is cut in two or three", () => {
     for (let first = 0; first <= body.length; first += 1) {
@@ -62,7 +71,13 @@ describe("frames of a response", () => {
   test("a frame that is too long, compressed or of an unknown flag ends the call, and not by the server's word", () => {
     const tooLong = Buffer.alloc(5);
     tooLong.writeUInt32BE(MESSAGE_BYTES_MAX + 1, 1);
-    for (const bytes of [tooLong, frame(text("x"), 1), frame(text("x"), 0x81), frame(text("x"), 2), frame(Buffer.alloc(70_000), 0x80)]) {
+    for (const bytes of [
+      tooLong,
+      frame(text("x"), 1),
+      frame(text("x"), 0x81),
+      frame(text("x"), 2),
+      frame(Buffer.alloc(70_000), 0x80),
+    ]) {
       const { messages, end } = read([bytes]);
       assert.deepEqual([messages, end.code, end.isFromServer], [[], "internal", false]);
     }
@@ -80,14 +95,20 @@ describe("a status", () => {
     assert.equal(status({}), undefined);
     assert.equal(status({ "grpc-status": "0" }).code, "ok");
     assert.equal(status({ "grpc-status": " 14 " }).code, "unavailable");
-    for (const none of ["", "x", "17", "-1", "+0", "0x0", "1e1"]) assert.equal(status({ "grpc-status": none }).code, "unknown", none);
+    for (const none of ["", "x", "17", "-1", "+0", "0x0", "1e1"])
+      assert.equal(status({ "grpc-status": none }).code, "unknown", none);
   });
 
   test("follows from the head of a response as the table shared with the gateway says", () => {
     const table = readFileSync(new URL("../support/status_by_head.txt", import.meta.url), "utf8");
     for (const row of table.match(/^\d.*/gm)) {
       const [http, contentType, grpcStatus, code] = row.split(/ +/);
-      const headers = new Headers([["content-type", contentType], ["grpc-status", grpcStatus]].filter(([, value]) => value !== "-"));
+      const headers = new Headers(
+        [
+          ["content-type", contentType],
+          ["grpc-status", grpcStatus],
+        ].filter(([, value]) => value !== "-"),
+      );
       assert.equal(endOfHead({ status: Number(http), headers })?.code, CODES[code], row);
     }
   });

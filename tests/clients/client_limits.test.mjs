@@ -14,7 +14,10 @@ const url = "http://127.0.0.1:9";
 const TOPIC = "00".padEnd(34, "1");
 
 function withDetail(code, name, value) {
-  const status = encode("google.rpc.Status", { code, details: [{ typeUrl: `type.googleapis.com/google.rpc.${name}`, value }] });
+  const status = encode("google.rpc.Status", {
+    code,
+    details: [{ typeUrl: `type.googleapis.com/google.rpc.${name}`, value }],
+  });
   const response = refusal(code);
   response.headers.set("grpc-status-details-bin", Buffer.from(status).toString("base64"));
   return response;
@@ -84,7 +87,10 @@ test("a backend's call fails after ten waits, a registration fails at once, and 
   const backend = await Backend.connect({ url, fetch });
   const run = async (call) => {
     [proofs, answers] = [[], Array(20).fill(waitOneMinute)];
-    const outcome = call().then(({ kind }) => kind, ({ code }) => code);
+    const outcome = call().then(
+      ({ kind }) => kind,
+      ({ code }) => code,
+    );
     for (let round = 0; round < 20; round += 1) await pass(70_000);
     return [await outcome, proofs.length];
   };

@@ -18,13 +18,19 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
   let deployment;
   let direct;
   before(async () => {
-    const variables = { CONCLAVE_MAX_QUERY_TOPICS: "2", CONCLAVE_MAX_QUERY_LIMIT: "2", CONCLAVE_DEFAULT_QUERY_LIMIT: "2", CONCLAVE_MAX_STATIC_TOPICS: "2" };
+    const variables = {
+      CONCLAVE_MAX_QUERY_TOPICS: "2",
+      CONCLAVE_MAX_QUERY_LIMIT: "2",
+      CONCLAVE_DEFAULT_QUERY_LIMIT: "2",
+      CONCLAVE_MAX_STATIC_TOPICS: "2",
+    };
     deployment = await Deployment.start({ shards: 1, variables });
     direct = await Backend.connect({ url: deployment.url });
   });
   after(() => deployment?.stop());
 
-  const publish = async (envelope) => (await direct.publish([decode(clientEnvelope, encode("xmtp.backend.v1.ClientEnvelope", envelope))]))[0];
+  const publish = async (envelope) =>
+    (await direct.publish([decode(clientEnvelope, encode("xmtp.backend.v1.ClientEnvelope", envelope))]))[0];
   const post = (group = envelopes.groupId()) => publish(envelopes.groupMessage(group, crypto.randomUUID()));
   const next = async (subscription) => (await subscription.next()).value.meta;
   const connect = async (t, behaviour, options) => {
@@ -43,8 +49,14 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
       await subscription.caughtUp();
       proxy.refuse = () => status;
       proxy.breakConnections();
-      await assert.rejects(backend.newest(topics.groupMessages(group)), { name: "BackendError", retryable: true, message: /proxy/ });
-      await until("a retry after the proxy's page", () => retried.some(({ message }) => /HTTP status|not gRPC-Web/.test(message)));
+      await assert.rejects(backend.newest(topics.groupMessages(group)), {
+        name: "BackendError",
+        retryable: true,
+        message: /proxy/,
+      });
+      await until("a retry after the proxy's page", () =>
+        retried.some(({ message }) => /HTTP status|not gRPC-Web/.test(message)),
+      );
       proxy.refuse = undefined;
       assert.deepEqual(await post(group), await next(subscription));
     });
@@ -77,7 +89,10 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
     const { backend } = await connect(t, { refuse });
     const group = envelopes.groupId();
     const subscription = backend.subscribe(topics.groupMessages(group));
-    await until("the refused stream, a trial, and the stream that stays", () => backend.statistics().subscribeStatic >= 3);
+    await until(
+      "the refused stream, a trial, and the stream that stays",
+      () => backend.statistics().subscribeStatic >= 3,
+    );
     const { query } = backend.statistics();
     assert.deepEqual(await post(group), await next(subscription));
     assert.equal(backend.statistics().query, query);
@@ -87,7 +102,10 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
     const { backend } = await connect(t);
     const stored = [await post(), await post(), await post()];
     const subscription = backend.subscribe(stored.map(({ topic }) => topic));
-    assert.deepEqual(new Set([await next(subscription), await next(subscription), await next(subscription)]), new Set(stored));
+    assert.deepEqual(
+      new Set([await next(subscription), await next(subscription), await next(subscription)]),
+      new Set(stored),
+    );
   });
 
   const LOGINS = {
@@ -96,7 +114,11 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
   };
   for (const [option, value] of Object.entries(LOGINS)) {
     test(`the option \`${option}\` takes calls and streams past a login`, async (t) => {
-      const { backend } = await connect(t, { refuse: ({ headers }) => headers["x-login"] !== "secret" && 403 }, { [option]: value });
+      const { backend } = await connect(
+        t,
+        { refuse: ({ headers }) => headers["x-login"] !== "secret" && 403 },
+        { [option]: value },
+      );
       const meta = await post();
       assert.deepEqual(await next(backend.subscribe(meta.topic)), meta);
       assert.equal(backend.statistics().subscribe, 0, "no WebSocket bypasses the option");
@@ -113,12 +135,22 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
   test("requests use the chosen credentials mode, and follow no redirect with the caller's headers", async () => {
     const seen = [];
     const spy = (url, init) => (seen.push([init.credentials, init.redirect]), fetch(url, init));
-    for (const options of [{}, { credentials: "include", headers: new Headers({ a: "b" }) }]) await Backend.connect({ url: deployment.url, fetch: spy, ...options });
-    assert.deepEqual(seen, [["same-origin", "follow"], ["include", "manual"]]);
+    for (const options of [{}, { credentials: "include", headers: new Headers({ a: "b" }) }])
+      await Backend.connect({ url: deployment.url, fetch: spy, ...options });
+    assert.deepEqual(seen, [
+      ["same-origin", "follow"],
+      ["include", "manual"],
+    ]);
   });
 
   test("a wrong option is refused by name, without showing its value", async () => {
-    const wrong = [{ credentials: "secret" }, { fetch: "secret" }, { headers: () => ({}) }, { headers: { a: "secret\nb" } }, { headers: { Authorization: "secret" }, credential: "b" }];
+    const wrong = [
+      { credentials: "secret" },
+      { fetch: "secret" },
+      { headers: () => ({}) },
+      { headers: { a: "secret\nb" } },
+      { headers: { Authorization: "secret" }, credential: "b" },
+    ];
     for (const options of wrong) {
       const message = new RegExp(`^(?!.*secret).*\`${Object.keys(options)[0]}\``, "s");
       await assert.rejects(Backend.connect({ url: deployment.url, ...options }), { code: "invalid-argument", message });

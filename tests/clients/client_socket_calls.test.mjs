@@ -21,14 +21,19 @@ async function start(t, greeting = "") {
     return socket;
   };
   const emit = (type, more) => socket.dispatchEvent(Object.assign(new Event(type), more));
-  const say = (lines, ...body) => emit("message", { data: new Uint8Array(Buffer.concat([frame(Buffer.from(lines), 0x40), ...body])).buffer });
+  const say = (lines, ...body) =>
+    emit("message", { data: new Uint8Array(Buffer.concat([frame(Buffer.from(lines), 0x40), ...body])).buffer });
   const connection = new Connection("http://127.0.0.1:9");
   const stream = connection.openDuplex("/a.B/C");
   await settle();
   emit("open");
   say(greeting);
   const publish = async (bytes = 1, options = {}) =>
-    String(Buffer.from((await connection.unary("/xmtp.backend.v1.PublishService/Publish", new Uint8Array(bytes), options)).message)) || "http";
+    String(
+      Buffer.from(
+        (await connection.unary("/xmtp.backend.v1.PublishService/Publish", new Uint8Array(bytes), options)).message,
+      ),
+    ) || "http";
   return { stream, emit, say, publish, tick: (ms) => t.mock.timers.tick(ms) };
 }
 

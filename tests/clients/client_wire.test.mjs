@@ -67,7 +67,8 @@ function arbitrary(description, draw) {
     value[oneof.localName] = { case: field.localName, value: one(field, draw, false) };
   }
   for (const field of description.fields.filter(({ oneof }) => oneof === undefined)) {
-    if (field.fieldKind === "list") value[field.localName] = Array.from({ length: draw(4) }, () => one(field, draw, false));
+    if (field.fieldKind === "list")
+      value[field.localName] = Array.from({ length: draw(4) }, () => one(field, draw, false));
     else if (field.fieldKind !== "message" || isTransparent || ALWAYS_THERE.has(field.message.name) || draw(4) > 0) {
       const sampled = one(field, draw, !isTransparent);
       if (sampled !== undefined) value[field.localName] = sampled;
@@ -105,18 +106,32 @@ describe("messages", () => {
         try {
           decode(table, bytes);
         } catch (error) {
-          assert.ok(error instanceof WireError, `${description.name} ${Buffer.from(bytes).toString("hex")}: ${error.stack}`);
+          assert.ok(
+            error instanceof WireError,
+            `${description.name} ${Buffer.from(bytes).toString("hex")}: ${error.stack}`,
+          );
         }
       }
     }
   });
 
   test("a field that no table names is skipped, and one of another form is refused", () => {
-    const known = toBinary(message("xmtp.backend.v1.PublishError"), create(message("xmtp.backend.v1.PublishError"), { index: 7, message: "m" }));
+    const known = toBinary(
+      message("xmtp.backend.v1.PublishError"),
+      create(message("xmtp.backend.v1.PublishError"), { index: 7, message: "m" }),
+    );
     const strange = [0x7d, 1, 2, 3, 4, 0x79, 1, 2, 3, 4, 5, 6, 7, 8, 0x7a, 1, 9, 0x78, 5];
     const read = decode(tables.publishError, Uint8Array.from([...strange, ...known, ...strange]));
     assert.deepEqual(read, { index: 7, reason: "unspecified", message: "m" });
-    for (const bad of [[0x0a, 0], [0x1a, 5, 1], [0x18], [0x1a, 1, 0xff], [0x0b], [0x00, 1], [0x08, ...Array(10).fill(0x80), 1]]) {
+    for (const bad of [
+      [0x0a, 0],
+      [0x1a, 5, 1],
+      [0x18],
+      [0x1a, 1, 0xff],
+      [0x0b],
+      [0x00, 1],
+      [0x08, ...Array(10).fill(0x80), 1],
+    ]) {
       assert.throws(() => decode(tables.publishError, Uint8Array.from(bad)), WireError, bad.join());
     }
   });
@@ -129,7 +144,8 @@ describe("messages", () => {
 
   test("a number that its field can not hold is refused, not cut", () => {
     const update = (clientTimestampNs) => ({ kind: "identity-update", inboxId: "", actions: [], clientTimestampNs });
-    for (const number of [2n ** 64n, -1n]) assert.throws(() => encode(tables.clientEnvelope, update(number)), TypeError);
+    for (const number of [2n ** 64n, -1n])
+      assert.throws(() => encode(tables.clientEnvelope, update(number)), TypeError);
     const most = 2n ** 64n - 1n;
     assert.equal(decode(tables.clientEnvelope, encode(tables.clientEnvelope, update(most))).clientTimestampNs, most);
   });

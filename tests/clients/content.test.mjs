@@ -9,11 +9,14 @@ import { encodeContent } from "../../target/client-package/dist/content.js";
 
 const data = (value) => [{ type: "data", value }];
 const refuses = (content, message) =>
-  assert.throws(() => encodeContent(content), (error) => {
-    assert.deepEqual([error.name, error.code, error.retryable], ["SendError", "content-invalid", false]);
-    assert.ok(error.message.includes(message), error.message);
-    return true;
-  });
+  assert.throws(
+    () => encodeContent(content),
+    (error) => {
+      assert.deepEqual([error.name, error.code, error.retryable], ["SendError", "content-invalid", false]);
+      assert.ok(error.message.includes(message), error.message);
+      return true;
+    },
+  );
 
 describe("the content of a post", () => {
   const cycle = {};
@@ -35,7 +38,15 @@ describe("the content of a post", () => {
     ["Infinity", Infinity, " is not JSON: Infinity"],
     ["half a character in a key", { "\ud800": 1 }, '["\\ud800"] is not well-formed'],
     ["a cycle", cycle, ".self contains itself"],
-    ["a getter that throws", { get a() { throw new Error("no"); } }, ".a can not be read"],
+    [
+      "a getter that throws",
+      {
+        get a() {
+          throw new Error("no");
+        },
+      },
+      ".a can not be read",
+    ],
   ]) {
     test(`is refused with the place of ${name}`, () => refuses(data(value), `content[0].value${message}`));
   }
@@ -47,20 +58,44 @@ describe("the content of a post", () => {
   });
 
   test("is refused after bounded work when it is huge or deep", () => {
-    refuses(data(Array(60).fill().reduce((inner) => [inner, inner], 0)), "larger than");
-    refuses(data(Array(100_000).fill().reduce((inner) => [inner], 0)), "too deeply");
+    refuses(
+      data(
+        Array(60)
+          .fill()
+          .reduce((inner) => [inner, inner], 0),
+      ),
+      "larger than",
+    );
+    refuses(
+      data(
+        Array(100_000)
+          .fill()
+          .reduce((inner) => [inner], 0),
+      ),
+      "too deeply",
+    );
   });
 
   test("may be reactive, come from another realm, lack a prototype or use an object twice", () => {
     const shared = { a: [1, null, "é😀", true] };
-    for (const value of [reactive(shared), vm.runInNewContext("({ a: [{}] })"), { __proto__: null, a: 1 }, [shared, shared]]) {
+    for (const value of [
+      reactive(shared),
+      vm.runInNewContext("({ a: [{}] })"),
+      { __proto__: null, a: 1 },
+      [shared, shared],
+    ]) {
       assert.equal(encodeContent(data(value)), JSON.stringify(data(value)));
     }
   });
 });
 
 test("a field of a backend request is refused if it would be sent as another value", () => {
-  for (const [kind, right, wrong] of [["bool", true, 1], ["uint64", 1n, []], ["string", "😀", "\ud800"], [{ fields: {} }, {}, Promise.resolve({})]]) {
+  for (const [kind, right, wrong] of [
+    ["bool", true, 1],
+    ["uint64", 1n, []],
+    ["string", "😀", "\ud800"],
+    [{ fields: {} }, {}, Promise.resolve({})],
+  ]) {
     const write = (field) => encode({ fields: { field: [1, kind] } }, { field });
     assert.ok(write(right).length > 0);
     assert.throws(() => write(wrong), TypeError);

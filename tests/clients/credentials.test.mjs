@@ -22,9 +22,16 @@ describe("a deployment that asks for credentials", () => {
   let deployment;
   let client;
 
-  const claims = (more = {}) =>
-    ({ exp: now() + 300, iss: "https://issuer.example", aud: "backend", scope: "read chat", sub: "somebody", ...more });
-  const ask = (token) => client.query.query({ queries: [{ topic: envelopes.groupTopic(envelopes.groupId()) }] }, bearer(token));
+  const claims = (more = {}) => ({
+    exp: now() + 300,
+    iss: "https://issuer.example",
+    aud: "backend",
+    scope: "read chat",
+    sub: "somebody",
+    ...more,
+  });
+  const ask = (token) =>
+    client.query.query({ queries: [{ topic: envelopes.groupTopic(envelopes.groupId()) }] }, bearer(token));
 
   before(async () => {
     for (const algorithm of ALGORITHMS) pairs[algorithm] = await keyPair(`key of ${algorithm}`, algorithm);
@@ -128,7 +135,9 @@ describe("a deployment that asks for credentials", () => {
       () => client.router.getInstance({}),
       () => client.operator.getStatus({}),
       () => client.registry.getSigner({}),
-      async () => { for await (const _ of client.subscription.subscribeStatic({})) break; },
+      async () => {
+        for await (const _ of client.subscription.subscribeStatic({})) break;
+      },
     ];
     for (const call of others) assert.equal((await failure(call)).code, Code.Unauthenticated, call.toString());
 
@@ -137,7 +146,11 @@ describe("a deployment that asks for credentials", () => {
     const send = (path, options) => request(deployment.url, path, options);
     const unknown = await send("/no.such.Service/Method", { headers: grpcWeb, body: "" });
     assert.equal(grpcStatus(unknown), Code.Unauthenticated);
-    for (const [path, method] of [["/xmtp.backend.v1.QueryService/Query", "POST"], ["/xmtp.backend.v1.QueryService/Query", "GET"], ["/nowhere", "POST"]]) {
+    for (const [path, method] of [
+      ["/xmtp.backend.v1.QueryService/Query", "POST"],
+      ["/xmtp.backend.v1.QueryService/Query", "GET"],
+      ["/nowhere", "POST"],
+    ]) {
       const refused = await send(path, { method, headers: text, body: method === "POST" ? "{}" : undefined });
       assert.equal(refused.status, 401, `${method} ${path}`);
       assert.equal(refused.headers["www-authenticate"], "Bearer");
@@ -146,7 +159,10 @@ describe("a deployment that asks for credentials", () => {
     assert.equal((await send("/xmtp.backend.v1.QueryService/Query", { headers: admitted, body: "{}" })).status, 415);
     const preflight = await send("/xmtp.backend.v1.QueryService/Query", {
       method: "OPTIONS",
-      headers: { "access-control-request-method": "POST", "access-control-request-headers": "authorization,traceparent" },
+      headers: {
+        "access-control-request-method": "POST",
+        "access-control-request-headers": "authorization,traceparent",
+      },
     });
     assert.equal(preflight.status, 204);
     assert.equal(preflight.headers["access-control-allow-headers"], "authorization,traceparent");
@@ -159,22 +175,26 @@ describe("a deployment that asks for credentials", () => {
     const broken = await request(deployment.url, path, { headers, body: "not a frame" });
     assert.equal(grpcStatus(broken), Code.Unauthenticated);
     const known = { ...headers, authorization: `Bearer ${API_KEY}` };
-    assert.equal(grpcStatus(await request(deployment.url, path, { headers: known, body: "not a frame" })), Code.Unimplemented);
+    assert.equal(
+      grpcStatus(await request(deployment.url, path, { headers: known, body: "not a frame" })),
+      Code.Unimplemented,
+    );
   });
 
   /** Opens Subscribe on a WebSocket as a browser does, and resolves with its subprotocol and its first frame or close code. */
-  const openSocket = (...protocols) => new Promise((resolve) => {
-    const url = `${deployment.url.replace("http", "ws")}/xmtp.backend.v1.SubscriptionService/Subscribe`;
-    const socket = new WebSocket(url, protocols);
-    socket.binaryType = "arraybuffer";
-    let frame;
-    socket.addEventListener("message", ({ data }) => {
-      frame ??= Buffer.from(data);
-      // A trailer frame is followed by the server's own close.
-      if (!(frame[0] & 0x80)) socket.close();
+  const openSocket = (...protocols) =>
+    new Promise((resolve) => {
+      const url = `${deployment.url.replace("http", "ws")}/xmtp.backend.v1.SubscriptionService/Subscribe`;
+      const socket = new WebSocket(url, protocols);
+      socket.binaryType = "arraybuffer";
+      let frame;
+      socket.addEventListener("message", ({ data }) => {
+        frame ??= Buffer.from(data);
+        // A trailer frame is followed by the server's own close.
+        if (!(frame[0] & 0x80)) socket.close();
+      });
+      socket.addEventListener("close", ({ code }) => resolve({ protocol: socket.protocol, frame, code }));
     });
-    socket.addEventListener("close", ({ code }) => resolve({ protocol: socket.protocol, frame, code }));
-  });
 
   // AUTH-001, AUTH-005
   test("a page's WebSocket carries its credential as a subprotocol", async () => {
@@ -188,7 +208,11 @@ describe("a deployment that asks for credentials", () => {
     const without = await openSocket("conclave");
     assert.match(without.frame.toString("latin1"), /grpc-status:16\r\n/);
     assert.equal(without.code, 4000 + Code.Unauthenticated);
-    for (const wrong of [subprotocol("x.y"), "conclave.bearer.x", subprotocol(await sign(pairs.ES384, claims({ exp: 1 })))]) {
+    for (const wrong of [
+      subprotocol("x.y"),
+      "conclave.bearer.x",
+      subprotocol(await sign(pairs.ES384, claims({ exp: 1 }))),
+    ]) {
       assert.equal((await openSocket("conclave", wrong)).code, 4000 + Code.Unauthenticated, wrong);
     }
     const poor = await openSocket("conclave", subprotocol(await sign(pairs.ES384, claims({ scope: "read" }))));
@@ -199,8 +223,14 @@ describe("a deployment that asks for credentials", () => {
   test("what is asked for is published, and no key of it", async () => {
     const { auth } = await client.configuration.getConfiguration({});
     assert.equal(auth.enabled, true);
-    assert.deepEqual(auth.keys.map(({ kid, alg }) => [kid, alg]), ALGORITHMS.map((alg) => [`key of ${alg}`, alg]));
-    assert.deepEqual([auth.audiences, auth.issuers, auth.requiredScopes], [["backend", "another"], ["https://issuer.example"], ["chat"]]);
+    assert.deepEqual(
+      auth.keys.map(({ kid, alg }) => [kid, alg]),
+      ALGORITHMS.map((alg) => [`key of ${alg}`, alg]),
+    );
+    assert.deepEqual(
+      [auth.audiences, auth.issuers, auth.requiredScopes],
+      [["backend", "another"], ["https://issuer.example"], ["chat"]],
+    );
   });
 
   // AUTH-004, AUTH-018
@@ -213,10 +243,12 @@ describe("a deployment that asks for credentials", () => {
 
     const group = envelopes.groupId();
     const controller = new AbortController();
-    const stream = client.subscription.subscribeStatic(
-      { topics: [{ topic: envelopes.groupTopic(group) }] },
-      { ...bearer(oldToken), signal: controller.signal },
-    )[Symbol.asyncIterator]();
+    const stream = client.subscription
+      .subscribeStatic(
+        { topics: [{ topic: envelopes.groupTopic(group) }] },
+        { ...bearer(oldToken), signal: controller.signal },
+      )
+      [Symbol.asyncIterator]();
     assert.equal((await stream.next()).value.response.case, "started");
 
     issuer.keys = [...Object.values(pairs).filter((pair) => pair !== old), next];
@@ -224,11 +256,16 @@ describe("a deployment that asks for credentials", () => {
     assert.equal((await failure(() => ask(oldToken))).rawMessage, "token signature is not trusted");
     await client.publish.publish({ envelopes: [envelopes.groupMessage(group, "still here")] }, bearer(nextToken));
     let received;
-    do received = (await stream.next()).value.response; while (received.case !== "messages");
+    do received = (await stream.next()).value.response;
+    while (received.case !== "messages");
     assert.equal(envelopes.textOf(received.value.envelopes[0]), "still here");
     controller.abort();
     const { auth } = await client.configuration.getConfiguration({});
-    assert.equal(auth.keys.some(({ kid }) => kid === next.kid), false, "the configuration is that of the start");
+    assert.equal(
+      auth.keys.some(({ kid }) => kid === next.kid),
+      false,
+      "the configuration is that of the start",
+    );
     issuer.keys = Object.values(pairs);
   });
 
@@ -245,7 +282,10 @@ describe("a deployment that asks for credentials", () => {
       await until("health to be told", async () => (await health()) === NOT_SERVING);
       const token = await sign(pairs.ES256, claims());
       const refused = await failure(() => ask(token));
-      assert.deepEqual([refused.code, refused.rawMessage], [Code.Unavailable, "the keys that tokens are signed with cannot be had"]);
+      assert.deepEqual(
+        [refused.code, refused.rawMessage],
+        [Code.Unavailable, "the keys that tokens are signed with cannot be had"],
+      );
       assert.equal((await failure(() => client.configuration.getConfiguration({}))).code, Code.Unavailable);
       assert.equal((await failure(() => ask("x.y"))).code, Code.Unauthenticated, "what is no token needs no key");
       assert.deepEqual((await ask(API_KEY)).envelopes, []);
@@ -266,7 +306,9 @@ describe("a deployment that asks for credentials", () => {
     await deployment.killRuntime();
     const before = issuer.requests;
     let release;
-    const held = new Promise((resolve) => { release = resolve; });
+    const held = new Promise((resolve) => {
+      release = resolve;
+    });
     issuer.misbehave = async (_, response) => {
       await held;
       response.end(JSON.stringify({ keys: issuer.keys.map(({ jwk }) => jwk) }));

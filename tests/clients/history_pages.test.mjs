@@ -14,7 +14,10 @@ const [descriptor, ...items] = file.trimEnd().split("\n");
 /** Returns the position after the first `at` items of the file. */
 const place = (at) => {
   const before = items.slice(0, at).map((item) => JSON.parse(item).kind);
-  return [before.filter((kind) => kind === "certified_record").length, before.filter((kind) => kind !== "certified_record").length];
+  return [
+    before.filter((kind) => kind === "certified_record").length,
+    before.filter((kind) => kind !== "certified_record").length,
+  ];
 };
 const end = place(items.length);
 
@@ -42,8 +45,14 @@ describe("pages of a history", () => {
 
   test("a page that is empty before the end fails the reading: what is missing is not passed over in silence", async () => {
     for (const sizes of [[0], [1, 0]]) {
-      for (const reading of [() => exportHistory(clientOf(...sizes), "agent:bob", undefined), () => read(clientOf(...sizes))]) {
-        await assert.rejects(async () => await reading(), (error) => error instanceof HistoryError && error.code === "corrupt");
+      for (const reading of [
+        () => exportHistory(clientOf(...sizes), "agent:bob", undefined),
+        () => read(clientOf(...sizes)),
+      ]) {
+        await assert.rejects(
+          async () => await reading(),
+          (error) => error instanceof HistoryError && error.code === "corrupt",
+        );
       }
     }
   });

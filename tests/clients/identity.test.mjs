@@ -41,7 +41,11 @@ for (const shards of [1, 16]) {
     before(async () => {
       deployment = await Deployment.start({
         shards,
-        variables: { CONCLAVE_HANDLES_MIN_NAME_LENGTH: "4", CONCLAVE_HANDLES_RESERVED_NAMES: "operator", CONCLAVE_RATE_IDENTITY_UPDATE: "600/60" },
+        variables: {
+          CONCLAVE_HANDLES_MIN_NAME_LENGTH: "4",
+          CONCLAVE_HANDLES_RESERVED_NAMES: "operator",
+          CONCLAVE_RATE_IDENTITY_UPDATE: "600/60",
+        },
       });
       client = connect(deployment.url);
     });
@@ -106,19 +110,20 @@ for (const shards of [1, 16]) {
       const claimed = await identityUpdate(bob.inbox, [claim(handle, bob.key)]);
       const { envelopeMetas } = await publish(claimed);
       assert.deepEqual(await lookUp([handle.toUpperCase(), HANDLE]), [bob.inbox]);
-      assert.deepEqual(
-        await refusal(await identityUpdate(alice.inbox, [claim(handle, alice.owner)])),
-        [0, HANDLE_TAKEN],
-      );
+      assert.deepEqual(await refusal(await identityUpdate(alice.inbox, [claim(handle, alice.owner)])), [
+        0,
+        HANDLE_TAKEN,
+      ]);
 
       // He adds a passkey and revokes his account. The passkey and the handle still find him.
       const own = passkey();
       await publish(await identityUpdate(bob.inbox, [add(own, bob.owner)]));
       await publish(await identityUpdate(bob.inbox, [revoke(bob.owner, bob.owner)]));
-      assert.deepEqual(
-        await lookUp([bob.owner.text, ETHEREUM], [own.text.toUpperCase(), PASSKEY], [handle, HANDLE]),
-        [undefined, bob.inbox, bob.inbox],
-      );
+      assert.deepEqual(await lookUp([bob.owner.text, ETHEREUM], [own.text.toUpperCase(), PASSKEY], [handle, HANDLE]), [
+        undefined,
+        bob.inbox,
+        bob.inbox,
+      ]);
       // Revoking the account also revoked the installation that it had added.
       const byRevoked = await identityUpdate(bob.inbox, [add(account(), bob.key)]);
       assert.deepEqual(await refusal(byRevoked), [0, INVALID_IDENTITY_UPDATE]);
@@ -139,7 +144,10 @@ for (const shards of [1, 16]) {
       for (const [envelope, reason] of [
         [keyPackage(key, inbox, { damage: true }), INVALID_KEY_PACKAGE],
         [keyPackage(key, inbox, { notBefore: 0, notAfter: now - 1 }), INVALID_KEY_PACKAGE],
-        [{ payload: { case: "keyPackage", value: { keyPackageTlsSerialized: new Uint8Array([0]) } } }, MALFORMED_PAYLOAD],
+        [
+          { payload: { case: "keyPackage", value: { keyPackageTlsSerialized: new Uint8Array([0]) } } },
+          MALFORMED_PAYLOAD,
+        ],
         [{ payload: { case: "identityUpdate", value: { inboxId: "short" } } }, MALFORMED_PAYLOAD],
         [{ payload: { case: "identityUpdate", value: { inboxId: "00".repeat(32) } } }, INVALID_IDENTITY_UPDATE],
         [wrongText, INVALID_SIGNATURE],
@@ -149,7 +157,10 @@ for (const shards of [1, 16]) {
       ]) {
         assert.deepEqual(await refusal(beside, envelope), [1, reason]);
       }
-      const two = [await identityUpdate(inbox, [add(account(), owner)]), await identityUpdate(inbox, [revoke(key, owner)])];
+      const two = [
+        await identityUpdate(inbox, [add(account(), owner)]),
+        await identityUpdate(inbox, [revoke(key, owner)]),
+      ];
       assert.deepEqual(await refusal(two[0], beside, two[1]), [2, INVALID_IDENTITY_UPDATE]);
       assert.equal((await read(identityTopic(inbox))).length, 1);
       assert.equal((await read(envelopes.groupTopic(group))).length, 0);
@@ -176,7 +187,10 @@ for (const shards of [1, 16]) {
       const { owner, inbox } = await register();
       const name = `soon-${shards}`;
       await publish(await identityUpdate(inbox, [claim(name, owner)]));
-      assert.deepEqual(await refusal(await identityUpdate(inbox, [claim(`${name}#0077`, owner)])), [0, HANDLE_TOO_SOON]);
+      assert.deepEqual(await refusal(await identityUpdate(inbox, [claim(`${name}#0077`, owner)])), [
+        0,
+        HANDLE_TOO_SOON,
+      ]);
     });
 
     // API-297
@@ -248,7 +262,10 @@ for (const shards of [1, 16]) {
     // API-299, API-281
     test("what is no handle, and more entries than the limit, fail the whole lookup", async () => {
       for (const requests of [
-        [{ identifier: "fine", identifierKind: HANDLE }, { identifier: "not fine", identifierKind: HANDLE }],
+        [
+          { identifier: "fine", identifierKind: HANDLE },
+          { identifier: "not fine", identifierKind: HANDLE },
+        ],
         Array.from({ length: 251 }, () => ({ identifier: "0x00", identifierKind: ETHEREUM })),
       ]) {
         const error = await failure(() => client.identity.getInboxIds({ requests }));

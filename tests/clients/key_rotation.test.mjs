@@ -23,17 +23,25 @@ async function startRelay(url) {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const cut = () => sockets.splice(0).forEach((socket) => socket.destroy());
-  return { url: `http://127.0.0.1:${server.address().port}`, cut, stop: () => { cut(); server.close(); } };
+  return {
+    url: `http://127.0.0.1:${server.address().port}`,
+    cut,
+    stop: () => {
+      cut();
+      server.close();
+    },
+  };
 }
 
 describe("key rotation", () => {
   let issuer;
   let deployment;
 
-  const publish = async (pair, group = envelopes.groupId()) => connect(deployment.url).publish.publish(
-    { envelopes: [envelopes.groupMessage(group, pair.kid)] },
-    { headers: { authorization: `Bearer ${await tokenOf(pair)}` } },
-  );
+  const publish = async (pair, group = envelopes.groupId()) =>
+    connect(deployment.url).publish.publish(
+      { envelopes: [envelopes.groupMessage(group, pair.kid)] },
+      { headers: { authorization: `Bearer ${await tokenOf(pair)}` } },
+    );
   const addKey = async (kid) => {
     issuer.keys.push(await keyPair(kid, "EdDSA"));
     return issuer.keys.at(-1);

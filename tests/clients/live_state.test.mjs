@@ -46,16 +46,28 @@ describe("the present of an endpoint", () => {
     const live = new LiveState();
     const request = { kind: "request", address: ADDRESS, isWaiting: true };
     const share = { kind: "share", address: ADDRESS, usedUpBy: ADDRESS };
-    const full = ["agent:bob", "agent:carol"].map((member) => ({ kind: "member-full", address: ADDRESS, member, isFull: true }));
+    const full = ["agent:bob", "agent:carol"].map((member) => ({
+      kind: "member-full",
+      address: ADDRESS,
+      member,
+      isFull: true,
+    }));
     for (const event of [request, share, ...full]) live.take(event);
-    const ends = [{ ...request, isWaiting: false }, { ...share, usedUpBy: null }, ...full.map((event) => ({ ...event, isFull: false }))];
+    const ends = [
+      { ...request, isWaiting: false },
+      { ...share, usedUpBy: null },
+      ...full.map((event) => ({ ...event, isFull: false })),
+    ];
     assert.deepEqual(live.take(BEGIN), ends);
   });
 
   test("begins anew with the endpoint of another tab, and what the one before waited for has ended", () => {
     const live = new LiveState();
     for (const event of [online, unavailable, recovery, stall, post("stored")]) live.take(event);
-    assert.deepEqual(live.take(BEGIN), [{ ...recovery, waits: null }, { ...stall, waits: null }]);
+    assert.deepEqual(live.take(BEGIN), [
+      { ...recovery, waits: null },
+      { ...stall, waits: null },
+    ]);
     assert.deepEqual(live.current(), []);
     assert.equal(live.state().connection.state, "connecting");
   });

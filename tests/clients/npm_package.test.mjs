@@ -37,8 +37,12 @@ describe("the npm package", () => {
 
   before(() => {
     project = makeProject();
-    const { exports } = JSON.parse(fs.readFileSync(path.join(project.path, "node_modules/@conclave/client/package.json"), "utf8"));
-    entries = Object.entries(exports).filter(([, target]) => typeof target === "object").map(([name]) => name.slice(1));
+    const { exports } = JSON.parse(
+      fs.readFileSync(path.join(project.path, "node_modules/@conclave/client/package.json"), "utf8"),
+    );
+    entries = Object.entries(exports)
+      .filter(([, target]) => typeof target === "object")
+      .map(([name]) => name.slice(1));
   });
   after(() => project?.remove());
 
@@ -101,10 +105,16 @@ describe("the npm package", () => {
       const compile = (source) => {
         project.write("program.ts", source);
         const { files, compilerOptions } = STRICT;
-        project.write("tsconfig.json", JSON.stringify({ files, compilerOptions: { ...compilerOptions, ...resolution } }));
+        project.write(
+          "tsconfig.json",
+          JSON.stringify({ files, compilerOptions: { ...compilerOptions, ...resolution } }),
+        );
         return spawnSync(tsc, ["--project", "."], { cwd: project.path, encoding: "utf8" });
       };
-      const everything = entries.map((entry, at) => `import type * as entry${at} from "@conclave/client${entry}";\nexport type Entry${at} = typeof entry${at};`);
+      const everything = entries.map(
+        (entry, at) =>
+          `import type * as entry${at} from "@conclave/client${entry}";\nexport type Entry${at} = typeof entry${at};`,
+      );
       const right = compile(`
         ${everything.join("\n")}
         import { Endpoint, SendError } from "@conclave/client";
@@ -157,19 +167,30 @@ describe("the npm package", () => {
 
   test("what is not used of it is not bundled", async () => {
     const whole = await kept(`import { Endpoint } from "@conclave/client"; console.log(Endpoint);`);
-    assert.ok(whole.some((file) => file.endsWith("conclave_web_client.js")), "an endpoint needs the module's glue");
+    assert.ok(
+      whole.some((file) => file.endsWith("conclave_web_client.js")),
+      "an endpoint needs the module's glue",
+    );
     const error = await kept(`import { ConclaveError } from "@conclave/client"; console.log(ConclaveError);`);
-    assert.deepEqual(error.map((file) => path.basename(file)), ["errors.js"]);
+    assert.deepEqual(
+      error.map((file) => path.basename(file)),
+      ["errors.js"],
+    );
     assert.deepEqual(await kept(`import "@conclave/client";`), []);
     for (const entry of ["", "/backend"]) {
       const backend = await kept(`import { Backend } from "@conclave/client${entry}"; console.log(Backend);`);
       assert.ok(backend.length > 0);
-      const ofEngine = backend.filter((file) => /conclave_web_client|\/(core|endpoint|local_endpoint|history|messages)\.js$|\/tabs\//.test(file));
+      const ofEngine = backend.filter((file) =>
+        /conclave_web_client|\/(core|endpoint|local_endpoint|history|messages)\.js$|\/tabs\//.test(file),
+      );
       assert.deepEqual(ofEngine, [], `@conclave/client${entry}`);
     }
   });
 
-  for (const [page, script] of [["the sizes in its README", "sizes"], ["the table of its errors", "errors"]]) {
+  for (const [page, script] of [
+    ["the sizes in its README", "sizes"],
+    ["the table of its errors", "errors"],
+  ]) {
     test(`${page} is that of what was built`, () => {
       const file = path.join(root, `web-client/tools/${script}.mjs`);
       const { stderr, status } = spawnSync(process.execPath, [file, "--check"], { encoding: "utf8" });

@@ -23,7 +23,11 @@ const VECTORS = [
 
 for (const { ids, ...expected } of VECTORS) {
   test(`the secret, topic and frame of ${ids.length} members match their vectors`, () => {
-    const secret = secretOf(SEED_OF_A, KEY_OF_B, conversationId(ids.map((byte) => ({ idBytes: Buffer.alloc(16, byte) }))));
+    const secret = secretOf(
+      SEED_OF_A,
+      KEY_OF_B,
+      conversationId(ids.map((byte) => ({ idBytes: Buffer.alloc(16, byte) }))),
+    );
     // The vectors expand the keys with an empty id. The browser tests open a real endpoint's frame, which covers the id.
     const { group, seal } = topicKeys(secret, "");
     const frameHash = sha256(seal(Buffer.from("{}"))).toString("hex");

@@ -77,7 +77,8 @@ for (const shards of [1, 16]) {
       const page = await client.query.query({ queries: topics.map((topic) => ({ topic })), limit: 100 });
       const stored = new Map(page.envelopes.map(({ meta }) => [Buffer.from(meta.topic.topic).toString("hex"), meta]));
       topics.forEach(({ topic }, at) =>
-        assert.deepEqual(stored.get(Buffer.from(topic).toString("hex")), envelopeMetas[at]));
+        assert.deepEqual(stored.get(Buffer.from(topic).toString("hex")), envelopeMetas[at]),
+      );
       const again = await publish(...list);
       assert.deepEqual(again.envelopeMetas, envelopeMetas);
     });

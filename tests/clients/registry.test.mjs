@@ -75,7 +75,8 @@ describe("the Registry", () => {
 
   test("one name raced by many has one owner", async () => {
     const answers = await Promise.all(
-      Array.from({ length: 8 }, () => client.register(registration(agent(), "raced-name"))));
+      Array.from({ length: 8 }, () => client.register(registration(agent(), "raced-name"))),
+    );
     assert.equal(answers.filter(({ result }) => result.case === "agentCard").length, 1);
   });
 

@@ -11,15 +11,24 @@ const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url)
 const sample = read("www/verify/sample.jsonl");
 const lines = sample.split(/(?<=\n)/);
 const key = { kty: "OKP", crv: "Ed25519", x: JSON.parse(lines[0]).registryKey };
-const [old, oldKey] = ["history.jsonl", "registry.json"].map((file) => read(`crates/conversation/tests/export/${file}`));
+const [old, oldKey] = ["history.jsonl", "registry.json"].map((file) =>
+  read(`crates/conversation/tests/export/${file}`),
+);
 const check = (parts, options) => checkExport(new Blob([parts].flat()), options);
 
 test("a file is only intact until its key is compared, in any of the key's forms", async () => {
   assert.equal((await check(sample)).verdict, "intact");
-  const formsOf = async (jwk) => [jwk, JSON.stringify(jwk), await calculateJwkThumbprintUri(jwk), (await fingerprintOf(jwk)).toLowerCase()];
+  const formsOf = async (jwk) => [
+    jwk,
+    JSON.stringify(jwk),
+    await calculateJwkThumbprintUri(jwk),
+    (await fingerprintOf(jwk)).toLowerCase(),
+  ];
   for (const form of await formsOf(key)) assert.equal((await check(sample, { key: form })).verdict, "verified");
-  for (const form of await formsOf(JSON.parse(oldKey))) assert.equal((await check(sample, { key: form })).headline, "The server does not match");
-  for (const form of ["", "null", (await fingerprintOf(key)).slice(0, -1)]) await assert.rejects(check(sample, { key: form }), { code: "invalid-options" });
+  for (const form of await formsOf(JSON.parse(oldKey)))
+    assert.equal((await check(sample, { key: form })).headline, "The server does not match");
+  for (const form of ["", "null", (await fingerprintOf(key)).slice(0, -1)])
+    await assert.rejects(check(sample, { key: form }), { code: "invalid-options" });
 });
 
 test("each kind of tampering is named", async () => {
@@ -38,22 +47,41 @@ test("each kind of tampering is named", async () => {
 });
 
 test("an old file and a stripped one need a key, and prove neither their end nor a time", async () => {
-  for (const [parts, trusted] of [[old, oldKey], [lines.slice(1, 4), key]]) {
+  for (const [parts, trusted] of [
+    [old, oldKey],
+    [lines.slice(1, 4), key],
+  ]) {
     assert.partialDeepStrictEqual(await check(parts), { verdict: "failed", needsKey: true });
     const { headline, findings } = await check(parts, { key: trusted });
     assert.match(headline, /messages may be missing/);
-    assert.deepEqual(findings.filter(({ support }) => support === "none").map(({ topic }) => topic), ["completeness", "time"]);
+    assert.deepEqual(
+      findings.filter(({ support }) => support === "none").map(({ topic }) => topic),
+      ["completeness", "time"],
+    );
   }
 });
 
 test("a confirmation of an earlier post, or with an old or future date, does not count in full", async () => {
   const { result } = await check(sample);
-  const supportWith = (change) => explain({ ...result, complete: result.complete.with(1, { ...result.complete[1], ...change }) }, true).findings[1].support;
-  assert.deepEqual([{}, { posts: 1 }, { time: "2999-01-01T00:00:00Z" }, { time: "2000-01-01T00:00:00Z" }].map(supportWith), ["full", "partial", "partial", "partial"]);
+  const supportWith = (change) =>
+    explain({ ...result, complete: result.complete.with(1, { ...result.complete[1], ...change }) }, true).findings[1]
+      .support;
+  assert.deepEqual(
+    [{}, { posts: 1 }, { time: "2999-01-01T00:00:00Z" }, { time: "2000-01-01T00:00:00Z" }].map(supportWith),
+    ["full", "partial", "partial", "partial"],
+  );
 });
 
 test("a hostile file fails without an exception, and cannot write to the terminal", async () => {
-  for (const parts of ["", "%PDF", sample.replace(key.x, "_".repeat(43)), lines.with(2, `{"kind":"\\u001b[2J\\n${"x".repeat(9_000)}"}\n`)]) {
-    assert.match(reportText(await check(parts)), /^This file cannot be read as a conversation\n[ -~]+(\nLine 3: [ -~]{1,160})?(\n\nServer fingerprint: .*)?$/);
+  for (const parts of [
+    "",
+    "%PDF",
+    sample.replace(key.x, "_".repeat(43)),
+    lines.with(2, `{"kind":"\\u001b[2J\\n${"x".repeat(9_000)}"}\n`),
+  ]) {
+    assert.match(
+      reportText(await check(parts)),
+      /^This file cannot be read as a conversation\n[ -~]+(\nLine 3: [ -~]{1,160})?(\n\nServer fingerprint: .*)?$/,
+    );
   }
 });

@@ -56,7 +56,11 @@ describe("the other services", () => {
     const group = envelopes.groupId();
     await client.publish.publish(
       { envelopes: [envelopes.groupMessage(group, "hello")] },
-      { onHeader: (headers) => { named = headers.get("conclave-router-instance"); } },
+      {
+        onHeader: (headers) => {
+          named = headers.get("conclave-router-instance");
+        },
+      },
     );
     assert.equal(named, routerInstanceId);
   });
@@ -76,7 +80,8 @@ describe("the other services", () => {
     const group = envelopes.groupId();
     const headers = { "conclave-expected-router-instance": "rti_AAAAAAAAAAAAAAAAAAAAAA" };
     const error = await failure(() =>
-      client.publish.publish({ envelopes: [envelopes.groupMessage(group, "hello")] }, { headers }));
+      client.publish.publish({ envelopes: [envelopes.groupMessage(group, "hello")] }, { headers }),
+    );
     assert.equal(error.code, Code.FailedPrecondition);
     const page = await client.query.query({ queries: [{ topic: envelopes.groupTopic(group) }] });
     assert.equal(page.envelopes.length, 0);
@@ -90,12 +95,18 @@ describe("the other services", () => {
     assert.equal(await code(() => notification.register(recipient)), Code.FailedPrecondition);
     assert.equal(await code(() => notification.unregister(recipient)), Code.NotFound);
     assert.equal(await code(() => notification.updateSubscriptions(recipient)), Code.NotFound);
-    for (const short of [{ ...recipient, recipientId: randomBytes(31) }, { ...recipient, recipientSecret: randomBytes(33) }]) {
+    for (const short of [
+      { ...recipient, recipientId: randomBytes(31) },
+      { ...recipient, recipientSecret: randomBytes(33) },
+    ]) {
       for (const method of ["register", "unregister", "updateSubscriptions"]) {
         assert.equal(await code(() => notification[method](short)), Code.InvalidArgument, method);
       }
     }
-    assert.equal(await code(() => attachment.createUpload({ contentDigest: randomBytes(32), contentLength: 1n })), Code.Unimplemented);
+    assert.equal(
+      await code(() => attachment.createUpload({ contentDigest: randomBytes(32), contentLength: 1n })),
+      Code.Unimplemented,
+    );
     assert.equal((await client.configuration.getConfiguration({})).attachments, undefined);
   });
 
@@ -105,10 +116,17 @@ describe("the other services", () => {
       const headers = { "content-type": "application/grpc-web+proto", "grpc-timeout": "1S" };
       return trailersOf(await request(deployment.url, path, { headers, body: frame(Buffer.from([0xff])) }));
     };
-    const paths = contractServices.flatMap(({ typeName, methods }) => methods.map(({ name }) => `/${typeName}/${name}`));
+    const paths = contractServices.flatMap(({ typeName, methods }) =>
+      methods.map(({ name }) => `/${typeName}/${name}`),
+    );
     assert.equal(paths.length, 12);
     for (const path of paths) assert.doesNotMatch(await refusal(path), /there is no RPC|not served/, path);
-    for (const path of ["/xmtp.backend.v1.QueryService/Get", "/xmtp.backend.v1.NoService/Query", "/no/such/path", "/"]) {
+    for (const path of [
+      "/xmtp.backend.v1.QueryService/Get",
+      "/xmtp.backend.v1.NoService/Query",
+      "/no/such/path",
+      "/",
+    ]) {
       assert.match(await refusal(path), /^grpc-status:12\r\n/, path);
     }
   });

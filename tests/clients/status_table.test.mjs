@@ -10,7 +10,17 @@ import { Code, connect, failure, publishError } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { changeOnDisk } from "../support/disk.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { account, add, create, HANDLE, identityUpdate, inboxId, installation, keyPackageTopic, wallet } from "../support/identities.mjs";
+import {
+  account,
+  add,
+  create,
+  HANDLE,
+  identityUpdate,
+  inboxId,
+  installation,
+  keyPackageTopic,
+  wallet,
+} from "../support/identities.mjs";
 import { request } from "../support/raw.mjs";
 import { PublishService } from "../support/wire.mjs";
 
@@ -26,8 +36,13 @@ describe("the status table", () => {
   let client;
 
   before(async () => {
-    const ceiling = { CONCLAVE_MAX_REQUEST_BYTES: TRANSPORT_CEILING_BYTES, CONCLAVE_MAX_RESPONSE_BYTES: TRANSPORT_CEILING_BYTES };
-    deployment = await Deployment.start({ variables: { ...DEAD_CHAIN, ...ceiling, CONCLAVE_RATE_TRANSFER: "unlimited" } });
+    const ceiling = {
+      CONCLAVE_MAX_REQUEST_BYTES: TRANSPORT_CEILING_BYTES,
+      CONCLAVE_MAX_RESPONSE_BYTES: TRANSPORT_CEILING_BYTES,
+    };
+    deployment = await Deployment.start({
+      variables: { ...DEAD_CHAIN, ...ceiling, CONCLAVE_RATE_TRANSFER: "unlimited" },
+    });
     client = connect(deployment.url);
   });
   after(() => deployment?.stop());
@@ -53,7 +68,9 @@ describe("the status table", () => {
     "a handle that is none": () =>
       client.identity.getInboxIds({ requests: [{ identifier: "-", identifierKind: HANDLE }] }),
     "an account that is none": () =>
-      client.identity.verifySmartContractWalletSignatures({ signatures: [{ accountId: "nobody", hash: randomBytes(32) }] }),
+      client.identity.verifySmartContractWalletSignatures({
+        signatures: [{ accountId: "nobody", hash: randomBytes(32) }],
+      }),
   };
   for (const [what, call] of Object.entries(malformed)) {
     // API-281
@@ -69,7 +86,10 @@ describe("the status table", () => {
     const data = new Uint8Array(TRANSPORT_CEILING_BYTES);
     const tooLong = { payload: { case: "groupMessage", value: { data } } };
     assert.equal(await code(() => publish(tooLong)), Code.OutOfRange);
-    const small = await Deployment.start({ shards: 1, variables: { CONCLAVE_MAX_ENVELOPE_BYTES: "500", CONCLAVE_MAX_REQUEST_BYTES: "600" } });
+    const small = await Deployment.start({
+      shards: 1,
+      variables: { CONCLAVE_MAX_ENVELOPE_BYTES: "500", CONCLAVE_MAX_REQUEST_BYTES: "600" },
+    });
     try {
       const envelope = message("x".repeat(700));
       assert.equal(await code(() => connect(small.url).publish.publish({ envelopes: [envelope] })), Code.OutOfRange);
@@ -82,7 +102,11 @@ describe("the status table", () => {
   test("OUT_OF_RANGE: an encoded unary response is longer than max_response_bytes or the ceiling", async () => {
     const group = envelopes.groupId();
     for (let half = 0; half < 2; half += 1) {
-      await publish(...Array.from({ length: 13 }, (_, index) => envelopes.groupMessage(group, `${half}${index}`.padEnd(1_040_000, "x"))));
+      await publish(
+        ...Array.from({ length: 13 }, (_, index) =>
+          envelopes.groupMessage(group, `${half}${index}`.padEnd(1_040_000, "x")),
+        ),
+      );
     }
     const queries = [{ topic: envelopes.groupTopic(group) }];
     assert.equal(await code(() => client.query.query({ queries })), Code.OutOfRange);
@@ -108,7 +132,9 @@ describe("the status table", () => {
     const owner = account();
     const inbox = inboxId(owner);
     await publish(await identityUpdate(inbox, [create(owner)]));
-    const updates = await Promise.all(Array.from({ length: 6 }, () => identityUpdate(inbox, [add(installation(), owner)])));
+    const updates = await Promise.all(
+      Array.from({ length: 6 }, () => identityUpdate(inbox, [add(installation(), owner)])),
+    );
     const outcomes = await Promise.allSettled(updates.map((update) => publish(update)));
     const refused = outcomes.filter(({ status }) => status === "rejected");
     assert.ok(refused.length > 0);
@@ -122,7 +148,10 @@ describe("the status table", () => {
     assert.equal(await code(() => publish(update)), Code.Unavailable);
     const accountId = `eip155:5:${owner.text}`;
     const signatures = [{ accountId, hash: randomBytes(32), signature: randomBytes(65) }];
-    assert.equal(await code(() => client.identity.verifySmartContractWalletSignatures({ signatures })), Code.Unavailable);
+    assert.equal(
+      await code(() => client.identity.verifySmartContractWalletSignatures({ signatures })),
+      Code.Unavailable,
+    );
   });
 });
 
@@ -156,7 +185,10 @@ describe("the status table, where something fails beneath the backend", () => {
       const fail = (how) => request(deployment.url, `/fail/shard/${how}`, { method: "GET" });
       await fail("hold");
       const envelope = message();
-      assert.equal((await failure(() => client.publish.publish({ envelopes: [envelope] }))).code, Code.DeadlineExceeded);
+      assert.equal(
+        (await failure(() => client.publish.publish({ envelopes: [envelope] }))).code,
+        Code.DeadlineExceeded,
+      );
       await fail("release");
       const { envelopeMetas } = await client.publish.publish({ envelopes: [envelope] });
       const { envelopes: stored } = await client.query.query({ queries: [{ topic: envelopeMetas[0].topic }] });

@@ -60,9 +60,9 @@ describe("the tables, on streams", () => {
     }
     return seen;
   };
-  const accepts = async (...updates) => assert.equal((await exchange(updates, "applied", updates.length)).length, updates.length);
-  const refuses = async (code, ...sent) =>
-    assert.equal((await failure(() => exchange(sent, "none", 1))).code, code);
+  const accepts = async (...updates) =>
+    assert.equal((await exchange(updates, "applied", updates.length)).length, updates.length);
+  const refuses = async (code, ...sent) => assert.equal((await failure(() => exchange(sent, "none", 1))).code, code);
 
   // API-281
   test("Subscribe Update: adds not more than max_update_adds", async () => {
@@ -104,7 +104,10 @@ describe("the tables, on streams", () => {
   test("RESOURCE_EXHAUSTED: a stream's bucket of Ping frames is exhausted", async () => {
     const pings = (count) => Array.from({ length: count }, (_, index) => ping(BigInt(index)));
     const pongs = await exchange(pings(limits.maxPingBurst), "pong", limits.maxPingBurst);
-    assert.deepEqual(pongs.map(({ nonce }) => nonce), [0n, 1n, 2n]);
+    assert.deepEqual(
+      pongs.map(({ nonce }) => nonce),
+      [0n, 1n, 2n],
+    );
     await refuses(Code.ResourceExhausted, ...pings(limits.maxPingBurst + 2));
   });
 });
@@ -135,17 +138,20 @@ describe("the tables, on streams of deployments of their own", () => {
   // cannot be provoked here. The session's unit tests cover it.
   // CONF-096
   test("the smallest response budget has room for a full Started and a full Applied frame", () =>
-    served({ ...FIVE_TOPICS, CONCLAVE_MAX_ENVELOPE_BYTES: "1", CONCLAVE_MAX_RESPONSE_BYTES: "259" }, async (_, client) => {
-      const most = adding([1, 2, 3, 4, 5].map((byte) => envelopes.welcomeTopic(new Uint8Array(32).fill(byte))));
-      const first = async (kind, stream) => {
-        for await (const { response } of stream) if (response.case === kind) return response.value;
-      };
-      assert.equal((await first("started", client.subscription.subscribeStatic({ topics: most }))).targets.length, 5);
-      const requests = outgoing();
-      requests.push(update(1n, most));
-      assert.equal((await first("applied", client.subscription.subscribe(requests))).addedTargets.length, 5);
-      requests.end();
-    }));
+    served(
+      { ...FIVE_TOPICS, CONCLAVE_MAX_ENVELOPE_BYTES: "1", CONCLAVE_MAX_RESPONSE_BYTES: "259" },
+      async (_, client) => {
+        const most = adding([1, 2, 3, 4, 5].map((byte) => envelopes.welcomeTopic(new Uint8Array(32).fill(byte))));
+        const first = async (kind, stream) => {
+          for await (const { response } of stream) if (response.case === kind) return response.value;
+        };
+        assert.equal((await first("started", client.subscription.subscribeStatic({ topics: most }))).targets.length, 5);
+        const requests = outgoing();
+        requests.push(update(1n, most));
+        assert.equal((await first("applied", client.subscription.subscribe(requests))).addedTargets.length, 5);
+        requests.end();
+      },
+    ));
 
   // API-254, API-281
   test("RESOURCE_EXHAUSTED: a stored envelope cannot fit a frame", async () => {
@@ -162,7 +168,9 @@ describe("the tables, on streams of deployments of their own", () => {
       deployment = await Deployment.start({ shards: 1, state: state.path, variables });
       try {
         const { subscription } = connect(deployment.url);
-        const error = await failure(() => read(subscription.subscribeStatic({ topics: adding([envelopes.groupTopic(group)]) })));
+        const error = await failure(() =>
+          read(subscription.subscribeStatic({ topics: adding([envelopes.groupTopic(group)]) })),
+        );
         assert.equal(error.code, Code.ResourceExhausted);
       } finally {
         await deployment.stop();

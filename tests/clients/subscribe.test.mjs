@@ -31,9 +31,17 @@ describe("Subscribe by connect-es", () => {
       return value.response.value;
     };
     await next("started");
-    requests.push(update(1n, groups.map((group) => ({ topic: envelopes.groupTopic(group) }))));
+    requests.push(
+      update(
+        1n,
+        groups.map((group) => ({ topic: envelopes.groupTopic(group) })),
+      ),
+    );
     const { addedTargets } = await next("applied");
-    assert.deepEqual(addedTargets.map(({ throughSequenceId }) => throughSequenceId), [head.cursor.sequenceId, 0n]);
+    assert.deepEqual(
+      addedTargets.map(({ throughSequenceId }) => throughSequenceId),
+      [head.cursor.sequenceId, 0n],
+    );
     assert.deepEqual((await next("messages")).envelopes.map(envelopes.textOf), ["old"]);
     await publish(groups[1], "new");
     assert.deepEqual((await next("messages")).envelopes.map(envelopes.textOf), ["new"]);

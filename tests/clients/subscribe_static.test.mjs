@@ -50,9 +50,14 @@ for (const shards of [1, 16]) {
       const controller = new AbortController();
       let started;
       const topics = [empty, busy].map((group) => ({ topic: envelopes.groupTopic(group) }));
-      const stream = follow(topics, controller.signal, (frame) => { started = frame; });
+      const stream = follow(topics, controller.signal, (frame) => {
+        started = frame;
+      });
       assert.deepEqual(await take(stream, 2), ["one", "two"]);
-      assert.deepEqual(started.targets.map(({ throughSequenceId }) => throughSequenceId), [0n, head.cursor.sequenceId]);
+      assert.deepEqual(
+        started.targets.map(({ throughSequenceId }) => throughSequenceId),
+        [0n, head.cursor.sequenceId],
+      );
       assert.ok(started.keepaliveIntervalMs > 0);
       await publish(empty, "three");
       await publish(busy, "four");

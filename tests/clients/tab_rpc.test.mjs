@@ -12,7 +12,9 @@ const { RpcServer } = await import(`${dist}tabs/rpc_server.js`);
 const { Messages } = await import(`${dist}messages.js`);
 const { Broadcast } = await import(`${dist}broadcast.js`);
 const { TabSubscription } = await import(`${dist}tabs/subscription.js`);
-const { AcknowledgeError, ConclaveError, fromCore, HistoryError, ListenError, SendError } = await import(`${dist}errors.js`);
+const { AcknowledgeError, ConclaveError, fromCore, HistoryError, ListenError, SendError } = await import(
+  `${dist}errors.js`
+);
 
 /** A fake endpoint. Each request waits in `asked` until the test settles it. */
 class Scripted {
@@ -68,9 +70,22 @@ describe("messages between tabs", () => {
   test("anything else is nothing, and only an owner of another protocol is foreign", () => {
     const good = withVersion({ kind: "response", epoch: "e", number: 1, result: "" });
     for (const data of [
-      undefined, null, 7, "hello", [], {}, { kind: "hello", tab: "a" }, { ...good, number: "1" }, { ...good, epoch: undefined }, { ...good, kind: "events", events: {} },
-      { ...good, kind: "toString" }, { ...good, protocol: "3" }, { protocol: 3, kind: "failure", epoch: "e", number: 1, failure: null },
-      { ...good, protocol: 4 }, { protocol: 4, kind: "hello", tab: "a" }, { protocol: 4, kind: "owner", state: "leaving" },
+      undefined,
+      null,
+      7,
+      "hello",
+      [],
+      {},
+      { kind: "hello", tab: "a" },
+      { ...good, number: "1" },
+      { ...good, epoch: undefined },
+      { ...good, kind: "events", events: {} },
+      { ...good, kind: "toString" },
+      { ...good, protocol: "3" },
+      { protocol: 3, kind: "failure", epoch: "e", number: 1, failure: null },
+      { ...good, protocol: 4 },
+      { protocol: 4, kind: "hello", tab: "a" },
+      { protocol: 4, kind: "owner", state: "leaving" },
     ]) {
       assert.equal(parse(data), undefined, JSON.stringify(data));
     }
@@ -141,7 +156,10 @@ describe("an RPC client of the owner", () => {
       careless.receive({ kind: "request", epoch: "epoch", number, operation: "send", args: [] });
     }
     assert.equal(endpoint.asked.length, 2 * IN_FLIGHT_MAX + 1);
-    assert.deepEqual(replies.map(({ kind, number }) => [kind, number]), [["failure", IN_FLIGHT_MAX]]);
+    assert.deepEqual(
+      replies.map(({ kind, number }) => [kind, number]),
+      [["failure", IN_FLIGHT_MAX]],
+    );
   });
 
   test("a request beyond what the owner still carries out of given up ones is refused and not left without an answer", async () => {
@@ -215,7 +233,10 @@ describe("a subscription over several owners", () => {
     const owners = [];
     return {
       owners,
-      taken: new TabSubscription(() => next, () => undefined),
+      taken: new TabSubscription(
+        () => next,
+        () => undefined,
+      ),
       /** Starts an owner, which accepts the subscription. */
       async comes() {
         const endpoint = new Scripted();

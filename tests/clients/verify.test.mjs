@@ -18,7 +18,11 @@ const lines = file.toString().trimEnd().split("\n");
 const fileOf = (...places) => places.map((place) => `${lines[place]}\n`).join("");
 
 /** Returns the code of an attempt's `VerifyError`. */
-const codeOf = (attempt) => attempt.then(() => "taken", (error) => (error instanceof VerifyError ? error.code : error));
+const codeOf = (attempt) =>
+  attempt.then(
+    () => "taken",
+    (error) => (error instanceof VerifyError ? error.code : error),
+  );
 
 describe("the verifier in Node", () => {
   test("a whole export verifies, and the result says by whom each post is signed", async () => {
@@ -32,7 +36,10 @@ describe("the verifier in Node", () => {
       assert.match(agentId, /^agt_/);
       assert.equal(publicKey.crv, "Ed25519");
     }
-    assert.deepEqual(result.posts.map(({ content }) => content[0].text), ["hello", "again", "elsewhere"]);
+    assert.deepEqual(
+      result.posts.map(({ content }) => content[0].text),
+      ["hello", "again", "elsewhere"],
+    );
     const [first, second, third] = result.posts;
     assert.deepEqual([first.position, second.position, third.position], [0, 1, 2]);
     assert.equal(first.previousRecordHash, null);
@@ -40,8 +47,14 @@ describe("the verifier in Node", () => {
     assert.equal(result.head, third.recordHash);
     const everyone = result.members.map(({ agent }) => agent);
     for (const post of result.posts) {
-      assert.deepEqual(post.actionSigners.map(({ agent }) => agent), everyone);
-      assert.deepEqual(post.durabilitySigners.map(({ agent }) => agent), everyone);
+      assert.deepEqual(
+        post.actionSigners.map(({ agent }) => agent),
+        everyone,
+      );
+      assert.deepEqual(
+        post.durabilitySigners.map(({ agent }) => agent),
+        everyone,
+      );
       assert.ok(everyone.includes(post.author));
     }
     const [genesis, later] = result.anchors;
@@ -51,7 +64,10 @@ describe("the verifier in Node", () => {
       [later.anchorHash, later.position, later.selectedRecordHash, later.previousAnchorHash],
       [third.anchorHash, 2, second.recordHash, first.anchorHash],
     );
-    assert.deepEqual(later.voters.map(({ agent }) => agent), everyone);
+    assert.deepEqual(
+      later.voters.map(({ agent }) => agent),
+      everyone,
+    );
   });
 
   test("every form of a file gives the same result, however its bytes are cut", async () => {
@@ -106,7 +122,9 @@ describe("the verifier in Node", () => {
 
   test("a line of any length is refused without a copy of it in the module, whatever form the file has", async () => {
     await verify(file, registryKey);
-    const { memory } = await (await import(pathToFileURL(path.join(root, "target/client-package/dist/conclave_web_client.js")))).default();
+    const { memory } = await (
+      await import(pathToFileURL(path.join(root, "target/client-package/dist/conclave_web_client.js")))
+    ).default();
     const before = memory.buffer.byteLength;
     const long = Buffer.concat([Buffer.from(fileOf(0)), Buffer.alloc(64 * 1024 * 1024, "x"), Buffer.from("\n")]);
     const endless = async function* () {
@@ -216,10 +234,14 @@ describe("the verifier in Node", () => {
     // Make any network access fail.
     const offline = "globalThis.fetch = () => { throw new Error('the network was asked') };\n";
     const run = (...names) =>
-      spawnSync(process.execPath, ["--input-type=module", "--eval", program.replace("\n\n", `\n\n${offline}`), ...names], {
-        cwd: kept,
-        encoding: "utf8",
-      });
+      spawnSync(
+        process.execPath,
+        ["--input-type=module", "--eval", program.replace("\n\n", `\n\n${offline}`), ...names],
+        {
+          cwd: kept,
+          encoding: "utf8",
+        },
+      );
     const { stdout, stderr } = run("history.jsonl", "registry.json");
     assert.match(stdout, /^3 posts, up to rch_[A-Za-z0-9_-]{43}\n$/, stderr);
     assert.match(run("registry.json", "registry.json").stderr, /^line 1: /);

@@ -54,8 +54,12 @@ describe("signatures of smart contract wallets", () => {
     proxy.manner = undefined;
   });
 
-  const entry = (address, hash, signature, blockNumber) =>
-    ({ accountId: `eip155:${CHAIN_ID}:${address}`, hash: bytes(hash), signature: bytes(signature), blockNumber });
+  const entry = (address, hash, signature, blockNumber) => ({
+    accountId: `eip155:${CHAIN_ID}:${address}`,
+    hash: bytes(hash),
+    signature: bytes(signature),
+    blockNumber,
+  });
   const verify = async (...signatures) =>
     (await client.identity.verifySmartContractWalletSignatures({ signatures })).responses;
   const verdicts = async (...signatures) => (await verify(...signatures)).map(({ isValid }) => isValid);
@@ -100,8 +104,14 @@ describe("signatures of smart contract wallets", () => {
     const { hash, signature } = await evm.sign(owner);
     const asked = [before, undefined, after, before - 1n].map((block) => entry(wallet, hash, signature, block));
     const answered = await verify(...asked);
-    assert.deepEqual(answered.map(({ isValid }) => isValid), [true, false, false, false]);
-    assert.deepEqual(answered.map(({ blockNumber }) => blockNumber), [before, after, after, before - 1n]);
+    assert.deepEqual(
+      answered.map(({ isValid }) => isValid),
+      [true, false, false, false],
+    );
+    assert.deepEqual(
+      answered.map(({ blockNumber }) => blockNumber),
+      [before, after, after, before - 1n],
+    );
   });
 
   // API-271
@@ -170,7 +180,8 @@ describe("signatures of smart contract wallets", () => {
     const { address, message } = await evm.counterfactual(wallets.OwnedWallet, owner);
     const good = wrapped(FACTORY, message, signature);
     const magic = good.slice(-64);
-    const withWord = (index, value) => good.slice(0, 2 + 64 * index) + value.padStart(64, "0") + good.slice(66 + 64 * index);
+    const withWord = (index, value) =>
+      good.slice(0, 2 + 64 * index) + value.padStart(64, "0") + good.slice(66 + 64 * index);
     const length = BigInt((good.length - 2) / 2 - 32);
     const hostile = [
       `0x${magic}`,
@@ -198,7 +209,12 @@ describe("signatures of smart contract wallets", () => {
       refusing.push(await evm.create(wallets[name]));
     }
     const hash = someHash();
-    assert.deepEqual(await verdicts(...refusing.map((wallet) => entry(wallet, hash, "0x01"))), [false, false, false, false]);
+    assert.deepEqual(await verdicts(...refusing.map((wallet) => entry(wallet, hash, "0x01"))), [
+      false,
+      false,
+      false,
+      false,
+    ]);
   });
 
   // API-271
@@ -209,7 +225,10 @@ describe("signatures of smart contract wallets", () => {
       const signature = `0x${Buffer.alloc(length, length).toString("hex")}`;
       entries.push(entry(wallet, await evm.keccak(signature), signature));
     }
-    assert.deepEqual(await verdicts(...entries), entries.map(() => true));
+    assert.deepEqual(
+      await verdicts(...entries),
+      entries.map(() => true),
+    );
   });
 
   // API-231, API-271
@@ -218,10 +237,14 @@ describe("signatures of smart contract wallets", () => {
     const wallet = await evm.create(wallets.OwnedWallet, owner);
     const { hash, signature } = await evm.sign(owner);
     proxy.manner = otherwise(isCall, ({ params: [call, ...rest], ...more }, honest) =>
-      honest({ ...more, params: [{ ...call, gas: "0x7a1200" }, ...rest] }).then((body) => ({ body })));
+      honest({ ...more, params: [{ ...call, gas: "0x7a1200" }, ...rest] }).then((body) => ({ body })),
+    );
     const error = await failure(() => verify(entry(endless, someHash(), "0x01")));
     assert.equal(error.code, Code.Unavailable);
-    assert.deepEqual(await verdicts(entry(wallet, hash, signature), entry(wallet, someHash(), signature)), [true, false]);
+    assert.deepEqual(await verdicts(entry(wallet, hash, signature), entry(wallet, someHash(), signature)), [
+      true,
+      false,
+    ]);
     proxy.manner = undefined;
     assert.deepEqual(await verdicts(entry(endless, someHash(), "0x01")), [false]);
   });
@@ -288,7 +311,9 @@ describe("signatures of smart contract wallets", () => {
       body: JSON.stringify({ ...(await honest()), padding: "x".repeat(5_000_000) }),
     }),
     "answers another request": async (_, honest) => ({ body: { ...(await honest()), id: 2 } }),
-    "fails at every call": otherwise(isCall, ({ id }) => ({ body: { id, error: { code: 3, message: "execution reverted" } } })),
+    "fails at every call": otherwise(isCall, ({ id }) => ({
+      body: { id, error: { code: 3, message: "execution reverted" } },
+    })),
     "lacks the block": otherwise(isBlock, ({ id }) => ({ body: { id, result: null } })),
     "answers about a later block": otherwise(isBlock, async (_, honest) => {
       const { id, result } = await honest();
@@ -328,7 +353,10 @@ describe("signatures of smart contract wallets", () => {
     const error = await failure(() => verify(entry(owner, hash, signature, next)));
     assert.equal(error.code, Code.Unavailable);
     await evm.mine();
-    assert.deepEqual((await verify(entry(owner, hash, signature, next))).map(({ blockNumber }) => blockNumber), [next]);
+    assert.deepEqual(
+      (await verify(entry(owner, hash, signature, next))).map(({ blockNumber }) => blockNumber),
+      [next],
+    );
   });
 
   // API-271
@@ -346,7 +374,9 @@ describe("signatures of smart contract wallets", () => {
     const blockNumber = at ?? (await evm.head());
     const sign = async (text) => {
       const signature = bytes(wrap((await evm.sign(by, text)).signature));
-      return { signature: { case: "erc6492", value: { accountId: `eip155:${chain}:${address}`, blockNumber, signature } } };
+      return {
+        signature: { case: "erc6492", value: { accountId: `eip155:${chain}:${address}`, blockNumber, signature } },
+      };
     };
     return { kind: ETHEREUM, text: address, sign };
   }

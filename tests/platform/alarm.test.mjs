@@ -85,12 +85,17 @@ describe("alarms", () => {
         }
       };
       const texts = ["old", "older than any", "newest"];
-      await during((client) => client.publish.publish({
-        envelopes: [envelopes.commit(group, "commit"), ...texts.map((text) => envelopes.groupMessage(group, text))],
-      }));
+      await during((client) =>
+        client.publish.publish({
+          envelopes: [envelopes.commit(group, "commit"), ...texts.map((text) => envelopes.groupMessage(group, text))],
+        }),
+      );
       // A hundred days pass.
-      changeOnDisk(state, `UPDATE envelope SET expiry_ns = x'0000000000000001' WHERE expiry_ns != zeroblob(8);
-        UPDATE retention SET due_ms = 1;`);
+      changeOnDisk(
+        state,
+        `UPDATE envelope SET expiry_ns = x'0000000000000001' WHERE expiry_ns != zeroblob(8);
+        UPDATE retention SET due_ms = 1;`,
+      );
       assert.equal(countOnDisk(state, "SELECT count(*) FROM envelope"), 4);
       await during(async (client) => {
         const queries = [{ topic: envelopes.groupTopic(group) }];

@@ -10,7 +10,13 @@ import { groupId, groupMessage, groupTopic, textOf } from "../support/envelopes.
 import { OPERATOR, operate, shardReport } from "../support/operator.mjs";
 import { until } from "../support/until.mjs";
 
-const variables = { ...OPERATOR, CONCLAVE_IDENTIFIER: "archive", CONCLAVE_SHARDS: "1", CONCLAVE_OPEN: "true", CONCLAVE_ARCHIVE_AFTER_SECONDS: "1" };
+const variables = {
+  ...OPERATOR,
+  CONCLAVE_IDENTIFIER: "archive",
+  CONCLAVE_SHARDS: "1",
+  CONCLAVE_OPEN: "true",
+  CONCLAVE_ARCHIVE_AFTER_SECONDS: "1",
+};
 const BUCKET = { ARCHIVE: { type: "r2", name: "archive" } };
 
 describe("the archive", () => {
@@ -48,9 +54,15 @@ describe("the archive", () => {
     for (const { id, texts } of groups) {
       const topic = groupTopic(id);
       assert.deepEqual((await client.query.query({ queries: [{ topic }] })).envelopes.map(textOf), texts);
-      assert.deepEqual((await client.query.queryNewest({ topics: [topic], includeFullEnvelope: true })).results.map(textOf), texts.slice(-1));
+      assert.deepEqual(
+        (await client.query.queryNewest({ topics: [topic], includeFullEnvelope: true })).results.map(textOf),
+        texts.slice(-1),
+      );
       const [streamed, leave] = [[], new AbortController()];
-      for await (const { response } of client.subscription.subscribeStatic({ topics: [{ topic }] }, { signal: leave.signal })) {
+      for await (const { response } of client.subscription.subscribeStatic(
+        { topics: [{ topic }] },
+        { signal: leave.signal },
+      )) {
         if (response.case === "messages") streamed.push(...response.value.envelopes.map(textOf));
         if (streamed.length >= texts.length) break;
       }
@@ -64,7 +76,9 @@ describe("the archive", () => {
     await start("first");
     await publishAndMove();
     await assertReadable();
-    const metrics = await fetch(`${url}/metrics`, { headers: { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` } });
+    const metrics = await fetch(`${url}/metrics`, {
+      headers: { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` },
+    });
     assert.match(await metrics.text(), /^conclave_archive_bytes{shard="0"} 15\d{5}$/m);
   });
 

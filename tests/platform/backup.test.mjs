@@ -20,13 +20,18 @@ async function startBucket(context, fault) {
     const isSigned = request.headers.authorization?.startsWith("AWS4-HMAC-SHA256 Credential=key-id/");
     const status = isSigned ? await fault(request) : 403;
     if (status) return response.writeHead(status).end("<Error><Message>Not now</Message></Error>");
-    if (request.method === "GET") return response.writeHead(files.has(request.url) ? 200 : 404).end(files.get(request.url));
+    if (request.method === "GET")
+      return response.writeHead(files.has(request.url) ? 200 : 404).end(files.get(request.url));
     files.set(request.url, body);
     response.end();
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   context.after(() => server.close());
-  return { R2_ENDPOINT: `http://127.0.0.1:${server.address().port}`, R2_ACCESS_KEY_ID: "key-id", R2_SECRET_ACCESS_KEY: "secret" };
+  return {
+    R2_ENDPOINT: `http://127.0.0.1:${server.address().port}`,
+    R2_ACCESS_KEY_ID: "key-id",
+    R2_SECRET_ACCESS_KEY: "secret",
+  };
 }
 
 describe("backup and restore", () => {
@@ -36,9 +41,15 @@ describe("backup and restore", () => {
   const start = (state) => Deployment.start({ shards: 2, state, variables: OPERATOR });
   let deployment;
 
-  const sayToAll = (text) => connect(deployment.url).publish.publish({ envelopes: groups.map((group) => groupMessage(group, text)) });
-  const readAll = (url = deployment.url) => Promise.all(groups.map(async (group) =>
-    (await connect(url).query.query({ queries: [{ topic: groupTopic(group) }], limit: 100 })).envelopes));
+  const sayToAll = (text) =>
+    connect(deployment.url).publish.publish({ envelopes: groups.map((group) => groupMessage(group, text)) });
+  const readAll = (url = deployment.url) =>
+    Promise.all(
+      groups.map(
+        async (group) =>
+          (await connect(url).query.query({ queries: [{ topic: groupTopic(group) }], limit: 100 })).envelopes,
+      ),
+    );
 
   before(async () => {
     deployment = await start(state);
@@ -83,11 +94,15 @@ describe("backup and restore", () => {
     const expected = await readAll();
     const disturb = async () => {
       await sayToAll("after the snapshot");
-      for (const group of groups.slice(-3)) await operate(deployment.url, "delete-topic", Buffer.from(groupTopic(group).topic).toString("hex"));
+      for (const group of groups.slice(-3))
+        await operate(deployment.url, "delete-topic", Buffer.from(groupTopic(group).topic).toString("hex"));
       await deployment.killRuntime();
     };
     let disturbed;
-    const bucket = await startBucket(context, ({ method }) => method === "PUT" && (disturbed ?? (disturbed = disturb()).then(() => 503)));
+    const bucket = await startBucket(
+      context,
+      ({ method }) => method === "PUT" && (disturbed ?? (disturbed = disturb()).then(() => 503)),
+    );
     for (const command of ["backup", "restore"]) {
       const { code, stderr } = await runOperator(deployment.url, [command, "r2://bucket/a day", "--yes"], bucket);
       assert.equal(code, 0, stderr);
@@ -97,11 +112,20 @@ describe("backup and restore", () => {
 
   test("a missing seed or a foreign Registry is reported before anything changes", async (context) => {
     const place = path.join(folder.path, "seeded");
-    const seeded = await Deployment.start({ shards: 2, variables: { ...OPERATOR, CONCLAVE_REGISTRY_SEED: Buffer.alloc(32, 7).toString("base64url") } });
+    const seeded = await Deployment.start({
+      shards: 2,
+      variables: { ...OPERATOR, CONCLAVE_REGISTRY_SEED: Buffer.alloc(32, 7).toString("base64url") },
+    });
     context.after(() => seeded.stop());
     await operate(seeded.url, "backup", place);
-    assert.match((await runOperator(deployment.url, ["restore", place, "--yes"])).stderr, /needs the CONCLAVE_REGISTRY_SEED/);
-    assert.match((await runOperator(deployment.url, ["restore", place, "--yes", "--keep-registry"])).stderr, /cannot be kept/);
+    assert.match(
+      (await runOperator(deployment.url, ["restore", place, "--yes"])).stderr,
+      /needs the CONCLAVE_REGISTRY_SEED/,
+    );
+    assert.match(
+      (await runOperator(deployment.url, ["restore", place, "--yes", "--keep-registry"])).stderr,
+      /cannot be kept/,
+    );
     await sayToAll("still serving");
     await operate(seeded.url, "restore", place);
   });
@@ -129,7 +153,10 @@ describe("backup and restore", () => {
 
   test("a failed backup leaves the deployment serving", async (context) => {
     const bucket = await startBucket(context, ({ method }) => method === "PUT" && 403);
-    assert.match((await runOperator(deployment.url, ["backup", "r2://bucket"], bucket)).stderr, /cannot write r2:\/\/bucket\/.*: Not now/);
+    assert.match(
+      (await runOperator(deployment.url, ["backup", "r2://bucket"], bucket)).stderr,
+      /cannot write r2:\/\/bucket\/.*: Not now/,
+    );
     const { objects } = await operate(deployment.url, "status");
     assert.deepEqual(new Set(objects.map(({ state }) => state)), new Set(["serving"]));
   });
@@ -138,7 +165,10 @@ describe("backup and restore", () => {
     const expected = await readAll();
     let reads = 0;
     // The first read checks the page, and the second would restore it.
-    const bucket = await startBucket(context, ({ method, url }) => method === "GET" && url.endsWith("shard-1/000000.page") && ++reads === 2 && 403);
+    const bucket = await startBucket(
+      context,
+      ({ method, url }) => method === "GET" && url.endsWith("shard-1/000000.page") && ++reads === 2 && 403,
+    );
     const run = (command) => runOperator(deployment.url, [command, "r2://bucket", "--yes"], bucket);
     await run("backup");
     assert.match((await run("restore")).stderr, /run this command again/);

@@ -22,11 +22,14 @@ async function during(t, starting) {
 }
 
 const publishCommits = (url, count) =>
-  connect(url).publish.publish({ envelopes: Array.from({ length: count }, () => envelopes.commit(envelopes.groupId(), "c")) });
+  connect(url).publish.publish({
+    envelopes: Array.from({ length: count }, () => envelopes.commit(envelopes.groupId(), "c")),
+  });
 
 test("a stranger stores one day's budget of commits, and a restart gives it no more", async (t) => {
   const deployment = await during(t, Deployment.start({ shards: 1 }));
-  const attack = () => whileRefused(fillStorage.attack, deployment.url, "permanent_storage", () => publishCommits(deployment.url, 1));
+  const attack = () =>
+    whileRefused(fillStorage.attack, deployment.url, "permanent_storage", () => publishCommits(deployment.url, 1));
   const { bytes: stored } = await attack();
   assert.ok(stored > 15 * MIB && stored < 18 * MIB, `${stored} bytes`);
   await deployment.killRuntime();
@@ -44,7 +47,10 @@ test("repeated publishes to 1,000 topics are refused, and another caller still r
 test("a stranger's code gets limited gas and a third of the connections to the chain node", async (t) => {
   const evm = await during(t, Evm.start());
   const node = await during(t, Proxy.start(evm.url));
-  const { url } = await during(t, Deployment.start({ shards: 1, variables: { [`CONCLAVE_CHAIN_${CHAIN_ID}_RPC_URL`]: node.url } }));
+  const { url } = await during(
+    t,
+    Deployment.start({ shards: 1, variables: { [`CONCLAVE_CHAIN_${CHAIN_ID}_RPC_URL`]: node.url } }),
+  );
   const [account] = evm.accounts;
   const [gas, released] = [new Set(), Promise.withResolvers()];
   let [running, answer] = [0, undefined];

@@ -23,13 +23,16 @@ const serve = async (variables, use) => {
 
 describe("variables", () => {
   test("numbers and booleans may be written without quotes", () =>
-    serve({ ...NAME, CONCLAVE_SHARDS: 3, CONCLAVE_MAX_QUERY_LIMIT: 777, CONCLAVE_MLS_COMMIT_LOG_ENABLED: false }, async (url) => {
-      const client = connect(url);
-      const { limits, mls } = await client.configuration.getConfiguration({});
-      assert.equal(limits.maxQueryLimit, 777);
-      assert.equal(mls.commitLogEnabled, false);
-      assert.equal((await client.operator.getStatus({})).shardCount, 3);
-    }));
+    serve(
+      { ...NAME, CONCLAVE_SHARDS: 3, CONCLAVE_MAX_QUERY_LIMIT: 777, CONCLAVE_MLS_COMMIT_LOG_ENABLED: false },
+      async (url) => {
+        const client = connect(url);
+        const { limits, mls } = await client.configuration.getConfiguration({});
+        assert.equal(limits.maxQueryLimit, 777);
+        assert.equal(mls.commitLogEnabled, false);
+        assert.equal((await client.operator.getStatus({})).shardCount, 3);
+      },
+    ));
 
   for (const [what, variables] of Object.entries({
     "no identifier": {},
@@ -37,14 +40,24 @@ describe("variables", () => {
     "a list in place of a number": { ...NAME, CONCLAVE_SHARDS: [16] },
     "a name that nothing reads": { ...NAME, CONCLAVE_SHARD: "16" },
     "limits that do not fit each other": { ...NAME, CONCLAVE_DEFAULT_QUERY_LIMIT: 1001 },
-    "a response budget below a full Applied frame": { ...NAME, CONCLAVE_MAX_UPDATE_ADDS: 100_000, CONCLAVE_MAX_RESPONSE_BYTES: 4_900_015 },
+    "a response budget below a full Applied frame": {
+      ...NAME,
+      CONCLAVE_MAX_UPDATE_ADDS: 100_000,
+      CONCLAVE_MAX_RESPONSE_BYTES: 4_900_015,
+    },
     "a secret that is none": { ...NAME, CONCLAVE_REGISTRY_ADMISSION_TOKEN: "short" },
   })) {
     // API-281
     test(`with ${what} every call is UNAVAILABLE`, () =>
       serve(variables, async (url) => {
-        const contract = contractServices.flatMap(({ typeName, methods }) => methods.map(({ name }) => `/${typeName}/${name}`));
-        for (const path of [...contract, "/grpc.health.v1.Health/Check", "/conclave.registry.v1.RegistryService/Register"]) {
+        const contract = contractServices.flatMap(({ typeName, methods }) =>
+          methods.map(({ name }) => `/${typeName}/${name}`),
+        );
+        for (const path of [
+          ...contract,
+          "/grpc.health.v1.Health/Check",
+          "/conclave.registry.v1.RegistryService/Register",
+        ]) {
           const headers = { "content-type": "application/grpc-web" };
           const answer = await request(url, path, { headers, body: frame(Buffer.alloc(0)) });
           assert.equal(grpcStatus(answer), UNAVAILABLE, path);
@@ -55,7 +68,11 @@ describe("variables", () => {
 
 // CONF-095
 test("a chain over plain http and a public address without credentials each log one warning", async (t) => {
-  const variables = { CONCLAVE_CHAIN_5_RPC_URL: "http://127.0.0.1:1", CONCLAVE_REQUEST_LOGGER: "true", CONCLAVE_OPEN: "true" };
+  const variables = {
+    CONCLAVE_CHAIN_5_RPC_URL: "http://127.0.0.1:1",
+    CONCLAVE_REQUEST_LOGGER: "true",
+    CONCLAVE_OPEN: "true",
+  };
   const deployment = await Deployment.start({ shards: 1, variables });
   t.after(() => deployment.stop());
   const warnings = () => [...deployment.log.matchAll(/warning: (CONCLAVE_\w+)/g)].map(([, name]) => name);

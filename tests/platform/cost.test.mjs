@@ -42,7 +42,11 @@ describe("the rows written", () => {
       batch: await costOf(() => publish(...texts("batch", 50))),
       atOnce: await costOf(() => Promise.all(texts("at once", 50).map((text) => publish(text)))),
     };
-    for (const [what, envelopesStored] of [["alone", 1], ["batch", 50], ["atOnce", 50]]) {
+    for (const [what, envelopesStored] of [
+      ["alone", 1],
+      ["batch", 50],
+      ["atOnce", 50],
+    ]) {
       assert.ok(cost[what] > 0 && cost[what] <= ROWS_AN_ENVELOPE_MAX * envelopesStored, JSON.stringify(cost));
     }
     assert.equal(await costOf(() => publish("alone")), 0);

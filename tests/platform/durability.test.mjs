@@ -7,8 +7,7 @@ import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { until } from "../support/until.mjs";
 
-const publish = async (client, envelope) =>
-  (await client.publish.publish({ envelopes: [envelope] })).envelopeMetas[0];
+const publish = async (client, envelope) => (await client.publish.publish({ envelopes: [envelope] })).envelopeMetas[0];
 const read = async (client, group) =>
   (await client.query.query({ queries: [{ topic: envelopes.groupTopic(group) }], limit: 1000 })).envelopes;
 
@@ -39,30 +38,35 @@ describe("durability", () => {
   for (const shards of [1, 16]) {
     // API-202, API-222, API-224, API-287, API-288, API-289
     test(`a runtime killed under load loses and repeats nothing, over ${shards} shard(s)`, async () => {
-      await withState((state) => withDeployment({ state, shards }, async (deployment, client) => {
-        const group = envelopes.groupId();
-        const answered = new Map();
-        const writer = async (number) => {
-          for (let round = 0; round < 15; round += 1) {
-            const text = `${number}-${round}`;
-            answered.set(text, await publishUntilAnswered(client, envelopes.groupMessage(group, text)));
+      await withState((state) =>
+        withDeployment({ state, shards }, async (deployment, client) => {
+          const group = envelopes.groupId();
+          const answered = new Map();
+          const writer = async (number) => {
+            for (let round = 0; round < 15; round += 1) {
+              const text = `${number}-${round}`;
+              answered.set(text, await publishUntilAnswered(client, envelopes.groupMessage(group, text)));
+            }
+          };
+          const writers = Promise.all(Array.from({ length: 4 }, (_, number) => writer(number)));
+          for (const share of [10, 30]) {
+            await until("some publishes", () => answered.size >= share);
+            await deployment.killRuntime();
           }
-        };
-        const writers = Promise.all(Array.from({ length: 4 }, (_, number) => writer(number)));
-        for (const share of [10, 30]) {
-          await until("some publishes", () => answered.size >= share);
-          await deployment.killRuntime();
-        }
-        await writers;
-        const stored = await until("a page", () => read(client, group));
-        assert.equal(stored.length, answered.size);
-        for (const envelope of stored) {
-          assert.deepEqual(envelope.meta, answered.get(envelopes.textOf(envelope)));
-        }
-        const ids = stored.map(({ meta }) => meta.cursor.sequenceId);
-        assert.deepEqual(ids, [...ids].sort((a, b) => (a < b ? -1 : 1)));
-        assert.equal(new Set(ids).size, ids.length);
-      }));
+          await writers;
+          const stored = await until("a page", () => read(client, group));
+          assert.equal(stored.length, answered.size);
+          for (const envelope of stored) {
+            assert.deepEqual(envelope.meta, answered.get(envelopes.textOf(envelope)));
+          }
+          const ids = stored.map(({ meta }) => meta.cursor.sequenceId);
+          assert.deepEqual(
+            ids,
+            [...ids].sort((a, b) => (a < b ? -1 : 1)),
+          );
+          assert.equal(new Set(ids).size, ids.length);
+        }),
+      );
     });
   }
 
@@ -90,39 +94,50 @@ describe("durability", () => {
 
   // API-254
   test("a stream cut by a restart and opened again from its cursor skips and repeats nothing", async () => {
-    await withState((state) => withDeployment({ state }, async (deployment, client) => {
-      const group = envelopes.groupId();
-      const received = [];
-      let cursor = { sequenceId: 0n };
-      let finished = false;
-      const reader = (async () => {
-        while (!finished) {
-          try {
-            const topics = [{ topic: envelopes.groupTopic(group), cursor }];
-            for await (const { response } of client.subscription.subscribeStatic({ topics })) {
-              if (response.case !== "messages") continue;
-              for (const envelope of response.value.envelopes) {
-                received.push(envelopes.textOf(envelope));
-                cursor = envelope.meta.cursor;
+    await withState((state) =>
+      withDeployment({ state }, async (deployment, client) => {
+        const group = envelopes.groupId();
+        const received = [];
+        let cursor = { sequenceId: 0n };
+        let finished = false;
+        const reader = (async () => {
+          while (!finished) {
+            try {
+              const topics = [{ topic: envelopes.groupTopic(group), cursor }];
+              for await (const { response } of client.subscription.subscribeStatic({ topics })) {
+                if (response.case !== "messages") continue;
+                for (const envelope of response.value.envelopes) {
+                  received.push(envelopes.textOf(envelope));
+                  cursor = envelope.meta.cursor;
+                }
+                if (received.length === 20) {
+                  finished = true;
+                  break;
+                }
               }
-              if (received.length === 20) { finished = true; break; }
+            } catch (error) {
+              if (!("code" in error)) throw error;
             }
-          } catch (error) {
-            if (!("code" in error)) throw error;
           }
+        })();
+        for (let number = 0; number < 20; number += 1) {
+          await publishUntilAnswered(client, envelopes.groupMessage(group, `${number}`));
+          if (number === 7) await deployment.killRuntime();
         }
-      })();
-      for (let number = 0; number < 20; number += 1) {
-        await publishUntilAnswered(client, envelopes.groupMessage(group, `${number}`));
-        if (number === 7) await deployment.killRuntime();
-      }
-      await reader;
-      assert.deepEqual(received, Array.from({ length: 20 }, (_, number) => `${number}`));
-    }));
+        await reader;
+        assert.deepEqual(
+          received,
+          Array.from({ length: 20 }, (_, number) => `${number}`),
+        );
+      }),
+    );
   });
 
   test("a deployment keeps its shards and their envelopes when the variable changes, in either direction", async () => {
-    for (const [created, changed] of [[1, 4], [16, 1]]) {
+    for (const [created, changed] of [
+      [1, 4],
+      [16, 1],
+    ]) {
       await withState(async (state) => {
         const groups = Array.from({ length: 8 }, () => envelopes.groupId());
         await withDeployment({ state, shards: created }, async (_, client) => {

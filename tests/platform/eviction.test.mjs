@@ -53,7 +53,7 @@ describe("eviction", () => {
     const { routerInstanceId } = await client.router.getInstance({});
     for (let round = 0; round < 3; round += 1) {
       stored.push(await publish(group, `${round}`), await publish(envelopes.groupId(), `${round}`));
-      assert.ok(await evictAll("close") >= 2, "a shard and the Sequencer");
+      assert.ok((await evictAll("close")) >= 2, "a shard and the Sequencer");
       assert.deepEqual(await publish(group, `${round}`), stored.at(-2));
       const status = await client.operator.getStatus({});
       assert.equal(status.routerInstanceId, routerInstanceId);
@@ -61,9 +61,15 @@ describe("eviction", () => {
       boundary = status.closedAllocationBoundary;
     }
     const ids = stored.map(({ cursor }) => cursor.sequenceId);
-    assert.deepEqual(ids, ids.toSorted((one, other) => (one < other ? -1 : 1)));
+    assert.deepEqual(
+      ids,
+      ids.toSorted((one, other) => (one < other ? -1 : 1)),
+    );
     const page = await client.query.query({ queries: [{ topic: envelopes.groupTopic(group) }] });
-    assert.deepEqual(page.envelopes.map(({ meta }) => meta), stored.filter((_, at) => at % 2 === 0));
+    assert.deepEqual(
+      page.envelopes.map(({ meta }) => meta),
+      stored.filter((_, at) => at % 2 === 0),
+    );
   });
 
   // API-254
@@ -88,7 +94,7 @@ describe("eviction", () => {
           received.push(`${topic} ${envelopes.textOf(envelope)}`);
         }
       }
-      assert.ok(await evictAll("hibernate") >= 2, "a shard and the Sequencer");
+      assert.ok((await evictAll("hibernate")) >= 2, "a shard and the Sequencer");
     }
     leaving.abort();
     assert.deepEqual(received.toSorted(), expected.toSorted());
@@ -103,7 +109,10 @@ describe("eviction", () => {
     const received = [];
     for (let round = 1; round <= 4; round += 1) {
       const fresh = Array.from({ length: 2 * SHARDS }, envelopes.groupId);
-      stream.update(round, fresh.map((group) => ({ topic: envelopes.groupTopic(group) })));
+      stream.update(
+        round,
+        fresh.map((group) => ({ topic: envelopes.groupTopic(group) })),
+      );
       assert.equal((await stream.next()).value.id, BigInt(round));
       groups.push(...fresh);
       await evictAll("hibernate");

@@ -62,7 +62,11 @@ describe("a failure on purpose", () => {
   });
 
   test("a call that takes longer than its caller waits is DEADLINE_EXCEEDED", async () => {
-    const body = frame(Buffer.from(encode("xmtp.backend.v1.PublishRequest", { envelopes: [envelopes.groupMessage(envelopes.groupId(), "late")] })));
+    const body = frame(
+      Buffer.from(
+        encode("xmtp.backend.v1.PublishRequest", { envelopes: [envelopes.groupMessage(envelopes.groupId(), "late")] }),
+      ),
+    );
     const headers = { "content-type": "application/grpc-web", "grpc-timeout": "100m" };
     await fail("shard/hold");
     const late = await request(deployment.url, "/xmtp.backend.v1.PublishService/Publish", { headers, body });
@@ -91,7 +95,10 @@ describe("a failure on purpose", () => {
     const second = await publish("after");
     assert.ok(second.cursor.sequenceId > first.cursor.sequenceId);
     const page = await client.query.query({ queries: [{ topic: envelopes.groupTopic(group) }] });
-    assert.deepEqual(page.envelopes.map(({ meta }) => meta), [first, second]);
+    assert.deepEqual(
+      page.envelopes.map(({ meta }) => meta),
+      [first, second],
+    );
     assert.equal((await client.router.getInstance({})).routerInstanceId, routerInstanceId);
   });
 

@@ -38,7 +38,11 @@ describe("an attacker at one address", { skip }, () => {
 
   const openFiles = () => fs.readdirSync(`/proc/${deployment.runtimes()[0].pid}/fd`).length;
 
-  for (const [module, total] of [[oneByte, 10_000], [undecidedProtocol, 2_000], [halfSentCalls, 10_240]]) {
+  for (const [module, total] of [
+    [oneByte, 10_000],
+    [undecidedProtocol, 2_000],
+    [halfSentCalls, 10_240],
+  ]) {
     test(`${module.title} get one share and never reach the runtime`, async () => {
       const filesBefore = openFiles();
       await during(module, async (counts) => {

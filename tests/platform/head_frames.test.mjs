@@ -30,34 +30,63 @@ before(async () => {
 });
 after(() => deployment?.stop());
 
-const head = (fields) => frame(Buffer.from(Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`).join("")), 0x40);
-const publish = (text = "hi") => frame(Buffer.from(encode("xmtp.backend.v1.PublishRequest", { envelopes: [groupMessage(groupId(), text)] })));
+const head = (fields) =>
+  frame(
+    Buffer.from(
+      Object.entries(fields)
+        .map(([name, value]) => `${name}:${value}\r\n`)
+        .join(""),
+    ),
+    0x40,
+  );
+const publish = (text = "hi") =>
+  frame(Buffer.from(encode("xmtp.backend.v1.PublishRequest", { envelopes: [groupMessage(groupId(), text)] })));
 const post = (fields, { headers, body = publish() } = {}) =>
-  request(deployment.url, PUBLISH, { headers: { "content-type": "text/plain; format=grpc-web", ...headers }, body: Buffer.concat([head(fields), body]) });
+  request(deployment.url, PUBLISH, {
+    headers: { "content-type": "text/plain; format=grpc-web", ...headers },
+    body: Buffer.concat([head(fields), body]),
+  });
 
 /** Opens a socket and sends `messages`. Collects the messages with a head frame in `answers`, and the others in `frames`. */
 async function openSocket(t, messages, headers = {}) {
-  const socket = new WebSocket(deployment.url.replace("http", "ws") + SUBSCRIBE, { protocols: ["grpc-web", "conclave.calls"], headers });
+  const socket = new WebSocket(deployment.url.replace("http", "ws") + SUBSCRIBE, {
+    protocols: ["grpc-web", "conclave.calls"],
+    headers,
+  });
   t.after(() => socket.close());
   const [answers, frames] = [[], []];
   socket.binaryType = "arraybuffer";
   socket.onmessage = ({ data }) => {
     const bytes = Buffer.from(data);
-    if (bytes[0] !== 0x40) return frames.push(...parse(bytes).messages.map((message) => decode("xmtp.backend.v1.SubscribeResponse", message).response.case));
+    if (bytes[0] !== 0x40)
+      return frames.push(
+        ...parse(bytes).messages.map((message) => decode("xmtp.backend.v1.SubscribeResponse", message).response.case),
+      );
     const end = 5 + bytes.readUInt32BE(1);
     const lines = bytes.toString("latin1", 5, end).matchAll(/^([^:\n]+):(.*)/gm);
-    answers.push({ headers: Object.fromEntries(Array.from(lines, (line) => line.slice(1))), body: bytes.subarray(end) });
+    answers.push({
+      headers: Object.fromEntries(Array.from(lines, (line) => line.slice(1))),
+      body: bytes.subarray(end),
+    });
   };
   let [lastId, closeCode] = [0, undefined];
   socket.onclose = ({ code }) => (closeCode = code);
   await once(socket, "open");
   for (const message of messages) socket.send(message);
-  const send = (fields, body = publish()) => socket.send(Buffer.concat([head({ id: (lastId += 1), path: PUBLISH, ...fields }), body]));
+  const send = (fields, body = publish()) =>
+    socket.send(Buffer.concat([head({ id: (lastId += 1), path: PUBLISH, ...fields }), body]));
   const call = (fields) => {
     send(fields);
     return until("the answer", () => answers.find((answer) => answer.headers.id === String(lastId)));
   };
-  return { protocol: socket.protocol, frames, send, call, greeting: () => until("the greeting", () => answers[0]), closed: () => until("the close", () => closeCode) };
+  return {
+    protocol: socket.protocol,
+    frames,
+    send,
+    call,
+    greeting: () => until("the greeting", () => answers[0]),
+    closed: () => until("the close", () => closeCode),
+  };
 }
 
 const CARRIERS = {
@@ -71,7 +100,11 @@ for (const [where, call] of Object.entries(CARRIERS)) {
     assert.equal(decode("xmtp.backend.v1.PublishResponse", parse(answer.body).messages[0]).envelopeMetas.length, 1);
     await until("its log line", () => deployment.log.includes(answer.headers["x-request-id"]));
     assert.equal(grpcStatus(await call(t, {})), 16);
-    for (const [name, value, status] of [["conclave-agent", "forged", 16], ["grpc-timeout", "0m", 4], ["conclave-expected-router-instance", "other", 9]]) {
+    for (const [name, value, status] of [
+      ["conclave-agent", "forged", 16],
+      ["grpc-timeout", "0m", 4],
+      ["conclave-expected-router-instance", "other", 9],
+    ]) {
       assert.equal(grpcStatus(await call(t, { ...SIGNED_IN, [name]: value })), status, name);
     }
   });
@@ -81,7 +114,14 @@ test("both ways of calling spend one rate limit, and a refusal stops the calls o
   const slow = { authorization: `Bearer ${SLOW_KEY}` };
   const socket = await openSocket(t, [head(SIGNED_IN)]);
   const answers = [await socket.call(slow), await socket.call(slow), await post(slow)];
-  assert.deepEqual(answers.map((answer) => [grpcStatus(answer), answer.headers.calls]), [[0, undefined], [8, "stop"], [8, undefined]]);
+  assert.deepEqual(
+    answers.map((answer) => [grpcStatus(answer), answer.headers.calls]),
+    [
+      [0, undefined],
+      [8, "stop"],
+      [8, undefined],
+    ],
+  );
 });
 
 test("a frame can neither set nor replace the origin, and cannot replace a proxy's credential", async (t) => {
@@ -110,7 +150,10 @@ test("the proof in a socket's first frame opens the agent's invitation topic", a
   const update = frame(Buffer.from(encode("xmtp.backend.v1.SubscribeRequest", { request: { case: "update", value } })));
   const proven = await openSocket(t, [head({ ...SIGNED_IN, ...agent.headers }), update]);
   await until("the update", () => proven.frames.includes("applied"));
-  assert.equal((await proven.greeting()).headers["conclave-router-instance"], (await post(SIGNED_IN)).headers["conclave-router-instance"]);
+  assert.equal(
+    (await proven.greeting()).headers["conclave-router-instance"],
+    (await post(SIGNED_IN)).headers["conclave-router-instance"],
+  );
   assert.equal(await (await openSocket(t, [head(SIGNED_IN), update])).closed(), 4007);
   assert.equal(await (await openSocket(t, [head(agent.headers), update])).closed(), 4016);
 });
@@ -125,7 +168,10 @@ test("a socket says when its calls are used up, and ends if the client goes on",
 });
 
 test("a socket ends for another RPC, an oversized call, a missing head frame, or too many bytes before admission", async (t) => {
-  for (const [fields, body] of [[{ path: "/xmtp.backend.v1.QueryService/Query" }], [{}, publish("x".repeat(128 << 10))]]) {
+  for (const [fields, body] of [
+    [{ path: "/xmtp.backend.v1.QueryService/Query" }],
+    [{}, publish("x".repeat(128 << 10))],
+  ]) {
     const socket = await openSocket(t, [head(SIGNED_IN)]);
     await socket.greeting();
     socket.send({ ...SIGNED_IN, ...fields }, body);

@@ -52,10 +52,18 @@ describe("a history", () => {
     }
   });
 
-  const meta = (id, hash = `${id}`, topic = "aa") =>
-    ({ id: BigInt(id), topic, hash: hash.padStart(2, "0"), serverNs: 1n, expiryNs: 0n, isCommitOrProposal: false });
-  const published = (metas, invoked, returned) =>
-    ({ keys: metas.map(keyOf), attempts: [{ invoked, returned, metas }] });
+  const meta = (id, hash = `${id}`, topic = "aa") => ({
+    id: BigInt(id),
+    topic,
+    hash: hash.padStart(2, "0"),
+    serverNs: 1n,
+    expiryNs: 0n,
+    isCommitOrProposal: false,
+  });
+  const published = (metas, invoked, returned) => ({
+    keys: metas.map(keyOf),
+    attempts: [{ invoked, returned, metas }],
+  });
 
   /** A valid history: three envelopes on two topics, with a query, a stream and a boundary. */
   const sound = () => {
@@ -64,7 +72,15 @@ describe("a history", () => {
     history.publishes.push(published([one], 1, 2), published([two, other], 3, 4));
     history.statuses.push({ invoked: 5, returned: 6, boundary: 3n, lastAllocated: 3n });
     history.queries.push({
-      invoked: 7, returned: 8, positions: [["aa", 0n], ["bb", 0n]], limit: 9, metas: [one, two, other], hasMore: false,
+      invoked: 7,
+      returned: 8,
+      positions: [
+        ["aa", 0n],
+        ["bb", 0n],
+      ],
+      limit: 9,
+      metas: [one, two, other],
+      hasMore: false,
     });
     history.streams.push({ positions: [["aa", 0n]], targets: [2n], frames: [{ moment: 9, metas: [one, two] }] });
     history.logs.set("aa", [one, two]).set("bb", [other]);
@@ -84,13 +100,23 @@ describe("a history", () => {
   const broken = {
     "one_copy: one topic holds an envelope twice": (history) => history.logs.get("aa").push(meta(9, "1")),
     "prefix: a topic does not ascend": (history) => history.logs.get("aa").reverse(),
-    "one_copy: metadata changes": (history) => { history.queries[0].metas[0] = { ...meta(1), serverNs: 7n }; },
-    "unique_ids: an envelope is renumbered": (history) => { history.streams[0].frames[0].metas[1] = meta(4, "2"); },
-    "unique_ids: two topics share an id": (history) => { history.logs.set("bb", [meta(2, "3", "bb")]); },
+    "one_copy: metadata changes": (history) => {
+      history.queries[0].metas[0] = { ...meta(1), serverNs: 7n };
+    },
+    "unique_ids: an envelope is renumbered": (history) => {
+      history.streams[0].frames[0].metas[1] = meta(4, "2");
+    },
+    "unique_ids: two topics share an id": (history) => {
+      history.logs.set("bb", [meta(2, "3", "bb")]);
+    },
     "read_your_writes: an acknowledged envelope is gone": (history) => history.logs.get("aa").shift(),
-    "one_copy: an answer is for another envelope": (history) => { history.publishes[0].attempts[0].metas = [meta(2)]; },
+    "one_copy: an answer is for another envelope": (history) => {
+      history.publishes[0].attempts[0].metas = [meta(2)];
+    },
     "all_or_nothing: half of a publish is stored": (history) => history.logs.set("bb", []),
-    "all_or_nothing: a publish is stored at two times": (history) => { history.logs.get("bb")[0] = { ...meta(3, "3", "bb"), serverNs: 2n }; },
+    "all_or_nothing: a publish is stored at two times": (history) => {
+      history.logs.get("bb")[0] = { ...meta(3, "3", "bb"), serverNs: 2n };
+    },
     "real_time_order: a later publish has a lower id": (history) => {
       history.publishes.push(published([meta(0, "0", "cc")], 20, 21));
       history.logs.set("cc", [meta(0, "0", "cc")]);
@@ -98,14 +124,21 @@ describe("a history", () => {
     "real_time_order: nobody sent what is stored": (history) => history.logs.set("cc", [meta(5, "5", "cc")]),
     "prefix: a page omits an envelope in its middle": (history) => history.queries[0].metas.shift(),
     "read_your_writes: a page ends before what was shown": (history) => history.queries[0].metas.pop(),
-    "prefix: a page exceeds its limit": (history) => { history.queries[0].limit = 2; },
+    "prefix: a page exceeds its limit": (history) => {
+      history.queries[0].limit = 2;
+    },
     "boundary: it falls": (history) =>
       history.statuses.push({ invoked: 10, returned: 11, boundary: 2n, lastAllocated: 3n }),
-    "boundary: it is above the last id": (history) => { history.statuses[0].lastAllocated = 2n; },
-    "boundary: something appears below it": (history) => { history.statuses[0].returned = 2; },
+    "boundary: it is above the last id": (history) => {
+      history.statuses[0].lastAllocated = 2n;
+    },
+    "boundary: something appears below it": (history) => {
+      history.statuses[0].returned = 2;
+    },
     "boundary: a page hides what lies below it": (history) => history.queries[0].metas.pop(),
     "streams: a stream skips an envelope": (history) => history.streams[0].frames[0].metas.shift(),
-    "streams: a stream repeats an envelope": (history) => history.streams[0].frames.push({ moment: 10, metas: [meta(2)] }),
+    "streams: a stream repeats an envelope": (history) =>
+      history.streams[0].frames.push({ moment: 10, metas: [meta(2)] }),
     "streams: a stream is out of order": (history) => history.streams[0].frames[0].metas.reverse(),
   };
   for (const [what, breaks] of Object.entries(broken)) {
@@ -113,7 +146,10 @@ describe("a history", () => {
       const history = sound();
       breaks(history);
       const [checker] = what.split(":");
-      assert.ok(check(history).some((violation) => violation.startsWith(`${checker}:`)), `${check(history)}`);
+      assert.ok(
+        check(history).some((violation) => violation.startsWith(`${checker}:`)),
+        `${check(history)}`,
+      );
     });
   }
 });

@@ -35,20 +35,32 @@ test("a caller with many large and stalled calls gets its share, and the largest
   const publish = bodyOf("PublishRequest", { envelopes: Array.from({ length: 4 }, () => variantOf(large)) });
   await whileRefused(exceedMemory.attack, url, "memory", async () => {
     assert.equal(await call({ url }, PUBLISH, publish), "ok");
-    assert.equal(await call({ url }, QUERY, bodyOf("QueryRequest", { queries: [{ topic: envelopes.groupTopic(group) }] })), "ok");
+    assert.equal(
+      await call({ url }, QUERY, bodyOf("QueryRequest", { queries: [{ topic: envelopes.groupTopic(group) }] })),
+      "ok",
+    );
   });
   const used = await wasmBytes(url);
   t.diagnostic(`WebAssembly memory: ${used} bytes`);
   assert.ok(used < 48 * MB, `${used} bytes`);
-  await until("the attacker's memory to be freed", async () => (await call({ url, address: ATTACKER }, PUBLISH, publish)) === "ok");
+  await until(
+    "the attacker's memory to be freed",
+    async () => (await call({ url, address: ATTACKER }, PUBLISH, publish)) === "ok",
+  );
 });
 
 test("the isolate stays under 128 MB while four callers take all the memory they can", async (t) => {
-  const variables = { ...ANY_RATE, CONCLAVE_IDENTIFIER: "memory", CONCLAVE_SHARDS: "4", CONCLAVE_REQUEST_LOGGER: "false" };
+  const variables = {
+    ...ANY_RATE,
+    CONCLAVE_IDENTIFIER: "memory",
+    CONCLAVE_SHARDS: "4",
+    CONCLAVE_REQUEST_LOGGER: "false",
+  };
   const emulator = startEmulator({ variables, testBuild: true, inspectorPort: 0 });
   t.after(() => emulator.dispose());
   const [url, heap] = [await addressOf(emulator), await inspectHeap(emulator)];
-  const attack = (target) => Promise.all([2, 3, 4, 5].map((host) => exceedMemory.attack({ ...target, address: `127.0.0.${host}` })));
+  const attack = (target) =>
+    Promise.all([2, 3, 4, 5].map((host) => exceedMemory.attack({ ...target, address: `127.0.0.${host}` })));
   let javascript;
   await whileRefused(attack, url, "memory", async () => (javascript = await heap.bytes()));
   heap.close();
@@ -64,7 +76,10 @@ test("a topic of a stream takes less than 100 bytes, in the session and the shar
     for (let number = 0; number < count; number += 1) {
       const stream = await TRANSPORTS["a WebSocket"].open(url);
       t.after(() => stream.leave());
-      stream.update(1, Array.from({ length: TOPICS }, () => ({ topic: envelopes.groupTopic(envelopes.groupId()) })));
+      stream.update(
+        1,
+        Array.from({ length: TOPICS }, () => ({ topic: envelopes.groupTopic(envelopes.groupId()) })),
+      );
       assert.deepEqual([(await stream.next()).case, (await stream.next()).case], ["started", "applied"]);
     }
     return wasmBytes(url);

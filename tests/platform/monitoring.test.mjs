@@ -12,7 +12,21 @@ import { until } from "../support/until.mjs";
 
 const API_KEY = "an-api-key-of-32-bytes-and-more-than-that";
 /** The words of PromQL that the files use, and the metric and label that Prometheus itself adds. */
-const OF_PROMETHEUS = ["and", "by", "changes", "group_left", "histogram_quantile", "increase", "on", "predict_linear", "rate", "sum", "up", "job", "instance"];
+const OF_PROMETHEUS = [
+  "and",
+  "by",
+  "changes",
+  "group_left",
+  "histogram_quantile",
+  "increase",
+  "on",
+  "predict_linear",
+  "rate",
+  "sum",
+  "up",
+  "job",
+  "instance",
+];
 
 const read = (name) => fs.readFileSync(new URL(`../../apps/cli/monitoring/${name}`, import.meta.url), "utf8");
 
@@ -40,17 +54,24 @@ describe("the monitoring files", () => {
     await failure(() => client.query.query({}));
     await failure(() => client.publish.publish({ envelopes: [{}] }, options));
     const limited = await failure(async () => {
-      for (let count = 0; count < 10; count += 1) await client.publish.publish({ envelopes: [groupMessage(groupId(), "x")] }, options);
+      for (let count = 0; count < 10; count += 1)
+        await client.publish.publish({ envelopes: [groupMessage(groupId(), "x")] }, options);
     });
     assert.equal(limited.code, Code.ResourceExhausted);
     const signatures = [{ accountId: `eip155:1:0x${"11".repeat(20)}`, hash: new Uint8Array(32) }];
     await failure(() => client.identity.verifySmartContractWalletSignatures({ signatures }, options));
     const leave = new AbortController();
     await failure(async () => {
-      for await (const _ of client.subscription.subscribeStatic({ topics: [{ topic: groupTopic(groupId()) }] }, { ...options, signal: leave.signal })) leave.abort();
+      for await (const _ of client.subscription.subscribeStatic(
+        { topics: [{ topic: groupTopic(groupId()) }] },
+        { ...options, signal: leave.signal },
+      ))
+        leave.abort();
     });
     exposed = await until("the stream's end to be counted", async () => {
-      const response = await fetch(`${deployment.url}/metrics`, { headers: { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` } });
+      const response = await fetch(`${deployment.url}/metrics`, {
+        headers: { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` },
+      });
       const text = await response.text();
       return text.includes("xmtp_stream_ended_total") && text;
     });
@@ -67,7 +88,11 @@ describe("the monitoring files", () => {
     const words = expression.replaceAll(/"[^"]*"|\[[^\]]*\]/g, "").match(/[a-z_]\w*/gi);
     const samples = exposed.split("\n").filter((line) => words.includes(/^\w+/.exec(line)?.[0]));
     const known = [...OF_PROMETHEUS, ...samples.flatMap((line) => line.match(/^\w+|\w+(?==")/g))];
-    assert.deepEqual(words.filter((word) => !known.includes(word)), [], expression);
+    assert.deepEqual(
+      words.filter((word) => !known.includes(word)),
+      [],
+      expression,
+    );
   }
 
   // OPS-016, OPS-017
@@ -95,7 +120,8 @@ describe("the monitoring files", () => {
       'xmtp_scw_verifications_total{result="error"} 1',
       'xmtp_stream_sessions{kind="static"} 0',
       'xmtp_stream_ended_total{reason="client"} 1',
-    ]) assert.ok(exposed.includes(`${line}\n`), `${line} is missing from\n${exposed}`);
+    ])
+      assert.ok(exposed.includes(`${line}\n`), `${line} is missing from\n${exposed}`);
     assert.equal(exposed.match(/^conclave_shard_storage_bytes{shard="[01]"} [1-9]\d+$/gm).length, 2);
   });
 });

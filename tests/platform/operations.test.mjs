@@ -49,28 +49,38 @@ describe("a deployment that is watched", () => {
   });
 
   /** Returns the log lines that are JSON objects. */
-  const lines = () => deployment.log.split("\n").flatMap((line) => {
-    try {
-      const parsed = JSON.parse(line.slice(line.indexOf("{")));
-      return typeof parsed === "object" ? [parsed] : [];
-    } catch {
-      return [];
-    }
-  });
+  const lines = () =>
+    deployment.log.split("\n").flatMap((line) => {
+      try {
+        const parsed = JSON.parse(line.slice(line.indexOf("{")));
+        return typeof parsed === "object" ? [parsed] : [];
+      } catch {
+        return [];
+      }
+    });
   const lineOf = (requestId, message = "request completed") =>
-    until(`the line of ${requestId}`, () => lines().find((line) => line.request_id === requestId && line.message === message));
+    until(`the line of ${requestId}`, () =>
+      lines().find((line) => line.request_id === requestId && line.message === message),
+    );
 
   /** Makes a call and returns its response's request id. */
   async function idOf(call) {
     let id;
-    await call((headers) => { id = headers.get("x-request-id"); });
+    await call((headers) => {
+      id = headers.get("x-request-id");
+    });
     return id;
   }
 
   // OPS-011
   test("every response to a call names a fresh request id, whatever the caller sends", async () => {
     const own = "00000000-0000-4000-8000-000000000000";
-    const headers = { ...bearer(API_KEY), "content-type": "application/grpc-web+proto", "x-request-id": own, "x-correlation-id": own };
+    const headers = {
+      ...bearer(API_KEY),
+      "content-type": "application/grpc-web+proto",
+      "x-request-id": own,
+      "x-correlation-id": own,
+    };
     const send = (path, options = {}) => request(deployment.url, path, { headers, ...options });
     const responses = [
       await send(QUERY, { body: frame(Buffer.alloc(0)) }),
@@ -89,7 +99,11 @@ describe("a deployment that is watched", () => {
   // OPS-012, OPS-013, OPS-018, AUTH-028
   test("a call leaves one line with its id, its route, its code, its sizes and its trace", async () => {
     const message = { queries: [{ topic: envelopes.groupTopic(envelopes.groupId()) }] };
-    const headers = { ...bearer(API_KEY), traceparent: `00-${TRACE_ID}-00f067aa0ba902b7-01`, tracestate: "vendor=private" };
+    const headers = {
+      ...bearer(API_KEY),
+      traceparent: `00-${TRACE_ID}-00f067aa0ba902b7-01`,
+      tracestate: "vendor=private",
+    };
     const id = await idOf((onHeader) => client.query.query(message, { headers, onHeader }));
     const line = await lineOf(id);
     const { duration_ms, request_size_bytes, response_size_bytes, ...fixed } = line;
@@ -125,12 +139,23 @@ describe("a deployment that is watched", () => {
   test("a stream leaves its line when it is over, not before", async () => {
     const controller = new AbortController();
     let id;
-    const stream = client.subscription.subscribeStatic(
-      { topics: [{ topic: envelopes.groupTopic(envelopes.groupId()) }] },
-      { headers: bearer(API_KEY), signal: controller.signal, onHeader: (headers) => { id = headers.get("x-request-id"); } },
-    )[Symbol.asyncIterator]();
+    const stream = client.subscription
+      .subscribeStatic(
+        { topics: [{ topic: envelopes.groupTopic(envelopes.groupId()) }] },
+        {
+          headers: bearer(API_KEY),
+          signal: controller.signal,
+          onHeader: (headers) => {
+            id = headers.get("x-request-id");
+          },
+        },
+      )
+      [Symbol.asyncIterator]();
     await stream.next();
-    assert.equal(lines().some((line) => line.request_id === id), false);
+    assert.equal(
+      lines().some((line) => line.request_id === id),
+      false,
+    );
     controller.abort();
     const line = await lineOf(id);
     assert.deepEqual([line.method, line.grpc_code], [STATIC, "Cancelled"]);
@@ -150,16 +175,30 @@ describe("a deployment that is watched", () => {
     const topics = [envelopes.groupTopic(group), envelopes.welcomeTopic(key)];
     await client.query.query({ queries: topics.map((topic) => ({ topic, cursor: { sequenceId: 0n } })) }, { headers });
     await client.query.queryNewest({ topics, includeFullEnvelope: true }, { headers });
-    await client.identity.getInboxIds({ requests: [{ identifier: inbox, identifierKind: 1 }] }, { headers }).catch(() => {});
+    await client.identity
+      .getInboxIds({ requests: [{ identifier: inbox, identifierKind: 1 }] }, { headers })
+      .catch(() => {});
     const bad = { payload: { case: "identityUpdate", value: { inboxId: inbox } } };
-    assert.equal((await failure(() => client.publish.publish({ envelopes: [bad] }, { headers }))).code, Code.InvalidArgument);
-    assert.equal((await failure(() => client.query.query({ queries: [{ topic: { topic: key } }] }, { headers }))).code, Code.InvalidArgument);
-    await request(deployment.url, `/a-private-path.Service/${"a".repeat(8)}?q=a-private-query`, { headers: { ...headers, "content-type": "application/grpc-web+proto" }, body: frame(Buffer.alloc(0)) });
+    assert.equal(
+      (await failure(() => client.publish.publish({ envelopes: [bad] }, { headers }))).code,
+      Code.InvalidArgument,
+    );
+    assert.equal(
+      (await failure(() => client.query.query({ queries: [{ topic: { topic: key } }] }, { headers }))).code,
+      Code.InvalidArgument,
+    );
+    await request(deployment.url, `/a-private-path.Service/${"a".repeat(8)}?q=a-private-query`, {
+      headers: { ...headers, "content-type": "application/grpc-web+proto" },
+      body: frame(Buffer.alloc(0)),
+    });
     const id = await idOf((onHeader) => client.query.query({}, { headers, onHeader }));
     await lineOf(id);
 
     const log = deployment.log;
-    assert.ok(lines().filter((line) => line.message === "request completed").length >= 7, "there is something to look at");
+    assert.ok(
+      lines().filter((line) => line.message === "request completed").length >= 7,
+      "there is something to look at",
+    );
     const spelled = (bytes) => [
       Buffer.from(bytes).toString("hex"),
       Buffer.from(bytes).toString("base64").replace(/=+$/, ""),
@@ -168,8 +207,17 @@ describe("a deployment that is watched", () => {
       [...bytes].slice(0, 8).join(", "),
     ];
     const secrets = [
-      text, subject, inbox, token, API_KEY, OPERATOR_TOKEN, "private", ...token.split("."),
-      ...spelled(group), ...spelled(key), ...spelled(Buffer.from(text)),
+      text,
+      subject,
+      inbox,
+      token,
+      API_KEY,
+      OPERATOR_TOKEN,
+      "private",
+      ...token.split("."),
+      ...spelled(group),
+      ...spelled(key),
+      ...spelled(Buffer.from(text)),
     ];
     for (const secret of secrets) assert.equal(log.toLowerCase().includes(secret.toLowerCase()), false, secret);
   });
@@ -178,19 +226,33 @@ describe("a deployment that is watched", () => {
   test("the counters are read with the operator's token alone", async () => {
     const read = (headers, method = "GET") => request(deployment.url, "/metrics", { method, headers });
     const token = await sign(pair, { exp: now() + 300 });
-    for (const headers of [{}, bearer(API_KEY), bearer(token), bearer(`${OPERATOR_TOKEN}x`), { authorization: OPERATOR_TOKEN }]) {
+    for (const headers of [
+      {},
+      bearer(API_KEY),
+      bearer(token),
+      bearer(`${OPERATOR_TOKEN}x`),
+      { authorization: OPERATOR_TOKEN },
+    ]) {
       const refused = await read(headers);
       assert.deepEqual([refused.status, refused.body.length], [401, 0]);
     }
     assert.equal((await read(bearer(OPERATOR_TOKEN), "DELETE")).status, 405);
 
     const group = envelopes.groupId();
-    await client.publish.publish({ envelopes: [envelopes.groupMessage(group, "counted")] }, { headers: bearer(API_KEY) });
+    await client.publish.publish(
+      { envelopes: [envelopes.groupMessage(group, "counted")] },
+      { headers: bearer(API_KEY) },
+    );
     const answer = await read(bearer(OPERATOR_TOKEN));
     assert.equal(answer.status, 200);
     assert.equal(answer.headers["content-type"], "text/plain; version=0.0.4; charset=utf-8");
-    const samples = new Map(answer.body.toString().split("\n").filter((line) => line && !line.startsWith("#"))
-      .map((line) => [line.slice(0, line.lastIndexOf(" ")), Number(line.slice(line.lastIndexOf(" ") + 1))]));
+    const samples = new Map(
+      answer.body
+        .toString()
+        .split("\n")
+        .filter((line) => line && !line.startsWith("#"))
+        .map((line) => [line.slice(0, line.lastIndexOf(" ")), Number(line.slice(line.lastIndexOf(" ") + 1))]),
+    );
     const route = (path, type, more = "") => {
       const [, service, method] = path.split("/");
       return `{grpc_service="${service}",grpc_method="${method}",grpc_type="${type}"${more}}`;
@@ -257,7 +319,8 @@ test("storage that was put back keeps its envelopes under a new router instance"
     assert.match(restored.instance, /^rti_[A-Za-z0-9_-]{22}$/);
     assert.equal(restored.used.envelopes.length, 1);
     const again = await run({ CONCLAVE_RESTORED: "2026-12-01" }, (client) =>
-      publish(client, { "conclave-expected-router-instance": restored.instance }));
+      publish(client, { "conclave-expected-router-instance": restored.instance }),
+    );
     assert.equal(again.instance, restored.instance);
   } finally {
     state.remove();

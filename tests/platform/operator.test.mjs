@@ -21,21 +21,35 @@ describe("the operator's commands", () => {
   let url;
 
   const as = (name, more) => ({ headers: { authorization: `Bearer ${KEYS[name]}`, ...more } });
-  const query = (options, group = groupId()) => connect(url).query.query({ queries: [{ topic: groupTopic(group) }] }, options);
+  const query = (options, group = groupId()) =>
+    connect(url).query.query({ queries: [{ topic: groupTopic(group) }] }, options);
   const publish = (name, group, count, bytes) =>
-    connect(url).publish.publish({ envelopes: Array.from({ length: count }, (_, n) => groupMessage(group, String(n).padEnd(bytes))) }, as(name));
+    connect(url).publish.publish(
+      { envelopes: Array.from({ length: count }, (_, n) => groupMessage(group, String(n).padEnd(bytes))) },
+      as(name),
+    );
   const hexOf = (group) => Buffer.from(groupTopic(group).topic).toString("hex");
 
   before(async () => {
-    const credentials = { CONCLAVE_AUTH_ENABLED: "true", CONCLAVE_AUTH_API_KEY_app: KEYS.app, CONCLAVE_AUTH_API_KEY_other: KEYS.other };
-    deployment = await Deployment.start({ shards: 2, variables: { ...OPERATOR, ...credentials, CONCLAVE_SHARD_CAPACITY_MIB: "4" } });
+    const credentials = {
+      CONCLAVE_AUTH_ENABLED: "true",
+      CONCLAVE_AUTH_API_KEY_app: KEYS.app,
+      CONCLAVE_AUTH_API_KEY_other: KEYS.other,
+    };
+    deployment = await Deployment.start({
+      shards: 2,
+      variables: { ...OPERATOR, ...credentials, CONCLAVE_SHARD_CAPACITY_MIB: "4" },
+    });
     ({ url } = deployment);
   });
   after(() => deployment?.stop());
 
   test("no other credential is accepted, and without the secret they do not exist", async (context) => {
     assert.equal((await fetch(`${url}/operator/status`, { method: "POST" })).status, 401);
-    assert.match((await runOperator(url, ["status"], { CONCLAVE_OPERATOR_TOKEN: KEYS.app })).stderr, /rejects the token/);
+    assert.match(
+      (await runOperator(url, ["status"], { CONCLAVE_OPERATOR_TOKEN: KEYS.app })).stderr,
+      /rejects the token/,
+    );
     const plain = await Deployment.start({ shards: 1 });
     context.after(() => plain.stop());
     assert.match((await runOperator(plain.url, ["status"])).stderr, /has no operator commands/);
@@ -46,7 +60,13 @@ describe("the operator's commands", () => {
     await publish("other", small, 3, 10);
     await publish("app", large, 150, 16_000);
     const { topics } = await operate(url, "topics");
-    assert.deepEqual(topics.map(({ topic, envelopes }) => [topic, envelopes]), [[hexOf(large), 150], [hexOf(small), 3]]);
+    assert.deepEqual(
+      topics.map(({ topic, envelopes }) => [topic, envelopes]),
+      [
+        [hexOf(large), 150],
+        [hexOf(small), 3],
+      ],
+    );
     const status = await runOperator(url, ["status"]);
     assert.equal(status.code, 3);
     assert.deepEqual(status.stdout.match(/^warning.*/gm), [
@@ -91,7 +111,10 @@ describe("the operator's commands", () => {
     const { key } = await operate(url, "rotate-key", "--now");
     const later = await registerAgent(url, "later", as("app"));
     const signerOf = ({ card }) => JSON.parse(Buffer.from(card.signatures[0].protected, "base64url")).kid;
-    assert.deepEqual([earlier, later].map((agent) => signerOf(agent) === key), [false, true]);
+    assert.deepEqual(
+      [earlier, later].map((agent) => signerOf(agent) === key),
+      [false, true],
+    );
     for (const { headers } of [earlier, later]) await query(as("app", headers));
   });
 
@@ -117,5 +140,6 @@ test("xtask starts the command line, whose help and docs list every command", ()
   const xtask = process.env.CONCLAVE_XTASK ?? path.join(root, "target/debug/xtask");
   const help = execFileSync(xtask, ["operate", "--help"], { encoding: "utf8" });
   const docs = fs.readFileSync(path.join(root, "docs/operator-commands.md"), "utf8");
-  for (const name of Object.keys(COMMANDS)) assert.ok(help.includes(`\n  ${name} `) && docs.includes(`\`${name}`), name);
+  for (const name of Object.keys(COMMANDS))
+    assert.ok(help.includes(`\n  ${name} `) && docs.includes(`\`${name}`), name);
 });

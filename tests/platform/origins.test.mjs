@@ -15,7 +15,9 @@ async function callStatus(url, headers) {
 }
 
 async function socketStatus(url, headers) {
-  const socket = new WebSocket(`${url.replace("http", "ws")}/xmtp.backend.v1.SubscriptionService/Subscribe`, { headers });
+  const socket = new WebSocket(`${url.replace("http", "ws")}/xmtp.backend.v1.SubscriptionService/Subscribe`, {
+    headers,
+  });
   const [{ data }] = await once(socket, "message");
   socket.close();
   return Number(/grpc-status:(\d+)/.exec(await data.text())?.[1] ?? OK);
@@ -36,7 +38,10 @@ test("by default a local deployment serves only local pages, and nothing under a
 });
 
 test("an open deployment with a list serves its own pages, the listed origins, and programs", async (t) => {
-  const deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_OPEN: true, CONCLAVE_ALLOWED_ORIGINS: "https://app.example" } });
+  const deployment = await Deployment.start({
+    shards: 1,
+    variables: { CONCLAVE_OPEN: true, CONCLAVE_ALLOWED_ORIGINS: "https://app.example" },
+  });
   t.after(() => deployment.stop());
   const { url } = deployment;
   await assertOrigins(url, { [url]: OK, "https://app.example": OK, "http://localhost:5173": Code.PermissionDenied });

@@ -17,19 +17,27 @@ function objectName() {
   };
   return async (wanted) => {
     const storage = storageIn(wanted);
-    if (!isInJurisdiction(storage, wanted)) await enterJurisdiction(storage, wanted, async () => claimJurisdiction(storageIn(""), wanted));
+    if (!isInJurisdiction(storage, wanted))
+      await enterJurisdiction(storage, wanted, async () => claimJurisdiction(storageIn(""), wanted));
     storage.tables.push("envelope");
   };
 }
 
 test("a stub has the location hint and the jurisdiction", () => {
-  const namespace = (area) => ({ jurisdiction: namespace, getByName: (name, { locationHint }) => [name, locationHint, area] });
+  const namespace = (area) => ({
+    jurisdiction: namespace,
+    getByName: (name, { locationHint }) => [name, locationHint, area],
+  });
   assert.deepEqual(placed(namespace(), "weur", "eu").getByName("registry"), ["registry", "weur", "eu"]);
   assert.deepEqual(placed(namespace(), "oc", undefined).getByName("shard-0"), ["shard-0", "oc", undefined]);
 });
 
 test("setting, changing or removing the jurisdiction is refused until it is undone", async () => {
-  for (const [first, later] of [["", "eu"], ["eu", "us"], ["eu", ""]]) {
+  for (const [first, later] of [
+    ["", "eu"],
+    ["eu", "us"],
+    ["eu", ""],
+  ]) {
     const start = objectName();
     await start(first);
     await assert.rejects(start(later), new RegExp(`created with "${first}"`));

@@ -21,7 +21,10 @@ const bearer = (token) => ({ authorization: `Bearer ${token}` });
 /** Repeats a call until the limit of `category` refuses it, at most 20 times. Returns how often it passed that limit. */
 async function passes(category, call) {
   for (let count = 0; count < 20; count += 1) {
-    const error = await call().then(() => undefined, (thrown) => thrown);
+    const error = await call().then(
+      () => undefined,
+      (thrown) => thrown,
+    );
     if (error?.code !== Code.ResourceExhausted) continue;
     assert.match(error.message, new RegExp(`the ${category} limit`));
     return count;
@@ -34,7 +37,18 @@ describe("rate limits by address and agent", () => {
   const from = (address, agent) => ({ headers: { "cf-connecting-ip": address, ...agent?.headers } });
   const requests = (address, agent) => passes("request", () => client.query.query({}, from(address, agent)));
   before(async () => {
-    const rates = { REQUEST: 9, REQUEST_AGENT: 6, PUBLISH: 7, INVITATION: 2, IDENTITY_UPDATE: 3, CHAIN_VERIFY: 4, PUSH: 4, UPLOAD: 1, PROOF: 2, TIMESTAMP: 3 };
+    const rates = {
+      REQUEST: 9,
+      REQUEST_AGENT: 6,
+      PUBLISH: 7,
+      INVITATION: 2,
+      IDENTITY_UPDATE: 3,
+      CHAIN_VERIFY: 4,
+      PUSH: 4,
+      UPLOAD: 1,
+      PROOF: 2,
+      TIMESTAMP: 3,
+    };
     const variables = {
       ...Object.fromEntries(Object.entries(rates).map(([name, count]) => [`CONCLAVE_RATE_${name}`, daily(count)])),
       CONCLAVE_RATE_TRANSFER: daily(100),
@@ -51,13 +65,17 @@ describe("rate limits by address and agent", () => {
   // RATE-002, RATE-025
   test("each address, IPv6 network and override has its own count", async () => {
     const counts = [];
-    for (const address of ["192.0.2.1", "::ffff:192.0.2.1", "2001:db8::1", "2001:db8::2", "192.0.2.99"]) counts.push(await requests(address));
+    for (const address of ["192.0.2.1", "::ffff:192.0.2.1", "2001:db8::1", "2001:db8::2", "192.0.2.99"])
+      counts.push(await requests(address));
     assert.deepEqual(counts, [9, 0, 9, 0, Infinity]);
   });
 
   test("an agent and its address must both have room, and the metrics say which had none", async () => {
     const [alice, bob] = [await registerAgent(deployment.url, "alice"), await registerAgent(deployment.url, "bob")];
-    assert.deepEqual([await requests("192.0.2.2", alice), await requests("192.0.2.2", bob), await requests("192.0.2.3", alice)], [6, 3, 0]);
+    assert.deepEqual(
+      [await requests("192.0.2.2", alice), await requests("192.0.2.2", bob), await requests("192.0.2.3", alice)],
+      [6, 3, 0],
+    );
     const { body } = await request(deployment.url, "/metrics", { method: "GET", headers: bearer(OPERATOR) });
     assert.match(String(body), /^xmtp_rate_limit_rejections_total\{category="request",auth_type="agent"\} 2$/m);
   });
@@ -71,7 +89,10 @@ describe("rate limits by address and agent", () => {
     const answer = await request(deployment.url, "/xmtp.backend.v1.QueryService/Query", { ...broken, body: "junk" });
     const { code, message, details } = statusDetails(answer);
     assert.equal(code, Code.ResourceExhausted);
-    assert.deepEqual(details.map(({ typeUrl }) => typeUrl.split("/")[1]), ["google.rpc.ErrorInfo", "google.rpc.RetryInfo"]);
+    assert.deepEqual(
+      details.map(({ typeUrl }) => typeUrl.split("/")[1]),
+      ["google.rpc.ErrorInfo", "google.rpc.RetryInfo"],
+    );
     const [, delayMs] = /^the request limit is reached; retry in (\d+) ms$/.exec(message);
     assert.equal(Number(answer.headers["retry-after"]), Math.ceil(delayMs / 1000));
     await client.health.check({}, caller);
@@ -83,8 +104,16 @@ describe("rate limits by address and agent", () => {
     const carol = await registerAgent(deployment.url, "carol");
     const message = groupMessage(groupId(), "again");
     const update = (actions) => ({ payload: { case: "identityUpdate", value: { inboxId: "ab".repeat(32), actions } } });
-    const byWallet = { kind: { case: "createInbox", value: { initialIdentifierSignature: { signature: { case: "erc6492", value: {} } } } } };
-    const publish = (...envelopes) => (caller) => client.publish.publish({ envelopes }, caller);
+    const byWallet = {
+      kind: {
+        case: "createInbox",
+        value: { initialIdentifierSignature: { signature: { case: "erc6492", value: {} } } },
+      },
+    };
+    const publish =
+      (...envelopes) =>
+      (caller) =>
+        client.publish.publish({ envelopes }, caller);
     const group = groupId();
     const cases = [
       ["transfer", 2, publish(groupMessageOf(40_000, group))],
@@ -95,7 +124,11 @@ describe("rate limits by address and agent", () => {
       ["invitation", 2, publish(welcome(carol.invitationTopic.subarray(1), "join")), carol],
       ["identity_update", 3, publish(update([]), {})],
       ["chain_verify", 2, publish(update([byWallet, byWallet]))],
-      ["chain_verify", 2, (caller) => client.identity.verifySmartContractWalletSignatures({ signatures: [{}, {}] }, caller)],
+      [
+        "chain_verify",
+        2,
+        (caller) => client.identity.verifySmartContractWalletSignatures({ signatures: [{}, {}] }, caller),
+      ],
       ["push", 2, (caller) => client.notification.updateSubscriptions({ adds: [{}, {}] }, caller)],
       ["upload", 1, (caller) => client.attachment.createUpload({}, caller)],
       ["timestamp", 3, (caller) => client.registry.timestamp({ sha256: new Uint8Array(32) }, caller)],
@@ -124,7 +157,8 @@ test("an API key, a subject and a token without one are counted apart; the opera
   const claims = [{ sub: "ann" }, { sub: "ann" }, { sub: "ann", iss: "other" }, {}];
   const tokens = await Promise.all(claims.map((more) => sign(pair, { exp: now() + 300, ...more })));
   const counts = [];
-  for (const token of ["wrong", OPERATOR, key, ...tokens]) counts.push(await passes("request", () => query.query({}, { headers: bearer(token) })));
+  for (const token of ["wrong", OPERATOR, key, ...tokens])
+    counts.push(await passes("request", () => query.query({}, { headers: bearer(token) })));
   assert.deepEqual(counts, [Infinity, Infinity, 2, 3, 0, 3, 2]);
 });
 
@@ -143,7 +177,12 @@ for (const { title, attack } of [ignoreDelay, forgedProofs]) {
     const deployment = await Deployment.start({ shards: 1 });
     const abort = new AbortController();
     let isRefused = false;
-    const attacking = attack({ url: deployment.url, address: "127.0.0.2", signal: abort.signal, onRefused: () => (isRefused = true) });
+    const attacking = attack({
+      url: deployment.url,
+      address: "127.0.0.2",
+      signal: abort.signal,
+      onRefused: () => (isRefused = true),
+    });
     t.after(async () => {
       abort.abort();
       await attacking.finally(() => deployment.stop());

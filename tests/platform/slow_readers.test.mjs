@@ -22,7 +22,11 @@ describe("readers", () => {
   let deployment;
   let client;
   before(async () => {
-    deployment = await Deployment.start({ shards: 1, testBuild: true, variables: { CONCLAVE_RATE_TRANSFER: "unlimited" } });
+    deployment = await Deployment.start({
+      shards: 1,
+      testBuild: true,
+      variables: { CONCLAVE_RATE_TRANSFER: "unlimited" },
+    });
     client = connect(deployment.url);
   });
   after(() => deployment?.stop());

@@ -58,19 +58,26 @@ describe("streams through the gateway", () => {
       headers: { "content-type": "application/grpc-web+proto", "grpc-timeout": "2S" },
       body: frame(encode("grpc.health.v1.HealthCheckRequest", { service: "no.such.Service" })),
     });
-    const statuses = parse(answer.body).messages.map((message) => decode("grpc.health.v1.HealthCheckResponse", message).status);
+    const statuses = parse(answer.body).messages.map(
+      (message) => decode("grpc.health.v1.HealthCheckResponse", message).status,
+    );
     assert.deepEqual(statuses, [SERVICE_UNKNOWN]);
     assert.equal(grpcStatus(answer), Code.DeadlineExceeded);
   });
 
   test("the log tells a client that left from a backend that failed, with time, path and reason", async () => {
-    const lineOf = ({ headers }) => until("a line of the gateway", () =>
-      deployment.log.split("\n").find((line) => line.includes(`/Subscribe request ${headers["x-request-id"]}:`)));
+    const lineOf = ({ headers }) =>
+      until("a line of the gateway", () =>
+        deployment.log.split("\n").find((line) => line.includes(`/Subscribe request ${headers["x-request-id"]}:`)),
+      );
     const [leaving, staying] = [await duplex.open(deployment.url), await duplex.open(deployment.url)];
     leaving.leave();
     assert.match(await lineOf(leaving), /^[\d-]+T[\d:.]+Z gateway info: .*: CANCELLED: the client left$/);
     await deployment.killRuntime();
-    assert.match(await lineOf(staying), /^[\d-]+T[\d:.]+Z gateway error: .*: UNAVAILABLE: the backend went away.*unknown: \w+/);
+    assert.match(
+      await lineOf(staying),
+      /^[\d-]+T[\d:.]+Z gateway error: .*: UNAVAILABLE: the backend went away.*unknown: \w+/,
+    );
     staying.leave();
   });
 });

@@ -68,7 +68,10 @@ for (const [name, transport] of Object.entries(TRANSPORTS)) {
       stream.update(1, from(undefined, busy, empty));
       const applied = await expect(stream, "applied");
       assert.equal(applied.id, 1n);
-      assert.deepEqual(applied.addedTargets.map(({ throughSequenceId }) => throughSequenceId), [head.cursor.sequenceId, 0n]);
+      assert.deepEqual(
+        applied.addedTargets.map(({ throughSequenceId }) => throughSequenceId),
+        [head.cursor.sequenceId, 0n],
+      );
       assert.deepEqual(await take(stream, 2), ["one", "two"]);
       await publish(empty, "three");
       assert.deepEqual(await take(stream, 1), ["three"]);
@@ -136,7 +139,8 @@ for (const [name, transport] of Object.entries(TRANSPORTS)) {
     });
 
     test("a client that leaves closes every socket to a shard", async () => {
-      const sockets = async () => Number((await request(deployment.url, "/fail/shard/sockets", { method: "GET" })).body);
+      const sockets = async () =>
+        Number((await request(deployment.url, "/fail/shard/sockets", { method: "GET" })).body);
       const stream = await open();
       // Enough topics that every shard has one.
       stream.update(1, from(undefined, ...Array.from({ length: 64 }, () => envelopes.groupId())));

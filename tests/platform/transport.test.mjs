@@ -23,7 +23,9 @@ describe("the transport", () => {
 
   before(async () => {
     const ceiling = { CONCLAVE_MAX_REQUEST_BYTES: "26214400", CONCLAVE_MAX_RESPONSE_BYTES: "26214400" };
-    deployment = await Deployment.start({ variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_RATE_TRANSFER: "unlimited", ...ceiling } });
+    deployment = await Deployment.start({
+      variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_RATE_TRANSFER: "unlimited", ...ceiling },
+    });
     send = (path, options) => request(deployment.url, path, options);
   });
   after(() => deployment?.stop());
@@ -95,7 +97,7 @@ describe("the transport", () => {
     const next = (bytes) => {
       if (!templates.has(bytes)) templates.set(bytes, envelopes.groupMessageOf(bytes, group).payload.value.data);
       const data = templates.get(bytes).slice();
-      data[data.length - 1] = (count += 1);
+      data[data.length - 1] = count += 1;
       return { payload: { case: "groupMessage", value: { data } } };
     };
     const many = Array.from({ length: 25 }, () => next(1_040_000));
@@ -112,12 +114,17 @@ describe("the transport", () => {
       const queries = [{ topic: envelopes.groupTopic(group), cursor: { sequenceId: last } }];
       const query = frame(Buffer.from(encode("xmtp.backend.v1.QueryRequest", { queries, limit: 1000 })));
       const isText = type.includes("text");
-      const answer = await send(QUERY, { headers: { "content-type": type }, body: isText ? query.toString("base64") : query });
+      const answer = await send(QUERY, {
+        headers: { "content-type": type },
+        body: isText ? query.toString("base64") : query,
+      });
       return { ...answer, ...parse(isText ? Buffer.from(answer.body.toString("latin1"), "base64") : answer.body) };
     };
     const page = Array.from({ length: 24 }, () => next(1_040_000));
     assert.equal(grpcStatus(await send(PUBLISH, { headers: BINARY, body: frame(publishRequest(...page)) })), 0);
-    const { messages: [almost] } = await read("application/grpc-web");
+    const {
+      messages: [almost],
+    } = await read("application/grpc-web");
     const [one] = decode("xmtp.backend.v1.QueryResponse", almost).envelopes;
     const around = encode("xmtp.backend.v1.QueryResponse", { envelopes: [one] }).length - 1_040_000;
     const filler = CEILING_BYTES - almost.length - around;
@@ -151,10 +158,19 @@ describe("the transport", () => {
       [QUERY, { "content-type": "application/grpc-web-text" }, garbage.toString("base64"), INVALID_ARGUMENT],
       [QUERY, { ...BINARY, "cf-ray": "1", "x-grpc-web": "1" }, garbage, INVALID_ARGUMENT],
       ["/xmtp.backend.v1.SubscriptionService/SubscribeStatic", BINARY, garbage, INVALID_ARGUMENT],
-      ["/xmtp.backend.v1.SubscriptionService/Subscribe", { ...BINARY, "grpc-encoding": "gzip" }, garbage, UNIMPLEMENTED],
+      [
+        "/xmtp.backend.v1.SubscriptionService/Subscribe",
+        { ...BINARY, "grpc-encoding": "gzip" },
+        garbage,
+        UNIMPLEMENTED,
+      ],
     ]) {
       const answer = await send(path, { headers, body });
-      assert.deepEqual([answer.status, answer.headers["grpc-status"], answer.body.length], [200, String(status), 0], path);
+      assert.deepEqual(
+        [answer.status, answer.headers["grpc-status"], answer.body.length],
+        [200, String(status), 0],
+        path,
+      );
       assert.ok(answer.headers["grpc-message"], path);
     }
   });
@@ -189,7 +205,9 @@ describe("the transport", () => {
       assert.equal(answer.status, 415, type);
     }
     assert.equal((await send(PUBLISH, { method: "GET" })).status, 405);
-    const query = Buffer.from(encode("xmtp.backend.v1.QueryRequest", { queries: [{ topic: envelopes.groupTopic(group) }] }));
+    const query = Buffer.from(
+      encode("xmtp.backend.v1.QueryRequest", { queries: [{ topic: envelopes.groupTopic(group) }] }),
+    );
     const { messages } = parse((await send(QUERY, { headers: BINARY, body: frame(query) })).body);
     assert.equal(decode("xmtp.backend.v1.QueryResponse", messages[0]).envelopes.length, 0);
   });
@@ -213,7 +231,13 @@ describe("the transport", () => {
       body: frame(publishRequest({})),
     });
     const exposed = answer.headers["access-control-expose-headers"].toLowerCase().split(/\s*,\s*/);
-    for (const name of ["grpc-status", "grpc-message", "grpc-status-details-bin", "x-request-id", "conclave-router-instance"]) {
+    for (const name of [
+      "grpc-status",
+      "grpc-message",
+      "grpc-status-details-bin",
+      "x-request-id",
+      "conclave-router-instance",
+    ]) {
       assert.ok(exposed.includes(name), name);
     }
   });

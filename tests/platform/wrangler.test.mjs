@@ -39,17 +39,26 @@ describe("wrangler", () => {
     const port = await freePort();
     const state = temporaryFolder();
     const flags = ["dev", "--port", String(port), "--inspector-port", "0", "--persist-to", state.path];
-    const tool = spawn(wrangler, flags, { cwd: root, env: environment, detached: true, stdio: ["ignore", "pipe", "pipe"] });
+    const tool = spawn(wrangler, flags, {
+      cwd: root,
+      env: environment,
+      detached: true,
+      stdio: ["ignore", "pipe", "pipe"],
+    });
     const log = [];
     tool.stdout.on("data", (chunk) => log.push(chunk));
     tool.stderr.on("data", (chunk) => log.push(chunk));
     try {
       const client = connect(`http://127.0.0.1:${port}`);
       const SERVING = 1;
-      await until("wrangler to serve", async () => {
-        if (tool.exitCode !== null) throw new Error(`it ended early:\n${Buffer.concat(log)}`);
-        return (await client.health.check({})).status === SERVING;
-      }, TOOL_MS);
+      await until(
+        "wrangler to serve",
+        async () => {
+          if (tool.exitCode !== null) throw new Error(`it ended early:\n${Buffer.concat(log)}`);
+          return (await client.health.check({})).status === SERVING;
+        },
+        TOOL_MS,
+      );
       const group = envelopes.groupId();
       await client.publish.publish({ envelopes: [envelopes.groupMessage(group, "hello")] });
       const page = await client.query.query({ queries: [{ topic: envelopes.groupTopic(group) }] });
@@ -68,8 +77,11 @@ describe("wrangler", () => {
   test("`wrangler deploy --dry-run` accepts the configuration and bundles the worker", async () => {
     const output = temporaryFolder();
     try {
-      const { stdout } = await promisify(execFile)(
-        wrangler, ["deploy", "--dry-run", "--outdir", output.path], { cwd: root, env: environment, timeout: TOOL_MS });
+      const { stdout } = await promisify(execFile)(wrangler, ["deploy", "--dry-run", "--outdir", output.path], {
+        cwd: root,
+        env: environment,
+        timeout: TOOL_MS,
+      });
       assert.match(stdout, /Total Upload/);
     } finally {
       output.remove();

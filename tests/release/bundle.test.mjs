@@ -25,12 +25,25 @@ describe("conclave bundle", () => {
     user.write("app/index.html", "mine");
     user.write("app/.env", "private");
     user.env.CONCLAVE_OPERATOR_TOKEN = token;
-    const variables = [`--var=CONCLAVE_IDENTIFIER=${identifier}`, "--var=CONCLAVE_AUTH_ENABLED=false", "--var=CONCLAVE_AUTH_KEYS=[\n\t\x01é]"];
-    const words = ["bundle", `--installed-at=${prefix}`, `--state=${state}`, ...variables, "--secret=CONCLAVE_OPERATOR_TOKEN"];
+    const variables = [
+      `--var=CONCLAVE_IDENTIFIER=${identifier}`,
+      "--var=CONCLAVE_AUTH_ENABLED=false",
+      "--var=CONCLAVE_AUTH_KEYS=[\n\t\x01é]",
+    ];
+    const words = [
+      "bundle",
+      `--installed-at=${prefix}`,
+      `--state=${state}`,
+      ...variables,
+      "--secret=CONCLAVE_OPERATOR_TOKEN",
+    ];
     await finished(user.unpack(GATEWAY_PACKAGE).start(words, [OLDEST_NODE]));
     assert.ok(!user.read("self-hosted/config.capnp").includes(token));
     assert.deepEqual(fs.readdirSync(user.file("self-hosted/site/app")), ["index.html"]);
-    const units = fs.readdirSync(user.file("self-hosted/systemd")).map((name) => user.read(`self-hosted/systemd/${name}`)).join("");
+    const units = fs
+      .readdirSync(user.file("self-hosted/systemd"))
+      .map((name) => user.read(`self-hosted/systemd/${name}`))
+      .join("");
     assert.doesNotMatch(units, /@[A-Z]+@/);
     fs.renameSync(user.file("self-hosted"), prefix);
     fs.rmSync(user.file("node_modules"), { recursive: true });
@@ -64,19 +77,31 @@ describe("conclave bundle", () => {
   test("warns of a server that would refuse its callers", async () => {
     user.unpack(GATEWAY_PACKAGE);
     assert.match(await user.run(0, "bundle", NAMED), /warning: .*public address/);
-    assert.match(await user.run(0, "bundle", NAMED, "--secret=CONCLAVE_OPERATOR_TOKN"), /warning: CONCLAVE_OPERATOR_TOKN/);
+    assert.match(
+      await user.run(0, "bundle", NAMED, "--secret=CONCLAVE_OPERATOR_TOKN"),
+      /warning: CONCLAVE_OPERATOR_TOKN/,
+    );
     assert.match(await user.run(1, "bundle", NAMED, "--var=CONCLAVE_AUTH_ENABLED=true"), /nobody could be admitted/);
-    assert.doesNotMatch(await user.run(0, "bundle", NAMED, "--var=CONCLAVE_AUTH_ENABLED=true", "--secret=CONCLAVE_AUTH_API_KEY_app"), /warning/);
+    assert.doesNotMatch(
+      await user.run(0, "bundle", NAMED, "--var=CONCLAVE_AUTH_ENABLED=true", "--secret=CONCLAVE_AUTH_API_KEY_app"),
+      /warning/,
+    );
   });
 
   test("says what is wrong before it writes", async () => {
     assert.match(await user.run(1, "bundle", NAMED), /needs the package @conclave\/gateway-linux/);
-    const onMac = [process.execPath, "--import=data:text/javascript,Object.defineProperty(process,'platform',{value:'darwin'})"];
+    const onMac = [
+      process.execPath,
+      "--import=data:text/javascript,Object.defineProperty(process,'platform',{value:'darwin'})",
+    ];
     assert.match(await finished(user.start(["bundle", NAMED], onMac), 1), /make it on Linux/);
     user.unpack(GATEWAY_PACKAGE);
     assert.match(await user.run(2, "bundle"), /--var CONCLAVE_IDENTIFIER=/);
     assert.match(await user.run(2, "bundle", NAMED, "--state=data"), /absolute path/);
-    assert.match(await user.run(2, "bundle", NAMED, "--var=CONCLAVE_REGISTRY_SEED=x"), /--secret CONCLAVE_REGISTRY_SEED/);
+    assert.match(
+      await user.run(2, "bundle", NAMED, "--var=CONCLAVE_REGISTRY_SEED=x"),
+      /--secret CONCLAVE_REGISTRY_SEED/,
+    );
     assert.match(await user.run(2, "bundle", NAMED, "--secret=CONCLAVE_REGISTRY_SEED=x"), /takes no value/);
     assert.match(await user.run(1, "bundle", NAMED, "--var=CONCLAVE_SHARD=2"), /CONCLAVE_SHARD: is not a variable/);
     assert.deepEqual(fs.readdirSync(user.folder), ["node_modules"]);

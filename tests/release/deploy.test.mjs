@@ -17,7 +17,8 @@ const SECRETS = ".conclave/secrets/chat.json";
 const WITH_CREDENTIALS = 'name = "chat"\n[vars]\nCONCLAVE_IDENTIFIER = "x"\nCONCLAVE_AUTH_ENABLED = true\n';
 const source = (name) => fs.readFileSync(path.join(root, name), "utf8");
 const variable = (name, text) => ({ type: "plain_text", name, text });
-const valuesOf = ({ bindings }, wanted) => Object.fromEntries(bindings.filter(({ type }) => type === wanted).map(({ name, text }) => [name, text]));
+const valuesOf = ({ bindings }, wanted) =>
+  Object.fromEntries(bindings.filter(({ type }) => type === wanted).map(({ name, text }) => [name, text]));
 
 describe("conclave deploy", () => {
   let user;
@@ -49,10 +50,16 @@ describe("conclave deploy", () => {
 
     const [upload] = cloudflare.uploads;
     const { durable_objects, migrations } = parse(source("wrangler.toml"));
-    assert.deepEqual(Object.keys(valuesOf(upload, "durable_object_namespace")), durable_objects.bindings.map(({ name }) => name));
+    assert.deepEqual(
+      Object.keys(valuesOf(upload, "durable_object_namespace")),
+      durable_objects.bindings.map(({ name }) => name),
+    );
     assert.equal(upload.migrations.new_tag, migrations.at(-1).tag);
     assert.deepEqual(upload.modules, ["entry.js", "index_bg.wasm"]);
-    assert.deepEqual(upload.files.filter((file) => file.startsWith("/app/")), ["/app/index.html"]);
+    assert.deepEqual(
+      upload.files.filter((file) => file.startsWith("/app/")),
+      ["/app/index.html"],
+    );
     assert.ok(upload.files.includes("/client/index.js"));
     const { account_id, vars } = parse(user.read("conclave.toml"));
     assert.deepEqual([account_id, vars.CONCLAVE_LOCATION_HINT], [cloudflare.accounts[1].id, "weur"]);
@@ -77,17 +84,33 @@ describe("conclave deploy", () => {
     const words = ["deploy", "--name=chat", "--access=open", "--jurisdiction=eu", "--shards=4", "--yes"];
     cloudflare.refused = /^PUT/;
     assert.match(await user.run(1, ...words), /did not finish/);
-    const [{ vars: { CONCLAVE_IDENTIFIER } }, { secrets }] = [parse(user.read("conclave.toml")), JSON.parse(user.read(SECRETS))];
+    const [
+      {
+        vars: { CONCLAVE_IDENTIFIER },
+      },
+      { secrets },
+    ] = [parse(user.read("conclave.toml")), JSON.parse(user.read(SECRETS))];
     cloudflare.refused = undefined;
     await user.run(0, ...words);
-    assert.deepEqual(valuesOf(cloudflare.worker, "plain_text"), { CONCLAVE_IDENTIFIER, CONCLAVE_OPEN: "true", CONCLAVE_JURISDICTION: "eu", CONCLAVE_SHARDS: "4" });
+    assert.deepEqual(valuesOf(cloudflare.worker, "plain_text"), {
+      CONCLAVE_IDENTIFIER,
+      CONCLAVE_OPEN: "true",
+      CONCLAVE_JURISDICTION: "eu",
+      CONCLAVE_SHARDS: "4",
+    });
     assert.deepEqual(valuesOf(cloudflare.worker, "secret_text"), secrets);
   });
 
   test("makes a key when an open deployment is closed, and never reuses that of another deployment", async () => {
-    cloudflare.worker = { migrationTag: "v1", bindings: [variable("CONCLAVE_IDENTIFIER", "x"), variable("CONCLAVE_OPEN", "true")] };
+    cloudflare.worker = {
+      migrationTag: "v1",
+      bindings: [variable("CONCLAVE_IDENTIFIER", "x"), variable("CONCLAVE_OPEN", "true")],
+    };
     user.write("conclave.toml", 'name = "chat"\nvars = { CONCLAVE_IDENTIFIER = "x", CONCLAVE_AUTH_ENABLED = true }');
-    user.write(SECRETS, JSON.stringify({ owner: "another account", origins: [], secrets: { CONCLAVE_AUTH_API_KEY_app: "theirs" } }));
+    user.write(
+      SECRETS,
+      JSON.stringify({ owner: "another account", origins: [], secrets: { CONCLAVE_AUTH_API_KEY_app: "theirs" } }),
+    );
     await user.run(0, "deploy");
     const { CONCLAVE_AUTH_API_KEY_app } = JSON.parse(user.read(SECRETS)).secrets;
     assert.notEqual(CONCLAVE_AUTH_API_KEY_app, "theirs");
@@ -101,7 +124,10 @@ describe("conclave deploy", () => {
     assert.ok(!fs.existsSync(user.file("conclave.toml")));
 
     const ofCheckout = (identifier) =>
-      source("wrangler.toml").replace('"conclave"', '"chat"').replace("conclave-local", identifier).replace("# CONCLAVE_OPEN", "CONCLAVE_OPEN");
+      source("wrangler.toml")
+        .replace('"conclave"', '"chat"')
+        .replace("conclave-local", identifier)
+        .replace("# CONCLAVE_OPEN", "CONCLAVE_OPEN");
     user.write("conclave.toml", ofCheckout("second"));
     assert.match(await user.run(1, "deploy"), /CONCLAVE_IDENTIFIER cannot change.*"first"/);
     user.write("conclave.toml", ofCheckout("first"));
@@ -123,9 +149,16 @@ describe("conclave deploy", () => {
   });
 
   test("uploads no variable that the Worker rejects", async () => {
-    assert.match(await user.run(1, "deploy", "--var=CONCLAVE_SHARD=2", "--yes"), /error: .*CONCLAVE_SHARD: is not a variable/);
+    assert.match(
+      await user.run(1, "deploy", "--var=CONCLAVE_SHARD=2", "--yes"),
+      /error: .*CONCLAVE_SHARD: is not a variable/,
+    );
     assert.ok(!fs.existsSync(user.file("conclave.toml")));
-    for (const line of ["CONCLAVE_SHARDS = 0", 'CONCLAVE_ALLOWED_ORIGINS = ["self"]', "CONCLAVE_AUTH_JWKS_REFRESH_SECONDS = 0"]) {
+    for (const line of [
+      "CONCLAVE_SHARDS = 0",
+      'CONCLAVE_ALLOWED_ORIGINS = ["self"]',
+      "CONCLAVE_AUTH_JWKS_REFRESH_SECONDS = 0",
+    ]) {
       user.write("conclave.toml", `${WITH_CREDENTIALS}${line}`);
       assert.match(await user.run(1, "deploy", "--dry-run"), new RegExp(`error: .*${line.split(" ")[0]}: `));
     }
@@ -163,9 +196,15 @@ describe("conclave deploy", () => {
 
 test("a deploy may not replace a foreign Worker, leave a jurisdiction or drop a bucket", () => {
   const settings = { name: "chat", vars: { CONCLAVE_IDENTIFIER: "x" } };
-  const [identifier, bucket] = [variable("CONCLAVE_IDENTIFIER", "x"), { type: "r2_bucket", name: "ARCHIVE", bucket_name: "old" }];
+  const [identifier, bucket] = [
+    variable("CONCLAVE_IDENTIFIER", "x"),
+    { type: "r2_bucket", name: "ARCHIVE", bucket_name: "old" },
+  ];
   assert.throws(() => checkSameDeployment(settings, []), /not a Conclave deployment/);
-  assert.throws(() => checkSameDeployment(settings, [identifier, variable("CONCLAVE_JURISDICTION", "eu")]), /JURISDICTION cannot change/);
+  assert.throws(
+    () => checkSameDeployment(settings, [identifier, variable("CONCLAVE_JURISDICTION", "eu")]),
+    /JURISDICTION cannot change/,
+  );
   assert.throws(() => checkSameDeployment(settings, [identifier, bucket]), /bucket old/);
   checkSameDeployment({ ...settings, r2_buckets: [{ binding: "ARCHIVE", bucket_name: "old" }] }, [identifier, bucket]);
 });
@@ -175,7 +214,9 @@ test("the secrets and places that deploy knows are those of the configuration pa
     assert.equal(SECRET_NAME.test(name), row.includes("| Secret."), name);
   }
   for (const [name, offered] of Object.entries({ LOCATION_HINT: LOCATIONS, JURISDICTION: JURISDICTIONS })) {
-    const row = source("docs/configuration.md").split("\n").find((line) => line.startsWith(`| \`CONCLAVE_${name}\``));
+    const row = source("docs/configuration.md")
+      .split("\n")
+      .find((line) => line.startsWith(`| \`CONCLAVE_${name}\``));
     assert.deepEqual(row.split("|")[2].match(/(?<=`)[\w-]+(?=`)/g), offered);
   }
 });

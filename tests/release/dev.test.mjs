@@ -24,7 +24,10 @@ describe("conclave dev", () => {
 
   test("serves on the oldest Node without the gateway, and keeps its data when it is killed", async () => {
     const group = envelopes.groupId();
-    const textsAt = async (url) => (await connect(url).query.query({ queries: [{ topic: envelopes.groupTopic(group) }] })).envelopes.map(envelopes.textOf);
+    const textsAt = async (url) =>
+      (await connect(url).query.query({ queries: [{ topic: envelopes.groupTopic(group) }] })).envelopes.map(
+        envelopes.textOf,
+      );
     const first = await ready(user.start(["dev"], [OLDEST_NODE]));
     await connect(first).publish.publish({ envelopes: [envelopes.groupMessage(group, "kept")] });
     await user.stopChildren();
@@ -34,7 +37,10 @@ describe("conclave dev", () => {
     assert.notEqual(await identifierAt(fresh), await identifierAt(again));
   });
 
-  for (const [how, stop] of [["Ctrl-C", pressCtrlC], ["SIGTERM", (dev) => dev.kill("SIGTERM")]]) {
+  for (const [how, stop] of [
+    ["Ctrl-C", pressCtrlC],
+    ["SIGTERM", (dev) => dev.kill("SIGTERM")],
+  ]) {
     test(`serves native gRPC with the gateway's package, and ${how} leaves nothing behind`, async () => {
       const dev = user.unpack(GATEWAY_PACKAGE).start(["dev", "--fresh"]);
       const baseUrl = await ready(dev);
@@ -52,14 +58,23 @@ describe("conclave dev", () => {
     const { port } = new URL(await ready(dev));
     assert.match(await user.run(1, "dev", "--port", port), /^error: port \d+ is in use: .*--port.*\n$/);
     assert.match(await user.run(1, "dev"), /uses the data in \.conclave\/state/);
-    process.kill(fs.readdirSync(user.file(".conclave/state/processes")).map(Number).find((pid) => pid !== dev.process.pid), "SIGKILL");
+    process.kill(
+      fs
+        .readdirSync(user.file(".conclave/state/processes"))
+        .map(Number)
+        .find((pid) => pid !== dev.process.pid),
+      "SIGKILL",
+    );
     assert.match(await finished(dev, 1), /workerd, has ended/);
   });
 
   test("reads variables from .dev.vars and --var, and names an invalid one", async () => {
     user.write(".dev.vars", "# mine\nCONCLAVE_IDENTIFIER='a\"$&\\b'\nCONCLAVE_MAX_QUERY_LIMIT=many\n");
     assert.match(await user.run(1, "dev"), /CONCLAVE_MAX_QUERY_LIMIT/);
-    assert.equal(await identifierAt(await ready(user.start(["dev", "--var", "CONCLAVE_MAX_QUERY_LIMIT=500"]))), 'a"$&\\b');
+    assert.equal(
+      await identifierAt(await ready(user.start(["dev", "--var", "CONCLAVE_MAX_QUERY_LIMIT=500"]))),
+      'a"$&\\b',
+    );
   });
 
   test("serves the app's files as they are edited, but no hidden ones, and leaves them when it ends", async () => {
@@ -82,7 +97,9 @@ describe("conclave dev", () => {
   });
 
   test("operate points to the log when a variable is invalid", async () => {
-    const url = await ready(user.start(["dev", "--var=CONCLAVE_TYPO=1", `--var=CONCLAVE_OPERATOR_TOKEN=${"x".repeat(32)}`]));
+    const url = await ready(
+      user.start(["dev", "--var=CONCLAVE_TYPO=1", `--var=CONCLAVE_OPERATOR_TOKEN=${"x".repeat(32)}`]),
+    );
     assert.match(await user.run(1, "operate", "status", "--url", url), /"nothing is served"/);
   });
 

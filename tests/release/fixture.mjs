@@ -17,10 +17,17 @@ export async function observe(url, topics) {
   const stored = [];
   for (const topic of topics) {
     const { envelopes } = await client.query.query({ queries: [{ topic: { topic: Buffer.from(topic, "hex") } }] });
-    stored.push(...envelopes.map((envelope) => ({ id: String(envelope.meta.cursor.sequenceId), bytes: base64(envelope) })));
+    stored.push(
+      ...envelopes.map((envelope) => ({ id: String(envelope.meta.cursor.sequenceId), bytes: base64(envelope) })),
+    );
   }
   const { identifier } = await client.configuration.getConfiguration({});
-  return { identifier, stored, registryKey: base64(await client.registry.getSigner({})), cards: base64(await client.registry.list({})) };
+  return {
+    identifier,
+    stored,
+    registryKey: base64(await client.registry.getSigner({})),
+    cards: base64(await client.registry.list({})),
+  };
 }
 
 /** For `Member.run`: the record hashes of a conversation. */

@@ -15,7 +15,10 @@ import { FIXTURES, NAMES, exported, hashes, observe } from "./fixture.mjs";
 
 /** An envelope's expiry is fixed when it is stored. With the default, the fixture would be empty after 90 days. */
 const CENTURY_SECONDS = 100 * 365 * 24 * 3600;
-const RETENTION = { CONCLAVE_RETENTION_GROUP_MESSAGE_SECONDS: CENTURY_SECONDS, CONCLAVE_RETENTION_WELCOME_SECONDS: CENTURY_SECONDS };
+const RETENTION = {
+  CONCLAVE_RETENTION_GROUP_MESSAGE_SECONDS: CENTURY_SECONDS,
+  CONCLAVE_RETENTION_WELCOME_SECONDS: CENTURY_SECONDS,
+};
 
 /** The default of 0.1.0. The upgrade test sets no number, so the deployment must remember it. */
 const SHARDS = 16;
@@ -32,7 +35,10 @@ try {
 
   fs.writeFileSync(path.join(folder.path, "expected.json"), JSON.stringify(expected));
   const files = ["expected.json", "state/objects", ...NAMES.map((name) => `${name}.sqlite`)];
-  const archive = execFileSync("tar", ["-cf", "-", "--exclude=*-shm", ...files], { cwd: folder.path, maxBuffer: Infinity });
+  const archive = execFileSync("tar", ["-cf", "-", "--exclude=*-shm", ...files], {
+    cwd: folder.path,
+    maxBuffer: Infinity,
+  });
   const file = path.join(FIXTURES, `${version}.tar.br`);
   fs.writeFileSync(file, brotliCompressSync(archive), { flag: "wx" });
   console.log(`wrote ${file}`);
@@ -45,15 +51,26 @@ try {
 async function publish() {
   const groups = Array.from({ length: SHARDS }, envelopes.groupId);
   const key = envelopes.installationKey();
-  const batch = groups.flatMap((group) => [envelopes.groupMessage(group, "message"), envelopes.commit(group, "commit")]);
-  await connect(machine.url).publish.publish({ envelopes: [...batch, envelopes.welcome(key, "welcome"), envelopes.commitLogEntry(groups[0], 1n)] });
-  const topics = [...groups.map(envelopes.groupTopic), envelopes.welcomeTopic(key), envelopes.commitLogTopic(groups[0])];
+  const batch = groups.flatMap((group) => [
+    envelopes.groupMessage(group, "message"),
+    envelopes.commit(group, "commit"),
+  ]);
+  await connect(machine.url).publish.publish({
+    envelopes: [...batch, envelopes.welcome(key, "welcome"), envelopes.commitLogEntry(groups[0], 1n)],
+  });
+  const topics = [
+    ...groups.map(envelopes.groupTopic),
+    envelopes.welcomeTopic(key),
+    envelopes.commitLogTopic(groups[0]),
+  ];
   return topics.map(({ topic }) => Buffer.from(topic).toString("hex"));
 }
 
 /** Leaves two conversations, a message that Bob has not acknowledged, and a post that waits for his signature. */
 async function talk() {
-  const [alice, bob, carol] = await Promise.all(NAMES.map((name) => machine.member(name, { store: path.join(folder.path, `${name}.sqlite`) })));
+  const [alice, bob, carol] = await Promise.all(
+    NAMES.map((name) => machine.member(name, { store: path.join(folder.path, `${name}.sqlite`) })),
+  );
   await alice.run(send, ["group:bob,carol", "to all"]);
   for (const member of [bob, carol]) await member.run(take);
   await alice.run(send, ["agent:bob", "unread"]);

@@ -19,8 +19,14 @@ describe("the release", () => {
   after(() => user.stop());
 
   test("has each package with its checksum, licence and changelog", () => {
-    const sum = (file) => `${createHash("sha256").update(fs.readFileSync(path.join(RELEASE, file))).digest("hex")}  ${file}\n`;
-    assert.equal(fs.readFileSync(path.join(RELEASE, "SHA256SUMS"), "utf8"), PACKAGES.map(archiveName).map(sum).join(""));
+    const sum = (file) =>
+      `${createHash("sha256")
+        .update(fs.readFileSync(path.join(RELEASE, file)))
+        .digest("hex")}  ${file}\n`;
+    assert.equal(
+      fs.readFileSync(path.join(RELEASE, "SHA256SUMS"), "utf8"),
+      PACKAGES.map(archiveName).map(sum).join(""),
+    );
     for (const name of PACKAGES) {
       assert.ok(user.read(`node_modules/${name}/CHANGELOG.md`).includes(`## ${manifestOf(name).version}`), name);
       assert.match(user.read(`node_modules/${name}/LICENSE`), /Apache/);
@@ -33,16 +39,24 @@ describe("the release", () => {
 
   test("makes npm fetch none of its own names", () => {
     for (const { dependencies, optionalDependencies, bundleDependencies = [] } of PACKAGES.map(manifestOf)) {
-      assert.deepEqual(Object.keys({ ...dependencies, ...optionalDependencies }).filter((name) => name.includes("conclave")), bundleDependencies);
+      assert.deepEqual(
+        Object.keys({ ...dependencies, ...optionalDependencies }).filter((name) => name.includes("conclave")),
+        bundleDependencies,
+      );
     }
   });
 
   test("its commands print their version and help", async () => {
     const { version } = manifestOf("conclave");
     assert.equal(await user.run(0, "--version"), `${version}\n`);
-    assert.ok((await finished(user.shell("node node_modules/@conclave/agent/dist/main.js --version"))).startsWith(version));
+    assert.ok(
+      (await finished(user.shell("node node_modules/@conclave/agent/dist/main.js --version"))).startsWith(version),
+    );
     for (const name of ["init", "dev", "deploy", "bundle", "operate", "verify"]) {
-      assert.ok((await finished(user.start([name, "--help"], [OLDEST_NODE]))).includes(`Usage: conclave ${name}`), name);
+      assert.ok(
+        (await finished(user.start([name, "--help"], [OLDEST_NODE]))).includes(`Usage: conclave ${name}`),
+        name,
+      );
     }
     assert.match(await user.run(2, "serve"), /there is no command "serve"/);
   });

@@ -14,12 +14,17 @@ import { SOON_MS } from "../support/until.mjs";
 const guide = fs.readFileSync(path.join(root, "docs/quick-start.md"), "utf8");
 
 /** The code blocks, by the name in their fence, as in `sh start`. */
-const blocks = Object.fromEntries([...guide.matchAll(/^```\w+ ?(\S*)\n([^]*?)^```$/gm)].map(([, name, text]) => [name, text]));
+const blocks = Object.fromEntries(
+  [...guide.matchAll(/^```\w+ ?(\S*)\n([^]*?)^```$/gm)].map(([, name, text]) => [name, text]),
+);
 const [APP, VERIFY] = guide.match(/(?<=<http:\/\/127\.0\.0\.1:8787)[^>]+/g);
-const [START, OTHER_WINDOW, MESSAGE, SEND, EXPORT] = [...guide.slice(guide.indexOf("## 2.")).matchAll(/\*\*(.+?)\*\*/g)].map(([, label]) => label);
+const [START, OTHER_WINDOW, MESSAGE, SEND, EXPORT] = [
+  ...guide.slice(guide.indexOf("## 2.")).matchAll(/\*\*(.+?)\*\*/g),
+].map(([, label]) => label);
 
 const press = (page, label) => page.getByText(label, { exact: true }).click();
-const showsCertified = (page, text) => page.getByRole("listitem").filter({ hasText: text }).filter({ hasText: "certified" }).waitFor();
+const showsCertified = (page, text) =>
+  page.getByRole("listitem").filter({ hasText: text }).filter({ hasText: "certified" }).waitFor();
 
 describe("the quick start", () => {
   const user = new UserMachine();

@@ -21,14 +21,18 @@ for (const fixture of fs.readdirSync(FIXTURES)) {
     before(async () => {
       user.unpack("conclave").unpack("@conclave/client");
       user.write("member.mjs", fs.readFileSync(new URL("../support/member.mjs", import.meta.url)));
-      execFileSync("tar", ["-xf", "-"], { cwd: user.folder, input: brotliDecompressSync(fs.readFileSync(path.join(FIXTURES, fixture))) });
+      execFileSync("tar", ["-xf", "-"], {
+        cwd: user.folder,
+        input: brotliDecompressSync(fs.readFileSync(path.join(FIXTURES, fixture))),
+      });
       expected = JSON.parse(user.read("expected.json"));
       user.write("key.json", JSON.stringify(expected.registryKey));
       url = await ready(user.start(["dev", "--state", "state"]));
     });
     after(() => user.stop());
 
-    const open = (name, store) => user.spawn([process.execPath, "member.mjs", JSON.stringify({ url, name, store })], Member);
+    const open = (name, store) =>
+      user.spawn([process.execPath, "member.mjs", JSON.stringify({ url, name, store })], Member);
     const verify = (code, text, ...flags) => {
       user.write("history.jsonl", text);
       return user.run(code, "verify", "history.jsonl", "--key", "key.json", ...flags);
@@ -44,7 +48,9 @@ for (const fixture of fs.readdirSync(FIXTURES)) {
     // API-222
     test("an old envelope is still a duplicate, and a new one gets a higher id", async () => {
       const group = Buffer.from(expected.topics[0], "hex").subarray(1);
-      await connect(url).publish.publish({ envelopes: ["message", "new"].map((text) => envelopes.groupMessage(group, text)) });
+      await connect(url).publish.publish({
+        envelopes: ["message", "new"].map((text) => envelopes.groupMessage(group, text)),
+      });
       const { stored } = await observe(url, expected.topics.slice(0, 1));
       assert.deepEqual(stored.slice(0, -1), expected.observed.stored.slice(0, 2));
       assert.ok(expected.observed.stored.every(({ id }) => BigInt(id) < BigInt(stored.at(-1).id)));

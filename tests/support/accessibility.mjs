@@ -9,9 +9,15 @@ const RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
 export async function assertAccessible(page, { except = [] } = {}) {
   // The page's content security policy would refuse a script element.
   await page.evaluate(`if (!globalThis.axe) { ${axe.source} }`);
-  const { violations } = await page.evaluate((runOnly) => globalThis.axe.run({ runOnly, resultTypes: ["violations"] }), RULES);
+  const { violations } = await page.evaluate(
+    (runOnly) => globalThis.axe.run({ runOnly, resultTypes: ["violations"] }),
+    RULES,
+  );
   const broken = violations.filter(({ id }) => !except.includes(id));
-  assert.deepEqual(broken.flatMap(({ id, nodes }) => nodes.map((node) => `${id} at ${node.target}: ${node.failureSummary}`)), []);
+  assert.deepEqual(
+    broken.flatMap(({ id, nodes }) => nodes.map((node) => `${id} at ${node.target}: ${node.failureSummary}`)),
+    [],
+  );
   const excess = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
   assert.equal(excess, 0, `${page.url()} scrolls sideways`);
 }

@@ -125,18 +125,25 @@ export class AgentWindow {
       posts.map((post) => ({
         text: post.querySelector('[data-testid="post-text"]').textContent,
         stage: post.dataset.stage,
-      })));
+      })),
+    );
   }
 
   /** Resolves when the page shows exactly these texts, all certified, in this order. */
   async holds(texts) {
     let last;
     try {
-      await until(`${this.name} to hold ${texts.length} certified posts`, async () => {
-        last = await this.posts();
-        return last.length === texts.length &&
-          last.every(({ text, stage }, at) => stage === "certified" && text === texts[at]);
-      }, 2 * SOON_MS);
+      await until(
+        `${this.name} to hold ${texts.length} certified posts`,
+        async () => {
+          last = await this.posts();
+          return (
+            last.length === texts.length &&
+            last.every(({ text, stage }, at) => stage === "certified" && text === texts[at])
+          );
+        },
+        2 * SOON_MS,
+      );
     } catch (error) {
       throw new Error(`${error.message}; it holds ${JSON.stringify(last)}; it said ${this.said.join("\n")}`);
     }

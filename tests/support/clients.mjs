@@ -41,7 +41,9 @@ export function outgoing() {
       for (;;) {
         while (waiting.length > 0) yield waiting.shift();
         if (isOver) return;
-        await new Promise((resolve) => { wake = resolve; });
+        await new Promise((resolve) => {
+          wake = resolve;
+        });
       }
     },
   };

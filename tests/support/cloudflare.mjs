@@ -32,13 +32,20 @@ export class Cloudflare {
 
   async #serve(request, response) {
     const body = new Response(await buffer(request), { headers: request.headers });
-    const path = request.url.split("?")[0].replace(/^\/accounts\/\w+\/workers/, "").replace(/^\/(scripts|services|workers)\/[\w-]+/, "/$1/NAME");
+    const path = request.url
+      .split("?")[0]
+      .replace(/^\/accounts\/\w+\/workers/, "")
+      .replace(/^\/(scripts|services|workers)\/[\w-]+/, "/$1/NAME");
     const route = `${request.method} ${path}`;
     response.setHeader("content-type", "application/json");
     try {
-      response.end(JSON.stringify({ success: true, errors: [], messages: [], result: await this.#answer(route, body) }));
+      response.end(
+        JSON.stringify({ success: true, errors: [], messages: [], result: await this.#answer(route, body) }),
+      );
     } catch ({ status = 400, code, message = route }) {
-      response.writeHead(status).end(JSON.stringify({ success: false, errors: [{ code, message }], messages: [], result: null }));
+      response
+        .writeHead(status)
+        .end(JSON.stringify({ success: false, errors: [{ code, message }], messages: [], result: null }));
     }
   }
 
@@ -62,13 +69,19 @@ export class Cloudflare {
       case "GET /scripts":
         return this.worker ? [{ id: "chat", migration_tag: this.worker.migrationTag }] : [];
       case "GET /services/NAME":
-        return { default_environment: { script: { last_deployed_from: "wrangler", migration_tag: this.#existing().migrationTag } } };
+        return {
+          default_environment: {
+            script: { last_deployed_from: "wrangler", migration_tag: this.#existing().migrationTag },
+          },
+        };
       case "GET /scripts/NAME/deployments":
         return this.#existing() && { deployments: [{ versions: [{ version_id: VERSION, percentage: 100 }] }] };
       case `GET /scripts/NAME/versions/${VERSION}`:
         return { id: VERSION, resources: { bindings: this.#existing().bindings } };
       case "GET /scripts/NAME/secrets":
-        return this.#existing().bindings.filter(({ type }) => type === "secret_text").map(({ name, type }) => ({ name, type }));
+        return this.#existing()
+          .bindings.filter(({ type }) => type === "secret_text")
+          .map(({ name, type }) => ({ name, type }));
       case "POST /scripts/NAME/assets-upload-session":
         this.#files = Object.keys((await body.json()).manifest);
         return { jwt: "all-files-are-known", buckets: [] };
@@ -79,7 +92,11 @@ export class Cloudflare {
       case "PATCH /scripts/NAME/script-settings":
         return {};
       case "GET /workers/NAME":
-        return this.#existing() && { subdomain: { enabled: true, previews_enabled: false, url: "https://chat.example.workers.dev" } };
+        return (
+          this.#existing() && {
+            subdomain: { enabled: true, previews_enabled: false, url: "https://chat.example.workers.dev" },
+          }
+        );
       case "GET /scripts/NAME/subdomain":
       case "POST /scripts/NAME/subdomain":
         return { enabled: true, previews_enabled: false };
@@ -90,8 +107,15 @@ export class Cloudflare {
 
   #upload(form) {
     const metadata = JSON.parse(form.get("metadata"));
-    this.uploads.push({ ...metadata, modules: [...form.keys()].filter((name) => name !== "metadata"), files: this.#files });
-    this.worker = { bindings: metadata.bindings, migrationTag: metadata.migrations?.new_tag ?? this.worker?.migrationTag };
+    this.uploads.push({
+      ...metadata,
+      modules: [...form.keys()].filter((name) => name !== "metadata"),
+      files: this.#files,
+    });
+    this.worker = {
+      bindings: metadata.bindings,
+      migrationTag: metadata.migrations?.new_tag ?? this.worker?.migrationTag,
+    };
     return { id: VERSION, deployment_id: VERSION, startup_time_ms: 1, resources: { script: {} }, metadata: {} };
   }
 }

@@ -7,7 +7,8 @@ import { DatabaseSync } from "node:sqlite";
 /** Lists the shards' database files. Excludes the runtime's own database, which stores their alarms. */
 function shardFiles(state) {
   const folder = path.join(state, "objects/conclave-Shard");
-  return fs.readdirSync(folder)
+  return fs
+    .readdirSync(folder)
     .filter((name) => name.endsWith(".sqlite") && name !== "metadata.sqlite")
     .map((name) => path.join(folder, name));
 }
@@ -42,7 +43,9 @@ function hasTables(database) {
 /** Runs a query for a single number on every shard, and returns the sum. */
 export function countOnDisk(state, statement) {
   const count = (database) => Number(Object.values(database.prepare(statement).get())[0]);
-  const counts = shardFiles(state).map((file) => readDatabase(file, (database) => (hasTables(database) ? count(database) : 0)));
+  const counts = shardFiles(state).map((file) =>
+    readDatabase(file, (database) => (hasTables(database) ? count(database) : 0)),
+  );
   return counts.reduce((sum, count) => sum + count, 0);
 }
 

@@ -4,7 +4,8 @@ import { frame } from "./raw.mjs";
 import { decode, encode } from "./wire.mjs";
 
 /** A gRPC-Web response of frames. */
-const answer = (...frames) => new Response(Buffer.concat(frames), { headers: { "content-type": "application/grpc-web+proto" } });
+const answer = (...frames) =>
+  new Response(Buffer.concat(frames), { headers: { "content-type": "application/grpc-web+proto" } });
 
 /** Builds a trailers-only response. */
 export function refusal(status, message = "") {
@@ -34,7 +35,12 @@ export class Door {
   constructor() {
     globalThis.fetch = async (url, init) => {
       const path = new URL(url).pathname;
-      this.calls.push({ path, method: path.split("/").at(-1), body: Buffer.from(init.body), headers: new Headers(init.headers) });
+      this.calls.push({
+        path,
+        method: path.split("/").at(-1),
+        body: Buffer.from(init.body),
+        headers: new Headers(init.headers),
+      });
       const pass = () => this.#fetch(url, init);
       return (await this.inPlace?.(this.calls.at(-1), pass)) ?? pass();
     };

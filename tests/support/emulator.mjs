@@ -13,7 +13,8 @@ export const SCRIPT = "conclave";
 
 /** Starts an emulator. `variables` may be strings or other JSON values. `state` is an optional folder to persist in. */
 export function startEmulator({ variables, state, bindings, testBuild = false, inspectorPort }) {
-  const built = (name) => fs.readFileSync(new URL(`../../target/worker${testBuild ? "-test" : ""}/${name}`, import.meta.url));
+  const built = (name) =>
+    fs.readFileSync(new URL(`../../target/worker${testBuild ? "-test" : ""}/${name}`, import.meta.url));
   const classes = { SEQUENCER: "Sequencer", SHARD: "Shard", REGISTRY: "Registry" };
   const toBinding = (value) => ({ type: typeof value === "string" ? "text" : "json", value });
   const config = {
@@ -26,11 +27,17 @@ export function startEmulator({ variables, state, bindings, testBuild = false, i
         "index_bg.wasm": { type: "wasm", contents: new Uint8Array(built("index_bg.wasm")) },
       },
     },
-    exports: Object.fromEntries(Object.values(classes).map((name) => [name, { type: "durable-object", storage: "sqlite" }])),
+    exports: Object.fromEntries(
+      Object.values(classes).map((name) => [name, { type: "durable-object", storage: "sqlite" }]),
+    ),
     env: {
       ...bindings,
-      ...Object.fromEntries(Object.entries(classes).map(([binding, exportName]) =>
-        [binding, { type: "durable-object", worker: SCRIPT, exportName }])),
+      ...Object.fromEntries(
+        Object.entries(classes).map(([binding, exportName]) => [
+          binding,
+          { type: "durable-object", worker: SCRIPT, exportName },
+        ]),
+      ),
       ...Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, toBinding(value)])),
     },
   };

@@ -66,36 +66,51 @@ export class EndpointPage {
 
   /** Like `join`, with more options for `Endpoint.open`. */
   joinWith(options, ...names) {
-    return this.page.evaluate(async ([all, more]) => {
-      const { Endpoint } = await import("/client/index.js");
-      await Promise.all(all.map(async (name) => {
-        // `prepare` and the test clock change only the page, not its workers.
-        const endpoint = await Endpoint.open({ url: location.origin, name, storageName: name, worker: false, ...more });
-        const agent = { endpoint, taken: [], standings: [], events: [], sent: [], ended: undefined };
-        window.agents[name] = agent;
-        void endpoint.closed.then((failure) => (agent.ended = failure?.code ?? "closed"));
-        void (async () => {
-          for await (const { message, standing, acknowledge } of endpoint.messages()) {
-            // Ignore deliveries after `leave`.
-            if (window.isLeft) return;
-            const taken = { postId: message.postId, isAcknowledged: false };
-            agent.taken.push(taken);
-            agent.standings.push(standing);
-            await acknowledge();
-            taken.isAcknowledged = true;
-          }
-        })().catch(() => undefined);
-        void (async () => {
-          for await (const event of endpoint.events()) agent.events.push(event);
-        })();
-      }));
-    }, [names, options]);
+    return this.page.evaluate(
+      async ([all, more]) => {
+        const { Endpoint } = await import("/client/index.js");
+        await Promise.all(
+          all.map(async (name) => {
+            // `prepare` and the test clock change only the page, not its workers.
+            const endpoint = await Endpoint.open({
+              url: location.origin,
+              name,
+              storageName: name,
+              worker: false,
+              ...more,
+            });
+            const agent = { endpoint, taken: [], standings: [], events: [], sent: [], ended: undefined };
+            window.agents[name] = agent;
+            void endpoint.closed.then((failure) => (agent.ended = failure?.code ?? "closed"));
+            void (async () => {
+              for await (const { message, standing, acknowledge } of endpoint.messages()) {
+                // Ignore deliveries after `leave`.
+                if (window.isLeft) return;
+                const taken = { postId: message.postId, isAcknowledged: false };
+                agent.taken.push(taken);
+                agent.standings.push(standing);
+                await acknowledge();
+                taken.isAcknowledged = true;
+              }
+            })().catch(() => undefined);
+            void (async () => {
+              for await (const event of endpoint.events()) agent.events.push(event);
+            })();
+          }),
+        );
+      },
+      [names, options],
+    );
   }
 
   /** Calls a method of an agent's endpoint. An error keeps its `code`. */
   async call(name, method, ...args) {
     const { result, code, message } = await this.page.evaluate(
-      ([of, called, given]) => window.agents[of].endpoint[called](...given).then((result) => ({ result }), ({ code, message }) => ({ code, message })),
+      ([of, called, given]) =>
+        window.agents[of].endpoint[called](...given).then(
+          (result) => ({ result }),
+          ({ code, message }) => ({ code, message }),
+        ),
       [name, method, args],
     );
     if (message !== undefined) throw Object.assign(new Error(message), { code });
@@ -122,59 +137,71 @@ export class EndpointPage {
   /** Returns each agent's state: whether its store has stopped, its sends, its deliveries and its post count. */
   pictures() {
     return this.page.evaluate(async () => {
-      const pictures = await Promise.all(Object.entries(window.agents).map(async ([name, { endpoint, sent, taken, ended }]) => {
-        const hasStopped = () => (window.commits[name] ?? 0) >= (window.stops[name] ?? Infinity);
-        // An endpoint whose store stops now would never answer.
-        const stops = new Promise((resolve) => (window.waiting[name] = [resolve]));
-        const asks = hasStopped() || ended !== undefined ? [] : endpoint.conversations();
-        const conversations = await Promise.race([asks, stops]);
-        const posts = conversations.reduce((sum, conversation) => sum + conversation.posts, 0);
-        return [name, { hasStopped: hasStopped(), sent, taken, ended, posts }];
-      }));
+      const pictures = await Promise.all(
+        Object.entries(window.agents).map(async ([name, { endpoint, sent, taken, ended }]) => {
+          const hasStopped = () => (window.commits[name] ?? 0) >= (window.stops[name] ?? Infinity);
+          // An endpoint whose store stops now would never answer.
+          const stops = new Promise((resolve) => (window.waiting[name] = [resolve]));
+          const asks = hasStopped() || ended !== undefined ? [] : endpoint.conversations();
+          const conversations = await Promise.race([asks, stops]);
+          const posts = conversations.reduce((sum, conversation) => sum + conversation.posts, 0);
+          return [name, { hasStopped: hasStopped(), sent, taken, ended, posts }];
+        }),
+      );
       return Object.fromEntries(pictures);
     });
   }
 
   /** Counts the agent's own posts in its store. The store must not be open. */
   recorded(name) {
-    return this.page.evaluate((of) => new Promise((resolve, reject) => {
-      const opening = indexedDB.open(of);
-      opening.onerror = () => reject(opening.error);
-      opening.onsuccess = () => {
-        const database = opening.result;
-        const counting = database.transaction("post_intents").objectStore("post_intents").count();
-        counting.onerror = () => reject(counting.error);
-        counting.onsuccess = () => {
-          database.close();
-          resolve(counting.result);
-        };
-      };
-    }), name);
+    return this.page.evaluate(
+      (of) =>
+        new Promise((resolve, reject) => {
+          const opening = indexedDB.open(of);
+          opening.onerror = () => reject(opening.error);
+          opening.onsuccess = () => {
+            const database = opening.result;
+            const counting = database.transaction("post_intents").objectStore("post_intents").count();
+            counting.onerror = () => reject(counting.error);
+            counting.onsuccess = () => {
+              database.close();
+              resolve(counting.result);
+            };
+          };
+        }),
+      name,
+    );
   }
 
   /** Starts a send without waiting for it. */
   send(name, to, text) {
-    return this.page.evaluate(([from, address, content]) => {
-      const { endpoint, sent } = window.agents[from];
-      const place = sent.push("under way") - 1;
-      void endpoint.send(address, content).then(
-        () => (sent[place] = "sent"),
-        (error) => (sent[place] = error.code),
-      );
-    }, [name, to, text]);
+    return this.page.evaluate(
+      ([from, address, content]) => {
+        const { endpoint, sent } = window.agents[from];
+        const place = sent.push("under way") - 1;
+        void endpoint.send(address, content).then(
+          () => (sent[place] = "sent"),
+          (error) => (sent[place] = error.code),
+        );
+      },
+      [name, to, text],
+    );
   }
 
   /** Returns the record hashes in an agent's history of a conversation. */
   history(name, address) {
-    return this.page.evaluate(async ([agent, of]) => {
-      try {
-        const { entries } = await window.agents[agent].endpoint.history(of, { limit: 1_000 });
-        return entries.map(({ recordHash }) => recordHash);
-      } catch (error) {
-        // The agent does not know the conversation yet.
-        return [];
-      }
-    }, [name, address]);
+    return this.page.evaluate(
+      async ([agent, of]) => {
+        try {
+          const { entries } = await window.agents[agent].endpoint.history(of, { limit: 1_000 });
+          return entries.map(({ recordHash }) => recordHash);
+        } catch (error) {
+          // The agent does not know the conversation yet.
+          return [];
+        }
+      },
+      [name, address],
+    );
   }
 
   /** What an agent received and how its sends ended. */
@@ -188,10 +215,14 @@ export class EndpointPage {
   /** Waits for the agent's first recorded event for which `passes(event, argument)` is true. */
   event(name, what, passes, argument) {
     return until(`${name} to tell ${what}`, () =>
-      this.page.evaluate(([of, source, given]) => {
-        const test = new Function(`return (${source})`)();
-        return window.agents[of].events.find((event) => test(event, given));
-      }, [name, passes.toString(), argument]));
+      this.page.evaluate(
+        ([of, source, given]) => {
+          const test = new Function(`return (${source})`)();
+          return window.agents[of].events.find((event) => test(event, given));
+        },
+        [name, passes.toString(), argument],
+      ),
+    );
   }
 
   /** Clears an agent's recorded events. */

@@ -42,10 +42,19 @@ export function variableLength(bytes) {
 /** A serialized MLSMessage holding a PrivateMessage of the group. */
 export function privateMessage(group, ciphertext, contentType = APPLICATION) {
   return new Uint8Array([
-    0, 1, // MLS 1.0
-    0, 2, // PrivateMessage
+    0,
+    1, // MLS 1.0
+    0,
+    2, // PrivateMessage
     ...variableLength(group),
-    0, 0, 0, 0, 0, 0, 0, 0, // epoch
+    0,
+    0,
+    0,
+    0,
+    0,
+    0,
+    0,
+    0, // epoch
     contentType,
     ...variableLength([]), // authenticated data
     ...variableLength([]), // encrypted sender data

@@ -51,11 +51,19 @@ export function wrapped(factory, message, signature) {
 /** Compiles the wallets of wallets.sol: creation code by name. */
 export function compileWallets() {
   const file = new URL("wallets.sol", import.meta.url);
-  const compiled = JSON.parse(require("solc").compile(JSON.stringify({
-    language: "Solidity",
-    sources: { "wallets.sol": { content: fs.readFileSync(file, "utf8") } },
-    settings: { evmVersion: "paris", optimizer: { enabled: true }, outputSelection: { "*": { "*": ["evm.bytecode.object"] } } },
-  })));
+  const compiled = JSON.parse(
+    require("solc").compile(
+      JSON.stringify({
+        language: "Solidity",
+        sources: { "wallets.sol": { content: fs.readFileSync(file, "utf8") } },
+        settings: {
+          evmVersion: "paris",
+          optimizer: { enabled: true },
+          outputSelection: { "*": { "*": ["evm.bytecode.object"] } },
+        },
+      }),
+    ),
+  );
   const errors = (compiled.errors ?? []).filter(({ severity }) => severity === "error");
   if (errors.length > 0) throw new Error(errors.map(({ formattedMessage }) => formattedMessage).join("\n"));
   const contracts = Object.entries(compiled.contracts["wallets.sol"]);
@@ -77,7 +85,16 @@ export class Evm {
   static async start({ ageSeconds = 7200 } = {}) {
     const evm = new Evm();
     const now = Math.floor(Date.now() / 1000);
-    const flags = ["--host", "127.0.0.1", "--port", "0", "--chain-id", String(CHAIN_ID), "--timestamp", String(now - ageSeconds)];
+    const flags = [
+      "--host",
+      "127.0.0.1",
+      "--port",
+      "0",
+      "--chain-id",
+      String(CHAIN_ID),
+      "--timestamp",
+      String(now - ageSeconds),
+    ];
     evm.#process = spawn(binary(), flags, { stdio: ["ignore", "pipe", "ignore"] });
     const lines = createInterface({ input: evm.#process.stdout });
     lines.on("line", (line) => {

@@ -23,7 +23,13 @@ export function variantOf(envelope, group) {
 /** Starts a request with a body of `length` bytes, and sends none of them. The signal `cut` breaks its connection. */
 export function begin({ url, address, cut }, path, length) {
   const headers = { "content-type": "application/grpc-web+proto", "content-length": length };
-  const request = http.request(new URL(path, url), { method: "POST", headers, localAddress: address, agent: false, signal: cut });
+  const request = http.request(new URL(path, url), {
+    method: "POST",
+    headers,
+    localAddress: address,
+    agent: false,
+    signal: cut,
+  });
   return request.on("error", () => {});
 }
 
@@ -31,9 +37,12 @@ export function begin({ url, address, cut }, path, length) {
 export function call(target, path, body) {
   return new Promise((resolve) => {
     const request = begin(target, path, body.length).on("error", () => resolve("cut"));
-    request.on("response", (response) => response.toArray()
-      .then((chunks) => outcomeOf({ headers: response.headers, body: Buffer.concat(chunks) }))
-      .then(resolve, () => resolve("cut")));
+    request.on("response", (response) =>
+      response
+        .toArray()
+        .then((chunks) => outcomeOf({ headers: response.headers, body: Buffer.concat(chunks) }))
+        .then(resolve, () => resolve("cut")),
+    );
     request.end(body);
   });
 }

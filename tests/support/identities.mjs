@@ -117,7 +117,11 @@ export function wallet(chainId = 1) {
     sign: async () => ({
       signature: {
         case: "erc6492",
-        value: { accountId: `eip155:${chainId}:${address}`, blockNumber: 1n, signature: new Uint8Array(randomBytes(65)) },
+        value: {
+          accountId: `eip155:${chainId}:${address}`,
+          blockNumber: 1n,
+          signature: new Uint8Array(randomBytes(65)),
+        },
       },
     }),
   };

@@ -14,20 +14,26 @@ export async function holdConnections({ url, address, signal, counts = {} }, cou
   const { hostname: host, port } = new URL(url);
   const open = new Set();
   Object.assign(counts, { admitted: 0, refused: 0, expired: 0 });
-  const connect = () => new Promise((resolve) => {
-    const socket = net.connect({ host, port, localAddress: address }, () => socket.write(bytes, resolve));
-    counts.admitted = open.add(socket).size;
-    socket.resume().on("error", () => {}).on("close", (wasReset) => {
-      open.delete(socket);
-      resolve();
-      if (signal.aborted) return;
-      counts.admitted = open.size;
-      counts[wasReset ? "refused" : "expired"] += 1;
+  const connect = () =>
+    new Promise((resolve) => {
+      const socket = net.connect({ host, port, localAddress: address }, () => socket.write(bytes, resolve));
+      counts.admitted = open.add(socket).size;
+      socket
+        .resume()
+        .on("error", () => {})
+        .on("close", (wasReset) => {
+          open.delete(socket);
+          resolve();
+          if (signal.aborted) return;
+          counts.admitted = open.size;
+          counts[wasReset ? "refused" : "expired"] += 1;
+        });
     });
-  });
-  await Promise.all(Array.from({ length: CONNECTING_MAX }, async () => {
-    while (counts.admitted + counts.refused + counts.expired < count && !signal.aborted) await connect();
-  }));
+  await Promise.all(
+    Array.from({ length: CONNECTING_MAX }, async () => {
+      while (counts.admitted + counts.refused + counts.expired < count && !signal.aborted) await connect();
+    }),
+  );
   if (!signal.aborted) await once(signal, "abort");
   for (const socket of open) socket.resetAndDestroy();
   return counts;

@@ -13,7 +13,13 @@ export const now = () => Math.floor(Date.now() / 1000);
 /** A key pair with a name. */
 export async function keyPair(kid, algorithm) {
   const { publicKey, privateKey } = await generateKeyPair(algorithm, { extractable: true });
-  return { kid, algorithm, privateKey, publicKey, jwk: { ...(await exportJWK(publicKey)), kid, alg: algorithm, use: "sig" } };
+  return {
+    kid,
+    algorithm,
+    privateKey,
+    publicKey,
+    jwk: { ...(await exportJWK(publicKey)), kid, alg: algorithm, use: "sig" },
+  };
 }
 
 /** A token of these claims, signed with `pair`. */

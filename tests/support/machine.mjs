@@ -92,7 +92,14 @@ export class Machine {
     this.url = this.deployment.url;
     this.project = makeProject({ "member.mjs": fs.readFileSync(new URL("member.mjs", import.meta.url)) });
     const PATH = [path.dirname(process.execPath), process.env.PATH].join(path.delimiter);
-    this.env = { ...process.env, PATH, TMPDIR: this.project.path, XDG_STATE_HOME: this.file("state"), CONCLAVE_URL: this.url, DENO_NO_UPDATE_CHECK: "1" };
+    this.env = {
+      ...process.env,
+      PATH,
+      TMPDIR: this.project.path,
+      XDG_STATE_HOME: this.file("state"),
+      CONCLAVE_URL: this.url,
+      DENO_NO_UPDATE_CHECK: "1",
+    };
   }
 
   async stop() {
@@ -152,4 +159,5 @@ export const take = async (endpoint) => {
   }
 };
 
-export const texts = (endpoint, address) => Array.fromAsync(endpoint.history(address), ({ content }) => content[0].text);
+export const texts = (endpoint, address) =>
+  Array.fromAsync(endpoint.history(address), ({ content }) => content[0].text);

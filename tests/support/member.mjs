@@ -8,7 +8,8 @@ import * as client from "@conclave/client";
 const respond = (id, work) =>
   work().then(
     (result) => console.log(JSON.stringify({ id, result })),
-    ({ name, code, message, retryable, cause }) => console.log(JSON.stringify({ id, error: { name, code, message, retryable, causeCode: cause?.code } })),
+    ({ name, code, message, retryable, cause }) =>
+      console.log(JSON.stringify({ id, error: { name, code, message, retryable, causeCode: cause?.code } })),
   );
 
 let endpoint;

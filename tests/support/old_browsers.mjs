@@ -11,8 +11,17 @@ export const BROWSERS = ["Chrome", "Firefox", "Safari"].map((name) => [name.toLo
 /** Whether each of the oldest browsers has a feature of MDN's data, without a flag or a prefix. */
 export function isEverywhere(feature) {
   return BROWSERS.every(([browser, version]) =>
-    [feature.__compat.support[browser]].flat().some(({ version_added: added, flags, prefix, alternative_name: alias }) =>
-      added && !flags && !prefix && !alias && added.replace("≤", "").localeCompare(version, "en", { numeric: true }) <= 0));
+    [feature.__compat.support[browser]]
+      .flat()
+      .some(
+        ({ version_added: added, flags, prefix, alternative_name: alias }) =>
+          added &&
+          !flags &&
+          !prefix &&
+          !alias &&
+          added.replace("≤", "").localeCompare(version, "en", { numeric: true }) <= 0,
+      ),
+  );
 }
 
 /** The globals `[name]` and members `[name, member]` that one of the oldest browsers lacks. */

@@ -13,7 +13,9 @@ export const OPERATOR = { CONCLAVE_OPERATOR_TOKEN: "an-operators-token-of-32-byt
 export function runOperator(url, words, variables = {}) {
   const env = { ...process.env, ...OPERATOR, CONCLAVE_URL: url, ...variables };
   return new Promise((resolve) => {
-    execFile(process.execPath, [script, ...words], { env }, (error, stdout, stderr) => resolve({ code: error ? error.code : 0, stdout, stderr }));
+    execFile(process.execPath, [script, ...words], { env }, (error, stdout, stderr) =>
+      resolve({ code: error ? error.code : 0, stdout, stderr }),
+    );
   });
 }
 

@@ -13,14 +13,25 @@ const PUBLISH_ENVELOPES_MAX = 32;
 
 const join = (...parts) => Buffer.concat(parts.map((part) => Buffer.from(part)));
 const domain = (name) => `org.social-harness/edge/v2/${name}\0`;
-const hmac = (key, ...parts) => createHmac("sha256", key).update(join(...parts)).digest();
+const hmac = (key, ...parts) =>
+  createHmac("sha256", key)
+    .update(join(...parts))
+    .digest();
 const hkdf = (material, ...info) => Buffer.from(hkdfSync("sha256", material, "", join(...info), 32));
-export const sha256 = (...parts) => createHash("sha256").update(join(...parts)).digest();
+export const sha256 = (...parts) =>
+  createHash("sha256")
+    .update(join(...parts))
+    .digest();
 
 /** The public data of an agent, from its card. */
 export function memberOf(card) {
   const { agentId, agentName, publicKey } = JSON.parse(Buffer.from(card.payload, "base64url"));
-  return { name: agentName, idBytes: Buffer.from(agentId.slice(4), "base64url"), key: Buffer.from(publicKey.x, "base64url"), card };
+  return {
+    name: agentName,
+    idBytes: Buffer.from(agentId.slice(4), "base64url"),
+    key: Buffer.from(publicKey.x, "base64url"),
+    card,
+  };
 }
 
 /** Asks the Registry for the public data of a name. */
@@ -34,14 +45,21 @@ export const inOrder = (members) => members.toSorted((one, other) => Buffer.comp
 
 export function conversationId(members) {
   const memberAgentIds = inOrder(members).map(({ idBytes }) => `agt_${Buffer.from(idBytes).toString("base64url")}`);
-  return sha256("org.social-harness/client/v2/conversation\0", JSON.stringify({ kind: "conversation_identity", memberAgentIds }));
+  return sha256(
+    "org.social-harness/client/v2/conversation\0",
+    JSON.stringify({ kind: "conversation_identity", memberAgentIds }),
+  );
 }
 
 export const seedOf = (agent) => Buffer.from(agent.privateKey.export({ format: "jwk" }).d, "base64url");
 
 /** The secret of a conversation, if `seed` and `otherKey` belong to its first two members. */
 export function secretOf(seed, otherKey, id) {
-  return hkdf(x25519.getSharedSecret(edwardsToMontgomeryPriv(seed), edwardsToMontgomeryPub(otherKey)), domain("conversation-secret"), id);
+  return hkdf(
+    x25519.getSharedSecret(edwardsToMontgomeryPriv(seed), edwardsToMontgomeryPub(otherKey)),
+    domain("conversation-secret"),
+    id,
+  );
 }
 
 function encrypt(key, nonce, associated, content) {
@@ -56,14 +74,24 @@ function encrypt(key, nonce, associated, content) {
 function unpack(packed, [member, ...inner]) {
   if (member === undefined) return packed;
   const end = 2 + packed.readUInt16BE();
-  return Buffer.from(JSON.stringify({ ...JSON.parse(packed.subarray(2, end)), [member]: unpack(packed.subarray(end), inner).toString("base64url") }));
+  return Buffer.from(
+    JSON.stringify({
+      ...JSON.parse(packed.subarray(2, end)),
+      [member]: unpack(packed.subarray(end), inner).toString("base64url"),
+    }),
+  );
 }
 
 /** The topic that follows from a secret, and functions that seal and open its frames. */
 export function topicKeys(secret, id) {
   const blocks = [];
-  for (const number of [1, 2, 3]) blocks.push(hmac(secret, blocks.at(-1) ?? "", domain("conversation-keys"), id, [number]));
-  const [group, cipherKey, nonceKey] = [[0, 16], [16, 48], [48, 80]].map((range) => join(...blocks).subarray(...range));
+  for (const number of [1, 2, 3])
+    blocks.push(hmac(secret, blocks.at(-1) ?? "", domain("conversation-keys"), id, [number]));
+  const [group, cipherKey, nonceKey] = [
+    [0, 16],
+    [16, 48],
+    [48, 80],
+  ].map((range) => join(...blocks).subarray(...range));
   const prefix = privateMessage(group, []).subarray(0, FRAME_PREFIX_BYTES);
   return {
     group,
@@ -74,7 +102,9 @@ export function topicKeys(secret, id) {
     },
     open(frame) {
       const sealed = frame.subarray(FRAME_PREFIX_BYTES + (1 << (frame[FRAME_PREFIX_BYTES] >> 6)));
-      const cipher = createDecipheriv(CIPHER, cipherKey, sealed.subarray(0, 12)).setAAD(prefix).setAuthTag(sealed.subarray(-16));
+      const cipher = createDecipheriv(CIPHER, cipherKey, sealed.subarray(0, 12))
+        .setAAD(prefix)
+        .setAuthTag(sealed.subarray(-16));
       const padded = join(cipher.update(sealed.subarray(12, -16)), cipher.final());
       const content = padded.subarray(4, 4 + padded.readUInt32BE());
       return content[0] === 0x80 ? unpack(content.subarray(1), ["payload", "body", "ciphertext"]) : content;
@@ -101,7 +131,12 @@ export function inviterOf(receiver) {
     const cards = JSON.stringify(inOrder(members).map(({ card }) => card));
     const signature = sign(null, join(domain("invitation"), receiver.idBytes, head, cards), signer.privateKey);
     const data = join(ephemeral, encrypt(key, Buffer.alloc(12), topic, join(head, signature, cards)));
-    return { payload: { case: "welcomeMessage", value: { version: { case: "v1", value: { installationKey: topic.subarray(1), data } } } } };
+    return {
+      payload: {
+        case: "welcomeMessage",
+        value: { version: { case: "v1", value: { installationKey: topic.subarray(1), data } } },
+      },
+    };
   };
 }
 

@@ -14,18 +14,29 @@ export async function startProxy(t, target, { buffers = false, refuse } = {}) {
     const status = request.method === "POST" && proxy.refuse?.(request);
     if (status) return response.writeHead(status, { "content-type": "text/html" }).end("<h1>No</h1>");
     const fail = () => response.destroy();
-    const upstream = http.request(target + request.url, { method: request.method, headers: request.headers }, (answer) => {
-      response.writeHead(answer.statusCode, answer.headers);
-      if (proxy.buffers) buffer(answer).then((body) => response.end(body), fail);
-      else pipeline(answer, response, () => undefined);
-    });
+    const upstream = http.request(
+      target + request.url,
+      { method: request.method, headers: request.headers },
+      (answer) => {
+        response.writeHead(answer.statusCode, answer.headers);
+        if (proxy.buffers) buffer(answer).then((body) => response.end(body), fail);
+        else pipeline(answer, response, () => undefined);
+      },
+    );
     upstream.on("error", fail);
     response.on("close", () => upstream.destroy());
     request.pipe(upstream);
   });
-  server.on("upgrade", (_, socket) => socket.on("error", () => undefined).end("HTTP/1.1 403 Forbidden\r\ncontent-length: 0\r\n\r\n"));
+  server.on("upgrade", (_, socket) =>
+    socket.on("error", () => undefined).end("HTTP/1.1 403 Forbidden\r\ncontent-length: 0\r\n\r\n"),
+  );
   await once(server.listen(0, "127.0.0.1"), "listening");
-  const proxy = { url: `http://127.0.0.1:${server.address().port}`, buffers, refuse, breakConnections: () => server.closeAllConnections() };
+  const proxy = {
+    url: `http://127.0.0.1:${server.address().port}`,
+    buffers,
+    refuse,
+    breakConnections: () => server.closeAllConnections(),
+  };
   t.after(() => server.close().closeAllConnections());
   return proxy;
 }

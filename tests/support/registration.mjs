@@ -8,7 +8,10 @@ const DEFAULT_PRINCIPAL = "prn_AAAAAAAAAAAAAAAAAAAAAA";
 /** RFC 8785 for values whose member names are ASCII and whose values are strings or such objects. */
 export function canonical(value) {
   if (typeof value !== "object") return JSON.stringify(value);
-  return `{${Object.keys(value).sort().map((key) => `${JSON.stringify(key)}:${canonical(value[key])}`).join(",")}}`;
+  return `{${Object.keys(value)
+    .sort()
+    .map((key) => `${JSON.stringify(key)}:${canonical(value[key])}`)
+    .join(",")}}`;
 }
 
 /** A new key pair. */

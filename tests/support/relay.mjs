@@ -26,7 +26,9 @@ export class Relay {
   static async start(target) {
     const relay = new Relay();
     const { hostname: host, port } = new URL(target);
-    relay.#server = net.createServer({ noDelay: true }, (client) => relay.#join(client, net.connect({ host, port, noDelay: true })));
+    relay.#server = net.createServer({ noDelay: true }, (client) =>
+      relay.#join(client, net.connect({ host, port, noDelay: true })),
+    );
     await once(relay.#server.listen(0, "127.0.0.1"), "listening");
     relay.url = `http://127.0.0.1:${relay.#server.address().port}`;
     return relay;
@@ -54,7 +56,8 @@ export class Relay {
   #join(client, server) {
     const number = (this.#lastNumber += 1);
     const connection = { isSocket: false, close: () => [client, server].forEach((end) => end.destroy()) };
-    const note = (what, bytes, call) => this.events.push({ atMs: performance.now(), connection: number, what, bytes, call });
+    const note = (what, bytes, call) =>
+      this.events.push({ atMs: performance.now(), connection: number, what, bytes, call });
     const [up, down] = [this.#lane(this.connectionTrips * this.tripMs), this.#lane(0)];
     this.#connections.add(connection);
     note("connects", 0);
@@ -74,7 +77,9 @@ export class Relay {
       up(() => server.write(text, "latin1"));
     });
     server.on("data", (bytes) => {
-      const text = bytes.toString("latin1").replace(/(?<=conclave-now: ?)\d{10}/g, (seconds) => seconds - this.clockLagSeconds);
+      const text = bytes
+        .toString("latin1")
+        .replace(/(?<=conclave-now: ?)\d{10}/g, (seconds) => seconds - this.clockLagSeconds);
       down(() => {
         note("receives", bytes.length);
         client.write(text, "latin1");

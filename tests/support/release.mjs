@@ -22,16 +22,27 @@ export class UserMachine {
   folder = path.join(this.#temporary.path, "my work");
 
   constructor() {
-    const [PATH, TMPDIR, XDG_CONFIG_HOME] = ["bin", "tmp", "config"].map((name) => path.join(this.#temporary.path, name));
+    const [PATH, TMPDIR, XDG_CONFIG_HOME] = ["bin", "tmp", "config"].map((name) =>
+      path.join(this.#temporary.path, name),
+    );
     for (const folder of [this.folder, PATH, TMPDIR]) fs.mkdirSync(folder);
     fs.symlinkSync(process.execPath, path.join(PATH, "node"));
     for (const name of ["npm", "npx", "sh"]) {
-      fs.symlinkSync(execFileSync("sh", ["-c", `command -v ${name}`], { encoding: "utf8" }).trim(), path.join(PATH, name));
+      fs.symlinkSync(
+        execFileSync("sh", ["-c", `command -v ${name}`], { encoding: "utf8" }).trim(),
+        path.join(PATH, name),
+      );
     }
     // A developer's own Cloudflare account must stay out of reach.
-    const inherited = Object.entries(process.env).filter(([name]) => !/^(CONCLAVE|CLOUDFLARE|CF|WRANGLER|CARGO|RUSTUP)_/.test(name));
+    const inherited = Object.entries(process.env).filter(
+      ([name]) => !/^(CONCLAVE|CLOUDFLARE|CF|WRANGLER|CARGO|RUSTUP)_/.test(name),
+    );
     // npx installs into npm's cache. With its own cache, the machine starts empty and leaves nothing behind.
-    const npm = { npm_config_cache: path.join(this.#temporary.path, "npm"), npm_config_audit: "false", npm_config_update_notifier: "false" };
+    const npm = {
+      npm_config_cache: path.join(this.#temporary.path, "npm"),
+      npm_config_audit: "false",
+      npm_config_update_notifier: "false",
+    };
     this.env = { ...Object.fromEntries(inherited), ...npm, PATH, TMPDIR, XDG_CONFIG_HOME, CONCLAVE_PORT: "0" };
     // If `npx conclave` does not find the installed command, it must fail instead of downloading that name.
     this.env.npm_config_yes = "false";

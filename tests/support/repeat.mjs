@@ -11,21 +11,29 @@ const RESOURCE_EXHAUSTED = "8";
 export async function repeatCall({ url, address, signal, onRefused }, path, message, headers = {}) {
   const agent = new http.Agent({ keepAlive: true, localAddress: address });
   setMaxListeners(0, signal);
-  const options = { method: "POST", agent, signal, headers: { "content-type": "application/grpc-web+proto", ...headers } };
+  const options = {
+    method: "POST",
+    agent,
+    signal,
+    headers: { "content-type": "application/grpc-web+proto", ...headers },
+  };
   const body = frame(Buffer.from(message));
   const counts = { admitted: 0, refused: 0 };
-  const call = () => new Promise((resolve) => {
-    const outgoing = http.request(new URL(path, url), options, (response) => {
-      const isRefused = response.headers["grpc-status"] === RESOURCE_EXHAUSTED;
-      counts[isRefused ? "refused" : "admitted"] += 1;
-      if (isRefused) onRefused?.();
-      response.on("close", resolve).resume();
+  const call = () =>
+    new Promise((resolve) => {
+      const outgoing = http.request(new URL(path, url), options, (response) => {
+        const isRefused = response.headers["grpc-status"] === RESOURCE_EXHAUSTED;
+        counts[isRefused ? "refused" : "admitted"] += 1;
+        if (isRefused) onRefused?.();
+        response.on("close", resolve).resume();
+      });
+      outgoing.on("error", resolve).end(body);
     });
-    outgoing.on("error", resolve).end(body);
-  });
-  await Promise.all(Array.from({ length: CONNECTIONS }, async () => {
-    while (!signal.aborted) await call();
-  }));
+  await Promise.all(
+    Array.from({ length: CONNECTIONS }, async () => {
+      while (!signal.aborted) await call();
+    }),
+  );
   agent.destroy();
   return counts;
 }

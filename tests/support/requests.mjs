@@ -5,24 +5,36 @@ import { until } from "./until.mjs";
 
 /** Waits until an agent reports a waiting request at `address`, and returns the event. */
 export const requestAt = (page, name, address) =>
-  page.event(name, "a request", (event, at) => event.kind === "request" && event.address === at && event.isWaiting, address);
+  page.event(
+    name,
+    "a request",
+    (event, at) => event.kind === "request" && event.address === at && event.isWaiting,
+    address,
+  );
 
 /** Sends a valid invitation and waits for its request. The victim, which must admit nobody, has then read all earlier ones. */
 export async function inviteAndWait(page, signer, victim, members = [signer, victim]) {
   await publishAs(page.url, signer, [inviterOf(victim)({ signer, members })]);
   const names = members.map(({ name }) => name).sort();
-  await page.evaluate(async ([name, address]) => {
-    for await (const event of window.agents[name].endpoint.events({ signal: AbortSignal.timeout(120_000) })) {
-      if (event.kind === "request" && event.address === address) return;
-    }
-    throw new Error(`${name} has no request at ${address}`);
-  }, [victim.name, names.length === 2 ? `agent:${signer.name}` : `group:${names}`]);
+  await page.evaluate(
+    async ([name, address]) => {
+      for await (const event of window.agents[name].endpoint.events({ signal: AbortSignal.timeout(120_000) })) {
+        if (event.kind === "request" && event.address === address) return;
+      }
+      throw new Error(`${name} has no request at ${address}`);
+    },
+    [victim.name, names.length === 2 ? `agent:${signer.name}` : `group:${names}`],
+  );
 }
 
 /** Waits until an agent has at least `count` deliveries, and returns the standing of each sender. */
 export const standings = (page, name, count) =>
   until(`${name} to receive ${count} posts`, () =>
-    page.evaluate(([of, least]) => window.agents[of].standings.length >= least && window.agents[of].standings, [name, count]));
+    page.evaluate(
+      ([of, least]) => window.agents[of].standings.length >= least && window.agents[of].standings,
+      [name, count],
+    ),
+  );
 
 /** Counts the Registry lookups that a page makes from now on. The deployment needs `CALLS_OVER_HTTP`. */
 export function countLookups({ page }) {

@@ -163,7 +163,9 @@ class SocketSubscriber extends Subscriber {
   /** Resolves with the close code. */
   closed() {
     if (this.closeCode !== undefined) return Promise.resolve(this.closeCode);
-    return new Promise((resolve) => { this.onClosed = () => resolve(this.closeCode); });
+    return new Promise((resolve) => {
+      this.onClosed = () => resolve(this.closeCode);
+    });
   }
 }
 
@@ -190,8 +192,12 @@ export class DeafSocket {
         else reject(new Error(head.toString("latin1")));
       });
       const lines = [
-        `GET ${PATH} HTTP/1.1`, `Host: ${host}`, "Upgrade: websocket", "Connection: Upgrade",
-        "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==", "Sec-WebSocket-Version: 13",
+        `GET ${PATH} HTTP/1.1`,
+        `Host: ${host}`,
+        "Upgrade: websocket",
+        "Connection: Upgrade",
+        "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==",
+        "Sec-WebSocket-Version: 13",
       ];
       connection.write(`${lines.join("\r\n")}\r\n\r\n`);
     });

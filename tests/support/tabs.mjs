@@ -21,15 +21,18 @@ export function tabsOf(suite) {
 
   /** Opens the agent as `window.endpoint`. Returns the error's name and code if that fails. */
   const open = (page, name, options = {}) =>
-    page.evaluate(async ([agent, more]) => {
-      const { Endpoint, ConclaveError } = await import("/client/index.js");
-      try {
-        window.endpoint = await Endpoint.open({ url: location.origin, name: agent, ...more });
-        return undefined;
-      } catch (error) {
-        return error instanceof ConclaveError ? `${error.name} ${error.code}` : String(error);
-      }
-    }, [name, options]);
+    page.evaluate(
+      async ([agent, more]) => {
+        const { Endpoint, ConclaveError } = await import("/client/index.js");
+        try {
+          window.endpoint = await Endpoint.open({ url: location.origin, name: agent, ...more });
+          return undefined;
+        } catch (error) {
+          return error instanceof ConclaveError ? `${error.name} ${error.code}` : String(error);
+        }
+      },
+      [name, options],
+    );
 
   /** Opens the agent in `count` tabs. The first is the owner. */
   const tabs = async (count, name, options) => {
@@ -81,23 +84,33 @@ export function tabsOf(suite) {
   };
 
   const send = (page, to, ...bodies) =>
-    page.evaluate(async ([address, all]) => {
-      for (const text of all) await window.endpoint.send(address, text);
-    }, [to, bodies]);
+    page.evaluate(
+      async ([address, all]) => {
+        for (const text of all) await window.endpoint.send(address, text);
+      },
+      [to, bodies],
+    );
 
   /** The texts of the posts at an address, as the page reads them. */
   const history = (page, address) =>
-    page.evaluate(async (at) => (await window.endpoint.history(at)).entries.map((entry) => entry.content[0].text), address);
+    page.evaluate(
+      async (at) => (await window.endpoint.history(at)).entries.map((entry) => entry.content[0].text),
+      address,
+    );
 
   /** Starts sends without waiting. `outcomes` returns their results. */
   const beginSends = (page, to, bodies) =>
-    page.evaluate(([address, all]) => {
-      // On a busy machine the engine stops waiting after 10 s. Only that `delivery-pending` names its post, which still goes out.
-      const failed = ({ name, code, message }) => (code === "delivery-pending" && message.match(/pst_[\w-]+/)?.[0]) || `${name} ${code}`;
-      window.outcomes = Promise.all(
-        all.map((text) => window.endpoint.send(address, text).then(({ postId }) => postId, failed)),
-      );
-    }, [to, bodies]);
+    page.evaluate(
+      ([address, all]) => {
+        // On a busy machine the engine stops waiting after 10 s. Only that `delivery-pending` names its post, which still goes out.
+        const failed = ({ name, code, message }) =>
+          (code === "delivery-pending" && message.match(/pst_[\w-]+/)?.[0]) || `${name} ${code}`;
+        window.outcomes = Promise.all(
+          all.map((text) => window.endpoint.send(address, text).then(({ postId }) => postId, failed)),
+        );
+      },
+      [to, bodies],
+    );
 
   const outcomes = (page) => page.evaluate(() => window.outcomes);
 
@@ -106,7 +119,10 @@ export function tabsOf(suite) {
     const ids = await outcomes(page);
     for (const id of ids) assert.match(id, /^pst_/);
     await until("every post to be certified", async () => {
-      const held = await page.evaluate(async (at) => (await window.endpoint.history(at)).entries.map(({ postId }) => postId), address);
+      const held = await page.evaluate(
+        async (at) => (await window.endpoint.history(at)).entries.map(({ postId }) => postId),
+        address,
+      );
       return ids.every((id) => held.includes(id));
     });
   };

@@ -17,7 +17,9 @@ async function tour({ Backend, Endpoint, topics, verify }, { url, name, bytes, f
     },
     verify: async () => (await verify(new Blob([file]), key)).verified,
     async endpoint() {
-      const [alice, bob] = await Promise.all(["alice", "bob"].map((role) => Endpoint.open({ url, name: `${name}-${role}` })));
+      const [alice, bob] = await Promise.all(
+        ["alice", "bob"].map((role) => Endpoint.open({ url, name: `${name}-${role}` })),
+      );
       const { postId } = await alice.send(bob.address, "hello");
       await (await bob.messages().next()).value.acknowledge();
       const { entries } = await bob.history(alice.address);
@@ -41,7 +43,8 @@ async function tour({ Backend, Endpoint, topics, verify }, { url, name, bytes, f
 
 /** An expression that runs the tour with the package in the variable `client`. Its agents' names begin with `name`. */
 export function tourSource(url, name) {
-  const read = (file) => fs.readFileSync(new URL(`../../crates/conversation/tests/export/${file}`, import.meta.url), "utf8");
+  const read = (file) =>
+    fs.readFileSync(new URL(`../../crates/conversation/tests/export/${file}`, import.meta.url), "utf8");
   const bytes = [...privateMessage(groupId(), new Uint8Array(8))];
   const input = { url, name, bytes, file: read("history.jsonl"), key: JSON.parse(read("registry.json")) };
   return `(${tour})(client, ${JSON.stringify(input)})`;

@@ -31,7 +31,9 @@ function row(code, comment) {
   const text = prose(comment);
   const match = /^(.*?)\s*\b(Retryable|Final):\s*(.+)$/.exec(text);
   if (!match) {
-    problems.push(`\`${code}\`: say after what it means \`Retryable:\` or \`Final:\`, and what to do; it says "${text}"`);
+    problems.push(
+      `\`${code}\`: say after what it means \`Retryable:\` or \`Final:\`, and what to do; it says "${text}"`,
+    );
     return `| \`${code}\` | ${text} | | |`;
   }
   const [, when, kind, advice] = match;
@@ -39,8 +41,9 @@ function row(code, comment) {
 }
 
 /** Each error class, with the name of its code union and its description. */
-const classes = [...source.matchAll(new RegExp(String.raw`${COMMENT}\s*export class (\w+) extends ConclaveError<(\w+)>`, "g"))]
-  .map(([, comment, name, union]) => ({ name, union, about: prose(comment) }));
+const classes = [
+  ...source.matchAll(new RegExp(String.raw`${COMMENT}\s*export class (\w+) extends ConclaveError<(\w+)>`, "g")),
+].map(([, comment, name, union]) => ({ name, union, about: prose(comment) }));
 
 const sections = classes.map(({ name, union, about }) => {
   // Comments may contain semicolons, so read the union one member at a time.

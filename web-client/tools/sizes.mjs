@@ -35,7 +35,16 @@ const sizeOf = (file) => {
 
 /** Lists the scripts that an entry imports, including dynamic imports. */
 async function scriptsOf(entry) {
-  const { metafile } = await build({ entryPoints: [entry], bundle: true, format: "esm", write: false, metafile: true, absWorkingDir: package_, outdir: "unused", logLevel: "error" });
+  const { metafile } = await build({
+    entryPoints: [entry],
+    bundle: true,
+    format: "esm",
+    write: false,
+    metafile: true,
+    absWorkingDir: package_,
+    outdir: "unused",
+    logLevel: "error",
+  });
   return Object.keys(metafile.inputs).map((file) => path.join(package_, file));
 }
 
@@ -48,9 +57,13 @@ for (const [name, target] of entries) {
   const own = scripts.map(sizeOf).reduce((one, other) => one + other, 0);
   // An entry that imports the glue also loads the module.
   const loads = scripts.some((file) => file.endsWith("conclave_web_client.js")) ? module : 0;
-  rows.push(`| \`@conclave/client${name.slice(1)}\` | ${kib(own)} | ${loads ? kib(loads) : ""} | ${kib(own + loads)} |`);
+  rows.push(
+    `| \`@conclave/client${name.slice(1)}\` | ${kib(own)} | ${loads ? kib(loads) : ""} | ${kib(own + loads)} |`,
+  );
   if ((own + loads) / 1024 > ENDPOINT_KIB_MAX) {
-    console.error(`@conclave/client${name.slice(1)} takes ${kib(own + loads)} KiB of brotli, and may take ${ENDPOINT_KIB_MAX}`);
+    console.error(
+      `@conclave/client${name.slice(1)} takes ${kib(own + loads)} KiB of brotli, and may take ${ENDPOINT_KIB_MAX}`,
+    );
     isTooLarge = true;
   }
 }
@@ -59,7 +72,12 @@ console.error(table);
 
 const numbers = (text) => text.match(/\d+\.\d+/g)?.map(Number) ?? [];
 const shape = (text) => text.replace(/\d+\.\d+/g, "N");
-put(path.join(root, "web-client/README.md"), "sizes", table, (held, wanted) =>
-  shape(held) === shape(wanted) &&
-  numbers(held).every((number, at) => Math.abs(number - numbers(wanted)[at]) <= ROUNDING_KIB));
+put(
+  path.join(root, "web-client/README.md"),
+  "sizes",
+  table,
+  (held, wanted) =>
+    shape(held) === shape(wanted) &&
+    numbers(held).every((number, at) => Math.abs(number - numbers(wanted)[at]) <= ROUNDING_KIB),
+);
 if (isTooLarge) process.exitCode = 1;

@@ -43,7 +43,12 @@ export interface Observer {
 export function use_databases(databases: Databases): void;
 
 /** Opens the store, registers the agent if necessary, verifies the stored data and starts the endpoint. */
-export function open(settings: EndpointSettings & { vault: SeedVault }, transport: CoreTransport, observer: Observer, aborted: Promise<unknown>): Promise<Handle>;
+export function open(
+  settings: EndpointSettings & { vault: SeedVault },
+  transport: CoreTransport,
+  observer: Observer,
+  aborted: Promise<unknown>,
+): Promise<Handle>;
 
 /** Returns the named store's `StoreInspection`. */
 export function inspect(storage_name: string): Promise<string>;

@@ -24,9 +24,11 @@ export function encodeContent(content: unknown): string {
     if (++values > VALUES_MAX) throw invalid("content", `is larger than ${VALUES_MAX} bytes`);
     try {
       const value = read();
-      const json = typeof value === "object" && value !== null ? writeContainer(value, place) : writeScalar(value, place);
+      const json =
+        typeof value === "object" && value !== null ? writeContainer(value, place) : writeScalar(value, place);
       if (parents.size === 0 && json[0] !== "[") throw invalid(place, "must be a string or an array of parts");
-      if (parents.size === 1 && Array.isArray(content) && json[0] !== "{") throw invalid(place, "must be an object with a `type`");
+      if (parents.size === 1 && Array.isArray(content) && json[0] !== "{")
+        throw invalid(place, "must be an object with a `type`");
       return json;
     } catch (cause) {
       throw cause instanceof SendError ? cause : invalid(place, "can not be read", cause);
@@ -80,7 +82,9 @@ function writeScalar(value: unknown, place: string): string {
 /** Whether an object inherits no data. Another frame has another `Object.prototype`, so that is recognised by its shape. */
 function isPlain(value: object): boolean {
   const prototype = Reflect.getPrototypeOf(value);
-  return prototype === null || (Reflect.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, "isPrototypeOf"));
+  return (
+    prototype === null || (Reflect.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, "isPrototypeOf"))
+  );
 }
 
 function describe(value: object): string {

@@ -43,9 +43,11 @@ async function compile(wasm: OpenOptions["wasm"]): Promise<WebAssembly.Module> {
   });
   try {
     const source = typeof located === "string" || located instanceof URL ? await fetch(located) : located;
-    if (!(source instanceof Response)) return source instanceof WebAssembly.Module ? source : await WebAssembly.compile(source);
+    if (!(source instanceof Response))
+      return source instanceof WebAssembly.Module ? source : await WebAssembly.compile(source);
     if (!source.ok) throw new Error(`HTTP status ${source.status}`);
-    const canStream = source.headers.get("content-type") === "application/wasm" && typeof WebAssembly.compileStreaming === "function";
+    const canStream =
+      source.headers.get("content-type") === "application/wasm" && typeof WebAssembly.compileStreaming === "function";
     return await (canStream ? WebAssembly.compileStreaming(source) : WebAssembly.compile(await source.arrayBuffer()));
   } catch (cause) {
     throw loadFailure(cause);
@@ -54,7 +56,10 @@ async function compile(wasm: OpenOptions["wasm"]): Promise<WebAssembly.Module> {
 
 function loadFailure(cause: unknown): OpenError {
   return [WebAssembly.CompileError, WebAssembly.LinkError, EvalError].some((kind) => cause instanceof kind)
-    ? unavailable("the page's policy lacks 'wasm-unsafe-eval', the file is the wrong one, or the browser is too old", cause)
+    ? unavailable(
+        "the page's policy lacks 'wasm-unsafe-eval', the file is the wrong one, or the browser is too old",
+        cause,
+      )
     : unavailable("the download failed, or `connect-src` in the page's policy forbids it", cause, true);
 }
 

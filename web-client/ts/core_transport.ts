@@ -43,7 +43,8 @@ export class CoreTransport {
   /** Begins everything that the feed and the first proof need. None of it needs the agent, which may still be registering. */
   connect_early(): void {
     const { signal } = this.#closed;
-    const ask = (rpc: Rpc, isPublic: boolean) => callOnce(this.connection, rpc, {}, { isPublic, signal }).catch(() => undefined);
+    const ask = (rpc: Rpc, isPublic: boolean) =>
+      callOnce(this.connection, rpc, {}, { isPublic, signal }).catch(() => undefined);
     this.#earlyConfiguration = ask(GET_CONFIGURATION, true);
     this.#early.set(GET_CONFIGURATION, this.#earlyConfiguration).set(GET_INSTANCE, ask(GET_INSTANCE, false));
     this.connection.prepareDuplex(SUBSCRIBE, signal);
@@ -82,7 +83,8 @@ export class CoreTransport {
 }
 
 function failed(thrown: unknown): Failed {
-  const { end, message, routerInstance } = thrown instanceof CallFailure ? thrown : new CallFailure(localEnd("cancelled", String(thrown)));
+  const { end, message, routerInstance } =
+    thrown instanceof CallFailure ? thrown : new CallFailure(localEnd("cancelled", String(thrown)));
   return { kind: kindOf(end), text: message, routerInstance };
 }
 

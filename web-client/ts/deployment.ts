@@ -55,7 +55,12 @@ export interface StoreChoice {
 }
 
 /** Finds an agent's default store. Waits for the deployment's identifier only if the agent may exist already. */
-export async function chooseStore(host: Host, connection: Connection, name: string, signal?: AbortSignal): Promise<StoreChoice> {
+export async function chooseStore(
+  host: Host,
+  connection: Connection,
+  name: string,
+  signal?: AbortSignal,
+): Promise<StoreChoice> {
   const { url } = connection;
   const remember = async (key: string, identifier: string) => {
     if ((await host.recallIdentifier(key)) !== identifier) await host.rememberIdentifier(key, identifier);
@@ -64,7 +69,9 @@ export async function chooseStore(host: Host, connection: Connection, name: stri
   const first = await host.firstStore?.(url, name);
   if (first !== undefined) {
     // Without an answer, the next opening finds the store by its address.
-    const answer = fetchIdentifier(connection, { signal }).then((identifier) => remember(url, identifier)).catch(() => undefined);
+    const answer = fetchIdentifier(connection, { signal })
+      .then((identifier) => remember(url, identifier))
+      .catch(() => undefined);
     return { store: first, remember: () => answer.then((identifier) => identifier && remember(first, identifier)) };
   }
   const registryKey = askForRegistryKey(connection);
@@ -72,7 +79,11 @@ export async function chooseStore(host: Host, connection: Connection, name: stri
   registryKey.catch(() => undefined);
   const identifier = await identify(host, connection, signal);
   const store = await host.defaultStore(identifier, url, name);
-  return { store, registryKey, remember: () => remember(url, identifier).then(() => host.firstStore && remember(store, identifier)) };
+  return {
+    store,
+    registryKey,
+    remember: () => remember(url, identifier).then(() => host.firstStore && remember(store, identifier)),
+  };
 }
 
 /** Like {@link identify}, without the fallback. */
@@ -114,7 +125,12 @@ export function askForIdentifier(connection: Connection, options: CallOptions = 
 
 /** Calls an RPC with an empty request, and returns field 1 of the response. */
 async function askForText(connection: Connection, path: string, options: CallOptions): Promise<string> {
-  const answer = await callOnce(connection, { path, request: { fields: {} }, response: { fields: { text: [1, "string"] } } }, {}, options);
+  const answer = await callOnce(
+    connection,
+    { path, request: { fields: {} }, response: { fields: { text: [1, "string"] } } },
+    {},
+    options,
+  );
   return (answer as { text: string }).text;
 }
 
@@ -122,7 +138,10 @@ function openError({ url }: Connection, cause: unknown): OpenError {
   const end = cause instanceof CallFailure ? cause.end : undefined;
   const reason = cause instanceof Error ? cause.message : String(cause);
   if (end !== undefined && isRetryable(end)) {
-    return new OpenError("network-unavailable", `the deployment at ${url} does not answer: ${reason}`, { cause, retryable: true });
+    return new OpenError("network-unavailable", `the deployment at ${url} does not answer: ${reason}`, {
+      cause,
+      retryable: true,
+    });
   }
   if (end !== undefined && isCredentialRefused(end)) {
     return new OpenError("unauthenticated", `the deployment at ${url} refuses the credential: ${reason}`, { cause });

@@ -18,12 +18,27 @@ export interface AgentPage {
 }
 
 /** `after` is empty for the first page. */
-export async function listAgents(connection: Connection, after: string, signal: AbortSignal | undefined): Promise<AgentPage> {
+export async function listAgents(
+  connection: Connection,
+  after: string,
+  signal: AbortSignal | undefined,
+): Promise<AgentPage> {
   try {
-    const page = (await callOnce(connection, LIST, after === "" ? {} : { after }, { signal })) as { cards: string[]; hasMore: boolean };
-    const cards = page.cards.map((card) => payloadOf(JSON.parse(card) as GeneralJws) as { agentId: string; agentName: string });
-    return { agents: cards.map(({ agentName }) => `agent:${agentName}` as const), next: page.hasMore ? cards.at(-1)?.agentId : undefined };
+    const page = (await callOnce(connection, LIST, after === "" ? {} : { after }, { signal })) as {
+      cards: string[];
+      hasMore: boolean;
+    };
+    const cards = page.cards.map(
+      (card) => payloadOf(JSON.parse(card) as GeneralJws) as { agentId: string; agentName: string },
+    );
+    return {
+      agents: cards.map(({ agentName }) => `agent:${agentName}` as const),
+      next: page.hasMore ? cards.at(-1)?.agentId : undefined,
+    };
   } catch (cause) {
-    throw new SendError("network-unavailable", `the Registry does not list its agents: ${(cause as Error).message}`, { cause, retryable: true });
+    throw new SendError("network-unavailable", `the Registry does not list its agents: ${(cause as Error).message}`, {
+      cause,
+      retryable: true,
+    });
   }
 }

@@ -57,13 +57,24 @@ const TIMESTAMP = {
 const parseHead = (line: string): HeadLine => JSON.parse(line) as HeadLine;
 const bounded = (value: number, { min, max }: typeof POLL_MS): number => Math.min(Math.max(value, min), max);
 
-export async function exportConversation(client: EndpointClient, own: AgentAddress, address: Address, options: ExportOptions): Promise<ExportedHistory> {
+export async function exportConversation(
+  client: EndpointClient,
+  own: AgentAddress,
+  address: Address,
+  options: ExportOptions,
+): Promise<ExportedHistory> {
   const { confirm = false, timestamp = true, ending = true, within = 10_000, signal } = options;
   if (typeof address !== "string") throw new HistoryError("invalid-address", "an address is a string");
-  if (!(within >= 0 && within <= WITHIN_MS_MAX)) throw new HistoryError("invalid-options", `\`within\` is not from 0 to ${WITHIN_MS_MAX} milliseconds`);
+  if (!(within >= 0 && within <= WITHIN_MS_MAX))
+    throw new HistoryError("invalid-options", `\`within\` is not from 0 to ${WITHIN_MS_MAX} milliseconds`);
   if (!ending) {
-    if (confirm || options.timestamp) throw new HistoryError("invalid-options", "`confirm` and `timestamp` need an ending");
-    return Object.assign(await exportHistory(client, address, signal), { confirmedBy: [], timestamp: undefined, missing: [] });
+    if (confirm || options.timestamp)
+      throw new HistoryError("invalid-options", "`confirm` and `timestamp` need an ending");
+    return Object.assign(await exportHistory(client, address, signal), {
+      confirmedBy: [],
+      timestamp: undefined,
+      missing: [],
+    });
   }
   const { descriptor, end } = await readLines(client, address, { start: { position: 0 } }, 1, signal);
   const { conversationId, members } = readDescriptor(descriptor);
@@ -73,24 +84,41 @@ export async function exportConversation(client: EndpointClient, own: AgentAddre
     const current = confirmations.map(parseHead).filter(({ records }) => records >= end[0]);
     return asked.filter(({ agentId }) => !current.some(({ member }) => member === agentId));
   };
-  const heads = await gatherHeads(client, conversationId, (answers) => lacking(answers).reduce((bits, { bit }) => bits + bit, 0), within, signal);
+  const heads = await gatherHeads(
+    client,
+    conversationId,
+    (answers) => lacking(answers).reduce((bits, { bit }) => bits + bit, 0),
+    within,
+    signal,
+  );
   const confirmedBy = heads.confirmations.map((line) => addressOf(members, parseHead(line).member));
   const missing = lacking(heads).map(({ agent, agentId }) => {
     if (heads.differing.includes(agentId)) return `${agent} names a last post that this agent does not have.`;
-    return confirmedBy.includes(agent) ? `${agent} confirmed only an earlier post.` : `${agent} did not confirm in time.`;
+    return confirmedBy.includes(agent)
+      ? `${agent} confirmed only an earlier post.`
+      : `${agent} did not confirm in time.`;
   });
 
   const history = await exportHistory(client, address, signal, heads);
   const { x: registryKey, rotations = "" } = await client.request("registryKey", [], signal);
   const fileOf = (timestamped: boolean, ...more: string[]): Blob => {
     const header = JSON.stringify({ kind: "export_header", registryKey, rotations, timestamped, version: 2 });
-    return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], { type: history.type });
+    return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], {
+      type: history.type,
+    });
   };
   try {
     if (timestamp) {
       const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", await fileOf(true).arrayBuffer()));
-      const line = await abortable(client.request("timestamp", [toBase64url(hash)], AbortSignal.timeout(TIMESTAMP_WAIT_MS)), signal);
-      return Object.assign(fileOf(true, line), { confirmedBy, timestamp: (JSON.parse(line) as TimestampLine).time, missing });
+      const line = await abortable(
+        client.request("timestamp", [toBase64url(hash)], AbortSignal.timeout(TIMESTAMP_WAIT_MS)),
+        signal,
+      );
+      return Object.assign(fileOf(true, line), {
+        confirmedBy,
+        timestamp: (JSON.parse(line) as TimestampLine).time,
+        missing,
+      });
     }
   } catch (error) {
     signal?.throwIfAborted();
@@ -125,15 +153,29 @@ async function gatherHeads(
     const heads = await client.request("signHead", [conversationId, isDue ? places : 0, sinceMs], signal);
     places = toAsk(heads);
     if (places === 0 || waitedMs >= withinMs) return heads;
-    await abortable(new Promise((resolve) => setTimeout(resolve, Math.min(bounded(waitedMs / 8, POLL_MS), withinMs - waitedMs))), signal);
+    await abortable(
+      new Promise((resolve) => setTimeout(resolve, Math.min(bounded(waitedMs / 8, POLL_MS), withinMs - waitedMs))),
+      signal,
+    );
   }
 }
 
 /** Asks the Registry for the timestamp of a hash in base64url. Returns the export's last line, if `isTrusted` accepts it. */
-export async function fetchTimestamp(connection: Connection, sha256: string, isTrusted: (line: string) => boolean, signal: AbortSignal | undefined): Promise<string> {
+export async function fetchTimestamp(
+  connection: Connection,
+  sha256: string,
+  isTrusted: (line: string) => boolean,
+  signal: AbortSignal | undefined,
+): Promise<string> {
   const answer = await callOnce(connection, TIMESTAMP, { sha256: fromBase64url(sha256) }, { signal });
   const { time, signature, rotations } = answer as { time: string; signature: Uint8Array; rotations: Uint8Array };
-  const line = JSON.stringify({ kind: "export_timestamp", rotations: toBase64url(rotations), sha256, signature: toBase64url(signature), time });
+  const line = JSON.stringify({
+    kind: "export_timestamp",
+    rotations: toBase64url(rotations),
+    sha256,
+    signature: toBase64url(signature),
+    time,
+  });
   if (!isTrusted(line)) throw new Error("its answer is not signed with the trusted key");
   return line;
 }

@@ -25,7 +25,19 @@ import { bindMembers } from "./proxy.js";
 import { type Contact, type ConversationRequest, requestOf } from "./requests.js";
 import { inspectStore, nameOf, resetStore, restoreStore, type StoreInspection, type StoreOptions } from "./store.js";
 import { type Statistics, summary } from "./transport/statistics.js";
-import type { Address, AgentAddress, ArriveOptions, AsJson, Content, Conversation, Delivery, Ed25519Jwk, OpenOptions, SendOptions, SentPost } from "./types.js";
+import type {
+  Address,
+  AgentAddress,
+  ArriveOptions,
+  AsJson,
+  Content,
+  Conversation,
+  Delivery,
+  Ed25519Jwk,
+  OpenOptions,
+  SendOptions,
+  SentPost,
+} from "./types.js";
 import { watchForWaking } from "./waking.js";
 
 /** How long `close` waits for the outbox. */
@@ -116,7 +128,10 @@ export class Endpoint {
     const name = moved.agent.agent_name;
     const opening = { ...options, name, url: backend === undefined ? (url ?? moved.url) : url } as OpenOptions;
     const connection = connectionOf(opening);
-    await unpackStore(named ?? (await host.defaultStore(await identify(host, connection, signal), connection.url, name)), moved);
+    await unpackStore(
+      named ?? (await host.defaultStore(await identify(host, connection, signal), connection.url, name)),
+      moved,
+    );
     return Endpoint.open(opening);
   }
 

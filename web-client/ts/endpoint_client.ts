@@ -53,7 +53,11 @@ export interface EndpointClient {
   /** Resolves when the endpoint has ended, with the failure that ended it if there was one. */
   readonly closed: Promise<ConclaveError | undefined>;
   /** Runs an operation. Rejects with the signal's reason when the signal aborts. */
-  request<O extends Operation>(operation: O, args: Parameters<Operations[O]>, signal?: AbortSignal): Promise<ResultOf<O>>;
+  request<O extends Operation>(
+    operation: O,
+    args: Parameters<Operations[O]>,
+    signal?: AbortSignal,
+  ): Promise<ResultOf<O>>;
   /** Returns a function that stops watching. */
   watch(watcher: Watcher): () => void;
   /**

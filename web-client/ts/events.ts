@@ -64,8 +64,7 @@ export interface RecoveryEvent {
 
 /** The current phase of a recovery, and its progress. */
 export interface RecoveryWait {
-  readonly phase:
-    /** Waiting for enough other members to report any history that this agent lacks. */
+  readonly phase: /** Waiting for enough other members to report any history that this agent lacks. */
     | "catch-up"
     /** Waiting for all other members, because one of them may know that this recovery already finished. */
     | "every-member"
@@ -168,8 +167,7 @@ export interface StallEvent {
 
 /** What a stalled conversation needs. Members cannot be replaced, so the user may want to contact them. */
 export interface StallWait {
-  readonly for:
-    /** Signatures for the next post. */
+  readonly for: /** Signatures for the next post. */
     | "signatures"
     /** Votes that the post is stored. */
     | "votes"

@@ -73,7 +73,8 @@ export class Feed {
       retrying: (end, failures, retryInMs) => {
         // The deployment may come back with other limits.
         this.#limits = undefined;
-        if (failures > QUIET_FAILURES_MAX || !isRetryable(end)) this.#report({ kind: "offline", detail: describe(end), retryInMs });
+        if (failures > QUIET_FAILURES_MAX || !isRetryable(end))
+          this.#report({ kind: "offline", detail: describe(end), retryInMs });
       },
       refused: (end) => this.#report({ kind: "refused", detail: describe(end) }),
     };
@@ -184,12 +185,16 @@ export class Feed {
   #receive(received: readonly Received[]): void {
     this.#envelopesSinceYield += received.length;
     const wasEmpty = this.#backlog.isEmpty;
-    for (const { stored: { meta, envelope } } of received) {
+    for (const {
+      stored: { meta, envelope },
+    } of received) {
       const { topic, sequenceId, serverNs, expiryNs } = meta;
       const reading = this.#readings.get(topic);
       if (reading === undefined || !this.#interest.has(topic)) continue;
-      const payload = envelope?.kind === "group-message" || envelope?.kind === "welcome" ? envelope.data : new Uint8Array();
-      if (!this.#backlog.push({ reading, instance: this.#instance, sequenceId, serverNs, expiryNs, payload })) this.#leave(topic);
+      const payload =
+        envelope?.kind === "group-message" || envelope?.kind === "welcome" ? envelope.data : new Uint8Array();
+      if (!this.#backlog.push({ reading, instance: this.#instance, sequenceId, serverNs, expiryNs, payload }))
+        this.#leave(topic);
     }
     if (wasEmpty && !this.#backlog.isEmpty) this.#report({ kind: "readable" });
   }

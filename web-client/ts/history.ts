@@ -98,7 +98,8 @@ function within({ end, head }: SnapshotEnd, place: Place): PageQuery {
  * unnoticed.
  */
 function following(snapshot: Snapshot, { next, items }: Lines): PageQuery {
-  if (items.length === 0) throw new HistoryError("corrupt", `the store gives nothing after ${next[0]} of ${snapshot.end[0]} posts`);
+  if (items.length === 0)
+    throw new HistoryError("corrupt", `the store gives nothing after ${next[0]} of ${snapshot.end[0]} posts`);
   return within(snapshot, next);
 }
 
@@ -132,7 +133,10 @@ export class Snapshots {
     const snapshot = this.#held.get(id);
     const place = [Number(records), Number(reanchors)] as const;
     if (snapshot?.address !== address || !place.every(isCount)) {
-      throw new HistoryError("invalid-continuation", "the continuation was released, or is not of this history; read its first page again");
+      throw new HistoryError(
+        "invalid-continuation",
+        "the continuation was released, or is not of this history; read its first page again",
+      );
     }
     // Mark the snapshot as most recently used.
     this.#held.delete(id);
@@ -217,11 +221,16 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
       throw new HistoryError("invalid-options", `\`limit\` is not a whole number from 1 to ${HISTORY_PAGE_MAX}`);
     }
     if (after !== undefined && (continuation !== undefined || (typeof after !== "string" && !isCount(after)))) {
-      throw new HistoryError("invalid-options", "`after` is a record hash or a number of posts, without `continuation`");
+      throw new HistoryError(
+        "invalid-options",
+        "`after` is a record hash or a number of posts, without `continuation`",
+      );
     }
     const resumed = continuation === undefined ? undefined : this.#snapshots.resume(continuation, address);
     let query: PageQuery =
-      resumed !== undefined ? within(resumed.snapshot, resumed.place) : { start: typeof after === "string" ? { after } : { position: after ?? 0 } };
+      resumed !== undefined
+        ? within(resumed.snapshot, resumed.place)
+        : { start: typeof after === "string" ? { after } : { position: after ?? 0 } };
     const entries: HistoryEntry[] = [];
     for (;;) {
       const lines = await readLines(this.#client, address, query, limit - entries.length, signal);
@@ -248,7 +257,12 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
 const EXPORT_PAGE = 200;
 
 /** Exports a bare history, by default all of it. Builds the file from blobs, which the browser may keep out of memory. */
-export async function exportHistory(client: EndpointClient, address: Address, signal: AbortSignal | undefined, upTo?: SnapshotEnd): Promise<Blob> {
+export async function exportHistory(
+  client: EndpointClient,
+  address: Address,
+  signal: AbortSignal | undefined,
+  upTo?: SnapshotEnd,
+): Promise<Blob> {
   const parts: Blob[] = [];
   let query: PageQuery = upTo === undefined ? { start: { position: 0 } } : within(upTo, [0, 0]);
   for (;;) {

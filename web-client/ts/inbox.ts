@@ -15,8 +15,12 @@ export interface InboxOptions {
 }
 
 /** See `Endpoint.inbox`. */
-export async function* readInbox(client: EndpointClient, { from = 0, follow = false, signal }: InboxOptions): AsyncIterableIterator<Delivery> {
-  if (!Number.isSafeInteger(from) || from < 0) throw new HistoryError("invalid-options", "`from` is not the `sequence` of a delivery");
+export async function* readInbox(
+  client: EndpointClient,
+  { from = 0, follow = false, signal }: InboxOptions,
+): AsyncIterableIterator<Delivery> {
+  if (!Number.isSafeInteger(from) || from < 0)
+    throw new HistoryError("invalid-options", "`from` is not the `sequence` of a delivery");
   while (signal?.aborted !== true) {
     const raw = await client.request("peek", [from, follow], signal).catch((thrown: unknown) => {
       if (thrown !== signal?.reason) throw thrown;

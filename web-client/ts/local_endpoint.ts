@@ -41,7 +41,12 @@ export interface EndpointSettings {
 }
 
 /** The options of a tab that runs the endpoint itself whenever it owns the store. */
-export function tabOptions(settings: EndpointSettings, connection: Connection, onOpening: OpenOptions["onOpening"], startThreads?: StartThreads): TabOptions {
+export function tabOptions(
+  settings: EndpointSettings,
+  connection: Connection,
+  onOpening: OpenOptions["onOpening"],
+  startThreads?: StartThreads,
+): TabOptions {
   const { name, thumbprint, store, isShared, wasm } = settings;
   const run = async (signal: AbortSignal): Promise<LocalEndpoint> => {
     const module = await abortable(loadStoreCore(wasm), signal);
@@ -49,9 +54,18 @@ export function tabOptions(settings: EndpointSettings, connection: Connection, o
     const events = new EventHub(store, onOpening, pool);
     const transport = new CoreTransport(connection);
     // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
-    const opening = module.open({ ...settings, vault: hostOf(store).vault(store) }, transport, events, whenAborted(signal));
+    const opening = module.open(
+      { ...settings, vault: hostOf(store).vault(store) },
+      transport,
+      events,
+      whenAborted(signal),
+    );
     opening.then(() => events.ended.promise).then(transport.close, transport.close);
-    return new LocalEndpoint(await opening.finally(() => pool.close()).catch(throwFromCore), events, transport.connection);
+    return new LocalEndpoint(
+      await opening.finally(() => pool.close()).catch(throwFromCore),
+      events,
+      transport.connection,
+    );
   };
   return { store, agent: { name, registryKey: thumbprint }, isShared, run };
 }
@@ -114,7 +128,11 @@ export class LocalEndpoint {
 
   /** Resolves when the outbox is empty, or cannot be sent. */
   async #drain(signal: AbortSignal | undefined): Promise<void> {
-    while (signal?.aborted !== true && this.#events.live.state().connection.state !== "offline" && (await this.#handle.unsent()) > 0) {
+    while (
+      signal?.aborted !== true &&
+      this.#events.live.state().connection.state !== "offline" &&
+      (await this.#handle.unsent()) > 0
+    ) {
       await new Promise((resolve) => setTimeout(resolve, DRAIN_POLL_MS));
     }
   }
@@ -151,7 +169,10 @@ export class LocalEndpoint {
       wake: () => handle.wake(),
     };
     if (Object.hasOwn(handlers, operation)) return handlers[operation as Operation]();
-    throw new OpenError("incompatible-owner", `the tab that owns this store runs a release without the operation ${operation}`);
+    throw new OpenError(
+      "incompatible-owner",
+      `the tab that owns this store runs a release without the operation ${operation}`,
+    );
   }
 }
 
@@ -215,7 +236,13 @@ class EventHub implements Observer {
   #emitConnection({ state, detail = null, retryInMs }: ConnectionChange, before: ConnectionEvent | undefined): void {
     const now = Date.now();
     const since = before?.state === state ? before.since : now;
-    this.#emit({ kind: "connection", state, since, detail, nextAttemptAt: retryInMs === undefined ? null : now + retryInMs });
+    this.#emit({
+      kind: "connection",
+      state,
+      since,
+      detail,
+      nextAttemptAt: retryInMs === undefined ? null : now + retryInMs,
+    });
   }
 
   #emit(event: EndpointEvent): void {

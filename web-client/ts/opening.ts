@@ -18,7 +18,10 @@ import type { OpenOptions } from "./types.js";
 import { workerStarter } from "./worker_choice.js";
 
 /** See `Endpoint.open`. `create` runs as soon as the store has an owner, so that the endpoint misses no event. */
-export async function openEndpoint<T>(options: OpenOptions, create: (settings: EndpointSettings, client: EndpointClient) => T): Promise<T> {
+export async function openEndpoint<T>(
+  options: OpenOptions,
+  create: (settings: EndpointSettings, client: EndpointClient) => T,
+): Promise<T> {
   if (typeof options !== "object" || options === null) throw new OpenError("invalid-options", "there are no options");
   const { name, admissionToken, storageName, share, signal, wasm } = options;
   let hasRegistered = false;
@@ -37,21 +40,41 @@ export async function openEndpoint<T>(options: OpenOptions, create: (settings: E
   }
   signal?.throwIfAborted();
   const [host, named] = selectHost(options);
-  if (host !== browser && options.worker) throw new OpenError("invalid-options", "`worker` is for browsers: here, open the endpoint in a worker thread of your own");
+  if (host !== browser && options.worker)
+    throw new OpenError(
+      "invalid-options",
+      "`worker` is for browsers: here, open the endpoint in a worker thread of your own",
+    );
   // Not awaited, because some browsers prompt the user.
   void requestPersistence();
   const startWorker = host === browser ? workerStarter({ ...options, onOpening }) : undefined;
   // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
   if (startWorker === undefined) loadCore(wasm).catch(() => undefined);
-  const choice: StoreChoice = named === undefined ? await abortable(chooseStore(host, connection, name, signal), signal) : { store: named };
+  const choice: StoreChoice =
+    named === undefined ? await abortable(chooseStore(host, connection, name, signal), signal) : { store: named };
   const { store } = choice;
-  const settings: EndpointSettings = { url, name, registryKey, thumbprint: await thumbprint(registryKey), admissionToken, store, isShared: share !== false, policy, wasm };
+  const settings: EndpointSettings = {
+    url,
+    name,
+    registryKey,
+    thumbprint: await thumbprint(registryKey),
+    admissionToken,
+    store,
+    isShared: share !== false,
+    policy,
+    wasm,
+  };
   onOpening({ phase: "waiting-for-store" });
-  const client = await TabClient.open({ ...tabOptions(settings, connection, onOpening), startWorker: startWorker?.(settings) }, signal);
+  const client = await TabClient.open(
+    { ...tabOptions(settings, connection, onOpening), startWorker: startWorker?.(settings) },
+    signal,
+  );
   const endpoint = create(settings, client);
   try {
     // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
-    const key = hasRegistered ? undefined : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
+    const key = hasRegistered
+      ? undefined
+      : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
     if (key !== undefined) await client.request("checkRegistryKey", [key], signal);
     // The owner answers in order, so `state` is complete after any response.
     await client.request("statistics", [], signal);
@@ -68,7 +91,8 @@ export async function openEndpoint<T>(options: OpenOptions, create: (settings: E
 export function connectionOf({ url, backend, credential, credentials, headers, fetch }: OpenOptions): Connection {
   if (backend !== undefined) {
     for (const [option, value] of Object.entries({ url, credential, credentials, headers, fetch })) {
-      if (value !== undefined) throw new OpenError("invalid-options", `with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`);
+      if (value !== undefined)
+        throw new OpenError("invalid-options", `with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`);
     }
     const shared = unwrap(backend)?.[CONNECTION];
     if (shared instanceof Connection) return shared;
@@ -82,7 +106,11 @@ function encodeRegistryKey(key: OpenOptions["registryKey"]): string | undefined 
   if (key === undefined || (typeof key === "string" && key.startsWith("urn:"))) return key;
   // The module compares texts. Another spelling of the right key, or its fingerprint, must not look like a false Registry.
   const json = keyJson(typeof key === "string" ? parseJwk(key) : key);
-  if (json === undefined) throw new OpenError("invalid-options", "`registryKey` must be the whole key or its thumbprint URI; a fingerprint only checks exports");
+  if (json === undefined)
+    throw new OpenError(
+      "invalid-options",
+      "`registryKey` must be the whole key or its thumbprint URI; a fingerprint only checks exports",
+    );
   return json;
 }
 

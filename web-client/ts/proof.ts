@@ -68,7 +68,12 @@ export interface ProofOptions {
   readonly signal?: AbortSignal;
 }
 
-export async function readProof(client: EndpointClient, address: Address, post: string, options: ProofOptions): Promise<PostProof> {
+export async function readProof(
+  client: EndpointClient,
+  address: Address,
+  post: string,
+  options: ProofOptions,
+): Promise<PostProof> {
   const { author, signal } = options;
   if (typeof address !== "string" || (author !== undefined && typeof author !== "string")) {
     throw new HistoryError("invalid-address", "an address is a string");

@@ -54,7 +54,8 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
   const key = expected?.key ?? named;
   if (key === undefined) return { ...failed, ...explainMissingKey(), needsKey: true };
   const fingerprint = await fingerprintOf(named ?? key);
-  if (expected !== undefined && expected.fingerprint !== fingerprint) return { ...failed, ...explainProblem("other-registry"), fingerprint };
+  if (expected !== undefined && expected.fingerprint !== fingerprint)
+    return { ...failed, ...explainProblem("other-registry"), fingerprint };
   try {
     const result = await verify(file, key, options);
     const verdict = !result.verified ? "failed" : expected === undefined ? "intact" : "verified";

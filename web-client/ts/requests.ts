@@ -83,13 +83,20 @@ export function parsePolicy({ accept = "all", known = [], shareBytes }: RequestO
     throw new OpenError("invalid-options", "`known` is not a list of addresses such as `agent:bob`");
   }
   const { known: knownBytes, stranger: strangerBytes, allStrangers: allStrangersBytes } = shareBytes ?? {};
-  if ([knownBytes, strangerBytes, allStrangersBytes].some((bytes) => bytes !== undefined && !(Number.isSafeInteger(bytes) && bytes > 0))) {
+  if (
+    [knownBytes, strangerBytes, allStrangersBytes].some(
+      (bytes) => bytes !== undefined && !(Number.isSafeInteger(bytes) && bytes > 0),
+    )
+  ) {
     throw new OpenError("invalid-options", "a value of `shareBytes` is not a positive whole number");
   }
   return { admitsAll: accept === "all", knownBytes, strangerBytes, allStrangersBytes };
 }
 
-export function requestOf(client: EndpointClient, { address, from, members, isWaiting }: RawRequest): ConversationRequest {
+export function requestOf(
+  client: EndpointClient,
+  { address, from, members, isWaiting }: RawRequest,
+): ConversationRequest {
   return { address, from, members: [...members], isWaiting, preview: () => client.request("preview", [address]) };
 }
 

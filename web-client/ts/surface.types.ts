@@ -89,15 +89,28 @@ interface Holder<Value> {
   values: readonly Value[];
 }
 
-export async function anInterfaceWorksAsContent(endpoint: Endpoint, question: Question, order: Order, many: Holder<Order>): Promise<void> {
+export async function anInterfaceWorksAsContent(
+  endpoint: Endpoint,
+  question: Question,
+  order: Order,
+  many: Holder<Order>,
+): Promise<void> {
   await endpoint.send("agent:bob", [{ type: "data", value: order }]);
-  await endpoint.send("agent:bob", [{ type: "text", text: "three kinds" }, { type: "data", value: { order } }, { type: "data", value: many }]);
+  await endpoint.send("agent:bob", [
+    { type: "text", text: "three kinds" },
+    { type: "data", value: { order } },
+    { type: "data", value: many },
+  ]);
   const content: Content<Order> = [{ type: "data", value: order }];
   await endpoint.send("agent:bob", content);
   await endpoint.send("agent:bob", question.answer(order));
 }
 
-export async function anInterfaceThatIsNotJsonDoesNotCompile(endpoint: Endpoint, question: Question, of: <Value>() => Holder<Value>): Promise<void> {
+export async function anInterfaceThatIsNotJsonDoesNotCompile(
+  endpoint: Endpoint,
+  question: Question,
+  of: <Value>() => Holder<Value>,
+): Promise<void> {
   // @ts-expect-error a date
   await endpoint.send("agent:bob", [{ type: "data", value: of<Date>() }]);
   // @ts-expect-error a map

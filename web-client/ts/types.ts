@@ -18,13 +18,7 @@ export type Address = AgentAddress | GroupAddress;
  * A JSON value. Numbers are finite, strings are well-formed Unicode, and objects are plain. `send` refuses anything else, and the
  * key `__proto__`. It does not call `toJSON`. `-0` is sent as `0` (RFC 8785).
  */
-export type JsonValue =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly JsonValue[]
-  | { readonly [key: string]: JsonValue };
+export type JsonValue = null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 
 /**
  * `T`, with `never` in each place that is not JSON. TypeScript does not accept an `interface` as a {@link JsonValue}, so
@@ -40,8 +34,7 @@ export type AsJson<T> = T extends JsonValue
 
 /** One part of a post. `Data` is the type of a data part's value. */
 export type ContentPart<Data = JsonValue> =
-  | { readonly type: "text"; readonly text: string }
-  | { readonly type: "data"; readonly value: Data };
+  { readonly type: "text"; readonly text: string } | { readonly type: "data"; readonly value: Data };
 
 /** A post's content: at least one part, at most 32,768 bytes as canonical JSON. `Data` can be your own interface. */
 export type Content<Data = JsonValue> = readonly ContentPart<Data>[];

@@ -29,7 +29,8 @@ export { ConclaveError, OpenError, VerifyError, type VerifyErrorCode } from "./e
 export type { Content, ContentPart, Ed25519Jwk, HistoryEntry, JsonValue, SignerEntry } from "./types.js";
 
 /** The accepted forms of an export. Streams and iterables may yield chunks of any length. */
-export type ExportFile = Blob | string | ArrayBuffer | Uint8Array | ReadableStream<Uint8Array> | AsyncIterable<Uint8Array>;
+export type ExportFile =
+  Blob | string | ArrayBuffer | Uint8Array | ReadableStream<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /** How to verify. */
 export interface VerifyOptions {
@@ -164,14 +165,19 @@ const SLICE_MS = 12;
  * @throws {@link VerifyError} for invalid arguments, {@link OpenError} if the module cannot be loaded, the signal's
  * reason, or any error from reading the file.
  */
-export async function verify(file: ExportFile, registryKey: Ed25519Jwk, options: VerifyOptions = {}): Promise<ExportVerification> {
+export async function verify(
+  file: ExportFile,
+  registryKey: Ed25519Jwk,
+  options: VerifyOptions = {},
+): Promise<ExportVerification> {
   const { excerpt = false, signal, onProgress, wasm } = options;
   signal?.throwIfAborted();
   const key = keyText(registryKey);
   const chunks = chunksOf(file);
   const { Verifier } = await abortable(loadCore(wasm), signal);
   const verifier = Verifier.create(key, String(registryKey.rotations ?? ""), excerpt);
-  if (verifier === undefined) throw new VerifyError("invalid-options", "`registryKey` is not an Ed25519 public key with valid rotations");
+  if (verifier === undefined)
+    throw new VerifyError("invalid-options", "`registryKey` is not an Ed25519 public key with valid rotations");
   const lineBytesMax = Verifier.line_bytes_max();
   const found = new Collector();
   const progress = { lines: 0, posts: 0, bytes: 0 };
@@ -186,7 +192,8 @@ export async function verify(file: ExportFile, registryKey: Ed25519Jwk, options:
     for (;;) {
       const { done, value } = await abortable(chunks.next(), signal);
       if (done === true) break;
-      if (!(value instanceof Uint8Array)) throw new VerifyError("invalid-options", "the file does not consist of bytes");
+      if (!(value instanceof Uint8Array))
+        throw new VerifyError("invalid-options", "the file does not consist of bytes");
       let start = 0;
       for (let end = value.indexOf(LINE_FEED); end >= 0; end = value.indexOf(LINE_FEED, start)) {
         const line = rest.end(value.subarray(start, end));
@@ -235,7 +242,12 @@ class Collector {
 
   take(bytes: Uint8Array): void {
     const line = this.#utf8.decode(bytes);
-    const item = JSON.parse(line) as CertifiedRecord | CompletedReanchor | HeadLine | TimestampLine | { readonly kind: "export_header" };
+    const item = JSON.parse(line) as
+      | CertifiedRecord
+      | CompletedReanchor
+      | HeadLine
+      | TimestampLine
+      | { readonly kind: "export_header" };
     if (item.kind === "export_header") return;
     if (this.#conversationId === undefined) {
       const { conversationId, members } = readDescriptor(line);
@@ -250,7 +262,13 @@ class Collector {
     if ("member" in item) {
       const { kind, member, records: posts, recordHash, time } = item;
       const agent = addressOf(this.#members, member);
-      this.#complete.unshift({ agent, isExporter: kind === "export_ending", posts, head: posts > 0 ? recordHash : undefined, time });
+      this.#complete.unshift({
+        agent,
+        isExporter: kind === "export_ending",
+        posts,
+        head: posts > 0 ? recordHash : undefined,
+        time,
+      });
       return;
     }
     if (item.kind === "completed_reanchor") {
@@ -273,15 +291,25 @@ class Collector {
   }
 
   verified(): Omit<VerifiedExport, "verified"> {
-    const fromFirstPost = this.posts[0]?.previousRecordHash === null || (this.posts.length === 0 && this.#anchors.length === 0);
-    return { ...this.result(), conversationId: this.#conversationId ?? "", fromFirstPost, complete: this.#complete, existedBefore: this.#existedBefore };
+    const fromFirstPost =
+      this.posts[0]?.previousRecordHash === null || (this.posts.length === 0 && this.#anchors.length === 0);
+    return {
+      ...this.result(),
+      conversationId: this.#conversationId ?? "",
+      fromFirstPost,
+      complete: this.#complete,
+      existedBefore: this.#existedBefore,
+    };
   }
 }
 
 /** The key as canonical JSON. */
 function keyText(key: Ed25519Jwk): string {
   if (typeof key === "string") {
-    throw new VerifyError("invalid-options", "a thumbprint verifies no signature: give the Registry's key itself, as a JWK");
+    throw new VerifyError(
+      "invalid-options",
+      "a thumbprint verifies no signature: give the Registry's key itself, as a JWK",
+    );
   }
   const json = keyJson(key);
   if (json === undefined) throw new VerifyError("invalid-options", "`registryKey` is not a key");

@@ -23,7 +23,12 @@ async function serve(port: MessagePort, { settings, credential, http, page }: Wo
   let resolveToken: (answer: Promise<string>) => void = () => undefined;
   port.onmessage = ({ data }: MessageEvent<"close" | { token?: string }>) => {
     if (data === "close") ending.abort();
-    else resolveToken(typeof data.token === "string" ? Promise.resolve(data.token) : Promise.reject(new Error("the page gave no credential")));
+    else
+      resolveToken(
+        typeof data.token === "string"
+          ? Promise.resolve(data.token)
+          : Promise.reject(new Error("the page gave no credential")),
+      );
   };
   // One resolver is enough: the connection requests only one token at a time.
   const requestToken = (): Promise<string> => {
@@ -41,7 +46,10 @@ async function serve(port: MessagePort, { settings, credential, http, page }: Wo
   post({ kind: "started" });
   try {
     const connection = new Connection(settings.url, credential === null ? requestToken : credential, http);
-    const client = await TabClient.open(tabOptions(settings, connection, (progress) => post({ kind: "opening", progress }), startThreads), ending.signal);
+    const client = await TabClient.open(
+      tabOptions(settings, connection, (progress) => post({ kind: "opening", progress }), startThreads),
+      ending.signal,
+    );
     const leave = (): void => void client.close().catch(() => undefined);
     ending.signal.addEventListener("abort", leave);
     if (ending.signal.aborted) leave();

@@ -15,16 +15,22 @@ export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
   if (worker === undefined) return defaultStarter(options);
   if (worker === false) return undefined;
   const isOwn = typeof worker === "object" && worker !== null && ("postMessage" in worker || "port" in worker);
-  if (worker !== "shared" && worker !== "dedicated" && !isOwn) throw new OpenError("invalid-options", "`worker` is none of its values");
+  if (worker !== "shared" && worker !== "dedicated" && !isOwn)
+    throw new OpenError("invalid-options", "`worker` is none of its values");
   const conflict = conflictWithWorker(options);
   if (conflict !== undefined) throw new OpenError("invalid-options", conflict);
   // Some contexts, such as certain workers, cannot start a worker. The endpoint then runs here.
   if (!isOwn && typeof Worker === "undefined") return undefined;
   const address = wasm instanceof URL ? wasm.href : typeof wasm === "string" ? new URL(wasm, location.href).href : wasm;
-  const choice = isOwn ? worker : worker === "shared" && typeof SharedWorker === "function" ? startShared : startDedicated;
+  const choice = isOwn
+    ? worker
+    : worker === "shared" && typeof SharedWorker === "function"
+      ? startShared
+      : startDedicated;
   const http = parseHttpOptions(options);
   watchEarly(choice);
-  return (settings) => (signal) => runInWorker(choice, async () => ({ ...settings, wasm: address }), credential, http, onOpening, signal);
+  return (settings) => (signal) =>
+    runInWorker(choice, async () => ({ ...settings, wasm: address }), credential, http, onOpening, signal);
 }
 
 /**
@@ -32,7 +38,8 @@ export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
  * download, and the page can take over without the network.
  */
 function defaultStarter(options: OpenOptions): WorkerStarter | undefined {
-  if (!("document" in globalThis) || typeof Worker === "undefined" || conflictWithWorker(options) !== undefined) return undefined;
+  if (!("document" in globalThis) || typeof Worker === "undefined" || conflictWithWorker(options) !== undefined)
+    return undefined;
   const http = parseHttpOptions(options);
   // Start the download now. A failure is reported when the module is needed.
   compileCore(options.wasm).catch(() => undefined);
@@ -42,7 +49,8 @@ function defaultStarter(options: OpenOptions): WorkerStarter | undefined {
       return await runInWorker(startDedicated, withModule, options.credential, http, options.onOpening, signal);
     } catch (thrown) {
       // The worker did not start, or cannot receive the module. If that was not the cause, the page gets the same error.
-      if (thrown instanceof OpenError && (thrown.code === "module-unavailable" || thrown.code === "invalid-options")) return undefined;
+      if (thrown instanceof OpenError && (thrown.code === "module-unavailable" || thrown.code === "invalid-options"))
+        return undefined;
       throw thrown;
     }
   };
@@ -51,10 +59,13 @@ function defaultStarter(options: OpenOptions): WorkerStarter | undefined {
 /** Explains which option rules out a worker, if one does. */
 function conflictWithWorker({ backend, fetch, share }: OpenOptions): string | undefined {
   if (backend !== undefined) return "a worker has a connection of its own: give it `url` and not `backend`";
-  if (fetch !== undefined) return "`fetch` cannot be passed to a worker: use `headers` and `credentials`, or replace `fetch` in a worker of your own";
+  if (fetch !== undefined)
+    return "`fetch` cannot be passed to a worker: use `headers` and `credentials`, or replace `fetch` in a worker of your own";
   return share === false ? "an endpoint in a worker is always shared: leave out `share`" : undefined;
 }
 
 // Bundlers look for these literal forms.
-const startDedicated = () => new Worker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });
-const startShared = () => new SharedWorker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });
+const startDedicated = () =>
+  new Worker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });
+const startShared = () =>
+  new SharedWorker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });

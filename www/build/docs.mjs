@@ -40,7 +40,12 @@ function sourceSection(file) {
 /** A page's sections, as www/docs/search_index.ts reads them. */
 function searchEntries([file, sections]) {
   if (file === INDEX) return [];
-  return sections.map(({ id, title, text }, at) => ({ id: addressOf(file) + (at > 0 ? `#${id}` : ""), page: sections[0].title, title, text }));
+  return sections.map(({ id, title, text }, at) => ({
+    id: addressOf(file) + (at > 0 ? `#${id}` : ""),
+    page: sections[0].title,
+    title,
+    text,
+  }));
 }
 
 export async function buildDocs(site) {
@@ -51,13 +56,17 @@ export async function buildDocs(site) {
   const writePage = (address, sections, kind = "") => {
     if (written.has(address)) throw new Error(`two files have the address ${address}; rename one`);
     written.add(address);
-    write(site, address, frame(template, address, {
-      ...navigation(menu, address, sections),
-      kind,
-      title: escapeHtml(sections[0].title),
-      description: escapeHtml(sections[0].text.slice(0, DESCRIPTION_CHARACTERS)),
-      article: sections.map(sectionHtml).join(""),
-    }));
+    write(
+      site,
+      address,
+      frame(template, address, {
+        ...navigation(menu, address, sections),
+        kind,
+        title: escapeHtml(sections[0].title),
+        description: escapeHtml(sections[0].text.slice(0, DESCRIPTION_CHARACTERS)),
+        article: sections.map(sectionHtml).join(""),
+      }),
+    );
   };
   for (const [file, sections] of pages) writePage(addressOf(file), sections, file === INDEX ? "index" : "");
   for (const file of others) {

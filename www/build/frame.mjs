@@ -2,7 +2,8 @@
 
 import { read } from "./files.mjs";
 
-const POLICY = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; object-src 'none'; base-uri 'none'; form-action 'none'";
+const POLICY =
+  "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; object-src 'none'; base-uri 'none'; form-action 'none'";
 
 const SECTIONS = { "/demo/": "Demo", "/docs/": "Docs", "/reference/": "API", "/verify/": "Verify" };
 

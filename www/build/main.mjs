@@ -26,6 +26,7 @@ const PARTS = {
 
 for (const file of ["_headers", "favicon.svg"]) copy(`www/${file}`, file);
 for (const name of positionals.length > 0 ? positionals : Object.keys(PARTS)) {
-  if (!Object.hasOwn(PARTS, name)) throw new Error(`the site has no part "${name}"; choose from ${Object.keys(PARTS).join(", ")}`);
+  if (!Object.hasOwn(PARTS, name))
+    throw new Error(`the site has no part "${name}"; choose from ${Object.keys(PARTS).join(", ")}`);
   await PARTS[name]();
 }

@@ -24,7 +24,8 @@ Object.assign(markdown.renderer.rules, {
 /** The comments around generated tables. */
 const MARKERS = /^<!-- (begin|end) .*-->$/gm;
 
-const textOf = (inline) => inline.children.map(({ type, content }) => (type.endsWith("break") ? " " : content)).join("");
+const textOf = (inline) =>
+  inline.children.map(({ type, content }) => (type.endsWith("break") ? " " : content)).join("");
 
 /** Points the links and pictures of an inline token at the site. Returns those that lead to a file. */
 function rewriteLinks(from, { children }) {
@@ -52,7 +53,9 @@ function labelCells(tokens) {
 function renderSection(file, [open, heading, _close, ...body], slugger) {
   labelCells(body);
   const title = textOf(heading);
-  const links = [heading, ...body].filter(({ type }) => type === "inline").flatMap((token) => rewriteLinks(file, token));
+  const links = [heading, ...body]
+    .filter(({ type }) => type === "inline")
+    .flatMap((token) => rewriteLinks(file, token));
   const render = (tokens) => markdown.renderer.render(tokens, markdown.options, {});
   return {
     tag: open.tag,
@@ -61,7 +64,11 @@ function renderSection(file, [open, heading, _close, ...body], slugger) {
     links,
     headingHtml: render([heading]),
     html: render(body),
-    text: body.map((token) => (token.type === "inline" ? textOf(token) : token.content)).join(" ").replace(/\s+/g, " ").trim(),
+    text: body
+      .map((token) => (token.type === "inline" ? textOf(token) : token.content))
+      .join(" ")
+      .replace(/\s+/g, " ")
+      .trim(),
   };
 }
 

@@ -24,7 +24,8 @@ export function navigation(menu, address, sections) {
   // A page that is not listed, such as one decision, belongs to the entry above it.
   const current = order[at] ?? order.find(({ href }) => address.startsWith(href));
   const item = (entry) => `<li>${link(entry, entry === current ? 'aria-current="true"' : "")}</li>`;
-  const neighbour = (step, relation) => (at >= 0 && order[at + step] ? link(order[at + step], `rel="${relation}"`) : "");
+  const neighbour = (step, relation) =>
+    at >= 0 && order[at + step] ? link(order[at + step], `rel="${relation}"`) : "";
   const contents = sections
     .filter(({ tag }) => tag === "h2" || tag === "h3")
     .map(({ tag, id, title }) => `<li class="${tag}">${link({ href: `#${id}`, label: title })}</li>`);

@@ -17,7 +17,9 @@ export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
     target: "es2022",
     alias: {
       "@conclave/client": "/client/index.js",
-      ...Object.fromEntries(["report", "verify", "worker"].map((entry) => [`@conclave/client/${entry}`, `/client/${entry}.js`])),
+      ...Object.fromEntries(
+        ["report", "verify", "worker"].map((entry) => [`@conclave/client/${entry}`, `/client/${entry}.js`]),
+      ),
     },
     external: ["/client/*"],
   });

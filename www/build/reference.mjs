@@ -15,7 +15,8 @@ export async function buildReference(site) {
   fs.cpSync(inCheckout(BUILT), folder, { recursive: true });
   for (const name of fs.readdirSync(folder, { recursive: true }).filter((file) => file.endsWith(".html"))) {
     const file = path.join(folder, name);
-    const html = fs.readFileSync(file, "utf8")
+    const html = fs
+      .readFileSync(file, "utf8")
       .replace("</head>", `${ICON}<link rel="stylesheet" href="/reference/style.css">$&`)
       .replace("<body>", "$&<!-- header -->")
       .replace('class="col-content"', '$& id="page:content" role="main" tabindex="-1"')

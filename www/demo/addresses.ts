@@ -7,7 +7,10 @@ export function nameOf(address: string): string {
 
 /** The names of a conversation's other members. */
 export function othersIn(address: string, own: string): string[] {
-  return address.replace(/^(agent|group):/, "").split(",").filter((name) => name !== own);
+  return address
+    .replace(/^(agent|group):/, "")
+    .split(",")
+    .filter((name) => name !== own);
 }
 
 /** The naming rule as shown to users. */
@@ -26,9 +29,11 @@ export function parseOthers(text: string, own: string): string[] {
   const names = text.split(",").map((name) => name.trim().replace(/^(agent|group):/, ""));
   const others = [...new Set(names)].filter((name) => name !== "" && name !== own);
   const wrong = others.find((name) => !NAME.test(name));
-  if (wrong !== undefined) throw new Error(`"${wrong}" is not a name. A name has ${NAME_RULE}. Put commas between names.`);
+  if (wrong !== undefined)
+    throw new Error(`"${wrong}" is not a name. A name has ${NAME_RULE}. Put commas between names.`);
   if (others.length === 0) throw new Error("Name somebody other than yourself.");
-  if (others.length >= MEMBERS_MAX) throw new Error(`A conversation has at most ${MEMBERS_MAX} members, including you.`);
+  if (others.length >= MEMBERS_MAX)
+    throw new Error(`A conversation has at most ${MEMBERS_MAX} members, including you.`);
   return others;
 }
 

@@ -4,7 +4,8 @@ import { byId, element } from "../shared/dom.js";
 
 /** Advice for the errors that a user can fix, by error code. */
 const ADVICE: Readonly<Record<string, string>> = {
-  "name-taken": "This name is taken. Choose another. A name of your own is lost with the browser's data, which held its key.",
+  "name-taken":
+    "This name is taken. Choose another. A name of your own is lost with the browser's data, which held its key.",
   unauthenticated: "This server is private. Ask its operator for the access key, and try again.",
   "name-reserved": "This name is reserved. Choose another.",
   "name-suspended": "The operator has suspended this name.",

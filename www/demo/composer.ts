@@ -32,7 +32,11 @@ export class Composer {
   });
   readonly #deliver: (text: string) => Promise<void>;
 
-  constructor(deliver: (text: string) => Promise<void>, suggestions: readonly string[], option: HTMLElement | undefined) {
+  constructor(
+    deliver: (text: string) => Promise<void>,
+    suggestions: readonly string[],
+    option: HTMLElement | undefined,
+  ) {
     this.#deliver = deliver;
     const chips = suggestions.map((text) => {
       const chip = element("button", { type: "button" }, text);
@@ -46,7 +50,9 @@ export class Composer {
     this.element = element(
       "form",
       { class: "composer", "data-testid": "post-form" },
-      chips.length === 0 ? null : element("div", { class: "chips", role: "group", "aria-label": "Suggested posts" }, ...chips),
+      chips.length === 0
+        ? null
+        : element("div", { class: "chips", role: "group", "aria-label": "Suggested posts" }, ...chips),
       element("div", { class: "field" }, this.#input, submit),
       element("div", { class: "options" }, option, keys),
     );

@@ -59,7 +59,13 @@ export class ConversationView {
     const title = element("h2", { id: "conversation-title" }, titleOf(address, endpoint.name));
     const posts = element(
       "section",
-      { id: "posts-pane", tabindex: "-1", "aria-labelledby": title.id, "data-testid": "conversation", "data-address": address },
+      {
+        id: "posts-pane",
+        tabindex: "-1",
+        "aria-labelledby": title.id,
+        "data-testid": "conversation",
+        "data-address": address,
+      },
       element(
         "div",
         { class: "bar" },
@@ -102,7 +108,8 @@ export class ConversationView {
   /** Shows the progress of a post. */
   advance(event: PostEvent): void {
     this.#show(ofEvent(event));
-    if (event.author === this.#endpoint.address) setText(this.#announcement, event.stage === "certified" ? "Your post is certified." : "");
+    if (event.author === this.#endpoint.address)
+      setText(this.#announcement, event.stage === "certified" ? "Your post is certified." : "");
     if (event.stage === "certified") void this.refresh();
   }
 
@@ -126,7 +133,8 @@ export class ConversationView {
 
   async #readLateVotes(): Promise<void> {
     const after = Math.max(this.#certified - LATE_VOTES.posts, 0);
-    for await (const entry of this.#endpoint.history(this.address, { after })) this.#views.get(keyOf(entry))?.update(ofEntry(entry));
+    for await (const entry of this.#endpoint.history(this.address, { after }))
+      this.#views.get(keyOf(entry))?.update(ofEntry(entry));
   }
 
   #show(post: PostState): PostView {

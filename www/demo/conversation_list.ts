@@ -27,7 +27,11 @@ export class ConversationList {
     this.#choose = choose;
   }
 
-  render(conversations: readonly Conversation[], shown: Address | undefined, unread: ReadonlyMap<Address, number>): void {
+  render(
+    conversations: readonly Conversation[],
+    shown: Address | undefined,
+    unread: ReadonlyMap<Address, number>,
+  ): void {
     if (shown !== undefined) this.#item(shown);
     // Reading fails when the endpoint has closed. A damaged history is reported when its conversation is opened.
     for (const conversation of conversations) this.#preview(conversation).catch(() => undefined);
@@ -45,7 +49,10 @@ export class ConversationList {
     item.posts = posts;
     const [last] = (await this.#endpoint.history(address, { after: posts - 1, limit: 1 })).entries;
     if (last === undefined || item.posts !== posts) return;
-    setText(item.preview, `${labelOf(nameOf(last.author), this.#endpoint.name)}: ${textOf(last.content).slice(0, PREVIEW_LENGTH_MAX)}`);
+    setText(
+      item.preview,
+      `${labelOf(nameOf(last.author), this.#endpoint.name)}: ${textOf(last.content).slice(0, PREVIEW_LENGTH_MAX)}`,
+    );
   }
 
   #item(address: Address): Item {
@@ -57,7 +64,13 @@ export class ConversationList {
     const button = element(
       "button",
       { type: "button", "data-testid": "conversation-item", "data-address": address },
-      element("span", { class: "faces" }, ...othersIn(address, own).slice(0, 2).map((name) => avatar(name))),
+      element(
+        "span",
+        { class: "faces" },
+        ...othersIn(address, own)
+          .slice(0, 2)
+          .map((name) => avatar(name)),
+      ),
       element("span", { class: "lines" }, element("strong", {}, titleOf(address, own)), preview),
       badge,
     );

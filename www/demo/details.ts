@@ -40,13 +40,27 @@ export class Details {
 
   async #makeFile(endpoint: Endpoint, address: Address): Promise<void> {
     this.#result.replaceChildren(hint("Asking the members to confirm where the history ends…"));
-    const file = await endpoint.export(address, { confirm: true, within: CONFIRM_WITHIN_MS }).finally(() => this.#result.replaceChildren());
-    const fingerprint = element("code", { "data-testid": "fingerprint" }, await fingerprintOf(await endpoint.registryKey()));
+    const file = await endpoint
+      .export(address, { confirm: true, within: CONFIRM_WITHIN_MS })
+      .finally(() => this.#result.replaceChildren());
+    const fingerprint = element(
+      "code",
+      { "data-testid": "fingerprint" },
+      await fingerprintOf(await endpoint.registryKey()),
+    );
     URL.revokeObjectURL(this.#href);
     const href = (this.#href = URL.createObjectURL(file));
     // Links, because a browser blocks a window that opens long after the click.
-    const check = element("a", { class: "button primary", href: `/verify/#${href}`, target: "_blank", "data-testid": "check-export" }, "Check it");
-    const save = element("a", { class: "button", href, download: `${titleOf(address, endpoint.name)}.jsonl`, "data-testid": "save-export" }, "Download");
+    const check = element(
+      "a",
+      { class: "button primary", href: `/verify/#${href}`, target: "_blank", "data-testid": "check-export" },
+      "Check it",
+    );
+    const save = element(
+      "a",
+      { class: "button", href, download: `${titleOf(address, endpoint.name)}.jsonl`, "data-testid": "save-export" },
+      "Download",
+    );
     this.#result.replaceChildren(
       element("div", { class: "row" }, check, save),
       ...file.missing.map(hint),

@@ -8,9 +8,16 @@ export function invitation(address: Address): HTMLElement {
   const href = `${location.origin}/demo/#${address}`;
   const outcome = element("p", { class: "hint", role: "status" });
   const copy = action("Copy link", "copy-invitation", async () => {
-    outcome.textContent = await navigator.clipboard.writeText(href).then(() => "Copied. Keep this window open.", () => `Copy this address: ${href}`);
+    outcome.textContent = await navigator.clipboard.writeText(href).then(
+      () => "Copied. Keep this window open.",
+      () => `Copy this address: ${href}`,
+    );
   });
-  const second = element("a", { class: "button", href, target: "_blank", "data-testid": "second-window" }, "Second window");
+  const second = element(
+    "a",
+    { class: "button", href, target: "_blank", "data-testid": "second-window" },
+    "Second window",
+  );
   const text = address.startsWith("group:")
     ? "A room’s members are fixed, so your friend begins a new room with all four of you."
     : "Send a friend the link, or be both people.";

@@ -16,7 +16,9 @@ const content = byId("content");
 function showStart(suggestion: string): void {
   document.title = "Demo · Conclave";
   const enter = () => openPlayground(true).catch(showFailure);
-  content.replaceChildren(startPage(roleOf(suggestion) === undefined ? suggestion : "", open, enter, arriveForm(showRoom)));
+  content.replaceChildren(
+    startPage(roleOf(suggestion) === undefined ? suggestion : "", open, enter, arriveForm(showRoom)),
+  );
   content.focus({ preventScroll: true });
 }
 
@@ -72,8 +74,11 @@ async function begin(): Promise<void> {
   } finally {
     if (waiting.isConnected) showStart(name);
   }
-  const question = "This link names an agent that is not in this browser. Do you want to register the name below? Then choose Open.";
-  content.querySelector(".start form")?.prepend(element("p", { role: "status", "data-testid": "link-question" }, question));
+  const question =
+    "This link names an agent that is not in this browser. Do you want to register the name below? Then choose Open.";
+  content
+    .querySelector(".start form")
+    ?.prepend(element("p", { role: "status", "data-testid": "link-question" }, question));
 }
 
 // A phone's keyboard covers the page without making it smaller, which would push the room's top out of view.

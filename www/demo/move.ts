@@ -12,7 +12,9 @@ export function moveForm(endpoint: Endpoint): HTMLElement {
   const form = passphraseForm("move", "End here and download", async (passphrase) => {
     download(await endpoint.move(passphrase), `${endpoint.name}.conclave`);
   });
-  form.prepend(hint("This ends the agent in this browser for good. The file is not a backup: use it once, in one other browser."));
+  form.prepend(
+    hint("This ends the agent in this browser for good. The file is not a backup: use it once, in one other browser."),
+  );
   return folded("move", "Move to another browser", form);
 }
 
@@ -23,7 +25,10 @@ export function arriveForm(onOpen: (endpoint: Endpoint) => void): HTMLElement {
     const file = input.files?.[0];
     if (file !== undefined) onOpen(await withAccess(() => Endpoint.arrive(file, passphrase, deployment())));
   });
-  form.prepend(hint("Use a file only once, and delete it afterwards."), element("label", {}, "The agent's file", input));
+  form.prepend(
+    hint("Use a file only once, and delete it afterwards."),
+    element("label", {}, "The agent's file", input),
+  );
   return folded("arrive", "Bring an agent from another browser", form);
 }
 
@@ -33,11 +38,20 @@ export function movedPage(name: string, onDone: () => void): HTMLElement {
   const form = passphraseForm("again", "Download the file again", async (passphrase) => {
     download(await Endpoint.moveFile(store, passphrase), `${name}.conclave`);
   });
-  form.prepend(hint("Only if the agent has not arrived anywhere: did the download fail, or did you forget the passphrase?"));
-  const remove = element("button", { type: "button", "data-testid": "moved-delete" }, "It has arrived: delete its data here");
+  form.prepend(
+    hint("Only if the agent has not arrived anywhere: did the download fail, or did you forget the passphrase?"),
+  );
+  const remove = element(
+    "button",
+    { type: "button", "data-testid": "moved-delete" },
+    "It has arrived: delete its data here",
+  );
   remove.addEventListener("click", () => {
-    if (!confirm(`Delete the key and history of ${name} from this browser? You cannot download the file again.`)) return;
-    Endpoint.reset(store).then(() => forget(name)).then(onDone, showFailure);
+    if (!confirm(`Delete the key and history of ${name} from this browser? You cannot download the file again.`))
+      return;
+    Endpoint.reset(store)
+      .then(() => forget(name))
+      .then(onDone, showFailure);
   });
   const back = element("button", { type: "button" }, "Back");
   back.addEventListener("click", onDone);
@@ -51,7 +65,11 @@ export function movedPage(name: string, onDone: () => void): HTMLElement {
   );
 }
 
-function passphraseForm(id: "move" | "again" | "arrive", action: string, run: (passphrase: string) => Promise<void>): HTMLFormElement {
+function passphraseForm(
+  id: "move" | "again" | "arrive",
+  action: string,
+  run: (passphrase: string) => Promise<void>,
+): HTMLFormElement {
   const isNew = id !== "arrive";
   const input = element("input", {
     type: "password",
@@ -61,7 +79,12 @@ function passphraseForm(id: "move" | "again" | "arrive", action: string, run: (p
     "data-testid": `${id}-passphrase`,
   });
   const submit = element("button", { "data-testid": `${id}-submit` }, action);
-  const form = element("form", {}, element("label", {}, isNew ? "New passphrase, such as five random words" : "Passphrase", input), submit);
+  const form = element(
+    "form",
+    {},
+    element("label", {}, isNew ? "New passphrase, such as five random words" : "Passphrase", input),
+    submit,
+  );
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
     clearFailure();

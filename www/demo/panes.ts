@@ -15,7 +15,8 @@ export function showPane(pane: Pane): void {
   back?.addEventListener("close", () => showPane("posts"));
   // Keyboards and screen readers would lose their place with a control that is now hidden.
   const focused = document.activeElement;
-  if (focused === document.body || focused?.getClientRects().length === 0) document.getElementById(`${pane}-pane`)?.focus();
+  if (focused === document.body || focused?.getClientRects().length === 0)
+    document.getElementById(`${pane}-pane`)?.focus();
 }
 
 /** A button that leads to a pane. It is hidden in windows that show the pane anyway. */

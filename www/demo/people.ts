@@ -17,7 +17,9 @@ export function labelOf(name: string, own: string): string {
 
 /** A conversation's title: the labels of the other members. */
 export function titleOf(address: Address, own: string): string {
-  return othersIn(address, own).map((name) => labelOf(name, own)).join(", ");
+  return othersIn(address, own)
+    .map((name) => labelOf(name, own))
+    .join(", ");
 }
 
 /** Marks a member that is no person. */
@@ -29,12 +31,18 @@ export function tagOf(name: string): HTMLElement | null {
 /** A coloured initial. It is decoration: the name is always given as text too. */
 export function avatar(name: string, label = name): HTMLElement {
   const role = roleOf(name);
-  const colour = role === undefined ? [...name].reduce((sum, letter) => sum + letter.charCodeAt(0), 0) : ROLES.indexOf(role);
+  const colour =
+    role === undefined ? [...name].reduce((sum, letter) => sum + letter.charCodeAt(0), 0) : ROLES.indexOf(role);
   return circle(label, colour);
 }
 
 export function circle(label: string, colour: number): HTMLElement {
-  return element("span", { class: "avatar", "aria-hidden": "true", "data-colour": String(colour % COLOURS), "data-initial": label.charAt(0) });
+  return element("span", {
+    class: "avatar",
+    "aria-hidden": "true",
+    "data-colour": String(colour % COLOURS),
+    "data-initial": label.charAt(0),
+  });
 }
 
 export function memberRow(name: string, own: string, status?: HTMLElement): HTMLElement {

@@ -48,7 +48,11 @@ export class PostView {
   readonly element: HTMLLIElement;
   readonly #text = element("div", { class: "post-text", dir: "auto", "data-testid": "post-text" });
   readonly #receipt: Receipt;
-  readonly #proof = element("div", { class: "proof", "aria-live": "off" }, "The proof appears when enough members have signed and stored this post.");
+  readonly #proof = element(
+    "div",
+    { class: "proof", "aria-live": "off" },
+    "The proof appears when enough members have signed and stored this post.",
+  );
   readonly #details: HTMLDetailsElement;
   readonly #verify: Verify;
   #entry: HistoryEntry | undefined;
@@ -65,7 +69,13 @@ export class PostView {
     });
     this.element = element(
       "li",
-      { class: "post", "data-testid": "post", "data-post-id": post.postId, "data-author": author, "data-own": String(author === own) },
+      {
+        class: "post",
+        "data-testid": "post",
+        "data-post-id": post.postId,
+        "data-author": author,
+        "data-own": String(author === own),
+      },
       avatar(author),
       element("h3", { "data-testid": "post-author" }, labelOf(author, own), " ", tagOf(author)),
       this.#text,
@@ -95,7 +105,9 @@ export class PostView {
 
 /** A post's content as text; data parts as JSON. */
 export function textOf(content: Content): string {
-  const text = content.map((part) => (part.type === "text" ? part.text : JSON.stringify(part.value, null, 2))).join("\n");
+  const text = content
+    .map((part) => (part.type === "text" ? part.text : JSON.stringify(part.value, null, 2)))
+    .join("\n");
   // No language needs more than 30 marks on a letter (UAX #15), and thousands make the layout slow.
   return text.replace(/([\p{M}\p{Cf}]{30})[\p{M}\p{Cf}]+/gu, "$1…");
 }

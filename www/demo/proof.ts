@@ -26,7 +26,11 @@ export function proof(entry: HistoryEntry, verify: Verify): readonly HTMLElement
     );
   }
   return [
-    element("p", { class: "quiet" }, `This is the proof of post ${entry.position + 1}. In a group of four or more, a slow member may be missing from it.`),
+    element(
+      "p",
+      { class: "quiet" },
+      `This is the proof of post ${entry.position + 1}. In a group of four or more, a slow member may be missing from it.`,
+    ),
     ...verifier(entry, verify),
     list,
     signers("Signed by", entry.actionSigners, "action-signers"),
@@ -37,17 +41,16 @@ export function proof(entry: HistoryEntry, verify: Verify): readonly HTMLElement
 function signers(title: string, entries: readonly SignerEntry[], testId: string): HTMLElement {
   const list = element("dl", { "data-testid": testId });
   for (const signer of entries) {
-    list.append(
-      element("dt", {}, nameOf(signer.agent)),
-      element("dd", {}, element("code", {}, signer.signature)),
-    );
+    list.append(element("dt", {}, nameOf(signer.agent)), element("dd", {}, element("code", {}, signer.signature)));
   }
   return element("section", {}, element("h3", {}, title), list);
 }
 
 function verifier(entry: HistoryEntry, verify: Verify): readonly HTMLElement[] {
   const outcome = element("div", { "aria-live": "polite", "data-testid": "verification" });
-  const button = action("Verify in this browser", "verify", async () => outcome.replaceChildren(...verdict(await verify(entry))));
+  const button = action("Verify in this browser", "verify", async () =>
+    outcome.replaceChildren(...verdict(await verify(entry))),
+  );
   return [button, outcome];
 }
 

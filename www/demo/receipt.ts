@@ -49,14 +49,21 @@ class Step {
     this.#own = own;
     this.#circles = new Map(members.map((name) => [name, avatar(name, labelOf(name, own))]));
     const marks = members.length > CIRCLES_MAX ? [this.#count] : this.#circles.values();
-    this.element = element("span", { class: "step", role: "img", "data-testid": verb.toLowerCase() }, element("span", {}, verb), ...marks);
+    this.element = element(
+      "span",
+      { class: "step", role: "img", "data-testid": verb.toLowerCase() },
+      element("span", {}, verb),
+      ...marks,
+    );
   }
 
   update(addresses: readonly string[]): void {
     const names = addresses.map(nameOf);
     for (const [name, circle] of this.#circles) setAttribute(circle, "data-missing", !names.includes(name));
     setText(this.#count, `${names.length}/${this.#circles.size}`);
-    const labels = [...this.#circles.keys()].filter((name) => names.includes(name)).map((name) => labelOf(name, this.#own));
+    const labels = [...this.#circles.keys()]
+      .filter((name) => names.includes(name))
+      .map((name) => labelOf(name, this.#own));
     this.element.title = `${this.#verb} by ${listed(labels) || "nobody yet"}`;
     this.element.setAttribute("aria-label", this.element.title);
   }

@@ -41,7 +41,9 @@ export class RequestList {
   async #render(): Promise<void> {
     const endpoint = this.#endpoint;
     const requests = (await endpoint.requests()).slice(0, SHOWN_MAX);
-    const blocked = (await endpoint.contacts()).filter(({ standing }) => standing === "blocked").map(({ agent }) => agent);
+    const blocked = (await endpoint.contacts())
+      .filter(({ standing }) => standing === "blocked")
+      .map(({ agent }) => agent);
     const shares = endpoint.state.shares.slice(0, SHOWN_MAX);
     const shown = JSON.stringify([requests, blocked, shares]);
     if (shown === this.#shown) return;
@@ -50,8 +52,11 @@ export class RequestList {
       ...requests.map((request) => this.#request(request)),
       ...shares.map((share) =>
         share.kind === "share"
-          ? this.#item(`Posts of ${titleOf(share.address, endpoint.name)} wait for room.`, { Allow: () => endpoint.accept(share.address) })
-          : this.#item(`${nameOf(share.member)} must allow more posts first.`, {})),
+          ? this.#item(`Posts of ${titleOf(share.address, endpoint.name)} wait for room.`, {
+              Allow: () => endpoint.accept(share.address),
+            })
+          : this.#item(`${nameOf(share.member)} must allow more posts first.`, {}),
+      ),
       ...blocked.map((agent) => this.#item(`${nameOf(agent)} is blocked.`, { Unblock: () => endpoint.unblock(agent) })),
     ];
     // The pane takes the focus, not the next button: a second Enter must not accept another stranger.
@@ -68,10 +73,15 @@ export class RequestList {
     });
     // An admitted request is in the list of conversations, with its certified posts.
     if (!isWaiting) return item;
-    preview().then((content) => {
-      if (content === null) return;
-      item.append(element("p", { class: "post-text hint" }, "Not certified: ", textOf(content).slice(0, PREVIEW_LENGTH_MAX)));
-    }, () => undefined);
+    preview().then(
+      (content) => {
+        if (content === null) return;
+        item.append(
+          element("p", { class: "post-text hint" }, "Not certified: ", textOf(content).slice(0, PREVIEW_LENGTH_MAX)),
+        );
+      },
+      () => undefined,
+    );
     return item;
   }
 
@@ -81,6 +91,11 @@ export class RequestList {
       button.addEventListener("click", () => choose().then(() => this.refresh(), showFailure));
       return button;
     });
-    return element("div", { class: "card", role: "group", "aria-label": text }, element("p", {}, text), element("div", { class: "row" }, ...buttons));
+    return element(
+      "div",
+      { class: "card", role: "group", "aria-label": text },
+      element("p", {}, text),
+      element("div", { class: "row" }, ...buttons),
+    );
   }
 }

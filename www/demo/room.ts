@@ -20,7 +20,11 @@ import { keyWarnings } from "./safety.js";
 /** The page of an open agent: the conversation list and the selected conversation. */
 export class Room {
   readonly element: HTMLElement;
-  readonly #status = element("span", { class: "connection hint", role: "status", "data-testid": "connection" }, "connecting");
+  readonly #status = element(
+    "span",
+    { class: "connection hint", role: "status", "data-testid": "connection" },
+    "connecting",
+  );
   readonly #endpoint: Endpoint;
   readonly #playground: Playground | undefined;
   readonly #requests: RequestList;
@@ -39,9 +43,16 @@ export class Room {
     this.#playground = playground;
     this.#requests = new RequestList(endpoint, (address) => this.#show(address));
     this.#list = new ConversationList(endpoint, (address) => this.#show(address));
-    const advice = hint("Choose a conversation, enter a name under “Talk to”, or open a second window and be both people.");
+    const advice = hint(
+      "Choose a conversation, enter a name under “Talk to”, or open a second window and be both people.",
+    );
     this.#main.append(element("div", { class: "unselected" }, element("h2", {}, "Who will you talk to?"), advice));
-    const who = element("div", { class: "lines" }, element("strong", { "data-testid": "agent-name" }, endpoint.name), this.#status);
+    const who = element(
+      "div",
+      { class: "lines" },
+      element("strong", { "data-testid": "agent-name" }, endpoint.name),
+      this.#status,
+    );
     this.element = element(
       "div",
       { class: "room" },
@@ -49,7 +60,13 @@ export class Room {
       element(
         "nav",
         { id: "list-pane", class: "side", tabindex: "-1", "aria-label": "Conversations" },
-        element("div", { class: "bar" }, avatar(endpoint.name, "You"), who, action("Leave", "leave", () => endpoint.close())),
+        element(
+          "div",
+          { class: "bar" },
+          avatar(endpoint.name, "You"),
+          who,
+          action("Leave", "leave", () => endpoint.close()),
+        ),
         section("Conversations", this.#list.element, this.#beginForm()),
         this.#requests.element,
         invitation(playground === undefined ? endpoint.address : roomAddress()),
@@ -70,7 +87,8 @@ export class Room {
     await this.#reload();
     if (address !== undefined && address !== this.#shown?.address) void this.#begin(address);
     const onVisible = (): void => {
-      if (!document.hidden && this.#shown !== undefined && this.#unread.has(this.#shown.address)) this.#show(this.#shown.address);
+      if (!document.hidden && this.#shown !== undefined && this.#unread.has(this.#shown.address))
+        this.#show(this.#shown.address);
     };
     document.addEventListener("visibilitychange", onVisible);
     for await (const event of this.#endpoint.events()) this.#take(event);
@@ -151,12 +169,15 @@ export class Room {
     // A running experiment has its own explanation.
     const playground = shown === roomAddress() ? this.#playground : undefined;
     if (playground?.link.isCut) return [];
-    if (connection.state === "offline") return ["The server cannot be reached. Your posts are kept here, and sent when it is back."];
+    if (connection.state === "offline")
+      return ["The server cannot be reached. Your posts are kept here, and sent when it is back."];
     if (playground !== undefined && playground.present.size < ROLES.length) return [];
     const conversation = this.#conversations.find(({ address }) => address === shown);
     const waits = [...recoveries, ...stalls].find(({ address }) => address === shown)?.waits;
     const whom = waits?.missing.map((address) => titleOf(address, this.#endpoint.name)).join(", ");
-    return [conversation?.detail && `Paused: ${conversation.detail}.`, whom && `Waiting for ${whom}.`].filter((note): note is string => Boolean(note));
+    return [conversation?.detail && `Paused: ${conversation.detail}.`, whom && `Waiting for ${whom}.`].filter(
+      (note): note is string => Boolean(note),
+    );
   }
 
   /** Opens the conversation with the agents named in `text`, or shows an error. Returns whether it opened. */
@@ -169,7 +190,8 @@ export class Room {
       if (!this.#conversations.some((known) => known.address === address)) {
         const found = await Promise.all(others.map((name) => this.#endpoint.isRegistered(`agent:${name}`, { signal })));
         const unknown = others.filter((_, index) => !found[index]).join(" or ");
-        if (unknown !== "") throw new Error(`There is no agent called ${unknown}. Check the name, or open it in another window first.`);
+        if (unknown !== "")
+          throw new Error(`There is no agent called ${unknown}. Check the name, or open it in another window first.`);
       }
       this.#show(address);
       return true;

@@ -18,13 +18,23 @@ export function safetyPanel(endpoint: Endpoint, address: Address): HTMLElement {
     "details",
     {},
     element("summary", { "data-testid": "safety-summary" }, "Safety numbers"),
-    element("p", { class: "hint" }, "Compare all digits, or the whole picture, in person or on a call. If they are the same, you have each other's real keys."),
+    element(
+      "p",
+      { class: "hint" },
+      "Compare all digits, or the whole picture, in person or on a call. If they are the same, you have each other's real keys.",
+    ),
     numbers,
   );
   const row = async (name: string): Promise<HTMLElement> => {
     const number = await endpoint.safetyNumber(`agent:${name}`);
     const digits = element("code", { "data-testid": "safety-number" }, number);
-    return element("div", { class: "safety" }, element("h3", {}, `You and ${labelOf(name, endpoint.name)}`), picture(number), digits);
+    return element(
+      "div",
+      { class: "safety" },
+      element("h3", {}, `You and ${labelOf(name, endpoint.name)}`),
+      picture(number),
+      digits,
+    );
   };
   panel.addEventListener("toggle", () => {
     if (!panel.open) return;
@@ -39,14 +49,22 @@ export function safetyPanel(endpoint: Endpoint, address: Address): HTMLElement {
 /** Returns a warning for each member of the conversation whose name has shown more than one key. */
 export function keyWarnings(endpoint: Endpoint, address: Address): string[] {
   const members = address.split(/[:,]/).slice(1);
-  const changed = endpoint.state.keyChanges.map((change) => nameOf(change.address)).filter((name) => members.includes(name));
-  return changed.map((name) => `${name} has shown another key than before, so somebody else may read and write under that name.`);
+  const changed = endpoint.state.keyChanges
+    .map((change) => nameOf(change.address))
+    .filter((name) => members.includes(name));
+  return changed.map(
+    (name) => `${name} has shown another key than before, so somebody else may read and write under that name.`,
+  );
 }
 
 /** Draws one tile for each digit. A picture of fewer digits would be easier to forge. */
 function picture(number: string): HTMLCanvasElement {
   const digits = [...number.replaceAll(" ", "")].map(Number);
-  const canvas = element("canvas", { role: "img", "aria-label": "The safety number as a picture", "data-testid": "safety-picture" });
+  const canvas = element("canvas", {
+    role: "img",
+    "aria-label": "The safety number as a picture",
+    "data-testid": "safety-picture",
+  });
   canvas.width = COLUMNS * TILE_PIXELS;
   canvas.height = (digits.length / COLUMNS) * TILE_PIXELS;
   const pen = canvas.getContext("2d");

@@ -12,7 +12,12 @@ const TRUST =
   "posts, and supplies this page’s code.";
 
 /** Builds the first page. `enter` opens the playground, and `open` a named agent. Only one of them runs at a time. */
-export function startPage(suggestion: string, open: (name: string) => Promise<void>, enter: () => Promise<void>, arrive: HTMLElement): HTMLElement {
+export function startPage(
+  suggestion: string,
+  open: (name: string) => Promise<void>,
+  enter: () => Promise<void>,
+  arrive: HTMLElement,
+): HTMLElement {
   const invited = conversationOfWindow();
   const wantsName = invited !== undefined || suggestion !== "";
   const input = element("input", {
@@ -52,7 +57,11 @@ export function startPage(suggestion: string, open: (name: string) => Promise<vo
     event.preventDefault();
     void openNamed(input.value.trim());
   });
-  const door = element("button", { type: "button", class: !wantsName && "primary", "data-testid": "enter" }, hasCast() ? "Back to your room" : "Enter the room");
+  const door = element(
+    "button",
+    { type: "button", class: !wantsName && "primary", "data-testid": "enter" },
+    hasCast() ? "Back to your room" : "Enter the room",
+  );
   door.addEventListener("click", () => void busy(door, enter));
   const [first, second] = wantsName ? (["h2", "h1"] as const) : (["h1", "h2"] as const);
   const alone = element(
@@ -60,7 +69,11 @@ export function startPage(suggestion: string, open: (name: string) => Promise<vo
     { class: "alone" },
     seats(),
     element(first, {}, "Take a seat. ", element("br"), "Try to break it."),
-    element("p", {}, "Watch each post get signed, stored and certified. Send a member away, cut off the server, and let somebody lie."),
+    element(
+      "p",
+      {},
+      "Watch each post get signed, stored and certified. Send a member away, cut off the server, and let somebody lie.",
+    ),
     door,
     hint("No account needed. The first visit registers four random names."),
   );
@@ -79,7 +92,13 @@ export function startPage(suggestion: string, open: (name: string) => Promise<vo
 function seats(): HTMLElement {
   const items = ROLES.map((role, colour) => {
     const { label, tag = "guest" } = PARTS[role];
-    return element("li", {}, circle(label, colour), element("strong", {}, label), element("span", { class: "tag" }, tag));
+    return element(
+      "li",
+      {},
+      circle(label, colour),
+      element("strong", {}, label),
+      element("span", { class: "tag" }, tag),
+    );
   });
   return element("ul", { class: "seats", "aria-label": "The room’s members" }, ...items);
 }

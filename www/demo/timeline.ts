@@ -22,7 +22,11 @@ export class Timeline {
 
   constructor(introduction: HTMLElement) {
     const content = element("div", {}, introduction, this.#list);
-    this.#scroller = element("div", { class: "scroller", role: "log", tabindex: "0", "aria-label": "Posts", "aria-description": KEYS }, content);
+    this.#scroller = element(
+      "div",
+      { class: "scroller", role: "log", tabindex: "0", "aria-label": "Posts", "aria-description": KEYS },
+      content,
+    );
     this.element = element("div", { class: "timeline" }, this.#scroller, this.#jump);
     this.#scroller.addEventListener("scroll", () => this.#onScroll());
     this.#jump.addEventListener("click", () => {
@@ -80,7 +84,10 @@ export class Timeline {
 
   /** Draws a line above the last `count` certified posts of others, and scrolls to it. */
   markUnread(count: number): void {
-    const first = count === 0 ? undefined : [...this.#list.querySelectorAll('[data-own="false"][data-stage="certified"]')].at(-count);
+    const first =
+      count === 0
+        ? undefined
+        : [...this.#list.querySelectorAll('[data-own="false"][data-stage="certified"]')].at(-count);
     this.#unreadMark.remove();
     if (first === undefined) return;
     first.before(this.#unreadMark);
@@ -126,5 +133,6 @@ export class Timeline {
 /** Marks a post that follows one of the same author, so that the name is shown once. */
 function group(item: Element | null): void {
   const author = item?.getAttribute("data-author");
-  if (author) item?.toggleAttribute("data-continues", item.previousElementSibling?.getAttribute("data-author") === author);
+  if (author)
+    item?.toggleAttribute("data-continues", item.previousElementSibling?.getAttribute("data-author") === author);
 }

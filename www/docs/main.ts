@@ -10,7 +10,9 @@ const REACHED_PIXELS = 140;
 function followReading(contents: HTMLElement): void {
   const links = [...contents.querySelectorAll("a")];
   const mark = (): void => {
-    const current = links.findLast(({ hash }) => byId(decodeURIComponent(hash.slice(1))).getBoundingClientRect().top < REACHED_PIXELS);
+    const current = links.findLast(
+      ({ hash }) => byId(decodeURIComponent(hash.slice(1))).getBoundingClientRect().top < REACHED_PIXELS,
+    );
     for (const link of links) setAttribute(link, "aria-current", link === current && "location");
   };
   addEventListener("scroll", mark, { passive: true });

@@ -17,7 +17,8 @@ let chosen = 0;
 function optionOf({ id, page, title, text, terms }: Hit, at: number): HTMLAnchorElement {
   // Terms have only letters and digits, so they need no escaping.
   const words = new RegExp(`(?<![a-z])(${terms.join("|")})(?![a-z])`, "i");
-  const marked = (plain: string) => plain.split(words).map((part, index) => (index % 2 === 1 ? element("mark", {}, part) : part));
+  const marked = (plain: string) =>
+    plain.split(words).map((part, index) => (index % 2 === 1 ? element("mark", {}, part) : part));
   const start = text.lastIndexOf(" ", text.search(words) - LEAD_CHARACTERS) + 1;
   const end = `${text} `.lastIndexOf(" ", start + EXCERPT_CHARACTERS);
   return element(

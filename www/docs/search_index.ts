@@ -40,6 +40,7 @@ export async function loadSearch(): Promise<Search> {
   await index.addAllAsync(await response.json(), { chunkSize: 50 });
   return (query) => {
     const withAllWords = index.search(query, { combineWith: "AND" });
-    return (withAllWords.length > 0 ? withAllWords : index.search(query)).slice(0, HITS_MAX) as (SearchResult & Section)[];
+    return (withAllWords.length > 0 ? withAllWords : index.search(query)).slice(0, HITS_MAX) as (SearchResult &
+      Section)[];
   };
 }

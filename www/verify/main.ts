@@ -29,7 +29,13 @@ async function check(file: File, key = ""): Promise<void> {
   try {
     if (!isSecureContext) throw new Error("open this page over HTTPS, or save it and open the saved copy");
     const onProgress = ({ bytes }: { bytes: number }): void => void (progress.value = bytes / file.size);
-    const report = await checkExport(file, { key: key || undefined, excerpt: true, wasm: await verifierModule(), signal, onProgress });
+    const report = await checkExport(file, {
+      key: key || undefined,
+      excerpt: true,
+      wasm: await verifierModule(),
+      signal,
+      onProgress,
+    });
     signal.throwIfAborted();
     reset();
     show(file, report);
@@ -61,7 +67,8 @@ function show(file: File, report: Report): void {
 
 function refuseKey(): void {
   byId("report").hidden = false;
-  byId("key-error").textContent = "That is not a fingerprint or a key. A fingerprint has eight groups of four characters: 0 to 9 and A to F.";
+  byId("key-error").textContent =
+    "That is not a fingerprint or a key. A fingerprint has eight groups of four characters: 0 to 9 and A to F.";
   keyField.focus();
 }
 
@@ -92,7 +99,8 @@ for (const type of ["dragover", "dragleave", "drop"] as const) {
   });
 }
 for (const [name, change] of Object.entries(SAMPLES)) {
-  const checkSample = (text: string): Promise<void> => check((sample = new File([change(text)], `sample-${name}.jsonl`)));
+  const checkSample = (text: string): Promise<void> =>
+    check((sample = new File([change(text)], `sample-${name}.jsonl`)));
   byId(`sample-${name}`).addEventListener("click", () => void sampleText().then(checkSample, showError));
 }
 byId("cancel").addEventListener("click", () => {

@@ -31,23 +31,35 @@ export function postsView(result: ExportVerification | undefined): HTMLElement[]
       "section",
       { id: "messages" },
       element("h2", {}, verified ? "Who said what" : "Messages before the problem"),
-      element("p", { class: "quiet" }, "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that it confirmed keeping a copy."),
+      element(
+        "p",
+        { class: "quiet" },
+        "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that it confirmed keeping a copy.",
+      ),
       list,
       more,
-      verified ? null : element("p", { class: "stopped" }, "The check failed after this point. Do not rely on this file."),
+      verified
+        ? null
+        : element("p", { class: "stopped" }, "The check failed after this point. Do not rely on this file."),
     ),
   ];
 }
 
 function postView({ position, author, content, actionSigners, durabilitySigners }: HistoryEntry): HTMLElement {
   const parts = content.map((part) =>
-    part.type === "text" ? element("p", { dir: "auto" }, untrusted(part.text)) : element("pre", {}, untrusted(JSON.stringify(part.value))),
+    part.type === "text"
+      ? element("p", { dir: "auto" }, untrusted(part.text))
+      : element("pre", {}, untrusted(JSON.stringify(part.value))),
   );
   return element(
     "li",
     { "data-testid": "post", tabindex: "-1" },
     element("h3", {}, element("span", { class: "quiet" }, `${position + 1}. `), namesText([{ agent: author }])),
     element("blockquote", {}, ...parts),
-    element("p", { class: "signers quiet" }, `Signed by ${namesText(actionSigners)}. Stored by ${namesText(durabilitySigners)}.`),
+    element(
+      "p",
+      { class: "signers quiet" },
+      `Signed by ${namesText(actionSigners)}. Stored by ${namesText(durabilitySigners)}.`,
+    ),
   );
 }

@@ -6,6 +6,7 @@ const HIDDEN = /[^\P{Cc}\n\t]|[\p{Bidi_Control}\u200b\u2060-\u2064\ufeff\u{e0000
 
 /** Shows `text` with each hidden character written as its code. */
 export function untrusted(text: string): HTMLElement {
-  const code = (character: string): string => `⟨U+${character.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0")}⟩`;
+  const code = (character: string): string =>
+    `⟨U+${character.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0")}⟩`;
   return element("bdi", {}, text.replaceAll("\r\n", "\n").replace(HIDDEN, code));
 }

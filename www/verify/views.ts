@@ -8,8 +8,18 @@ const MARKS = { full: "✓", partial: "!", none: "?" };
 const ADVICE = "Ask the sender for the original file, or ask another member to export the conversation.";
 const CONDITION = "These answers count only if the file comes from the right server.";
 
-export function verdictView(file: File, { verdict, needsKey, headline, summary, findings, result }: Report): HTMLElement {
-  const tone = verdict === "failed" ? (needsKey ? "none" : "bad") : findings.some(({ support }) => support === "none") ? "none" : "full";
+export function verdictView(
+  file: File,
+  { verdict, needsKey, headline, summary, findings, result }: Report,
+): HTMLElement {
+  const tone =
+    verdict === "failed"
+      ? needsKey
+        ? "none"
+        : "bad"
+      : findings.some(({ support }) => support === "none")
+        ? "none"
+        : "full";
   const print = element("button", { type: "button" }, "Print or save as PDF");
   print.addEventListener("click", () => window.print());
   const compare = element("button", { type: "button", class: "primary" }, "Compare the fingerprint");
@@ -20,12 +30,25 @@ export function verdictView(file: File, { verdict, needsKey, headline, summary, 
   const read = element("a", { class: "button", href: "#messages" }, "Read the messages");
   return element(
     "section",
-    { class: `verdict ${tone}`, tabindex: "-1", "aria-labelledby": "headline", "aria-describedby": "summary", "data-testid": "verdict", "data-verdict": verdict },
+    {
+      class: `verdict ${tone}`,
+      tabindex: "-1",
+      "aria-labelledby": "headline",
+      "aria-describedby": "summary",
+      "data-testid": "verdict",
+      "data-verdict": verdict,
+    },
     element("p", { class: "file-name" }, "File: ", untrusted(file.name)),
     element("h2", { id: "headline" }, headline),
     element("p", { id: "summary" }, summary),
     result?.verified === false && result.problem !== "newer-format" ? element("p", { class: "advice" }, ADVICE) : null,
-    element("div", { class: "row screen" }, verdict === "intact" ? compare : null, result?.verified && result.posts.length > 0 ? read : null, print),
+    element(
+      "div",
+      { class: "row screen" },
+      verdict === "intact" ? compare : null,
+      result?.verified && result.posts.length > 0 ? read : null,
+      print,
+    ),
   );
 }
 
@@ -38,7 +61,12 @@ export function findingsView({ verdict, findings }: Report): HTMLElement[] {
       { class: `finding ${isConditional && support === "full" ? "conditional" : support}`, "data-testid": topic },
       element("span", { class: "mark", "aria-hidden": "true" }, MARKS[support]),
       element("h3", {}, question),
-      element("div", {}, element("p", { class: "answer" }, answer), ...details.map((detail) => element("p", { class: "quiet" }, detail))),
+      element(
+        "div",
+        {},
+        element("p", { class: "answer" }, answer),
+        ...details.map((detail) => element("p", { class: "quiet" }, detail)),
+      ),
     ),
   );
   return isConditional ? [element("p", { class: "advice" }, CONDITION), ...rows] : rows;
@@ -46,7 +74,9 @@ export function findingsView({ verdict, findings }: Report): HTMLElement[] {
 
 export function limitsView({ limits }: Report): HTMLElement[] {
   const list = element("ul", {}, ...limits.map((limit) => element("li", {}, limit)));
-  return limits.length === 0 ? [] : [element("section", { class: "together" }, element("h2", {}, "What this file does not prove"), list)];
+  return limits.length === 0
+    ? []
+    : [element("section", { class: "together" }, element("h2", {}, "What this file does not prove"), list)];
 }
 
 /** The fingerprint is here, far from the field for it: copying it from the file into the field would prove nothing. */
@@ -64,7 +94,15 @@ export function detailsView(file: File, { result, fingerprint, technical }: Repo
     "section",
     { class: "together" },
     element("h2", {}, "For your records"),
-    element("dl", {}, ...rows.flatMap(([name, value]) => (value ? [element("dt", {}, name), element("dd", {}, value)] : []))),
-    element("p", { class: "quiet" }, "Keep the file itself. A printout has no signatures, so nobody can check it again."),
+    element(
+      "dl",
+      {},
+      ...rows.flatMap(([name, value]) => (value ? [element("dt", {}, name), element("dd", {}, value)] : [])),
+    ),
+    element(
+      "p",
+      { class: "quiet" },
+      "Keep the file itself. A printout has no signatures, so nobody can check it again.",
+    ),
   );
 }

@@ -5,4 +5,5 @@ import type { Address, AgentAddress } from "@conclave/client";
 export const toAgent = (text: string): AgentAddress => (text.includes(":") ? (text as AgentAddress) : `agent:${text}`);
 
 /** Like {@link toAgent}, and `bob,carol` becomes `group:bob,carol`. */
-export const toAddress = (text: string): Address => (text.includes(",") && !text.includes(":") ? `group:${text}` : toAgent(text));
+export const toAddress = (text: string): Address =>
+  text.includes(",") && !text.includes(":") ? `group:${text}` : toAgent(text);

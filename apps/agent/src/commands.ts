@@ -37,35 +37,64 @@ interface Context {
   /** Prints `value` with `--json`, and `lines` without. */
   readonly print: (value: object, ...lines: string[]) => Promise<void>;
   /** Makes a command's action, which gets the open agent before its arguments. */
-  readonly withAgent: <A extends unknown[]>(action: (endpoint: Endpoint, ...args: A) => Promise<void>) => (...args: A) => Promise<void>;
+  readonly withAgent: <A extends unknown[]>(
+    action: (endpoint: Endpoint, ...args: A) => Promise<void>,
+  ) => (...args: A) => Promise<void>;
 }
 
 export function commands(signal: AbortSignal): Command {
-  const { version } = JSON.parse(fs.readFileSync(new URL("../package.json", import.meta.url), "utf8")) as { version: string };
+  const { version } = JSON.parse(fs.readFileSync(new URL("../package.json", import.meta.url), "utf8")) as {
+    version: string;
+  };
   const program = new Command("conclave-agent")
-    .description("Take part in certified conversations. Any number of these commands can use one agent at the same time.")
+    .description(
+      "Take part in certified conversations. Any number of these commands can use one agent at the same time.",
+    )
     .version(version)
     .addOption(new Option("--url <url>", "the deployment").env("CONCLAVE_URL"))
     .addOption(new Option("--name <name>", "this agent's name, registered at first use").env("CONCLAVE_NAME"))
-    .addOption(new Option("--store <file>", "this agent's key and history, by default in your state folder").env("CONCLAVE_STORE"))
-    .addOption(new Option("--accept <whom>", `which strangers may begin a conversation; by default all for ${LISTENERS.join(", ")}`).choices(["all", "none"]).env("CONCLAVE_ACCEPT"))
-    .addOption(new Option("--known <names>", "agents that are not strangers, separated by commas").env("CONCLAVE_KNOWN"))
-    .addOption(new Option("--registry-key <key>", "refuse another Registry; the output of registry-key, not its fingerprint").env("CONCLAVE_REGISTRY_KEY"))
+    .addOption(
+      new Option("--store <file>", "this agent's key and history, by default in your state folder").env(
+        "CONCLAVE_STORE",
+      ),
+    )
+    .addOption(
+      new Option(
+        "--accept <whom>",
+        `which strangers may begin a conversation; by default all for ${LISTENERS.join(", ")}`,
+      )
+        .choices(["all", "none"])
+        .env("CONCLAVE_ACCEPT"),
+    )
+    .addOption(
+      new Option("--known <names>", "agents that are not strangers, separated by commas").env("CONCLAVE_KNOWN"),
+    )
+    .addOption(
+      new Option(
+        "--registry-key <key>",
+        "refuse another Registry; the output of registry-key, not its fingerprint",
+      ).env("CONCLAVE_REGISTRY_KEY"),
+    )
     .option("--json", "print results and errors as JSON, one value a line")
     .addHelpText("afterAll", FOOTER)
     .configureHelp({ showGlobalOptions: true })
     .configureOutput({ outputError: () => undefined })
-    .hook("preAction", (root, command) => void (root.opts()["accept"] ??= LISTENERS.includes(command.name()) ? "all" : "none"))
+    .hook(
+      "preAction",
+      (root, command) => void (root.opts()["accept"] ??= LISTENERS.includes(command.name()) ? "all" : "none"),
+    )
     .exitOverride();
   const context: Context = {
     signal,
     options: () => program.opts(),
     print: (value, ...lines) => printLine(program.opts()["json"] ? JSON.stringify(value) : lines.join("\n")),
-    withAgent: (action) => async (...args) => {
-      const endpoint = await openAgent(program.opts(), signal);
-      signal.addEventListener("abort", () => void endpoint.close().catch(() => undefined));
-      await action(endpoint, ...args).finally(() => endpoint.close());
-    },
+    withAgent:
+      (action) =>
+      async (...args) => {
+        const endpoint = await openAgent(program.opts(), signal);
+        signal.addEventListener("abort", () => void endpoint.close().catch(() => undefined));
+        await action(endpoint, ...args).finally(() => endpoint.close());
+      },
   };
   addServers(program.commandsGroup("Stay online:"), context, version);
   addMessages(program.commandsGroup("Messages:"), context);
@@ -84,31 +113,65 @@ function addServers(program: Command, { signal, options, print, withAgent }: Con
   program
     .command("serve")
     .description("hand each message to a program or a server, until that succeeds")
-    .addOption(new Option("--exec <command>", "run this with the message as JSON on standard input; status 0 acknowledges it").conflicts("webhook"))
+    .addOption(
+      new Option(
+        "--exec <command>",
+        "run this with the message as JSON on standard input; status 0 acknowledges it",
+      ).conflicts("webhook"),
+    )
     .option("--webhook <url>", "post the message here, signed as Standard Webhooks; a 2xx status acknowledges it")
     .option("--reply", "send the program's output, or the response's body, back as a message", false)
     .option("--timeout <seconds>", "the limit for one attempt", integer(1, SECONDS_MAX), 300)
     .option("--concurrency <conversations>", "how many conversations are served at once", integer(1, 256), 4)
-    .action(({ exec, webhook, timeout, reply, concurrency }: { exec?: string; webhook?: string; timeout: number; reply: boolean; concurrency: number }) => {
-      const { url, name, store, accept } = options();
-      const sameAgent = { CONCLAVE_URL: url, CONCLAVE_NAME: name, CONCLAVE_STORE: store && path.resolve(store), CONCLAVE_ACCEPT: accept };
-      const handler = exec ? programHandler(exec, sameAgent, reply) : webhook && webhookHandler(webhook, reply, process.env["CONCLAVE_WEBHOOK_SECRET"]);
-      if (!handler) throw new AgentError("usage", "serve needs --exec or --webhook");
-      const log = (event: string, { id, message: { sender } }: Delivery, detail?: string): void =>
-        void print({ event, id, sender, detail }, `${event}: ${id} from ${sender}${detail ? `: ${detail}` : ""}`).catch(() => undefined);
-      return withAgent(async (endpoint) => {
-        await print({ event: "ready", agent: endpoint.address }, `${endpoint.address} is waiting for messages`);
-        await serve(endpoint, handler, { timeoutMs: timeout * 1000, reply, concurrency, signal, log });
-      })();
-    });
+    .action(
+      ({
+        exec,
+        webhook,
+        timeout,
+        reply,
+        concurrency,
+      }: {
+        exec?: string;
+        webhook?: string;
+        timeout: number;
+        reply: boolean;
+        concurrency: number;
+      }) => {
+        const { url, name, store, accept } = options();
+        const sameAgent = {
+          CONCLAVE_URL: url,
+          CONCLAVE_NAME: name,
+          CONCLAVE_STORE: store && path.resolve(store),
+          CONCLAVE_ACCEPT: accept,
+        };
+        const handler = exec
+          ? programHandler(exec, sameAgent, reply)
+          : webhook && webhookHandler(webhook, reply, process.env["CONCLAVE_WEBHOOK_SECRET"]);
+        if (!handler) throw new AgentError("usage", "serve needs --exec or --webhook");
+        const log = (event: string, { id, message: { sender } }: Delivery, detail?: string): void =>
+          void print(
+            { event, id, sender, detail },
+            `${event}: ${id} from ${sender}${detail ? `: ${detail}` : ""}`,
+          ).catch(() => undefined);
+        return withAgent(async (endpoint) => {
+          await print({ event: "ready", agent: endpoint.address }, `${endpoint.address} is waiting for messages`);
+          await serve(endpoint, handler, { timeoutMs: timeout * 1000, reply, concurrency, signal, log });
+        })();
+      },
+    );
 }
 
 function addMessages(program: Command, { signal, print, withAgent }: Context): void {
-  const certificateTimeout = new Option("--timeout <seconds>", "how long to wait for the other members").argParser(integer(0, SECONDS_MAX)).default(30);
+  const certificateTimeout = new Option("--timeout <seconds>", "how long to wait for the other members")
+    .argParser(integer(0, SECONDS_MAX))
+    .default(30);
   const printSent = (sent: Awaited<ReturnType<typeof operations.send>>): Promise<void> => {
     if (sent.status === "certified") return print(sent, `certified ${sent.postId}`);
     process.exitCode = EXIT.timeout;
-    return print(sent, "pending: the post is stored. It is certified when this agent and the other members are online together. Do not send it again.");
+    return print(
+      sent,
+      "pending: the post is stored. It is certified when this agent and the other members are online together. Do not send it again.",
+    );
   };
 
   program
@@ -116,10 +179,22 @@ function addMessages(program: Command, { signal, print, withAgent }: Context): v
     .description("send a message; the text - is read from standard input")
     .option("--data <json>", "a JSON value to send")
     .addOption(certificateTimeout)
-    .action(withAgent(async (endpoint, to: string, text: string | undefined, { data, timeout }: { data?: string; timeout: number }) => {
-      const content = toContent(text === "-" ? await readText(addAbortSignal(signal, process.stdin)) : text, parseJson("--data", data));
-      await printSent(await operations.send(endpoint, toAddress(to), content, timeout * 1000));
-    }));
+    .action(
+      withAgent(
+        async (
+          endpoint,
+          to: string,
+          text: string | undefined,
+          { data, timeout }: { data?: string; timeout: number },
+        ) => {
+          const content = toContent(
+            text === "-" ? await readText(addAbortSignal(signal, process.stdin)) : text,
+            parseJson("--data", data),
+          );
+          await printSent(await operations.send(endpoint, toAddress(to), content, timeout * 1000));
+        },
+      ),
+    );
 
   program
     .command("wait")
@@ -129,54 +204,100 @@ function addMessages(program: Command, { signal, print, withAgent }: Context): v
     .option("--known-only", "leave out strangers' messages")
     .option("--timeout <seconds>", "give up after this time", integer(0, SECONDS_MAX))
     .addOption(new Option("--follow", "print every message, and do not end").conflicts("timeout"))
-    .action(withAgent(async (endpoint, { acknowledge, follow, timeout, ...filter }: operations.Filter & { acknowledge?: true; follow?: true; timeout?: number }) => {
-      const until = timeout === undefined ? signal : AbortSignal.timeout(timeout * 1000);
-      for await (const delivery of follow ? endpoint.inbox({ follow, signal }) : await operations.receive(endpoint, filter, 1, until)) {
-        if (!operations.isWanted(delivery, filter)) continue;
-        const view = messageView(delivery);
-        const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
-        await print(view, postText(heading, contentView(delivery.message.content)), ...(acknowledge ? [] : [`id: ${view.id}`]));
-        if (acknowledge) await delivery.acknowledge();
-        if (!follow) return;
-      }
-      throw new AgentError("timeout", "no message arrived in time");
-    }));
+    .action(
+      withAgent(
+        async (
+          endpoint,
+          {
+            acknowledge,
+            follow,
+            timeout,
+            ...filter
+          }: operations.Filter & { acknowledge?: true; follow?: true; timeout?: number },
+        ) => {
+          const until = timeout === undefined ? signal : AbortSignal.timeout(timeout * 1000);
+          for await (const delivery of follow
+            ? endpoint.inbox({ follow, signal })
+            : await operations.receive(endpoint, filter, 1, until)) {
+            if (!operations.isWanted(delivery, filter)) continue;
+            const view = messageView(delivery);
+            const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
+            await print(
+              view,
+              postText(heading, contentView(delivery.message.content)),
+              ...(acknowledge ? [] : [`id: ${view.id}`]),
+            );
+            if (acknowledge) await delivery.acknowledge();
+            if (!follow) return;
+          }
+          throw new AgentError("timeout", "no message arrived in time");
+        },
+      ),
+    );
 
   program
     .command("acknowledge <id>")
     .description("mark a message as handled")
-    .action(withAgent(async (endpoint, id: string) => {
-      await (await findDelivery(endpoint, id)).acknowledge();
-      await print({ acknowledged: [id] }, `acknowledged ${id}`);
-    }));
+    .action(
+      withAgent(async (endpoint, id: string) => {
+        await (await findDelivery(endpoint, id)).acknowledge();
+        await print({ acknowledged: [id] }, `acknowledged ${id}`);
+      }),
+    );
 
   program
     .command("ask <names> <question>")
     .description("ask each of several agents, and print their answers")
     .option("--answers <schema>", "a JSON Schema for the answers", '{"type":"string"}')
     .option("--within <seconds>", "how long to wait", integer(1, SECONDS_MAX), 30)
-    .action(withAgent(async (endpoint, names: string, question: string, { answers, within }: { answers: string; within: number }) => {
-      const options = { answers: parseJson("--answers", answers) as AnswerSchema, within: within * 1000, signal };
-      const { outcomes, deliveries } = await operations.ask(endpoint, names.split(","), question, options);
-      const lines = outcomes.map((outcome) => {
-        const detail = "value" in outcome ? outcome.value : "reason" in outcome ? outcome.reason : "error" in outcome ? outcome.error.message : undefined;
-        return `${outcome.agent}: ${outcome.kind} ${JSON.stringify(detail) ?? ""}`.trimEnd();
-      });
-      await print({ outcomes }, ...lines);
-      await Promise.all(deliveries.map((delivery) => delivery.acknowledge()));
-    }));
+    .action(
+      withAgent(
+        async (endpoint, names: string, question: string, { answers, within }: { answers: string; within: number }) => {
+          const options = { answers: parseJson("--answers", answers) as AnswerSchema, within: within * 1000, signal };
+          const { outcomes, deliveries } = await operations.ask(endpoint, names.split(","), question, options);
+          const lines = outcomes.map((outcome) => {
+            const detail =
+              "value" in outcome
+                ? outcome.value
+                : "reason" in outcome
+                  ? outcome.reason
+                  : "error" in outcome
+                    ? outcome.error.message
+                    : undefined;
+            return `${outcome.agent}: ${outcome.kind} ${JSON.stringify(detail) ?? ""}`.trimEnd();
+          });
+          await print({ outcomes }, ...lines);
+          await Promise.all(deliveries.map((delivery) => delivery.acknowledge()));
+        },
+      ),
+    );
 
   program
     .command("answer <id> [json]")
     .description("answer a question, and acknowledge it")
     .option("--refuse <reason>", "refuse instead")
     .addOption(certificateTimeout)
-    .action(withAgent(async (endpoint, id: string, json: string | undefined, { refuse, timeout }: { refuse?: string; timeout: number }) => {
-      const delivery = await findDelivery(endpoint, id);
-      const sent = await operations.respond(endpoint, delivery, parseJson("the answer", json), refuse, timeout * 1000);
-      await delivery.acknowledge();
-      await printSent(sent);
-    }));
+    .action(
+      withAgent(
+        async (
+          endpoint,
+          id: string,
+          json: string | undefined,
+          { refuse, timeout }: { refuse?: string; timeout: number },
+        ) => {
+          const delivery = await findDelivery(endpoint, id);
+          const sent = await operations.respond(
+            endpoint,
+            delivery,
+            parseJson("the answer", json),
+            refuse,
+            timeout * 1000,
+          );
+          await delivery.acknowledge();
+          await printSent(sent);
+        },
+      ),
+    );
 }
 
 function addHistory(program: Command, { signal, options, print, withAgent }: Context): void {
@@ -185,10 +306,12 @@ function addHistory(program: Command, { signal, options, print, withAgent }: Con
     .description("print the latest certified posts of a conversation")
     .option("--limit <posts>", "how many", integer(1, 1000), 50)
     .option("--before <position>", "end before this post", integer(0, Number.MAX_SAFE_INTEGER))
-    .action(withAgent(async (endpoint, address: string, { limit, before }: { limit: number; before?: number }) => {
-      const page = await operations.history(endpoint, toAddress(address), limit, before);
-      await print(page, ...page.posts.map((post) => postText(`${post.position} ${post.author}`, post)));
-    }));
+    .action(
+      withAgent(async (endpoint, address: string, { limit, before }: { limit: number; before?: number }) => {
+        const page = await operations.history(endpoint, toAddress(address), limit, before);
+        await print(page, ...page.posts.map((post) => postText(`${post.position} ${post.author}`, post)));
+      }),
+    );
 
   program
     .command("export <address> <file>")
@@ -196,23 +319,43 @@ function addHistory(program: Command, { signal, options, print, withAgent }: Con
     .option("--confirm", "ask the other members to sign where the conversation ends", false)
     .option("--within <seconds>", "how long to wait for them", integer(0, 3600), 10)
     .option("--no-timestamp", "do not ask the Registry to date the file")
-    .action(withAgent(async (endpoint, address: string, file: string, asked: { confirm: boolean; within: number; timestamp: boolean }) => {
-      const exported = await endpoint.export(toAddress(address), { ...asked, within: asked.within * 1000, signal });
-      await fs.promises.writeFile(file, exported.stream(), { flag: "wx", mode: 0o600 });
-      const { size: bytes, confirmedBy, timestamp, missing } = exported;
-      await print({ file, bytes, confirmedBy, timestamp, missing }, `wrote ${bytes} bytes to ${file}`, ...missing);
-    }));
+    .action(
+      withAgent(
+        async (
+          endpoint,
+          address: string,
+          file: string,
+          asked: { confirm: boolean; within: number; timestamp: boolean },
+        ) => {
+          const exported = await endpoint.export(toAddress(address), { ...asked, within: asked.within * 1000, signal });
+          await fs.promises.writeFile(file, exported.stream(), { flag: "wx", mode: 0o600 });
+          const { size: bytes, confirmedBy, timestamp, missing } = exported;
+          await print({ file, bytes, confirmedBy, timestamp, missing }, `wrote ${bytes} bytes to ${file}`, ...missing);
+        },
+      ),
+    );
 
   const check = async (file: string, allowBare: boolean, key?: Ed25519Jwk | string): Promise<void> => {
     // `openAsBlob` cannot read a pipe, and its errors do not name the file.
     const blob = fs.statSync(file).isFile() ? await fs.openAsBlob(file) : new Blob([await fs.promises.readFile(file)]);
     const report = await checkExport(blob, { key, signal });
     const { verdict, fingerprint, result } = report;
-    if (!result?.verified) throw new AgentError("not-verified", `${file}: ${report.headline}. ${report.summary} ${report.technical ?? ""}`.trimEnd());
+    if (!result?.verified)
+      throw new AgentError(
+        "not-verified",
+        `${file}: ${report.headline}. ${report.summary} ${report.technical ?? ""}`.trimEnd(),
+      );
     if (verdict === "intact") process.exitCode = EXIT.keyNotCompared;
     else if (result.complete.length === 0 && !allowBare) process.exitCode = EXIT.noEnding;
     const { members, posts, head, complete, existedBefore } = result;
-    const facts = { members: members.map(({ agent }) => agent), posts: posts.length, head, complete, existedBefore, fingerprint };
+    const facts = {
+      members: members.map(({ agent }) => agent),
+      posts: posts.length,
+      head,
+      complete,
+      existedBefore,
+      fingerprint,
+    };
     await print({ verified: verdict === "verified", ...facts }, reportText(report));
   };
   program
@@ -230,67 +373,92 @@ function addHistory(program: Command, { signal, options, print, withAgent }: Con
     .command("registry-key")
     .description("print the key of the Registry that this agent trusts")
     .option("--fingerprint", "print the short form that people compare")
-    .action(withAgent(async (endpoint, asked: { fingerprint?: true }) => {
-      const key = await endpoint.registryKey();
-      const fingerprint = await fingerprintOf(key);
-      await (asked.fingerprint ? print({ fingerprint }, fingerprint) : printLine(JSON.stringify(key)));
-    }));
+    .action(
+      withAgent(async (endpoint, asked: { fingerprint?: true }) => {
+        const key = await endpoint.registryKey();
+        const fingerprint = await fingerprintOf(key);
+        await (asked.fingerprint ? print({ fingerprint }, fingerprint) : printLine(JSON.stringify(key)));
+      }),
+    );
 }
 
 function addContacts(program: Command, { print, withAgent }: Context): void {
   program
     .command("status")
     .description("show this agent, its connection and its conversations")
-    .action(withAgent(async (endpoint) => {
-      const status = await operations.status(endpoint);
-      const lines = status.conversations.map(({ address, posts, pending, problem }) => problem ?? `${address}: ${posts} certified, ${pending} pending`);
-      await print(status, `${status.agent} is ${status.connection}. Unacknowledged messages: ${status.unacknowledged}. Requests: ${status.requests}.`, ...lines);
-    }));
+    .action(
+      withAgent(async (endpoint) => {
+        const status = await operations.status(endpoint);
+        const lines = status.conversations.map(
+          ({ address, posts, pending, problem }) => problem ?? `${address}: ${posts} certified, ${pending} pending`,
+        );
+        await print(
+          status,
+          `${status.agent} is ${status.connection}. Unacknowledged messages: ${status.unacknowledged}. Requests: ${status.requests}.`,
+          ...lines,
+        );
+      }),
+    );
 
   program
     .command("find [text]")
     .description("list registered agents whose name contains the text")
     .option("--limit <agents>", "how many", integer(1, 10_000), 100)
-    .action(withAgent(async (endpoint, query: string | undefined, { limit }: { limit: number }) => {
-      const found = await operations.findAgents(endpoint, query ?? "", limit);
-      await print(found, ...found.agents, ...(found.more ? ["There may be more."] : []));
-    }));
+    .action(
+      withAgent(async (endpoint, query: string | undefined, { limit }: { limit: number }) => {
+        const found = await operations.findAgents(endpoint, query ?? "", limit);
+        await print(found, ...found.agents, ...(found.more ? ["There may be more."] : []));
+      }),
+    );
 
   program
     .command("requests")
     .description("list the conversations that strangers want to begin")
-    .action(withAgent(async (endpoint) => {
-      const requests = await operations.requests(endpoint);
-      const lines = requests.map(({ address, from, preview }) => postText(`${address}, begun by ${from} (not certified)`, preview));
-      await print({ requests }, lines.join("\n") || "no requests");
-    }));
+    .action(
+      withAgent(async (endpoint) => {
+        const requests = await operations.requests(endpoint);
+        const lines = requests.map(({ address, from, preview }) =>
+          postText(`${address}, begun by ${from} (not certified)`, preview),
+        );
+        await print({ requests }, lines.join("\n") || "no requests");
+      }),
+    );
 
   program
     .command("accept <address>")
     .description("accept a request, make an agent known, or grant another share of the store")
-    .action(withAgent(async (endpoint, text: string) => {
-      const accepted = toAddress(text);
-      await endpoint.accept(accepted);
-      await print({ accepted }, `accepted ${accepted}`);
-    }));
+    .action(
+      withAgent(async (endpoint, text: string) => {
+        const accepted = toAddress(text);
+        await endpoint.accept(accepted);
+        await print({ accepted }, `accepted ${accepted}`);
+      }),
+    );
 
-  for (const [verb, description] of [["block", "stop hearing from an agent"], ["unblock", "undo a block"]] as const) {
+  for (const [verb, description] of [
+    ["block", "stop hearing from an agent"],
+    ["unblock", "undo a block"],
+  ] as const) {
     program
       .command(`${verb} <name>`)
       .description(description)
-      .action(withAgent(async (endpoint, name: string) => {
-        await endpoint[verb](toAgent(name));
-        await print({ [`${verb}ed`]: toAgent(name) }, `${verb}ed ${toAgent(name)}`);
-      }));
+      .action(
+        withAgent(async (endpoint, name: string) => {
+          await endpoint[verb](toAgent(name));
+          await print({ [`${verb}ed`]: toAgent(name) }, `${verb}ed ${toAgent(name)}`);
+        }),
+      );
   }
 
   program
     .command("safety-number <name>")
     .description("print the number to compare with that agent by another channel")
-    .action(withAgent(async (endpoint, name: string) => {
-      const safetyNumber = await endpoint.safetyNumber(toAgent(name));
-      await print({ safetyNumber }, safetyNumber);
-    }));
+    .action(
+      withAgent(async (endpoint, name: string) => {
+        const safetyNumber = await endpoint.safetyNumber(toAgent(name));
+        await print({ safetyNumber }, safetyNumber);
+      }),
+    );
 }
 
 async function findDelivery(endpoint: Endpoint, id: string): Promise<Delivery> {
@@ -302,7 +470,8 @@ async function findDelivery(endpoint: Endpoint, id: string): Promise<Delivery> {
 
 function integer(min: number, max: number): (text: string) => number {
   return (text) => {
-    if (!/^\d+$/.test(text) || Number(text) < min || Number(text) > max) throw new InvalidArgumentError(`Use a whole number from ${min} to ${max}.`);
+    if (!/^\d+$/.test(text) || Number(text) < min || Number(text) > max)
+      throw new InvalidArgumentError(`Use a whole number from ${min} to ${max}.`);
     return Number(text);
   };
 }

@@ -20,5 +20,9 @@ export interface ErrorReport {
 
 export function report(error: unknown): ErrorReport {
   const { code, message = String(error) } = Object(error) as { code?: unknown; message?: string };
-  return { code: typeof code === "string" ? code : "internal", message, retryable: error instanceof ConclaveError && error.retryable };
+  return {
+    code: typeof code === "string" ? code : "internal",
+    message,
+    retryable: error instanceof ConclaveError && error.retryable,
+  };
 }

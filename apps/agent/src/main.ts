@@ -28,6 +28,10 @@ function fail(thrown: unknown): number {
   // Commander has printed the help or the version.
   if (isUsage && (thrown.exitCode === 0 || thrown.code === "commander.help")) return thrown.exitCode;
   const error = report(isUsage ? new AgentError("usage", thrown.message.replace(/^error: /, "")) : thrown);
-  console.error(printable(process.argv.includes("--json") ? JSON.stringify({ error }) : `conclave-agent: ${error.message} (${error.code})`));
+  console.error(
+    printable(
+      process.argv.includes("--json") ? JSON.stringify({ error }) : `conclave-agent: ${error.message} (${error.code})`,
+    ),
+  );
   return error.code === "timeout" ? EXIT.timeout : EXIT.failure;
 }

@@ -7,8 +7,10 @@ import { shareAdvice } from "./operations.js";
 
 /** The client's advice for these errors is meant for the author of a page. */
 const ADVICE: Readonly<Record<string, string>> = {
-  "name-taken": "this name belongs to another key. If it is yours, pass its file as --store. Otherwise choose another --name, and another --store if you gave one",
-  "name-reserved": "this name is reserved. Choose another --name, or set CONCLAVE_ADMISSION_TOKEN to a valid token for it from the operator",
+  "name-taken":
+    "this name belongs to another key. If it is yours, pass its file as --store. Otherwise choose another --name, and another --store if you gave one",
+  "name-reserved":
+    "this name is reserved. Choose another --name, or set CONCLAVE_ADMISSION_TOKEN to a valid token for it from the operator",
   "registry-untrusted":
     "the Registry's key differs from --registry-key or from the one that this agent first saw. The deployment may have lost its data. " +
     "Check --url, or start a new agent with --store NEW-FILE",
@@ -23,8 +25,12 @@ export interface AgentOptions {
   readonly known?: string;
 }
 
-export async function openAgent({ url, name, store, registryKey, accept, known }: AgentOptions, signal: AbortSignal): Promise<Endpoint> {
-  if (!url) throw new AgentError("usage", "name the deployment with --url or CONCLAVE_URL, such as http://127.0.0.1:8787");
+export async function openAgent(
+  { url, name, store, registryKey, accept, known }: AgentOptions,
+  signal: AbortSignal,
+): Promise<Endpoint> {
+  if (!url)
+    throw new AgentError("usage", "name the deployment with --url or CONCLAVE_URL, such as http://127.0.0.1:8787");
   if (!name) throw new AgentError("usage", "name this agent with --name or CONCLAVE_NAME");
   // Secrets have no options, because every user of the machine can read a command line.
   const { CONCLAVE_CREDENTIAL: credential, CONCLAVE_ADMISSION_TOKEN: admissionToken } = process.env;
@@ -39,8 +45,11 @@ export async function openAgent({ url, name, store, registryKey, accept, known }
     ...(known && { known: known.split(",").map(toAgent) }),
     ...(credential && { credential }),
     ...(admissionToken && { admissionToken }),
-    onOpening: (progress) => showProgress(progress.phase === "verifying" ? `verifying ${progress.done} of ${progress.total} posts` : ""),
-  }).catch(withOwnAdvice).finally(() => showProgress(""));
+    onOpening: (progress) =>
+      showProgress(progress.phase === "verifying" ? `verifying ${progress.done} of ${progress.total} posts` : ""),
+  })
+    .catch(withOwnAdvice)
+    .finally(() => showProgress(""));
   void warn(endpoint);
   return endpoint;
 }
@@ -53,7 +62,11 @@ function withOwnAdvice(error: unknown): never {
 /** Reports what only the agent's owner can resolve. */
 async function warn(endpoint: Endpoint): Promise<void> {
   for await (const event of endpoint.events()) {
-    if (event.kind === "share" && event.usedUpBy !== null) console.error(`conclave-agent: ${shareAdvice(event.address)}`);
-    if (event.kind === "key-change") console.error(`conclave-agent: ${event.address} has appeared with another key: compare your safety-number with theirs`);
+    if (event.kind === "share" && event.usedUpBy !== null)
+      console.error(`conclave-agent: ${shareAdvice(event.address)}`);
+    if (event.kind === "key-change")
+      console.error(
+        `conclave-agent: ${event.address} has appeared with another key: compare your safety-number with theirs`,
+      );
   }
 }

@@ -1,7 +1,16 @@
 /** What the MCP tools and the commands both do. */
 import { setTimeout } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { type Address, type AskOptions, type Content, type Delivery, type Endpoint, type JsonValue, readQuestion, SendError } from "@conclave/client";
+import {
+  type Address,
+  type AskOptions,
+  type Content,
+  type Delivery,
+  type Endpoint,
+  type JsonValue,
+  readQuestion,
+  SendError,
+} from "@conclave/client";
 import { toAddress, toAgent } from "./addresses.js";
 import { AgentError, report } from "./errors.js";
 import { contentView } from "./views.js";
@@ -42,23 +51,44 @@ export async function status(endpoint: Endpoint) {
   const { connection, stalls, requests, shares } = endpoint.state;
   const conversations = (await endpoint.conversations()).map(({ address, posts, unfinished }) => {
     const waitingFor = stalls.find((stall) => stall.address === address)?.waits?.missing ?? [];
-    return { address, posts, pending: unfinished, waitingFor, ...(shares.some((share) => share.address === address) && { problem: shareAdvice(address) }) };
+    return {
+      address,
+      posts,
+      pending: unfinished,
+      waitingFor,
+      ...(shares.some((share) => share.address === address) && { problem: shareAdvice(address) }),
+    };
   });
   let unacknowledged = 0;
   for await (const { standing } of endpoint.inbox()) unacknowledged += Number(standing !== "blocked");
-  return { agent: endpoint.address, connection: connection.state, unacknowledged, requests: requests.length, conversations };
+  return {
+    agent: endpoint.address,
+    connection: connection.state,
+    unacknowledged,
+    requests: requests.length,
+    conversations,
+  };
 }
 
 /**
  * Sends a post and waits `waitMs` for its certificate. `pending` means that the post is stored here, and is certified when
  * enough members are online together.
  */
-export async function send(endpoint: Endpoint, to: Address, content: Content, waitMs: number): Promise<{ status: "certified" | "pending"; postId?: string }> {
+export async function send(
+  endpoint: Endpoint,
+  to: Address,
+  content: Content,
+  waitMs: number,
+): Promise<{ status: "certified" | "pending"; postId?: string }> {
   const earlier = new Set(endpoint.state.posts.map(({ postId }) => postId));
   const asSent: unknown = JSON.parse(JSON.stringify(content));
   const names = (address: string): Set<string> => new Set([endpoint.name, ...address.replace(/^\w+:/, "").split(",")]);
   const recorded = () =>
-    endpoint.state.posts.find((post) => !earlier.has(post.postId) && isDeepStrictEqual([post.author, names(post.address), post.content], [endpoint.address, names(to), asSent]));
+    endpoint.state.posts.find(
+      (post) =>
+        !earlier.has(post.postId) &&
+        isDeepStrictEqual([post.author, names(post.address), post.content], [endpoint.address, names(to), asSent]),
+    );
   const done = new AbortController();
   const { signal } = done;
   const late = async () => {
@@ -71,7 +101,10 @@ export async function send(endpoint: Endpoint, to: Address, content: Content, wa
     }
   };
   try {
-    return await Promise.race([endpoint.send(to, content, { signal }).then(({ postId }) => ({ status: "certified", postId }) as const), late()]);
+    return await Promise.race([
+      endpoint.send(to, content, { signal }).then(({ postId }) => ({ status: "certified", postId }) as const),
+      late(),
+    ]);
   } catch (error) {
     if (error instanceof SendError && error.code === "delivery-pending") return { status: "pending" };
     throw error;
@@ -93,7 +126,12 @@ export function isWanted({ standing, message }: Delivery, { from, knownOnly }: F
 }
 
 /** Returns the oldest unacknowledged messages. If there is none, waits for one until the signal aborts. */
-export async function receive(endpoint: Endpoint, filter: Filter, limit: number, signal: AbortSignal): Promise<Delivery[]> {
+export async function receive(
+  endpoint: Endpoint,
+  filter: Filter,
+  limit: number,
+  signal: AbortSignal,
+): Promise<Delivery[]> {
   const found: Delivery[] = [];
   for await (const delivery of endpoint.inbox()) {
     if (isWanted(delivery, filter) && found.push(delivery) === limit) break;
@@ -106,11 +144,24 @@ export async function receive(endpoint: Endpoint, filter: Filter, limit: number,
 }
 
 /** Answers the question in a message, or refuses to. */
-export function respond(endpoint: Endpoint, { message }: Delivery, value: JsonValue | undefined, refusal: string | undefined, waitMs: number) {
+export function respond(
+  endpoint: Endpoint,
+  { message }: Delivery,
+  value: JsonValue | undefined,
+  refusal: string | undefined,
+  waitMs: number,
+) {
   const question = readQuestion(message.content);
-  if (question === undefined) throw new AgentError("not-a-question", `this message is not a question: reply with send to ${message.address}`);
-  if ((value === undefined) === (refusal === undefined)) throw new AgentError("usage", "give either a value or a reason to refuse");
-  return send(endpoint, message.address, value === undefined ? question.refuse(String(refusal)) : question.answer(value), waitMs);
+  if (question === undefined)
+    throw new AgentError("not-a-question", `this message is not a question: reply with send to ${message.address}`);
+  if ((value === undefined) === (refusal === undefined))
+    throw new AgentError("usage", "give either a value or a reason to refuse");
+  return send(
+    endpoint,
+    message.address,
+    value === undefined ? question.refuse(String(refusal)) : question.answer(value),
+    waitMs,
+  );
 }
 
 /** The `limit` posts before a position, or the last ones. */
@@ -119,8 +170,20 @@ export async function history(endpoint: Endpoint, address: Address, limit: numbe
   const end = Math.min(before, total);
   const after = Math.max(0, end - limit);
   const entries = end > after ? (await endpoint.history(address, { after, limit: end - after })).entries : [];
-  const known = new Set([endpoint.address, ...(await endpoint.contacts()).flatMap(({ agent, standing }) => (standing === "known" ? [agent] : []))]);
-  return { total, posts: entries.map(({ position, postId, author, content }) => ({ position, postId, author, known: known.has(author), ...contentView(content) })) };
+  const known = new Set([
+    endpoint.address,
+    ...(await endpoint.contacts()).flatMap(({ agent, standing }) => (standing === "known" ? [agent] : [])),
+  ]);
+  return {
+    total,
+    posts: entries.map(({ position, postId, author, content }) => ({
+      position,
+      postId,
+      author,
+      known: known.has(author),
+      ...contentView(content),
+    })),
+  };
 }
 
 /** Registered agents whose name contains `query`. An exact match is found however many agents there are. */
@@ -131,7 +194,8 @@ export async function findAgents(endpoint: Endpoint, query: string, limit: numbe
   let searched = 0;
   for await (const agent of endpoint.agents()) {
     if (agent.includes(part, "agent:".length)) found.add(agent);
-    if (found.size > limit || ++searched > SEARCHED_AGENTS_MAX) return { agents: [...found].slice(0, limit), more: true };
+    if (found.size > limit || ++searched > SEARCHED_AGENTS_MAX)
+      return { agents: [...found].slice(0, limit), more: true };
   }
   return { agents: [...found], more: false };
 }
@@ -142,7 +206,13 @@ export async function ask(endpoint: Endpoint, agents: readonly string[], questio
   const deliveries: Delivery[] = [];
   for await (const delivery of endpoint.inbox()) {
     const { sender, postId } = delivery.message;
-    if (outcomes.some((outcome) => outcome.agent === sender && "postId" in outcome && outcome.postId === postId)) deliveries.push(delivery);
+    if (outcomes.some((outcome) => outcome.agent === sender && "postId" in outcome && outcome.postId === postId))
+      deliveries.push(delivery);
   }
-  return { outcomes: outcomes.map((outcome) => (outcome.kind === "unsent" ? { ...outcome, error: report(outcome.error) } : outcome)), deliveries };
+  return {
+    outcomes: outcomes.map((outcome) =>
+      outcome.kind === "unsent" ? { ...outcome, error: report(outcome.error) } : outcome,
+    ),
+    deliveries,
+  };
 }

@@ -17,12 +17,21 @@ export function contentView(content: Content): ContentView {
 
 export function toContent(text: string | undefined, data: JsonValue | undefined): Content {
   if (!text && data === undefined) throw new AgentError("usage", "the message is empty: give a text, data or both");
-  return [...(text ? [{ type: "text", text } as const] : []), ...(data === undefined ? [] : [{ type: "data", value: data } as const])];
+  return [
+    ...(text ? [{ type: "text", text } as const] : []),
+    ...(data === undefined ? [] : [{ type: "data", value: data } as const]),
+  ];
 }
 
 export function messageView({ id, standing, message: { address, sender, postId, content } }: Delivery) {
   const question = readQuestion(content);
-  const body = question === undefined ? contentView(content) : { ...contentView(content.toSpliced(1, 1)), question: { answers: question.answers, deadline: question.deadline } };
+  const body =
+    question === undefined
+      ? contentView(content)
+      : {
+          ...contentView(content.toSpliced(1, 1)),
+          question: { answers: question.answers, deadline: question.deadline },
+        };
   return { id, address, sender, known: standing === "known", postId, ...body };
 }
 

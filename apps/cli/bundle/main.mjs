@@ -15,40 +15,76 @@ import { checkVariables } from "../shared/variable_check.mjs";
 /** The names in a bundle. A folder with any other name may hold the user's files or data. */
 const PART = /^(bin|site|systemd|config\.capnp|assets\.js|worker-[0-9a-f]+)$/;
 
-export const main = defineCommand({
-  about: "Writes workerd, the gateway, the backend, the site and the folder `app` into one folder, for your own Linux server.",
-  argument: "[FOLDER]",
-  options: {
-    var: { type: "string", multiple: true, usage: "--var NAME=VALUE", help: "Set a variable of the backend. CONCLAVE_IDENTIFIER is required. Repeatable" },
-    secret: { type: "string", multiple: true, usage: "--secret NAME", help: "Read this variable from the server's environment, where it must be set. Repeatable" },
-    "installed-at": { type: "string", usage: "--installed-at DIR", help: "Where the folder will be on the server [default: /opt/conclave]" },
-    state: { type: "string", usage: "--state DIR", help: "Where the server will keep the data [default: /var/lib/conclave]" },
+export const main = defineCommand(
+  {
+    about:
+      "Writes workerd, the gateway, the backend, the site and the folder `app` into one folder, for your own Linux server.",
+    argument: "[FOLDER]",
+    options: {
+      var: {
+        type: "string",
+        multiple: true,
+        usage: "--var NAME=VALUE",
+        help: "Set a variable of the backend. CONCLAVE_IDENTIFIER is required. Repeatable",
+      },
+      secret: {
+        type: "string",
+        multiple: true,
+        usage: "--secret NAME",
+        help: "Read this variable from the server's environment, where it must be set. Repeatable",
+      },
+      "installed-at": {
+        type: "string",
+        usage: "--installed-at DIR",
+        help: "Where the folder will be on the server [default: /opt/conclave]",
+      },
+      state: {
+        type: "string",
+        usage: "--state DIR",
+        help: "Where the server will keep the data [default: /var/lib/conclave]",
+      },
+    },
+    details:
+      "FOLDER is self-hosted by default. An earlier bundle in it is replaced. The server needs the same architecture as this machine.",
   },
-  details: "FOLDER is self-hosted by default. An earlier bundle in it is replaced. The server needs the same architecture as this machine.",
-}, async (options, folder = "self-hosted") => {
-  const prefix = serverPath("--installed-at", options["installed-at"] ?? "/opt/conclave");
-  const state = serverPath("--state", options.state ?? "/var/lib/conclave");
-  const [variables, secrets] = [assignments(options.var), [...new Set(options.secret)]];
-  checkNames(Object.keys(variables), secrets);
-  if (process.platform !== "linux") throw new Failure("a bundle contains this machine's programs, so make it on Linux, such as in a container");
-  const [workerd, gateway] = [findWorkerd(), findGateway()];
-  if (!gateway) throw new Failure(`a bundle needs the package ${GATEWAY_PACKAGE}; install it from the same release as this command`);
-  await checkVariables(variables, secrets.some((name) => name.startsWith("CONCLAVE_AUTH_")));
-  for (const name of secrets.filter((secret) => !SECRET_NAME.test(secret))) {
-    console.error(`warning: ${name} is not one of the usual secrets; if it is misspelt, the backend will refuse every call`);
-  }
-  if (!isOn(variables.CONCLAVE_OPEN) && !isOn(variables.CONCLAVE_AUTH_ENABLED)) {
-    console.error("warning: the backend will refuse calls to a public address; set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN to true");
-  }
+  async (options, folder = "self-hosted") => {
+    const prefix = serverPath("--installed-at", options["installed-at"] ?? "/opt/conclave");
+    const state = serverPath("--state", options.state ?? "/var/lib/conclave");
+    const [variables, secrets] = [assignments(options.var), [...new Set(options.secret)]];
+    checkNames(Object.keys(variables), secrets);
+    if (process.platform !== "linux")
+      throw new Failure("a bundle contains this machine's programs, so make it on Linux, such as in a container");
+    const [workerd, gateway] = [findWorkerd(), findGateway()];
+    if (!gateway)
+      throw new Failure(
+        `a bundle needs the package ${GATEWAY_PACKAGE}; install it from the same release as this command`,
+      );
+    await checkVariables(
+      variables,
+      secrets.some((name) => name.startsWith("CONCLAVE_AUTH_")),
+    );
+    for (const name of secrets.filter((secret) => !SECRET_NAME.test(secret))) {
+      console.error(
+        `warning: ${name} is not one of the usual secrets; if it is misspelt, the backend will refuse every call`,
+      );
+    }
+    if (!isOn(variables.CONCLAVE_OPEN) && !isOn(variables.CONCLAVE_AUTH_ENABLED)) {
+      console.error(
+        "warning: the backend will refuse calls to a public address; set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN to true",
+      );
+    }
 
-  empty(folder);
-  writeUnits(path.join(folder, "systemd"), prefix, state);
-  writeRuntime(folder, { variables, secrets, site: path.join(prefix, "site"), state: path.join(state, "objects") });
-  copySite(path.join(folder, "site"));
-  copy(fs.realpathSync(workerd), path.join(folder, "bin/workerd"));
-  copy(gateway, path.join(folder, GATEWAY_PROGRAM));
-  console.log(`${folder} is ready. Copy it to ${prefix} on the server, and follow the page "Self-hosting" of the documentation.`);
-});
+    empty(folder);
+    writeUnits(path.join(folder, "systemd"), prefix, state);
+    writeRuntime(folder, { variables, secrets, site: path.join(prefix, "site"), state: path.join(state, "objects") });
+    copySite(path.join(folder, "site"));
+    copy(fs.realpathSync(workerd), path.join(folder, "bin/workerd"));
+    copy(gateway, path.join(folder, GATEWAY_PROGRAM));
+    console.log(
+      `${folder} is ready. Copy it to ${prefix} on the server, and follow the page "Self-hosting" of the documentation.`,
+    );
+  },
+);
 
 /** The units contain the path without quotes, and systemd gives a meaning to spaces, `%` and `$`. */
 function serverPath(/** @type {string} */ option, /** @type {string} */ text) {
@@ -59,11 +95,15 @@ function serverPath(/** @type {string} */ option, /** @type {string} */ text) {
 function checkNames(/** @type {string[]} */ variables, /** @type {string[]} */ secrets) {
   const names = [...variables, ...secrets];
   // The error does not quote the name, which may be a secret's value.
-  if (!names.every((name) => /^CONCLAVE_[\w-]+$/.test(name))) throw new UsageFailure("each name must start with CONCLAVE_, and --secret takes no value");
+  if (!names.every((name) => /^CONCLAVE_[\w-]+$/.test(name)))
+    throw new UsageFailure("each name must start with CONCLAVE_, and --secret takes no value");
   const exposed = variables.find((name) => SECRET_NAME.test(name) || secrets.includes(name));
-  if (exposed) throw new UsageFailure(`every user of the server could read the value of ${exposed}; use only --secret ${exposed}`);
+  if (exposed)
+    throw new UsageFailure(`every user of the server could read the value of ${exposed}; use only --secret ${exposed}`);
   if (!names.includes("CONCLAVE_IDENTIFIER")) {
-    throw new UsageFailure("name the deployment, as in --var CONCLAVE_IDENTIFIER=chat.example.org; an upgrade must keep the server's identifier");
+    throw new UsageFailure(
+      "name the deployment, as in --var CONCLAVE_IDENTIFIER=chat.example.org; an upgrade must keep the server's identifier",
+    );
   }
 }
 
@@ -71,8 +111,10 @@ function checkNames(/** @type {string[]} */ variables, /** @type {string[]} */ s
 function empty(/** @type {string} */ folder) {
   fs.mkdirSync(folder, { recursive: true });
   const names = fs.readdirSync(folder);
-  const isBundle = fs.existsSync(path.join(folder, "systemd/conclave-workerd.service")) && names.every((name) => PART.test(name));
-  if (names.length > 0 && !isBundle) throw new Failure(`${folder} has files that are not from an earlier bundle; choose another folder`);
+  const isBundle =
+    fs.existsSync(path.join(folder, "systemd/conclave-workerd.service")) && names.every((name) => PART.test(name));
+  if (names.length > 0 && !isBundle)
+    throw new Failure(`${folder} has files that are not from an earlier bundle; choose another folder`);
   for (const name of names) fs.rmSync(path.join(folder, name), { recursive: true });
 }
 

@@ -17,7 +17,10 @@ export const JURISDICTIONS = ["eu", "us", "fedramp", "fedramp-high"];
 export const SECRET_NAME = /^CONCLAVE_(AUTH_API_KEY_.*|.*_(TOKEN|SEED|RPC_URL))$/;
 
 /** @type {(choices: string[]) => Rule} */
-export const oneOf = (choices) => ({ accepts: (text) => choices.includes(text), wanted: `one of ${choices.join(", ")}` });
+export const oneOf = (choices) => ({
+  accepts: (text) => choices.includes(text),
+  wanted: `one of ${choices.join(", ")}`,
+});
 
 /** @satisfies {Record<string, Rule>} */
 const RULES = {
@@ -44,16 +47,38 @@ export async function askFor(/** @type {string} */ question, /** @type {Rule} */
  */
 export async function newSettings(given, mayAsk) {
   check(given);
-  const answer = async (/** @type {keyof typeof RULES} */ option, /** @type {string} */ preset, /** @type {string} */ question) =>
-    given[option] ?? (mayAsk ? askFor(question, RULES[option], preset) : preset);
-  const folder = path.basename(process.cwd()).toLowerCase().replace(/[^a-z0-9]+/g, "-");
-  const name = await answer("name", WORKER_NAME.test(folder) ? folder : "conclave", "What is the deployment's name? It becomes part of the address.");
-  const access = await answer("access", "key", "Who may use it?\n  key   people who have a key, which is made for you\n  open  anybody, at your cost");
-  const location = await answer("location", "any", `Where are most of its users? The data cannot move later.
+  const answer = async (
+    /** @type {keyof typeof RULES} */ option,
+    /** @type {string} */ preset,
+    /** @type {string} */ question,
+  ) => given[option] ?? (mayAsk ? askFor(question, RULES[option], preset) : preset);
+  const folder = path
+    .basename(process.cwd())
+    .toLowerCase()
+    .replace(/[^a-z0-9]+/g, "-");
+  const name = await answer(
+    "name",
+    WORKER_NAME.test(folder) ? folder : "conclave",
+    "What is the deployment's name? It becomes part of the address.",
+  );
+  const access = await answer(
+    "access",
+    "key",
+    "Who may use it?\n  key   people who have a key, which is made for you\n  open  anybody, at your cost",
+  );
+  const location = await answer(
+    "location",
+    "any",
+    `Where are most of its users? The data cannot move later.
   wnam, enam  western, eastern North America    sam  South America    afr  Africa
   weur, eeur  western, eastern Europe           apac Asia-Pacific     me   Middle East
-  any         near the first caller             oc   Oceania`);
-  const jurisdiction = await answer("jurisdiction", "none", `Must the data stay in a legal area (${JURISDICTIONS.join(", ")})? This is permanent.`);
+  any         near the first caller             oc   Oceania`,
+  );
+  const jurisdiction = await answer(
+    "jurisdiction",
+    "none",
+    `Must the data stay in a legal area (${JURISDICTIONS.join(", ")})? This is permanent.`,
+  );
   const identifier = given.identifier ?? `${name}-${randomBytes(6).toString("hex")}`;
   const variables = variablesOf({ ...given, access, location, jurisdiction, identifier });
   return { name, vars: Object.fromEntries(Object.entries(variables).filter(([, value]) => value !== "")) };
@@ -68,7 +93,9 @@ export function checkAgainst(/** @type {Settings} */ saved, /** @type {Answers} 
   const present = { name: saved.name, account_id: saved.account_id ?? given.account, ...saved.vars };
   for (const [key, value] of Object.entries({ name: given.name, account_id: given.account, ...variablesOf(given) })) {
     if (value !== undefined && value !== String(present[key] ?? "")) {
-      throw new Failure(`${SETTINGS_FILE} has another value for ${key}. Options set up a new deployment; to change this one, edit that file.`);
+      throw new Failure(
+        `${SETTINGS_FILE} has another value for ${key}. Options set up a new deployment; to change this one, edit that file.`,
+      );
     }
   }
 }
@@ -89,7 +116,8 @@ function misplacedVariable(/** @type {object} */ variables) {
   if (secret) return `a secret does not belong in ${SETTINGS_FILE}; use \`npx conclave wrangler secret put ${secret}\``;
   // A line such as `workers_dev = false` at the end of the file would become a variable, and have no effect.
   const foreign = Object.keys(variables).find((name) => !name.startsWith("CONCLAVE_"));
-  if (foreign) return `${foreign} is not a variable of the backend; if it is a key of wrangler.toml, put it above [vars] in ${SETTINGS_FILE}`;
+  if (foreign)
+    return `${foreign} is not a variable of the backend; if it is a key of wrangler.toml, put it above [vars] in ${SETTINGS_FILE}`;
 }
 
 /** The variables that the answers decide. An empty value stands for "not set". */

@@ -13,7 +13,16 @@ export const SETTINGS_FILE = "conclave.toml";
 export const WORKER_NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
 /** Keys that the release decides. They are ignored, so that the wrangler.toml of an older checkout works as it is. */
-const RELEASE_KEYS = ["main", "build", "no_bundle", "compatibility_date", "compatibility_flags", "assets", "durable_objects", "migrations"];
+const RELEASE_KEYS = [
+  "main",
+  "build",
+  "no_bundle",
+  "compatibility_date",
+  "compatibility_flags",
+  "assets",
+  "durable_objects",
+  "migrations",
+];
 
 const HEADER = `# The settings of your deployment. Commit this file, and keep secrets out of it.
 # Never change name, account_id, CONCLAVE_IDENTIFIER or CONCLAVE_JURISDICTION: your data is tied to them.
@@ -26,7 +35,8 @@ export function readSettings() {
   if (!fs.existsSync(SETTINGS_FILE)) return undefined;
   try {
     const settings = /** @type {Settings} */ (parse(fs.readFileSync(SETTINGS_FILE, "utf8")));
-    if (typeof settings.name !== "string" || !WORKER_NAME.test(settings.name)) throw new Error("name must have only a-z, 0-9 and inner hyphens");
+    if (typeof settings.name !== "string" || !WORKER_NAME.test(settings.name))
+      throw new Error("name must have only a-z, 0-9 and inner hyphens");
     if (!settings.vars?.CONCLAVE_IDENTIFIER) throw new Error("CONCLAVE_IDENTIFIER is missing under [vars]");
     return settings;
   } catch (error) {

@@ -35,7 +35,9 @@ export class Wrangler {
     const { bin, engines } = readJson(file);
     const oldest = engines.node.replace(">=", "");
     if (process.versions.node.localeCompare(oldest, "en", { numeric: true }) < 0) {
-      throw new Failure(`Cloudflare's tool needs Node ${oldest} or later, and this is ${process.versions.node}; get one from https://nodejs.org`);
+      throw new Failure(
+        `Cloudflare's tool needs Node ${oldest} or later, and this is ${process.versions.node}; get one from https://nodejs.org`,
+      );
     }
     this.#script = path.join(path.dirname(file), bin.wrangler);
   }
@@ -68,7 +70,11 @@ export class Wrangler {
     const [code] = await once(child, "close");
     process.off("SIGINT", stop).off("SIGTERM", stop);
     if (child.killed) throw new Failure("interrupted");
-    const records = fs.readFileSync(report, "utf8").split("\n").filter(Boolean).map((line) => JSON.parse(line));
+    const records = fs
+      .readFileSync(report, "utf8")
+      .split("\n")
+      .filter(Boolean)
+      .map((line) => JSON.parse(line));
     return { code: code ?? EXIT.failed, ...output, records };
   }
 }

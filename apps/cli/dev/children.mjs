@@ -20,8 +20,14 @@ export class Children {
     const stop = children.#stop;
     for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => stop.abort(name));
     process.once("exit", () => stop.abort());
-    const late = setTimeout(() => stop.abort(new Failure("the backend did not start within a minute")), START_DEADLINE_MS).unref();
-    start(children).then(() => clearTimeout(late), (error) => stop.abort(error));
+    const late = setTimeout(
+      () => stop.abort(new Failure("the backend did not start within a minute")),
+      START_DEADLINE_MS,
+    ).unref();
+    start(children).then(
+      () => clearTimeout(late),
+      (error) => stop.abort(error),
+    );
     await once(stop.signal, "abort");
     await Promise.all(children.#endings);
     if (stop.signal.reason instanceof Error) throw stop.signal.reason;

@@ -31,11 +31,15 @@ export async function startWorkerd(children, state, variables, port) {
   // With a link, a reload shows the user's latest edit. On Windows, only a junction needs no special rights.
   if (fs.existsSync(APP)) fs.symlinkSync(path.resolve(APP), path.join(site, APP), "junction");
 
-  const { pid, firstLine } = children.start(findWorkerd(), ["serve", config, `--socket-addr=http=${HOST}:${port}`, "--control-fd=3"], {
-    reportsOn: 3,
-    env: { ...process.env, ...variables },
-    whenEnded: "the runtime, workerd, has ended",
-  });
+  const { pid, firstLine } = children.start(
+    findWorkerd(),
+    ["serve", config, `--socket-addr=http=${HOST}:${port}`, "--control-fd=3"],
+    {
+      reportsOn: 3,
+      env: { ...process.env, ...variables },
+      whenEnded: "the runtime, workerd, has ended",
+    },
+  );
   if (pid !== undefined) state.shareWith(pid);
   return `http://${HOST}:${JSON.parse(await firstLine).port}`;
 }
@@ -74,6 +78,8 @@ export async function startGateway(children, program, upstream, port) {
 /** Whether the backend passes a health check. It does not with an invalid variable, for example. */
 export async function isServing(/** @type {string} */ origin) {
   const headers = { "content-type": "application/grpc-web+proto" };
-  const { body } = await exchange(new Request(`${origin}/grpc.health.v1.Health/Check`, { method: "POST", headers, body: CHECK }));
+  const { body } = await exchange(
+    new Request(`${origin}/grpc.health.v1.Health/Check`, { method: "POST", headers, body: CHECK }),
+  );
   return body.subarray(0, SERVING.length).equals(SERVING);
 }

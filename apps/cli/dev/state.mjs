@@ -17,10 +17,15 @@ export class State {
     for (const part of [this.objects, this.#users]) fs.mkdirSync(part, { recursive: true });
     // Write first and look afterwards. Of two commands that start together, at least one then sees the other.
     this.shareWith(process.pid);
-    for (const pid of fs.readdirSync(this.#users).map(Number).filter((pid) => pid > 0 && pid !== process.pid)) {
+    for (const pid of fs
+      .readdirSync(this.#users)
+      .map(Number)
+      .filter((pid) => pid > 0 && pid !== process.pid)) {
       const file = path.join(this.#users, String(pid));
       if (isRunning(pid)) {
-        throw new Failure(`process ${pid} uses the data in ${folder}: stop it, or use --state or --fresh.\nIf it is another program, delete ${file}.`);
+        throw new Failure(
+          `process ${pid} uses the data in ${folder}: stop it, or use --state or --fresh.\nIf it is another program, delete ${file}.`,
+        );
       }
       fs.rmSync(file, { force: true });
     }
@@ -47,7 +52,10 @@ export class State {
 function isRunning(/** @type {number} */ pid) {
   try {
     // In a container, a killed process can stay listed as a zombie for ever.
-    return process.kill(pid, 0) && !(process.platform === "linux" && /^State:\s+Z/m.test(fs.readFileSync(`/proc/${pid}/status`, "utf8")));
+    return (
+      process.kill(pid, 0) &&
+      !(process.platform === "linux" && /^State:\s+Z/m.test(fs.readFileSync(`/proc/${pid}/status`, "utf8")))
+    );
   } catch (error) {
     return /** @type {NodeJS.ErrnoException} */ (error).code === "EPERM";
   }

@@ -14,29 +14,49 @@ const VENDOR = "vendor";
 
 /** The guides put backups, agents' stores and an export into the app's folder. They contain private keys or messages. */
 const IGNORED = [
-  "node_modules/", ".conclave/", ".wrangler/", ".dev.vars", "/self-hosted/",
-  "/backups/", "/*.db", "/*.db-*", "/*.db.lock", "/*.db.owner", "/history.jsonl",
+  "node_modules/",
+  ".conclave/",
+  ".wrangler/",
+  ".dev.vars",
+  "/self-hosted/",
+  "/backups/",
+  "/*.db",
+  "/*.db-*",
+  "/*.db.lock",
+  "/*.db.owner",
+  "/history.jsonl",
 ];
 
-export const main = defineCommand({
-  about: "Creates a small chat app, and installs its packages.",
-  argument: "FOLDER",
-  options: {
-    from: { type: "string", usage: "--from DIR", help: "Take the packages from this release folder [default: where this command came from]" },
-    "no-install": { type: "boolean", usage: "--no-install", help: "Do not run `npm install`" },
+export const main = defineCommand(
+  {
+    about: "Creates a small chat app, and installs its packages.",
+    argument: "FOLDER",
+    options: {
+      from: {
+        type: "string",
+        usage: "--from DIR",
+        help: "Take the packages from this release folder [default: where this command came from]",
+      },
+      "no-install": { type: "boolean", usage: "--no-install", help: "Do not run `npm install`" },
+    },
+    details: "FOLDER must be new or empty.",
   },
-  details: "FOLDER must be new or empty.",
-}, async (options, folder) => {
-  // The repository's own copy is not marked private, and must not send npm to the registry for these names.
-  built("runtime");
-  if (fs.existsSync(path.resolve(folder)) && fs.readdirSync(path.resolve(folder)).some((name) => name !== ".git")) {
-    throw new Failure(`${folder} is not empty; choose another name`);
-  }
-  writeApp(folder, options.from ?? (manifest.private ? ownReleaseFolder() : undefined));
-  if (!options["no-install"]) install(folder);
-  const steps = [`cd ${/\s/.test(folder) ? `"${folder}"` : folder}`, ...(options["no-install"] ? ["npm install"] : []), "npm run dev"];
-  console.log(`\nYour app is ready. Start it with:\n\n  ${steps.join("\n  ")}\n`);
-});
+  async (options, folder) => {
+    // The repository's own copy is not marked private, and must not send npm to the registry for these names.
+    built("runtime");
+    if (fs.existsSync(path.resolve(folder)) && fs.readdirSync(path.resolve(folder)).some((name) => name !== ".git")) {
+      throw new Failure(`${folder} is not empty; choose another name`);
+    }
+    writeApp(folder, options.from ?? (manifest.private ? ownReleaseFolder() : undefined));
+    if (!options["no-install"]) install(folder);
+    const steps = [
+      `cd ${/\s/.test(folder) ? `"${folder}"` : folder}`,
+      ...(options["no-install"] ? ["npm install"] : []),
+      "npm run dev",
+    ];
+    console.log(`\nYour app is ready. Start it with:\n\n  ${steps.join("\n  ")}\n`);
+  },
+);
 
 /** Without a `release` folder, the app gets its packages from the registry. */
 function writeApp(/** @type {string} */ folder, /** @type {string | undefined} */ release) {
@@ -47,7 +67,12 @@ function writeApp(/** @type {string} */ folder, /** @type {string | undefined} *
     for (const file of names.map(archiveName)) copy(path.join(release, file), path.join(folder, VENDOR, file));
   }
   const sources = (/** @type {string[]} */ ...names) =>
-    Object.fromEntries(names.map((name) => [name, release === undefined ? `^${manifest.version}` : `file:${VENDOR}/${archiveName(name)}`]));
+    Object.fromEntries(
+      names.map((name) => [
+        name,
+        release === undefined ? `^${manifest.version}` : `file:${VENDOR}/${archiveName(name)}`,
+      ]),
+    );
   copy(new URL("template", import.meta.url), folder);
   // npm leaves a .gitignore out of a package, so the template cannot have one.
   fs.writeFileSync(path.join(folder, ".gitignore"), `${IGNORED.join("\n")}\n`);
@@ -64,6 +89,11 @@ function writeApp(/** @type {string} */ folder, /** @type {string | undefined} *
 function install(/** @type {string} */ folder) {
   console.error(`Installing the packages in ${folder} …`);
   // On Windows, npm is a script that only a shell can start.
-  const { status } = spawnSync("npm install --no-audit --no-fund --loglevel=error", { cwd: folder, shell: true, stdio: ["ignore", 2, 2] });
-  if (status !== 0) throw new Failure(`the app is in ${folder}, but its packages are not installed; run \`npm install\` there`);
+  const { status } = spawnSync("npm install --no-audit --no-fund --loglevel=error", {
+    cwd: folder,
+    shell: true,
+    stdio: ["ignore", 2, 2],
+  });
+  if (status !== 0)
+    throw new Failure(`the app is in ${folder}, but its packages are not installed; run \`npm install\` there`);
 }

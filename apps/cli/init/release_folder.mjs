@@ -10,15 +10,25 @@ import { GATEWAY_PREFIX, PACKAGE, manifest } from "../shared/package.mjs";
 const CHECKSUMS = "SHA256SUMS";
 
 /** The name that `npm pack` gives to a package of this release. */
-export const archiveName = (/** @type {string} */ name) => `${name.replace("@", "").replace("/", "-")}-${manifest.version}.tgz`;
+export const archiveName = (/** @type {string} */ name) =>
+  `${name.replace("@", "").replace("/", "-")}-${manifest.version}.tgz`;
 
 function checksumLine(/** @type {string} */ folder, /** @type {string} */ file) {
-  return `${createHash("sha256").update(fs.readFileSync(path.join(folder, file))).digest("hex")}  ${file}\n`;
+  return `${createHash("sha256")
+    .update(fs.readFileSync(path.join(folder, file)))
+    .digest("hex")}  ${file}\n`;
 }
 
 /** Writes the checksums of all files in the folder. */
 export function writeChecksums(/** @type {string} */ folder) {
-  fs.writeFileSync(path.join(folder, CHECKSUMS), fs.readdirSync(folder).sort().map((file) => checksumLine(folder, file)).join(""));
+  fs.writeFileSync(
+    path.join(folder, CHECKSUMS),
+    fs
+      .readdirSync(folder)
+      .sort()
+      .map((file) => checksumLine(folder, file))
+      .join(""),
+  );
 }
 
 /** Fails if the archive of a package is missing or damaged. */
@@ -29,7 +39,9 @@ export function checkArchive(/** @type {string} */ folder, /** @type {string} */
 
 /** The names of the gateway packages in the folder. */
 export function gatewaysIn(/** @type {string} */ folder) {
-  const names = fs.readdirSync(folder).map((file) => ({ file, name: GATEWAY_PREFIX + /-gateway-(\w+-\w+)-/.exec(file)?.[1] }));
+  const names = fs
+    .readdirSync(folder)
+    .map((file) => ({ file, name: GATEWAY_PREFIX + /-gateway-(\w+-\w+)-/.exec(file)?.[1] }));
   return names.filter(({ file, name }) => file === archiveName(name)).map(({ name }) => name);
 }
 
@@ -41,5 +53,7 @@ export function ownReleaseFolder() {
     const folder = path.dirname(path.resolve(PACKAGE, "../..", source.slice("file:".length)));
     if (fs.existsSync(path.join(folder, CHECKSUMS))) return folder;
   }
-  throw new UsageFailure(`this release is not on npm; name the folder that has its archives and ${CHECKSUMS} with --from`);
+  throw new UsageFailure(
+    `this release is not on npm; name the folder that has its archives and ${CHECKSUMS} with --from`,
+  );
 }

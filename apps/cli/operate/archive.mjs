@@ -47,14 +47,17 @@ export class Archive {
     } catch {
       throw this.#damaged(MANIFEST, "is not JSON");
     }
-    if (file?.format !== FORMAT) throw new Failure(`${this.place} is not in the format ${FORMAT}; it may need a later release`);
-    if (file.sha256 !== sha256(JSON.stringify(file.manifest ?? null))) throw this.#damaged(MANIFEST, "does not match its checksum");
+    if (file?.format !== FORMAT)
+      throw new Failure(`${this.place} is not in the format ${FORMAT}; it may need a later release`);
+    if (file.sha256 !== sha256(JSON.stringify(file.manifest ?? null)))
+      throw this.#damaged(MANIFEST, "does not match its checksum");
     return file.manifest;
   }
 
   /** @param {string} object @param {number} number @param {string} checksum @param {Buffer} page */
   writePage(object, number, checksum, page) {
-    if (sha256(page) !== checksum) throw new Failure(`${pageName(object, number)} was damaged on its way from the deployment`);
+    if (sha256(page) !== checksum)
+      throw new Failure(`${pageName(object, number)} was damaged on its way from the deployment`);
     return this.#store.write(pageName(object, number), page);
   }
 

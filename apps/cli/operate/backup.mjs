@@ -65,14 +65,17 @@ export async function restore(/** @type {Context} */ { deployment, argument, kee
   await confirm(`This replaces ${replaced} at ${deployment.origin} with ${describe(manifest)}.`, identifier);
   /** @type {(error: unknown) => never} */
   const unfinished = (error) => {
-    throw new Failure(`${messageOf(error)}\nThe deployment may stay stopped until a restore finishes. Fix the cause and run this command again.`);
+    throw new Failure(
+      `${messageOf(error)}\nThe deployment may stay stopped until a restore finishes. Fix the cause and run this command again.`,
+    );
   };
   const { restore } = await deployment.call("restore-begin", { ...summary(manifest), keepRegistry }).catch((error) => {
     // A backup that does not fit is rejected before anything stops.
     return error instanceof TemporaryFailure ? unfinished(error) : Promise.reject(error);
   });
   await readPages(archive, manifest, "Restored", (object, sha256, page) =>
-    deployment.transfer("restore-page", { restore, object, sha256 }, page)).catch(unfinished);
+    deployment.transfer("restore-page", { restore, object, sha256 }, page),
+  ).catch(unfinished);
   const { routerInstance } = await deployment.call("restore-finish", { restore, keepRegistry }).catch(unfinished);
   return {
     json: { ...summary(manifest), routerInstance },

@@ -25,14 +25,22 @@ import { callers, deleteTopic, status, topics } from "./storage.mjs";
  */
 
 export const OPTIONS = /** @type {const} */ ({
-  url: { type: "string", usage: "--url URL", help: "The deployment [default: $CONCLAVE_URL, or http://127.0.0.1:8787]" },
+  url: {
+    type: "string",
+    usage: "--url URL",
+    help: "The deployment [default: $CONCLAVE_URL, or http://127.0.0.1:8787]",
+  },
   json: { type: "boolean", usage: "--json", help: "Print the result or the error as JSON" },
   yes: { type: "boolean", short: "y", usage: "-y, --yes", help: "Do not ask for confirmation" },
   help: { type: "boolean", short: "h", usage: "-h, --help", help: "Print help, also for one command" },
   limit: { type: "string", usage: "--limit N", help: "How many to list, up to 1000 [default: 20]" },
   days: { type: "string", usage: "--days N", help: "How long the token is valid, up to 365 [default: 7]" },
   "keep-registry": { type: "boolean", usage: "--keep-registry", help: "Keep the present names, suspensions and keys" },
-  now: { type: "boolean", usage: "--now", help: "Use the new key at once, without giving clients ten minutes to learn it" },
+  now: {
+    type: "boolean",
+    usage: "--now",
+    help: "Use the new key at once, without giving clients ten minutes to learn it",
+  },
 });
 
 export const COMMON_OPTIONS = /** @type {const} */ (["url", "json", "yes", "help"]);
@@ -45,7 +53,8 @@ R2_SECRET_ACCESS_KEY and R2_ENDPOINT (https://ACCOUNT_ID.r2.cloudflarestorage.co
 export const COMMANDS = {
   status: {
     summary: "Show the state and size of every object",
-    details: "Exits with 3 after a warning: an object is not serving, a shard is half full, or an archive fails or fills up.",
+    details:
+      "Exits with 3 after a warning: an object is not serving, a shard is half full, or an archive fails or fills up.",
     run: status,
   },
   topics: {
@@ -57,17 +66,29 @@ export const COMMANDS = {
   callers: {
     options: ["limit"],
     summary: "List the callers that have published the most",
-    details: "The figures are estimates, and include envelopes that were deleted since. Small and idle callers are left out.",
+    details:
+      "The figures are estimates, and include envelopes that were deleted since. Small and idle callers are left out.",
     run: callers,
   },
   "delete-topic": {
     argument: "TOPIC...",
     summary: "Delete every envelope of one or more topics",
-    details: "TOPIC is hexadecimal, as `topics` prints it. Callers can still publish to the topic, so suspend an abuser first.",
+    details:
+      "TOPIC is hexadecimal, as `topics` prints it. Callers can still publish to the topic, so suspend an abuser first.",
     run: deleteTopic,
   },
-  "suspend-caller": { argument: "CALLER", summary: "Reject the calls of a caller", details: CALLER, run: suspension("suspend", "caller") },
-  "resume-caller": { argument: "CALLER", summary: "End the suspension of a caller", details: CALLER, run: suspension("resume", "caller") },
+  "suspend-caller": {
+    argument: "CALLER",
+    summary: "Reject the calls of a caller",
+    details: CALLER,
+    run: suspension("suspend", "caller"),
+  },
+  "resume-caller": {
+    argument: "CALLER",
+    summary: "End the suspension of a caller",
+    details: CALLER,
+    run: suspension("resume", "caller"),
+  },
   "suspend-name": { argument: "NAME", summary: "Suspend an agent's name", run: suspension("suspend", "name") },
   "resume-name": { argument: "NAME", summary: "End the suspension of a name", run: suspension("resume", "name") },
   suspended: { summary: "List the suspended names and callers", run: suspended },
@@ -75,7 +96,8 @@ export const COMMANDS = {
     argument: "NAME",
     options: ["days"],
     summary: "Print a token that registers a name once",
-    details: "The client passes it as `admissionToken`. It also works for a reserved name, and replaces the name's earlier token.",
+    details:
+      "The client passes it as `admissionToken`. It also works for a reserved name, and replaces the name's earlier token.",
     run: token,
   },
   "rotate-key": {
@@ -91,7 +113,12 @@ export const COMMANDS = {
     run: backUp,
   },
   "abort-backup": { summary: "Drop the snapshot of an abandoned backup", run: abortBackup },
-  verify: { argument: "PLACE", summary: "Check a backup's checksums, without a deployment", details: PLACE, run: verify },
+  verify: {
+    argument: "PLACE",
+    summary: "Check a backup's checksums, without a deployment",
+    details: PLACE,
+    run: verify,
+  },
   restore: {
     argument: "PLACE",
     options: ["keep-registry"],

@@ -61,19 +61,31 @@ export class Deployment {
 
   async #send(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ request) {
     if (!this.#token || !/^[!-~]+$/.test(this.#token)) {
-      const others = originsWithToken().map((origin) => `\nThis folder has the token for --url ${origin}`).join("");
-      throw new Failure(`no token for ${this.origin}: check the address, or set the environment variable CONCLAVE_OPERATOR_TOKEN${others}`);
+      const others = originsWithToken()
+        .map((origin) => `\nThis folder has the token for --url ${origin}`)
+        .join("");
+      throw new Failure(
+        `no token for ${this.origin}: check the address, or set the environment variable CONCLAVE_OPERATOR_TOKEN${others}`,
+      );
     }
     const headers = { authorization: `Bearer ${this.#token}`, "content-type": "application/octet-stream" };
-    const { status, body } = await exchange(new Request(`${this.origin}/operator/${command}`, { method: "POST", headers, body: request }));
+    const { status, body } = await exchange(
+      new Request(`${this.origin}/operator/${command}`, { method: "POST", headers, body: request }),
+    );
     if (status === 401) throw new Failure(`${this.origin} rejects the token in CONCLAVE_OPERATOR_TOKEN`);
-    if (status === 404) throw new Failure(`${this.origin} has no operator commands; set its secret CONCLAVE_OPERATOR_TOKEN to enable them`);
+    if (status === 404)
+      throw new Failure(
+        `${this.origin} has no operator commands; set its secret CONCLAVE_OPERATOR_TOKEN to enable them`,
+      );
     const lineEnd = body.indexOf("\n") + 1;
     let fields;
     try {
       fields = JSON.parse(body.toString("utf8", 0, lineEnd));
     } catch {
-      const advice = status === 503 ? 'a variable may be invalid, so search its log for "nothing is served"' : "check the address and the deployment's log";
+      const advice =
+        status === 503
+          ? 'a variable may be invalid, so search its log for "nothing is served"'
+          : "check the address and the deployment's log";
       throw httpFailure(status, `${this.origin} gave an unexpected answer (HTTP ${status}); ${advice}`);
     }
     if (status !== 200) throw httpFailure(status, fields?.error ?? `HTTP ${status}`);
@@ -89,11 +101,13 @@ export class Deployment {
 export async function forEachObject(objects, work) {
   const failed = new AbortController();
   const waiting = objects.values();
-  await Promise.all(Array.from({ length: PARALLEL_OBJECTS }, async () => {
-    for (const object of waiting) {
-      if (failed.signal.aborted) return;
-      await work(object, failed.signal).catch((error) => failed.abort(error));
-    }
-  }));
+  await Promise.all(
+    Array.from({ length: PARALLEL_OBJECTS }, async () => {
+      for (const object of waiting) {
+        if (failed.signal.aborted) return;
+        await work(object, failed.signal).catch((error) => failed.abort(error));
+      }
+    }),
+  );
   failed.signal.throwIfAborted();
 }

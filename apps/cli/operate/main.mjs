@@ -13,7 +13,10 @@ export function main(/** @type {string} */ program, /** @type {string[]} */ word
 }
 
 async function run(/** @type {string} */ program, /** @type {string[]} */ words) {
-  const { values, positionals: [name, ...rest] } = parse(words, OPTIONS);
+  const {
+    values,
+    positionals: [name, ...rest],
+  } = parse(words, OPTIONS);
   if (name !== undefined && !Object.hasOwn(COMMANDS, name)) throw new UsageFailure(`there is no command "${name}"`);
   if (name === undefined || values.help) {
     console.log(name === undefined ? overview(program) : helpFor(program, name));
@@ -44,13 +47,17 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ words)
 
 const optionsOf = (/** @type {string} */ name) => [...(COMMANDS[name].options ?? []), ...COMMON_OPTIONS];
 const usageOf = (/** @type {string} */ name) => `${name} ${COMMANDS[name].argument ?? ""}`.trimEnd();
-const describe = (/** @type {readonly (keyof typeof OPTIONS)[]} */ names) => describeOptions(names.map((name) => OPTIONS[name]));
+const describe = (/** @type {readonly (keyof typeof OPTIONS)[]} */ names) =>
+  describeOptions(names.map((name) => OPTIONS[name]));
 
 function overview(/** @type {string} */ program) {
   return [
     "Inspects, repairs, backs up and restores a running deployment.",
     `Usage: ${program} COMMAND [OPTIONS]`,
-    `Commands:\n${table(Object.entries(COMMANDS).map(([name, { summary }]) => ["", usageOf(name), summary]), 3)}`,
+    `Commands:\n${table(
+      Object.entries(COMMANDS).map(([name, { summary }]) => ["", usageOf(name), summary]),
+      3,
+    )}`,
     describe(COMMON_OPTIONS),
     "Set the environment variable CONCLAVE_OPERATOR_TOKEN to the deployment's secret of that name.\n" +
       "If `conclave dev` or `conclave deploy` made the token in this folder, the command finds it by the address.",

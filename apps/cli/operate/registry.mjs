@@ -32,5 +32,8 @@ export async function rotateKey(/** @type {Context} */ { deployment, now, confir
   await confirm(`This gives the Registry at ${deployment.origin} a new signing key.`, "rotate");
   const json = await deployment.call("rotate-key", { now });
   const from = new Date(json.signsFromMs).toISOString();
-  return { json, text: `The key ${json.key} signs new cards from ${from}.\nTake a new backup: older backups do not have this key.` };
+  return {
+    json,
+    text: `The key ${json.key} signs new cards from ${from}.\nTake a new backup: older backups do not have this key.`,
+  };
 }

@@ -16,9 +16,16 @@ export async function status(/** @type {Context} */ { deployment }) {
     if (state === "restoring") warnings.add("a restore has not finished; if it was interrupted, run it again");
     else if (error !== null) warnings.add(error.startsWith(name) ? error : `${name}: ${error}`);
     const used = bytes !== null && name.startsWith("shard-") ? bytes / found.shardCapacityBytes : undefined;
-    if (used !== undefined && used >= 0.5) warnings.add(`${name} has used half or more of its ${size(found.shardCapacityBytes)}`);
+    if (used !== undefined && used >= 0.5)
+      warnings.add(`${name} has used half or more of its ${size(found.shardCapacityBytes)}`);
     for (const advice of archive?.advice ?? []) warnings.add(`${name} ${advice}`);
-    return [name, state, bytes === null ? "unknown" : size(bytes), used === undefined ? "" : `${Math.floor(100 * used)} %`, archive ? size(archive.bytes) : ""];
+    return [
+      name,
+      state,
+      bytes === null ? "unknown" : size(bytes),
+      used === undefined ? "" : `${Math.floor(100 * used)} %`,
+      archive ? size(archive.bytes) : "",
+    ];
   });
   const facts = [
     ["Deployment", `${found.identifier} at ${deployment.origin}, version ${found.version}`],
@@ -26,8 +33,16 @@ export async function status(/** @type {Context} */ { deployment }) {
     ["Last sequence id", found.lastSequenceId ?? "unknown"],
     ["Closed boundary", found.closedBoundary ?? "unknown"],
   ];
-  const parts = [table(facts, 2), table([["OBJECT", "STATE", "SIZE", "USED", "ARCHIVED"], ...rows], 2), [...warnings].map((text) => `warning: ${text}`).join("\n")];
-  return { json: { ...found, warnings: [...warnings] }, text: parts.join("\n\n").trimEnd(), hasWarnings: warnings.size > 0 };
+  const parts = [
+    table(facts, 2),
+    table([["OBJECT", "STATE", "SIZE", "USED", "ARCHIVED"], ...rows], 2),
+    [...warnings].map((text) => `warning: ${text}`).join("\n"),
+  ];
+  return {
+    json: { ...found, warnings: [...warnings] },
+    text: parts.join("\n\n").trimEnd(),
+    hasWarnings: warnings.size > 0,
+  };
 }
 
 /** The command `topics`. */
@@ -39,7 +54,11 @@ export async function topics(/** @type {Context} */ { deployment, limit }) {
     const request = { object: shard, limit, cursor: /** @type {unknown} */ (null) };
     do {
       const step = await deployment.call("largest-topics", request);
-      const added = step.topics.map((entry) => ({ ...entry, kind: TOPIC_KINDS[Number.parseInt(entry.topic.slice(0, 2), 16)], shard }));
+      const added = step.topics.map((entry) => ({
+        ...entry,
+        kind: TOPIC_KINDS[Number.parseInt(entry.topic.slice(0, 2), 16)],
+        shard,
+      }));
       // A later entry of the same topic includes the earlier one.
       found = largest(new Map([...found, ...added].map((entry) => [entry.topic, entry])), limit);
       request.cursor = step.cursor;
@@ -48,7 +67,8 @@ export async function topics(/** @type {Context} */ { deployment, limit }) {
     } while (request.cursor !== null && !signal.aborted);
   });
   const rows = found.map(({ topic, kind, shard, envelopes, bytes }) => [topic, kind, shard, envelopes, size(bytes)]);
-  const text = rows.length > 0 ? table([["TOPIC", "KIND", "SHARD", "ENVELOPES", "SIZE"], ...rows], 3) : "No envelopes are stored.";
+  const text =
+    rows.length > 0 ? table([["TOPIC", "KIND", "SHARD", "ENVELOPES", "SIZE"], ...rows], 3) : "No envelopes are stored.";
   return { json: { topics: found }, text };
 }
 
@@ -64,7 +84,10 @@ export async function callers(/** @type {Context} */ { deployment, limit }) {
   });
   const found = largest(totals, limit);
   const rows = found.map(({ caller, envelopes, bytes }) => [caller, envelopes, size(bytes)]);
-  const text = rows.length > 0 ? table([["CALLER", "ENVELOPES", "PUBLISHED"], ...rows], 1) : "No caller has published enough to be listed.";
+  const text =
+    rows.length > 0
+      ? table([["CALLER", "ENVELOPES", "PUBLISHED"], ...rows], 1)
+      : "No caller has published enough to be listed.";
   return { json: { callers: found }, text };
 }
 

@@ -17,7 +17,9 @@ export function openStore(/** @type {string} */ place) {
   if (place.startsWith("r2://")) return bucket(place.slice("r2://".length));
   if (place.includes("://")) throw new Failure(`"${place}" is neither a folder nor r2://BUCKET/PREFIX`);
   if (`${path.resolve(place)}${path.sep}`.startsWith(`${path.resolve(APP)}${path.sep}`)) {
-    throw new Failure(`everything in ${APP}/ is public, and a backup can contain the Registry's private key: choose another folder`);
+    throw new Failure(
+      `everything in ${APP}/ is public, and a backup can contain the Registry's private key: choose another folder`,
+    );
   }
   return folder(place);
 }
@@ -25,7 +27,10 @@ export function openStore(/** @type {string} */ place) {
 /** @returns {Store} */
 function folder(/** @type {string} */ root) {
   return {
-    read: (name) => fs.readFile(path.join(root, name)).catch((error) => (error.code === "ENOENT" ? undefined : Promise.reject(error))),
+    read: (name) =>
+      fs
+        .readFile(path.join(root, name))
+        .catch((error) => (error.code === "ENOENT" ? undefined : Promise.reject(error))),
     async write(name, bytes) {
       const file = path.join(root, name);
       // Only the owner may read a backup, because it can contain the Registry's private key.
@@ -39,18 +44,23 @@ function folder(/** @type {string} */ root) {
 function bucket(/** @type {string} */ prefix) {
   const { R2_ENDPOINT: address, R2_ACCESS_KEY_ID: accessKeyId, R2_SECRET_ACCESS_KEY: secretAccessKey } = process.env;
   if (!address || !accessKeyId || !secretAccessKey) {
-    throw new Failure("a bucket needs the environment variables R2_ENDPOINT, R2_ACCESS_KEY_ID and R2_SECRET_ACCESS_KEY");
+    throw new Failure(
+      "a bucket needs the environment variables R2_ENDPOINT, R2_ACCESS_KEY_ID and R2_SECRET_ACCESS_KEY",
+    );
   }
   const { origin } = secureUrl(address, "R2_ENDPOINT");
   const client = new AwsClient({ accessKeyId, secretAccessKey, service: "s3" });
   /** @type {(method: string, name: string, bytes?: Buffer) => Promise<Buffer | undefined>} */
-  const send = (method, name, bytes) => withRetries(async () => {
-    const key = `${prefix}/${name}`.split("/").filter(Boolean).map(encodeURIComponent).join("/");
-    const { status, body } = await exchange(await client.sign(`${origin}/${key}`, { method, body: bytes && new Uint8Array(bytes) }));
-    if (status === 200) return body;
-    if (status === 404 && method === "GET") return undefined;
-    const reason = /<Message>(.*?)<\/Message>/.exec(body.toString())?.[1] ?? `HTTP ${status}`;
-    throw httpFailure(status, `cannot ${bytes ? "write" : "read"} r2://${key}: ${reason}`);
-  });
+  const send = (method, name, bytes) =>
+    withRetries(async () => {
+      const key = `${prefix}/${name}`.split("/").filter(Boolean).map(encodeURIComponent).join("/");
+      const { status, body } = await exchange(
+        await client.sign(`${origin}/${key}`, { method, body: bytes && new Uint8Array(bytes) }),
+      );
+      if (status === 200) return body;
+      if (status === 404 && method === "GET") return undefined;
+      const reason = /<Message>(.*?)<\/Message>/.exec(body.toString())?.[1] ?? `HTTP ${status}`;
+      throw httpFailure(status, `cannot ${bytes ? "write" : "read"} r2://${key}: ${reason}`);
+    });
   return { read: (name) => send("GET", name), write: async (name, bytes) => void (await send("PUT", name, bytes)) };
 }

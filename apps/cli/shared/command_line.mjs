@@ -17,17 +17,19 @@ export const EXIT = { done: 0, failed: 1, usage: 2, warnings: 3 };
  * @returns {(program: string, words: string[]) => Promise<number>}
  */
 export function defineCommand({ about, argument, options, details }, run) {
-  return (program, words) => reportFailures(program, words, async () => {
-    if (words.includes("--help") || words.includes("-h")) {
-      const usage = ["Usage:", program, argument, "[OPTIONS]"].filter(Boolean).join(" ");
-      console.log([about, usage, describeOptions(Object.values(options)), details].join("\n\n"));
-      return EXIT.done;
-    }
-    const { values, positionals } = parse(words, options);
-    const counts = !argument ? [0] : argument.startsWith("[") ? [0, 1] : [1];
-    if (!counts.includes(positionals.length)) throw new UsageFailure(`${program} takes ${argument ? `one ${argument}` : "no argument"}`);
-    return (await run(values, positionals[0])) ?? EXIT.done;
-  });
+  return (program, words) =>
+    reportFailures(program, words, async () => {
+      if (words.includes("--help") || words.includes("-h")) {
+        const usage = ["Usage:", program, argument, "[OPTIONS]"].filter(Boolean).join(" ");
+        console.log([about, usage, describeOptions(Object.values(options)), details].join("\n\n"));
+        return EXIT.done;
+      }
+      const { values, positionals } = parse(words, options);
+      const counts = !argument ? [0] : argument.startsWith("[") ? [0, 1] : [1];
+      if (!counts.includes(positionals.length))
+        throw new UsageFailure(`${program} takes ${argument ? `one ${argument}` : "no argument"}`);
+      return (await run(values, positionals[0])) ?? EXIT.done;
+    });
 }
 
 /**
@@ -62,21 +64,31 @@ export function parse(args, options) {
 }
 
 /** Parses the value of a numeric option. */
-export function wholeNumber(/** @type {string} */ option, /** @type {string} */ text, /** @type {number} */ max, min = 1) {
+export function wholeNumber(
+  /** @type {string} */ option,
+  /** @type {string} */ text,
+  /** @type {number} */ max,
+  min = 1,
+) {
   if (/^(0|[1-9]\d*)$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
   throw new UsageFailure(`${option} must be a whole number from ${min} to ${max}`);
 }
 
 /** Parses the values of `--var`. The error does not quote them, because they may be secrets. */
 export function assignments(/** @type {string[]} */ lines = []) {
-  return Object.fromEntries(lines.map((line) => {
-    const match = /^([\w-]+)=(.*)$/s.exec(line);
-    if (!match) throw new UsageFailure("--var must have the form NAME=VALUE");
-    return [match[1], match[2]];
-  }));
+  return Object.fromEntries(
+    lines.map((line) => {
+      const match = /^([\w-]+)=(.*)$/s.exec(line);
+      if (!match) throw new UsageFailure("--var must have the form NAME=VALUE");
+      return [match[1], match[2]];
+    }),
+  );
 }
 
 /** The section of a help text that lists the options. */
 export function describeOptions(/** @type {Option[]} */ options) {
-  return `Options:\n${table(options.map(({ usage, help }) => ["", usage, help]), 3)}`;
+  return `Options:\n${table(
+    options.map(({ usage, help }) => ["", usage, help]),
+    3,
+  )}`;
 }

@@ -12,20 +12,27 @@ import { built } from "./package.mjs";
  */
 export function writeRuntime(folder, { variables = {}, secrets = [], site, state }) {
   const bindings = [
-    ...Object.entries(variables).map(([name, value]) => (typeof value === "string" ? [name, "text", value] : [name, "json", JSON.stringify(value)])),
+    ...Object.entries(variables).map(([name, value]) =>
+      typeof value === "string" ? [name, "text", value] : [name, "json", JSON.stringify(value)],
+    ),
     ...secrets.map((name) => [name, "fromEnvironment", name]),
   ];
   copy(built("runtime"), folder);
   const config = path.join(folder, "config.capnp");
-  const text = fs.readFileSync(config, "utf8")
+  const text = fs
+    .readFileSync(config, "utf8")
     .replace(/path = "(site|state)"/g, (_, name) => `path = ${quoted(name === "site" ? site : state)}`)
-    .replace(/^.*@VARIABLE@.*$/m, () => bindings.map(([name, kind, value]) => `    (name = ${quoted(name)}, ${kind} = ${quoted(value)}),`).join("\n"));
+    .replace(/^.*@VARIABLE@.*$/m, () =>
+      bindings.map(([name, kind, value]) => `    (name = ${quoted(name)}, ${kind} = ${quoted(value)}),`).join("\n"),
+    );
   fs.writeFileSync(config, text);
   return config;
 }
 
 /** Formats a Cap'n Proto string literal. JSON's format does not fit, because Cap'n Proto has no `\u`. */
 function quoted(/** @type {string} */ text) {
-  const escaped = text.replace(/["\\]/g, "\\$&").replace(/[\0-\x1f\x7f]/g, (control) => `\\x${Buffer.from(control).toString("hex")}`);
+  const escaped = text
+    .replace(/["\\]/g, "\\$&")
+    .replace(/[\0-\x1f\x7f]/g, (control) => `\\x${Buffer.from(control).toString("hex")}`);
   return `"${escaped}"`;
 }

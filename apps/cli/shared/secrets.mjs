@@ -37,5 +37,7 @@ export const originsWithToken = () => keptWithToken().flatMap(({ origins }) => o
 
 function keptWithToken() {
   const files = fs.existsSync(FOLDER) ? fs.readdirSync(FOLDER) : [];
-  return files.map((file) => readSecrets(path.basename(file, ".json"))).filter(({ secrets }) => secrets.CONCLAVE_OPERATOR_TOKEN);
+  return files
+    .map((file) => readSecrets(path.basename(file, ".json")))
+    .filter(({ secrets }) => secrets.CONCLAVE_OPERATOR_TOKEN);
 }

@@ -52,6 +52,8 @@ export function size(/** @type {number} */ bytes) {
 export function table(/** @type {(string | number)[][]} */ rows, /** @type {number} */ textColumns) {
   const cells = rows.map((row) => row.map((cell) => cell.toLocaleString("en")));
   const widths = cells[0].map((_, column) => Math.max(...cells.map((row) => row[column].length)));
-  const padded = cells.map((row) => row.map((cell, at) => (at < textColumns ? cell.padEnd(widths[at]) : cell.padStart(widths[at]))));
+  const padded = cells.map((row) =>
+    row.map((cell, at) => (at < textColumns ? cell.padEnd(widths[at]) : cell.padStart(widths[at]))),
+  );
   return padded.map((row) => row.join("  ").trimEnd()).join("\n");
 }

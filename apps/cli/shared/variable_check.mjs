@@ -20,13 +20,16 @@ const COMPLAINT = /nothing is served until this variable is fixed: ((CONCLAVE_.*
  * `mayHaveSecretKeys` is false if the caller knows that no secret contains a key for credentials.
  */
 export async function checkVariables(/** @type {Record<string, unknown>} */ variables, mayHaveSecretKeys = true) {
-  const log = await logOfFirstRequest({ ...(mayHaveSecretKeys && standIns(variables)), ...variables }).catch((error) => {
-    console.error(`warning: the variables are not checked: ${messageOf(error)}`);
-    return "";
-  });
+  const log = await logOfFirstRequest({ ...(mayHaveSecretKeys && standIns(variables)), ...variables }).catch(
+    (error) => {
+      console.error(`warning: the variables are not checked: ${messageOf(error)}`);
+      return "";
+    },
+  );
   const [, complaint, name] = COMPLAINT.exec(log) ?? [];
   if (name in variables) throw new Failure(`the backend would refuse every call: ${complaint}`);
-  if (complaint) console.error(`warning: unless a secret sets this variable, the backend will refuse every call: ${complaint}`);
+  if (complaint)
+    console.error(`warning: unless a secret sets this variable, the backend will refuse every call: ${complaint}`);
 }
 
 /** Credentials and a Registry policy with a claim need keys, which may be secrets. The URL of a key set satisfies both. */
@@ -50,6 +53,10 @@ async function logOfFirstRequest(/** @type {Record<string, unknown>} */ variable
     }
     throw new Error("the runtime, workerd, did not start");
   };
-  const [log] = await Promise.all([text(errors), request().finally(() => workerd.kill("SIGKILL")), once(workerd, "close")]);
+  const [log] = await Promise.all([
+    text(errors),
+    request().finally(() => workerd.kill("SIGKILL")),
+    once(workerd, "close"),
+  ]);
   return log;
 }

@@ -16,7 +16,10 @@ import { GATEWAY_PREFIX, GATEWAY_PROGRAM, manifest } from "../shared/package.mjs
 const NOT_SHIPPED = ["tools", "tsconfig.json", "operate.mjs", "node_modules"];
 
 const { version, license } = manifest;
-const { values, positionals: [output] } = parseArgs({
+const {
+  values,
+  positionals: [output],
+} = parseArgs({
   options: { "for-npm": { type: "boolean" }, gateway: { type: "string", multiple: true, default: [] } },
   allowPositionals: true,
 });
@@ -24,7 +27,10 @@ const { values, positionals: [output] } = parseArgs({
 checkVersions();
 fs.rmSync(output, { recursive: true, force: true });
 fs.mkdirSync(output, { recursive: true });
-for (const [name, folder] of [["@conclave/client", "target/npm"], ["@conclave/agent", "target/npm-agent"]]) {
+for (const [name, folder] of [
+  ["@conclave/client", "target/npm"],
+  ["@conclave/agent", "target/npm-agent"],
+]) {
   copy(path.join(folder, archiveName(name)), path.join(output, archiveName(name)));
 }
 packCommand(values.gateway.map(packGateway));
@@ -36,9 +42,12 @@ function checkVersions() {
   for (const file of ["apps/cli", "apps/agent", "web-client"].map((folder) => `${folder}/package.json`)) {
     const { version: own, dependencies = {} } = readJson(file);
     assert.equal(own, version, `${file} must have version ${version}`);
-    for (const name in dependencies) assert.equal(dependencies[name], tested[name], `${file} must depend on ${name} ${tested[name]}`);
+    for (const name in dependencies)
+      assert.equal(dependencies[name], tested[name], `${file} must depend on ${name} ${tested[name]}`);
   }
-  for (const file of ["apps/cli", "apps/agent", "web-client", "apps/gateway"].map((folder) => `${folder}/CHANGELOG.md`)) {
+  for (const file of ["apps/cli", "apps/agent", "web-client", "apps/gateway"].map(
+    (folder) => `${folder}/CHANGELOG.md`,
+  )) {
     assert.ok(fs.readFileSync(file, "utf8").includes(`\n## ${version}\n`), `${file} has no section for ${version}`);
   }
 }
@@ -58,7 +67,8 @@ function packGateway(/** @type {string} */ argument) {
 
 function packCommand(/** @type {string[]} */ gateways) {
   const folder = scratchFolder();
-  for (const name of fs.readdirSync("apps/cli")) if (!NOT_SHIPPED.includes(name)) copy(path.join("apps/cli", name), path.join(folder, name));
+  for (const name of fs.readdirSync("apps/cli"))
+    if (!NOT_SHIPPED.includes(name)) copy(path.join("apps/cli", name), path.join(folder, name));
   copy("target/client-package", path.join(folder, "node_modules/@conclave/client"));
   copy("target/packaged-runtime", path.join(folder, "dist/runtime"));
   copy("target/site", path.join(folder, "dist/site"));

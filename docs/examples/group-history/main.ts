@@ -40,7 +40,10 @@ try {
   const forCem: GroupAddress = `group:${ann.name},${ben.name}`;
   const heard = Promise.all([hear(ann, 1), hear(ben, 1), hear(cem, 2)]);
   await ann.send(forAnn, "shall we meet on Friday?");
-  await ben.send(forBen, [{ type: "text", text: "yes" }, { type: "data", value: { at: "14:00", room: 3 } }]);
+  await ben.send(forBen, [
+    { type: "text", text: "yes" },
+    { type: "data", value: { at: "14:00", room: 3 } },
+  ]);
   await heard;
 
   // History comes from the member's own store and is verified on reading. Iterate for all posts, or await for one page.
@@ -52,7 +55,11 @@ try {
   // Export the history. Anyone with the Registry's key can verify the file without the backend, also in Node.
   const file = await cem.export(forCem);
   const result = await verify(file, await cem.registryKey());
-  show(result.verified ? `verified: ${result.posts.length} posts of ${result.members.length} members` : `line ${result.line}: ${result.reason}`);
+  show(
+    result.verified
+      ? `verified: ${result.posts.length} posts of ${result.members.length} members`
+      : `line ${result.line}: ${result.reason}`,
+  );
   show("done");
 } catch (error) {
   show(error instanceof ConclaveError ? `${error.code}: ${error.message}` : String(error));

@@ -3,12 +3,18 @@
 //     node node-agent/agent.ts http://127.0.0.1:8787
 import { Endpoint, SendError } from "@conclave/client";
 
-const endpoint = await Endpoint.open({ url: process.argv[2] ?? "http://127.0.0.1:8787", name: "counter", store: "./counter.db" });
+const endpoint = await Endpoint.open({
+  url: process.argv[2] ?? "http://127.0.0.1:8787",
+  name: "counter",
+  store: "./counter.db",
+});
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void endpoint.close());
 console.log(`${endpoint.address} is waiting for messages`);
 
 for await (const { message, acknowledge } of endpoint.messages()) {
-  const [command, ...words] = message.content.flatMap((part) => (part.type === "text" ? part.text.trim().split(/\s+/) : []));
+  const [command, ...words] = message.content.flatMap((part) =>
+    part.type === "text" ? part.text.trim().split(/\s+/) : [],
+  );
   // Two agents that answer everything would answer each other for ever.
   const reply = command === "count" ? endpoint.send(message.address, `${words.length} words`) : Promise.resolve();
   // Not awaited: a reply waits for the other members, and one who has left must not hold up everybody else.

@@ -25,7 +25,10 @@ interface Line {
 /** The last sequence id of each topic in the journal. */
 async function positions(path: string): Promise<Map<string, bigint>> {
   const text = await readFile(path, "utf8").catch(() => "");
-  const lines = text.split("\n").filter((line) => line !== "").map((line) => JSON.parse(line) as Line);
+  const lines = text
+    .split("\n")
+    .filter((line) => line !== "")
+    .map((line) => JSON.parse(line) as Line);
   return new Map(lines.map(({ topic, sequenceId }) => [topic, BigInt(sequenceId)]));
 }
 

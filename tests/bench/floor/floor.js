@@ -27,7 +27,9 @@ export class Floor extends DurableObject {
 
   constructor(ctx, env) {
     super(ctx, env);
-    this.#sql.exec("CREATE TABLE IF NOT EXISTS row (seq INTEGER PRIMARY KEY, hash BLOB NOT NULL UNIQUE, body BLOB NOT NULL)");
+    this.#sql.exec(
+      "CREATE TABLE IF NOT EXISTS row (seq INTEGER PRIMARY KEY, hash BLOB NOT NULL UNIQUE, body BLOB NOT NULL)",
+    );
   }
 
   #insert(hash, body) {
@@ -88,14 +90,21 @@ export class Floor extends DurableObject {
   async fetch(request) {
     const [, , method, count] = new URL(request.url).pathname.split("/");
     switch (method) {
-      case "store": return new Response(await this.#store(request));
-      case "broadcast": return new Response(await this.#broadcast(request));
-      case "announce": return new Response(await this.#announce(request));
+      case "store":
+        return new Response(await this.#store(request));
+      case "broadcast":
+        return new Response(await this.#broadcast(request));
+      case "announce":
+        return new Response(await this.#announce(request));
       case "hub":
-      case "listen": return this.#listen();
-      case "store-batch": return new Response(await this.#storeBatch(request));
-      case "rows": return new Response(this.#readRows(Number(count)));
-      default: return new Response(null, { status: 404 });
+      case "listen":
+        return this.#listen();
+      case "store-batch":
+        return new Response(await this.#storeBatch(request));
+      case "rows":
+        return new Response(this.#readRows(Number(count)));
+      default:
+        return new Response(null, { status: 404 });
     }
   }
 }

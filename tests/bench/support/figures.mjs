@@ -46,7 +46,10 @@ export function reportValue(what, value, unit, most) {
 }
 
 /** Runs `floor` and `backend` (both options for `Side.open`) alternately and reports the medians. */
-export async function compare(what, { measure, goal = null, floor, backend, turnCount = TURNS, turnMs = TURN_MS, warmUpMs = WARM_UP_MS }) {
+export async function compare(
+  what,
+  { measure, goal = null, floor, backend, turnCount = TURNS, turnMs = TURN_MS, warmUpMs = WARM_UP_MS },
+) {
   const sides = [await Side.open(floor), await Side.open(backend)];
   const turns = [];
   try {

@@ -14,7 +14,13 @@ const config = path.join(root, "tests/bench/floor/floor.capnp");
 /** Starts workerd with the baseline object and waits until it listens. */
 export async function startFloor() {
   const state = temporaryFolder();
-  const flags = ["serve", config, `--directory-path=state=${state.path}`, "--socket-addr=http=127.0.0.1:0", "--control-fd=3"];
+  const flags = [
+    "serve",
+    config,
+    `--directory-path=state=${state.path}`,
+    "--socket-addr=http=127.0.0.1:0",
+    "--control-fd=3",
+  ];
   const runtime = spawn(workerd, flags, { stdio: ["ignore", "inherit", "inherit", "pipe"] });
   const ended = new Promise((resolve) => runtime.once("exit", resolve));
   const port = await new Promise((resolve, reject) => {

@@ -9,8 +9,9 @@ const NOTHING = Buffer.alloc(0);
 
 /** Encodes a POST request. */
 export function post(path, headers, body) {
-  const lines = Object.entries({ host: "localhost", "content-length": body.length, ...headers })
-    .map(([name, value]) => `${name}: ${value}\r\n`);
+  const lines = Object.entries({ host: "localhost", "content-length": body.length, ...headers }).map(
+    ([name, value]) => `${name}: ${value}\r\n`,
+  );
   return Buffer.concat([Buffer.from(`POST ${path} HTTP/1.1\r\n${lines.join("")}\r\n`), body]);
 }
 

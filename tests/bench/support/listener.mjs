@@ -48,7 +48,9 @@ export class Listener {
           return;
         }
         connection.off("error", reject);
-        connection.on("error", () => { listener.isClosed = true; });
+        connection.on("error", () => {
+          listener.isClosed = true;
+        });
         connection.on("close", () => {
           listener.isClosed = true;
           listener.#fail(new Error("the stream ended"));
@@ -58,8 +60,12 @@ export class Listener {
         resolve(listener);
       });
       const lines = [
-        `GET ${path} HTTP/1.1`, "Host: localhost", "Upgrade: websocket", "Connection: Upgrade",
-        "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==", "Sec-WebSocket-Version: 13",
+        `GET ${path} HTTP/1.1`,
+        "Host: localhost",
+        "Upgrade: websocket",
+        "Connection: Upgrade",
+        "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==",
+        "Sec-WebSocket-Version: 13",
       ];
       connection.write(`${lines.join("\r\n")}\r\n\r\n`);
     });
@@ -95,7 +101,8 @@ export class Listener {
     const short = bytes[1] & 0x7f;
     const length = short < LONG_LENGTH ? 2 : short === LONG_LENGTH ? 4 : 10;
     if (bytes.length < length) return 0;
-    this.#skip = short < LONG_LENGTH ? short : short === LONG_LENGTH ? bytes.readUInt16BE(2) : Number(bytes.readBigUInt64BE(2));
+    this.#skip =
+      short < LONG_LENGTH ? short : short === LONG_LENGTH ? bytes.readUInt16BE(2) : Number(bytes.readBigUInt64BE(2));
     this.#isCounted = (bytes[0] & 0x0f) === BINARY;
     if ((bytes[0] & 0x0f) === CLOSE) this.isClosed = true;
     return length;

@@ -50,12 +50,22 @@ export async function profile(what, pid, run) {
   try {
     const file = path.join(folder.path, "samples");
     const flags = ["--quiet", "--no-buildid", "-g", `--freq=${SAMPLES_PER_SECOND}`, `--tid=${pid}`, `--output=${file}`];
-    const perf = spawn("perf", ["record", ...flags, "sleep", String(PROFILE_MS / 1000)], { stdio: ["ignore", "ignore", "inherit"] });
+    const perf = spawn("perf", ["record", ...flags, "sleep", String(PROFILE_MS / 1000)], {
+      stdio: ["ignore", "ignore", "inherit"],
+    });
     const [[code]] = await Promise.all([once(perf, "exit").catch(() => []), run(PROFILE_MS)]);
     if (code !== 0) throw new Error("a profile needs `perf`, and root or `sysctl kernel.perf_event_paranoid=1`");
-    const text = execFileSync("perf", ["script", "--no-inline", "--fields=ip,sym,dso", `--input=${file}`], { encoding: "utf8", maxBuffer: Infinity });
-    const stacks = text.trim().split(/\n{2,}/).map((sample) => sample.split("\n").map((frame) => frame.replace(/^\s*\w+ /, "")));
-    const functions = shares(stacks, ([frame]) => frame.replace(/ \(\S+\)$/, "").slice(0, 100)).filter((line) => !line.endsWith("[unknown]"));
+    const text = execFileSync("perf", ["script", "--no-inline", "--fields=ip,sym,dso", `--input=${file}`], {
+      encoding: "utf8",
+      maxBuffer: Infinity,
+    });
+    const stacks = text
+      .trim()
+      .split(/\n{2,}/)
+      .map((sample) => sample.split("\n").map((frame) => frame.replace(/^\s*\w+ /, "")));
+    const functions = shares(stacks, ([frame]) => frame.replace(/ \(\S+\)$/, "").slice(0, 100)).filter(
+      (line) => !line.endsWith("[unknown]"),
+    );
     const lines = [...shares(stacks, partOf), "the busiest native functions:", ...functions.slice(0, FUNCTIONS_SHOWN)];
     console.error(`profile of ${what} (${stacks.length} samples):\n${lines.join("\n")}\n`);
   } finally {

@@ -16,7 +16,11 @@ const SUCCESS = "grpc-status:0\r\n";
 
 /** Builds a payload of the given size, with room for the counter. */
 export function payload(bytes) {
-  return Buffer.concat([MARK, Buffer.alloc(NUMBER_BYTES), Buffer.alloc(bytes - MARK.length - NUMBER_BYTES, 0x61)]).toString();
+  return Buffer.concat([
+    MARK,
+    Buffer.alloc(NUMBER_BYTES),
+    Buffer.alloc(bytes - MARK.length - NUMBER_BYTES, 0x61),
+  ]).toString();
 }
 
 let number = 0n;
@@ -47,7 +51,12 @@ export function unary(path, type, fields, headers) {
 
 /** Builds a Publish request. The envelopes' payloads must come from `payload`. */
 export function publish(list, headers) {
-  const bytes = unary("/xmtp.backend.v1.PublishService/Publish", "xmtp.backend.v1.PublishRequest", { envelopes: list }, headers);
+  const bytes = unary(
+    "/xmtp.backend.v1.PublishService/Publish",
+    "xmtp.backend.v1.PublishRequest",
+    { envelopes: list },
+    headers,
+  );
   return new Fresh(bytes);
 }
 

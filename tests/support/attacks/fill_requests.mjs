@@ -8,12 +8,18 @@ export const label = "fill an agent's places for requests";
 /** Each of `names` new agents sends `each` valid invitations, all to different groups. Returns the number of invitations. */
 export async function attack({ url, victim, names, each }) {
   const strangers = [];
-  for (let number = 0; number < names; number += 1) strangers.push(await registerAgent(url, `${victim.name}-filler-${number}`));
+  for (let number = 0; number < names; number += 1)
+    strangers.push(await registerAgent(url, `${victim.name}-filler-${number}`));
   const invite = inviterOf(victim);
   for (const [at, signer] of strangers.entries()) {
     // The bits of a group's number select its other members from the strangers that follow the signer.
-    const others = (number) => [0, 1, 2, 3, 4].filter((bit) => number & (1 << bit)).map((bit) => strangers[(at + bit + 1) % names]);
-    await publishAs(url, signer, Array.from({ length: each }, (_, number) => invite({ signer, members: [victim, signer, ...others(number)] })));
+    const others = (number) =>
+      [0, 1, 2, 3, 4].filter((bit) => number & (1 << bit)).map((bit) => strangers[(at + bit + 1) % names]);
+    await publishAs(
+      url,
+      signer,
+      Array.from({ length: each }, (_, number) => invite({ signer, members: [victim, signer, ...others(number)] })),
+    );
   }
   return names * each;
 }

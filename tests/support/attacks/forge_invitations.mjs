@@ -6,7 +6,9 @@ export const label = "forge invitations in another agent's name";
 
 /** The card of `agent` with the key of `stranger` in it. The Registry's signature no longer fits. */
 function withKeyOf(stranger, agent) {
-  const [claims, { publicKey }] = [agent.card, stranger.card].map(({ payload }) => JSON.parse(Buffer.from(payload, "base64url")));
+  const [claims, { publicKey }] = [agent.card, stranger.card].map(({ payload }) =>
+    JSON.parse(Buffer.from(payload, "base64url")),
+  );
   const payload = Buffer.from(JSON.stringify({ ...claims, publicKey })).toString("base64url");
   return { ...agent, card: { ...agent.card, payload } };
 }
@@ -22,5 +24,9 @@ export const FORGERIES = {
 export function attack({ url, stranger, victim, impersonated, forgery, count }) {
   const invite = inviterOf(victim);
   const forged = { signer: stranger, ...FORGERIES[forgery]({ stranger, victim, impersonated }) };
-  return publishAs(url, stranger, Array.from({ length: count }, () => invite(forged)));
+  return publishAs(
+    url,
+    stranger,
+    Array.from({ length: count }, () => invite(forged)),
+  );
 }

@@ -8,7 +8,11 @@ export const title = "10,240 half-sent calls";
 
 const CONNECTIONS = 40;
 const CALLS_PER_CONNECTION = 256;
-const HEAD = { ":method": "POST", ":path": "/xmtp.backend.v1.PublishService/Publish", "content-type": "application/grpc" };
+const HEAD = {
+  ":method": "POST",
+  ":path": "/xmtp.backend.v1.PublishService/Publish",
+  "content-type": "application/grpc",
+};
 const DEADLINE_EXCEEDED = "4";
 const HALF = frame(Buffer.alloc(100)).subarray(0, 50);
 
@@ -23,11 +27,14 @@ export async function attack({ url, address, signal, counts = {} }) {
     for (let call = 0; call < CALLS_PER_CONNECTION; call += 1) {
       counts.admitted += 1;
       let outcome = "refused";
-      const stream = session.request(HEAD).on("error", () => {}).on("close", () => {
-        if (signal.aborted) return;
-        counts.admitted -= 1;
-        counts[outcome] += 1;
-      });
+      const stream = session
+        .request(HEAD)
+        .on("error", () => {})
+        .on("close", () => {
+          if (signal.aborted) return;
+          counts.admitted -= 1;
+          counts[outcome] += 1;
+        });
       stream.on("response", (head) => {
         if (head["grpc-status"] === DEADLINE_EXCEEDED) outcome = "expired";
       });

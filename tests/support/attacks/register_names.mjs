@@ -12,14 +12,16 @@ export async function attack({ url, address, signal, counts = {} }) {
   const { registry } = connect(url, { nodeOptions: { localAddress: address } });
   const trusted = ["admin", "support"];
   Object.assign(counts, { admitted: 0, refused: 0 });
-  await Promise.all(Array.from({ length: CONNECTIONS }, async () => {
-    while (!signal.aborted) {
-      const name = trusted.pop() ?? randomBytes(8).toString("hex");
-      const answer = await registry.register(registration(agent(), name)).catch((error) => {
-        if (error.code !== Code.ResourceExhausted) throw error;
-      });
-      counts[answer?.result.case === "agentCard" ? "admitted" : "refused"] += 1;
-    }
-  }));
+  await Promise.all(
+    Array.from({ length: CONNECTIONS }, async () => {
+      while (!signal.aborted) {
+        const name = trusted.pop() ?? randomBytes(8).toString("hex");
+        const answer = await registry.register(registration(agent(), name)).catch((error) => {
+          if (error.code !== Code.ResourceExhausted) throw error;
+        });
+        counts[answer?.result.case === "agentCard" ? "admitted" : "refused"] += 1;
+      }
+    }),
+  );
   return counts;
 }

@@ -12,7 +12,11 @@ const MARK = "junk from a stranger";
 /** Returns the number of envelopes written. */
 export function attack({ url, stranger, members }) {
   const groups = [...guessGroups(stranger, members), ...members.map((member) => directKeys(stranger, member).group)];
-  return publishAs(url, stranger, groups.map((group) => groupMessage(group, MARK)));
+  return publishAs(
+    url,
+    stranger,
+    groups.map((group) => groupMessage(group, MARK)),
+  );
 }
 
 /** The same by an agent that `victim` has accepted: its junk is sealed correctly, so the victim must open all of it. */
@@ -25,9 +29,11 @@ export function attackAsMember({ url, agent, victim, count }) {
 /** Counts the frames on the WebSockets that a page opens from now on, and those with junk of `attack`. */
 export function countFrames(page) {
   const frames = { all: 0, junk: 0 };
-  page.on("websocket", (socket) => socket.on("framereceived", ({ payload }) => {
-    frames.all += 1;
-    if (payload.includes(MARK)) frames.junk += 1;
-  }));
+  page.on("websocket", (socket) =>
+    socket.on("framereceived", ({ payload }) => {
+      frames.all += 1;
+      if (payload.includes(MARK)) frames.junk += 1;
+    }),
+  );
   return frames;
 }

@@ -17,10 +17,16 @@ export class Call {
 
   constructor(caller, path, options = {}) {
     this.#handle = caller.begin(path, options, {
-      headers: (headers) => { this.headers = headers; },
+      headers: (headers) => {
+        this.headers = headers;
+      },
       message: (bytes) => this.#messages.push(bytes),
-      end: (end) => { this.ended ??= end; },
-      fail: (error) => { this.#failure = error; },
+      end: (end) => {
+        this.ended ??= end;
+      },
+      fail: (error) => {
+        this.#failure = error;
+      },
     });
   }
 

@@ -69,7 +69,10 @@ class Requests {
     for (;;) {
       if (this.#waiting.length > 0) yield this.#waiting.shift();
       else if (this.#isClosed) return;
-      else await new Promise((resolve) => { this.#wake = resolve; });
+      else
+        await new Promise((resolve) => {
+          this.#wake = resolve;
+        });
     }
   }
 }

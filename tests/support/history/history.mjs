@@ -60,10 +60,20 @@ export class History {
 /** Runs every checker. Returns the violations, each as "checker: what it found". */
 export function check({ publishes, queries, streams, statuses, logs }) {
   const input = JSON.stringify(
-    { publishes: publishes.map(({ keys, attempts }) => ({ keys, attempts })), queries, streams, statuses, logs: [...logs] },
+    {
+      publishes: publishes.map(({ keys, attempts }) => ({ keys, attempts })),
+      queries,
+      streams,
+      statuses,
+      logs: [...logs],
+    },
     (_, value) => (typeof value === "bigint" ? JSON.rawJSON(`${value}`) : value),
   );
-  const { error, status, stdout, stderr } = spawnSync(SIM, ["check-history"], { input, encoding: "utf8", maxBuffer: 2 ** 28 });
+  const { error, status, stdout, stderr } = spawnSync(SIM, ["check-history"], {
+    input,
+    encoding: "utf8",
+    maxBuffer: 2 ** 28,
+  });
   assert.ifError(error);
   const violations = stdout.split("\n").filter(Boolean);
   assert.equal(status, violations.length > 0 ? 1 : 0, `the checkers did not finish: ${stderr}`);

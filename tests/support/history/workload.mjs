@@ -108,7 +108,9 @@ export class Workload {
   #publish() {
     const contents = this.#contents();
     this.#sent.push(contents);
-    const keys = contents.map(({ topic, envelope }) => keyOf({ topic: hex(topic), hash: hex(envelopes.hashOf(envelope)) }));
+    const keys = contents.map(({ topic, envelope }) =>
+      keyOf({ topic: hex(topic), hash: hex(envelopes.hashOf(envelope)) }),
+    );
     const publish = { keys, attempts: [], request: { envelopes: contents.map(({ envelope }) => envelope) } };
     this.#history.publishes.push(publish);
     return publish;
@@ -136,14 +138,18 @@ export class Workload {
   /** Retries until the call succeeds or is permanently rejected. */
   async #again(what, probe) {
     let refusal;
-    await until(what, async () => {
-      try {
-        return await probe();
-      } catch (error) {
-        refusal = error;
-        return true;
-      }
-    }, 2 * SOON_MS);
+    await until(
+      what,
+      async () => {
+        try {
+          return await probe();
+        } catch (error) {
+          refusal = error;
+          return true;
+        }
+      },
+      2 * SOON_MS,
+    );
     if (refusal) throw refusal;
   }
 
@@ -192,7 +198,10 @@ export class Workload {
     const topics = [...new Set(this.#some(this.#topics, 6))];
     const seen = this.#history.queries.at(-1)?.metas ?? [];
     const after = () => (seen.length > 0 && this.#random() < 0.7 ? this.#one(seen).id : 0n);
-    return this.#query(topics.map((topic) => [topic, after()]), 1 + this.#below(60));
+    return this.#query(
+      topics.map((topic) => [topic, after()]),
+      1 + this.#below(60),
+    );
   }
 
   async #writer() {
@@ -222,8 +231,11 @@ export class Workload {
         topics: topics.map((topic) => ({ topic: { topic }, cursor: { sequenceId: cursors.get(hex(topic)) } })),
       };
       try {
-        for await (const { response } of this.#client().subscription.subscribeStatic(request, { signal: leaving.signal })) {
-          if (response.case === "started") stream.targets = response.value.targets.map((target) => target.throughSequenceId);
+        for await (const { response } of this.#client().subscription.subscribeStatic(request, {
+          signal: leaving.signal,
+        })) {
+          if (response.case === "started")
+            stream.targets = response.value.targets.map((target) => target.throughSequenceId);
           if (response.case !== "messages") continue;
           const metas = response.value.envelopes.map(({ meta }) => plainMeta(meta));
           stream.frames.push({ moment: this.#history.tick(), metas });
@@ -241,23 +253,29 @@ export class Workload {
 
   /** Runs until `disturbances` resolves, then until everything is answered, read and delivered. */
   async run(disturbances) {
-    const guard = (work) => work.catch((error) => {
-      this.#failure ??= error;
-      this.#isOver = true;
-    });
+    const guard = (work) =>
+      work.catch((error) => {
+        this.#failure ??= error;
+        this.#isOver = true;
+      });
     const writers = Array.from({ length: 8 }, () => guard(this.#writer()));
     const half = this.#topics.length / 2;
-    const readers = [this.#topics, this.#topics.slice(0, half), this.#topics.slice(half), this.#topics.slice(0, 1)]
-      .map((topics) => guard(this.#reader(topics)));
+    const readers = [this.#topics, this.#topics.slice(0, half), this.#topics.slice(half), this.#topics.slice(0, 1)].map(
+      (topics) => guard(this.#reader(topics)),
+    );
     await Promise.race([disturbances, Promise.all(writers)]);
     this.#isOver = true;
     await Promise.all(writers);
     if (!this.#failure) {
       await this.#readLogs();
-      this.#heads = new Map(this.#topics.map((topic) => [hex(topic), this.#history.logs.get(hex(topic)).at(-1)?.id ?? 0n]));
+      this.#heads = new Map(
+        this.#topics.map((topic) => [hex(topic), this.#history.logs.get(hex(topic)).at(-1)?.id ?? 0n]),
+      );
       for (const stop of this.#whenOver) stop();
       let isDelivered = false;
-      Promise.all(readers).then(() => { isDelivered = true; });
+      Promise.all(readers).then(() => {
+        isDelivered = true;
+      });
       await until("the streams to deliver everything", () => isDelivered || this.#failure, 2 * SOON_MS);
     }
     if (this.#failure) throw this.#failure;

@@ -26,8 +26,10 @@ export interface AskOptions {
 }
 
 /** What came of a question to one agent. */
-export type AskOutcome = { readonly agent: AgentAddress } & (
-  /** `postId` names the certified post with the response, for `Endpoint.proof`. */
+export type AskOutcome = {
+  readonly agent: AgentAddress;
+} & /** `postId` names the certified post with the response, for `Endpoint.proof`. */
+(
   | (QuestionResponse & { readonly postId: string })
   /** No response was certified by the deadline. */
   | { readonly kind: "silence" }
@@ -36,13 +38,20 @@ export type AskOutcome = { readonly agent: AgentAddress } & (
 );
 
 /** See `Endpoint.ask`. */
-export async function ask(endpoint: Endpoint, agents: readonly AgentAddress[], question: string, options: AskOptions): Promise<AskOutcome[]> {
+export async function ask(
+  endpoint: Endpoint,
+  agents: readonly AgentAddress[],
+  question: string,
+  options: AskOptions,
+): Promise<AskOutcome[]> {
   const { answers = { type: "string" }, within = WITHIN_DEFAULT_MS, signal } = options;
-  const isList = Array.isArray(agents) && agents.every((agent) => typeof agent === "string" && agent.startsWith("agent:"));
+  const isList =
+    Array.isArray(agents) && agents.every((agent) => typeof agent === "string" && agent.startsWith("agent:"));
   if (!isList || new Set(agents).size < agents.length || agents.length > AGENTS_MAX) {
     throw new SendError("invalid-address", `ask up to ${AGENTS_MAX} agents, each once, as \`agent:NAME\``);
   }
-  if (!Number.isInteger(within) || within < 1 || within > WITHIN_MAX_MS) throw new SendError("content-invalid", `\`within\` is not 1 to ${WITHIN_MAX_MS} milliseconds`);
+  if (!Number.isInteger(within) || within < 1 || within > WITHIN_MAX_MS)
+    throw new SendError("content-invalid", `\`within\` is not 1 to ${WITHIN_MAX_MS} milliseconds`);
   const id = crypto.randomUUID();
   const content = questionContent(id, question, answers, Date.now() + within);
   encodeContent(content);
@@ -95,7 +104,8 @@ async function askOne(
   };
   // A `role` event comes first, and again after every change of the store's owner, when other events may be missing.
   for await (const event of endpoint.events({ signal })) {
-    const isNews = event.kind === "role" || (event.kind === "post" && event.address === agent && event.stage === "certified");
+    const isNews =
+      event.kind === "role" || (event.kind === "post" && event.address === agent && event.stage === "certified");
     const outcome = isNews ? await find() : undefined;
     if (outcome !== undefined) return outcome;
   }

@@ -28,7 +28,10 @@ export type QuestionResponse =
   | { readonly kind: "invalid"; readonly reason: string };
 
 export function questionContent(id: string, text: string, answers: AnswerSchema, deadline: number): Content {
-  return [{ type: "text", text }, { type: "data", value: { conclave: "question", id, answers, deadline } }];
+  return [
+    { type: "text", text },
+    { type: "data", value: { conclave: "question", id, answers, deadline } },
+  ];
 }
 
 /**
@@ -43,7 +46,8 @@ export function questionContent(id: string, text: string, answers: AnswerSchema,
 export function readQuestion([first, second]: Content): Question | undefined {
   if (first?.type !== "text" || second?.type !== "data" || !isObject(second.value)) return undefined;
   const { conclave, id, answers, deadline } = second.value;
-  if (conclave !== "question" || typeof id !== "string" || !isObject(answers) || typeof deadline !== "number") return undefined;
+  if (conclave !== "question" || typeof id !== "string" || !isObject(answers) || typeof deadline !== "number")
+    return undefined;
   let check: Check;
   try {
     check = compile(answers);

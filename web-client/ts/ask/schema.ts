@@ -38,9 +38,19 @@ function compileKeyword(keyword: string, argument: JsonValue, schema: AnswerSche
   };
   const bound = <T>(type: string, measure: (value: T) => number): Check | false =>
     typeof argument === "number" &&
-    rule((value) => typeOf(value) !== type || (keyword.startsWith("min") ? measure(value as T) >= argument : measure(value as T) <= argument));
-  const members = (type: string, checkOf: (name: string) => Check | undefined): Check => (value, path) =>
-    typeOf(value) === type ? firstProblem(Object.entries(value as AnswerSchema), ([name, member]) => checkOf(name)?.(member, `${path}/${name}`)) : undefined;
+    rule(
+      (value) =>
+        typeOf(value) !== type ||
+        (keyword.startsWith("min") ? measure(value as T) >= argument : measure(value as T) <= argument),
+    );
+  const members =
+    (type: string, checkOf: (name: string) => Check | undefined): Check =>
+    (value, path) =>
+      typeOf(value) === type
+        ? firstProblem(Object.entries(value as AnswerSchema), ([name, member]) =>
+            checkOf(name)?.(member, `${path}/${name}`),
+          )
+        : undefined;
 
   switch (keyword) {
     case "$schema":
@@ -49,7 +59,10 @@ function compileKeyword(keyword: string, argument: JsonValue, schema: AnswerSche
       return () => undefined;
     case "type": {
       const types = isList(argument) ? argument : [argument];
-      return types.every((type) => TYPES.includes(type)) && rule((value) => types.includes(typeOf(value)) || (Number.isInteger(value) && types.includes("integer")));
+      return (
+        types.every((type) => TYPES.includes(type)) &&
+        rule((value) => types.includes(typeOf(value)) || (Number.isInteger(value) && types.includes("integer")))
+      );
     }
     case "const":
       return rule((value) => isEqual(value, argument));
@@ -60,14 +73,23 @@ function compileKeyword(keyword: string, argument: JsonValue, schema: AnswerSche
       return choices && rule((value) => choices.some((check) => check(value, "") === undefined));
     }
     case "required":
-      return isList(argument) && rule((value) => !isObject(value) || argument.every((name) => typeof name === "string" && Object.hasOwn(value, name)));
+      return (
+        isList(argument) &&
+        rule(
+          (value) =>
+            !isObject(value) || argument.every((name) => typeof name === "string" && Object.hasOwn(value, name)),
+        )
+      );
     case "properties": {
-      const checks = isObject(argument) && new Map(Object.entries(argument).map(([name, member]) => [name, compile(member)]));
+      const checks =
+        isObject(argument) && new Map(Object.entries(argument).map(([name, member]) => [name, compile(member)]));
       return checks && members("object", (name) => checks.get(name));
     }
     case "additionalProperties": {
       const check = compile(argument);
-      return members("object", (name) => (Object.hasOwn(Object(schema["properties"]) as object, name) ? undefined : check));
+      return members("object", (name) =>
+        Object.hasOwn(Object(schema["properties"]) as object, name) ? undefined : check,
+      );
     }
     case "items": {
       const check = compile(argument);
@@ -94,5 +116,8 @@ function firstProblem<T>(items: readonly T[], check: (item: T) => string | undef
 function isEqual(one: unknown, other: unknown): boolean {
   if (typeof one !== "object" || one === null || typeOf(one) !== typeOf(other)) return one === other;
   const theirs = new Map(Object.entries(other as object));
-  return Object.keys(one).length === theirs.size && Object.entries(one).every(([name, member]) => isEqual(member, theirs.get(name)));
+  return (
+    Object.keys(one).length === theirs.size &&
+    Object.entries(one).every(([name, member]) => isEqual(member, theirs.get(name)))
+  );
 }

@@ -107,7 +107,9 @@ export class Backend {
     } catch (cause) {
       throw new BackendError("invalid-argument", (cause as Error).message, { cause });
     }
-    const answer = await call(connection, GET_CONFIGURATION, {}, { isPublic: true, timeoutMs, signal }).catch(typed("GetConfiguration"));
+    const answer = await call(connection, GET_CONFIGURATION, {}, { isPublic: true, timeoutMs, signal }).catch(
+      typed("GetConfiguration"),
+    );
     return new Backend(connection, configurationOf(answer), timeoutMs);
   }
 
@@ -127,7 +129,9 @@ export class Backend {
     } catch (thrown) {
       throw thrown instanceof CallFailure ? publishError(thrown) : thrown;
     }
-    throw new PublishError("internal", "Publish failed: the answer is not one entry per envelope.", { isRefused: false });
+    throw new PublishError("internal", "Publish failed: the answer is not one entry per envelope.", {
+      isRefused: false,
+    });
   }
 
   /**
@@ -143,7 +147,11 @@ export class Backend {
     { after = 0n, ...options }: CallOptions & { readonly after?: bigint } = {},
   ): Promise<readonly Settlement[]> {
     return settle(arrayOf("envelopes", envelopes, invalid), {
-      query: (topics) => this.query(topics.map((topic) => ({ topic, after })), options),
+      query: (topics) =>
+        this.query(
+          topics.map((topic) => ({ topic, after })),
+          options,
+        ),
       newest: (topics) => this.newest(topics, options),
     });
   }
@@ -207,7 +215,13 @@ export class Backend {
    * @throws {@link BackendError} `invalid-argument`
    */
   subscribe(topics: Topics = [], { signal, onRetry }: SubscribeOptions = {}): Subscription {
-    return new Subscription(this[CONNECTION], this.configuration.limits, topics, [signal, this.#closed.signal], onRetry);
+    return new Subscription(
+      this[CONNECTION],
+      this.configuration.limits,
+      topics,
+      [signal, this.#closed.signal],
+      onRetry,
+    );
   }
 
   /**
@@ -236,7 +250,13 @@ export class Backend {
     options: CallOptions = {},
   ): Promise<readonly WalletVerdict[]> {
     const { maxScwSignatures } = this.configuration.limits;
-    const entries = encodeAll("signatures", tables.walletSignature, ["accountId", "hash", "signature"], signatures, invalid);
+    const entries = encodeAll(
+      "signatures",
+      tables.walletSignature,
+      ["accountId", "hash", "signature"],
+      signatures,
+      invalid,
+    );
     return (await this.#inGroups(VERIFY, entries, maxScwSignatures, options)) as WalletVerdict[];
   }
 
@@ -294,7 +314,12 @@ export class Backend {
     };
     const encoded = encodeAll("envelopes", tables.clientEnvelope, ["kind"], envelopes, (what, cause, index) => {
       const reason = "malformed-payload";
-      return new PublishError("invalid-argument", `Publish failed: ${what}. Nothing was sent.`, { isRefused: true, reason, index, cause });
+      return new PublishError("invalid-argument", `Publish failed: ${what}. Nothing was sent.`, {
+        isRefused: true,
+        reason,
+        index,
+        cause,
+      });
     });
     let bytes = 0;
     for (const [index, { length }] of encoded.entries()) {
@@ -320,7 +345,13 @@ function arrayOf<T>(name: string, entries: readonly T[], refuse: Refuse): readon
 }
 
 /** Encodes each entry of an array argument, after checking that it has the `needed` properties. */
-function encodeAll(name: string, table: Table | Union, needed: readonly string[], entries: readonly object[], refuse: Refuse): Uint8Array[] {
+function encodeAll(
+  name: string,
+  table: Table | Union,
+  needed: readonly string[],
+  entries: readonly object[],
+  refuse: Refuse,
+): Uint8Array[] {
   return arrayOf(name, entries, refuse).map((entry, index) => {
     try {
       const held = entry as Record<string, unknown> | null | undefined;

@@ -6,7 +6,8 @@ import { type CallFailure, type Code, describe, type End } from "../transport/st
 import * as tables from "./tables.js";
 
 /** The advice when the status did not come from the deployment, whatever its code. */
-const NO_ANSWER_ADVICE = "Try again later. Check the address, and any proxy or login in front of the deployment, if this lasts.";
+const NO_ANSWER_ADVICE =
+  "Try again later. Check the address, and any proxy or login in front of the deployment, if this lasts.";
 
 /** Advice for the caller, for the codes that have any. */
 const ADVICE: Partial<Record<Code, string>> = {
@@ -22,7 +23,8 @@ const ADVICE: Partial<Record<Code, string>> = {
 };
 
 const PUBLISH_ADVICE: Partial<Record<Code, string>> = {
-  aborted: "The identity history has moved: read the inbox's identity topic, build the update anew on it, and publish that.",
+  aborted:
+    "The identity history has moved: read the inbox's identity topic, build the update anew on it, and publish that.",
   "out-of-range":
     "The same publish must not be sent again, and it may be stored: `settle` reads what became of each envelope.",
   unavailable: "It may be stored: publish the same envelopes again, or read what became of them by `settle`.",
@@ -68,6 +70,10 @@ interface Refusal {
 
 /** Returns the `PublishError` in a status's details, if there is one and it decodes. */
 function refusalOf(end: End): Refusal | undefined {
-  const read = detailOf<{ reason: PublishErrorReason | number; index?: number }>(end, "xmtp.backend.v1.PublishError", tables.publishError);
+  const read = detailOf<{ reason: PublishErrorReason | number; index?: number }>(
+    end,
+    "xmtp.backend.v1.PublishError",
+    tables.publishError,
+  );
   return read && { ...read, reason: typeof read.reason === "number" ? "unspecified" : read.reason };
 }

@@ -50,7 +50,9 @@ export class Poller {
     const attempt = this.#attempt;
     const { interest, limits } = attempt;
     const all = interest.registerAll();
-    const cursors = new Map(all.filter(({ topic }) => !isKeyPackageTopic(topic)).map(({ topic, after }) => [topic, after]));
+    const cursors = new Map(
+      all.filter(({ topic }) => !isKeyPackageTopic(topic)).map(({ topic, after }) => [topic, after]),
+    );
     const ask: AskPage = (queries, limit) => this.#call(QUERY, { queries, limit });
     let hasNews = false;
     for await (const page of new Query(cursors, limits, {}, ask).pages()) {
@@ -65,8 +67,14 @@ export class Poller {
     const fitting = Math.floor(limits.maxResponseBytes / (limits.maxEnvelopeBytes + ENTRY_BYTES_MAX));
     const count = Math.min(limits.maxNewestFullTopics, fitting);
     for (const topics of groups(keyPackages, count, limits.maxRequestBytes, () => ENTRY_BYTES_MAX)) {
-      const { results } = await this.#call<{ results: StoredEnvelope[] }>(QUERY_NEWEST, { topics, includeFullEnvelope: true });
-      attempt.deliver(results.map(({ meta, envelope }) => ({ meta, envelope })), this.#bytes);
+      const { results } = await this.#call<{ results: StoredEnvelope[] }>(QUERY_NEWEST, {
+        topics,
+        includeFullEnvelope: true,
+      });
+      attempt.deliver(
+        results.map(({ meta, envelope }) => ({ meta, envelope })),
+        this.#bytes,
+      );
     }
 
     interest.setTargets(interest.positions().map(({ topic, after }) => ({ topic, through: after })));

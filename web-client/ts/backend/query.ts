@@ -57,14 +57,22 @@ export class Query implements AsyncIterable<StoredEnvelope> {
     const { maxQueryTopics, maxQueryLimit, maxRequestBytes } = this.#limits;
     let left = this.#options.limit ?? Infinity;
     let pageSize = Math.min(this.#options.pageSize ?? maxQueryLimit, maxQueryLimit);
-    for (const group of groups(this.#cursors, maxQueryTopics, maxRequestBytes - QUERY_BYTES_MAX, () => QUERY_BYTES_MAX)) {
+    for (const group of groups(
+      this.#cursors,
+      maxQueryTopics,
+      maxRequestBytes - QUERY_BYTES_MAX,
+      () => QUERY_BYTES_MAX,
+    )) {
       const cursors = new Map(group);
       for (let hasMore = true; hasMore; ) {
         const limit = Math.min(pageSize, left);
         if (limit < 1) return;
         let page: Awaited<ReturnType<AskPage>>;
         try {
-          page = await this.#ask(Array.from(cursors, ([topic, after]) => ({ topic, after })), limit);
+          page = await this.#ask(
+            Array.from(cursors, ([topic, after]) => ({ topic, after })),
+            limit,
+          );
         } catch (thrown) {
           // The response was too large. Asking for a smaller page is allowed, because it is a different request.
           const code = thrown instanceof CallFailure ? thrown.end.code : thrown instanceof BackendError && thrown.code;
@@ -78,7 +86,10 @@ export class Query implements AsyncIterable<StoredEnvelope> {
           left -= news.length;
           yield news;
         } else if (hasMore) {
-          throw new BackendError("internal", "Query failed: the deployment says that there is more and gives nothing new.");
+          throw new BackendError(
+            "internal",
+            "Query failed: the deployment says that there is more and gives nothing new.",
+          );
         }
       }
     }

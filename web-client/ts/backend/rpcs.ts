@@ -17,4 +17,9 @@ export const PUBLISH = rpc("PublishService", "Publish", tables.listRequest, tabl
 export const QUERY = rpc("QueryService", "Query", tables.queryRequest, tables.queryResponse);
 export const QUERY_NEWEST = rpc("QueryService", "QueryNewest", tables.queryNewestRequest, tables.queryNewestResponse);
 export const GET_INBOX_IDS = rpc("IdentityService", "GetInboxIds", tables.listRequest, tables.getInboxIdsResponse);
-export const VERIFY = rpc("IdentityService", "VerifySmartContractWalletSignatures", tables.listRequest, tables.verifyResponse);
+export const VERIFY = rpc(
+  "IdentityService",
+  "VerifySmartContractWalletSignatures",
+  tables.listRequest,
+  tables.verifyResponse,
+);

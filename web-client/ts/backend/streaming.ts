@@ -65,8 +65,11 @@ export async function readStream(attempt: Attempt, kind: StreamKind): Promise<vo
       if (arrival.end === REOPEN) return;
       throw new CallFailure(arrival.end);
     }
-    const frame = decode(isSocket ? tables.subscribeResponse : tables.subscribeStaticResponse, arrival.message) as Frame | undefined;
-    if (isFirst && frame?.kind !== "started") throw new CallFailure(localEnd("internal", "the stream did not begin with Started"));
+    const frame = decode(isSocket ? tables.subscribeResponse : tables.subscribeStaticResponse, arrival.message) as
+      | Frame
+      | undefined;
+    if (isFirst && frame?.kind !== "started")
+      throw new CallFailure(localEnd("internal", "the stream did not begin with Started"));
     switch (frame?.kind) {
       case "started": {
         const probe = isSocket ? encode(tables.subscribeRequest, { kind: "ping", nonce: 1n }) : undefined;

@@ -79,7 +79,8 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
       room: () => this.#room(),
       receive: (envelopes, bytes) => this.#enqueue(envelopes, bytes),
       // In a microtask, so that a callback that throws cannot stop the retries.
-      retrying: (end, _, delayMs) => queueMicrotask(() => onRetry?.(backendError("Subscribe", new CallFailure(end)), delayMs)),
+      retrying: (end, _, delayMs) =>
+        queueMicrotask(() => onRetry?.(backendError("Subscribe", new CallFailure(end)), delayMs)),
       refused: (end) => {
         this.#failure = backendError("Subscribe", new CallFailure(end));
         this.#end();
@@ -160,13 +161,19 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
     const cursors = parseTopics(input);
     const { maxStreamTopics } = this.#limits;
     if (this.#interest.size + cursors.size > maxStreamTopics) {
-      throw new BackendError("invalid-argument", `A subscription carries at most ${maxStreamTopics} topics: open another.`);
+      throw new BackendError(
+        "invalid-argument",
+        `A subscription carries at most ${maxStreamTopics} topics: open another.`,
+      );
     }
     for (const [topic, after] of cursors) this.#interest.add(topic, after);
   }
 
   async #room(): Promise<void> {
-    while ((this.#waiting.length >= WAITING_MAX || this.#waitingBytes >= WAITING_BYTES_MAX) && !this.#ended.signal.aborted) {
+    while (
+      (this.#waiting.length >= WAITING_MAX || this.#waitingBytes >= WAITING_BYTES_MAX) &&
+      !this.#ended.signal.aborted
+    ) {
       await new Promise<void>((resolve) => {
         this.#onRoom = resolve;
       });
@@ -174,7 +181,8 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
   }
 
   #enqueue(envelopes: readonly Received[], bytes: number): void {
-    for (const received of envelopes) this.#waiting.push({ ...received, bytes: received === envelopes.at(-1) ? bytes : 0 });
+    for (const received of envelopes)
+      this.#waiting.push({ ...received, bytes: received === envelopes.at(-1) ? bytes : 0 });
     if (envelopes.length > 0) this.#waitingBytes += bytes;
     this.#wakeReaders();
     this.#settleCaughtUp();

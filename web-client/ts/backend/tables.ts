@@ -165,7 +165,9 @@ const messages: Table = { fields: { envelopes: [1, storedEnvelope, "repeated"] }
 /** A request that is a list of already encoded messages. Used by Publish and both identity RPCs. */
 export const listRequest: Table = { fields: { entries: [1, "bytes", "repeated"] } };
 export const publishResponse: Table = { fields: { metas: [1, envelopeMeta, "repeated"] } };
-export const publishError: Table = { fields: { index: [1, "uint32", "optional"], reason: [2, reason], message: [3, "string"] } };
+export const publishError: Table = {
+  fields: { index: [1, "uint32", "optional"], reason: [2, reason], message: [3, "string"] },
+};
 /** `google.rpc.Status`. */
 export const status: Table = {
   fields: {
@@ -179,10 +181,16 @@ export const queryRequest: Table = { fields: { queries: [1, topicQuery, "repeate
 export const queryResponse: Table = {
   fields: { envelopes: [1, storedEnvelope, "repeated"], hasMore: [2, { only: "bool" }] },
 };
-export const queryNewestRequest: Table = { fields: { topics: [1, topic, "repeated"], includeFullEnvelope: [2, "bool"] } };
+export const queryNewestRequest: Table = {
+  fields: { topics: [1, topic, "repeated"], includeFullEnvelope: [2, "bool"] },
+};
 export const queryNewestResponse: Table = {
   fields: {
-    results: [1, { fields: { topic: [1, topic], meta: [2, envelopeMeta, "required"], envelope: [3, clientEnvelope] } }, "repeated"],
+    results: [
+      1,
+      { fields: { topic: [1, topic], meta: [2, envelopeMeta, "required"], envelope: [3, clientEnvelope] } },
+      "repeated",
+    ],
   },
 };
 

@@ -42,7 +42,8 @@ function topicOf(kind: number, identifier: TopicInput): Topic {
  * @throws {@link BackendError} `invalid-argument` if the input is not a topic.
  */
 export function parseTopic(input: TopicInput): Topic {
-  const topic = input instanceof Uint8Array ? hexOf(input) : typeof input === "string" ? input.toLowerCase() : typeof input;
+  const topic =
+    input instanceof Uint8Array ? hexOf(input) : typeof input === "string" ? input.toLowerCase() : typeof input;
   const bytes = IDENTIFIER_BYTES[Number.parseInt(topic.slice(0, 2), 16)];
   if (bytes !== undefined && topic.length === 2 + 2 * bytes && /^[0-9a-f]+$/.test(topic)) return topic;
   throw new BackendError("invalid-argument", `"${topic}" is not a topic: make one by the functions of \`topics\``);

@@ -76,7 +76,8 @@ export interface CommitLogEntry {
 export type Envelope = GroupMessage | Welcome | WelcomePointer | KeyPackage | IdentityUpdate | CommitLogEntry;
 
 /** How a Welcome is wrapped. Values that this release does not know appear as numbers. */
-export type WelcomeWrapperAlgorithm = "unspecified" | "curve25519" | "xwing-mlkem-768-draft-6" | "symmetric-key" | number;
+export type WelcomeWrapperAlgorithm =
+  "unspecified" | "curve25519" | "xwing-mlkem-768-draft-6" | "symmetric-key" | number;
 
 /** How a pointer to a Welcome is wrapped. Values that this release does not know appear as numbers. */
 export type WelcomePointerWrapperAlgorithm = "unspecified" | "xwing-mlkem-768-draft-6" | number;
@@ -95,7 +96,12 @@ export interface Ed25519Signature {
 /** A signature of an identity action. */
 export type Signature =
   | { readonly kind: "erc-191"; readonly bytes: Uint8Array }
-  | { readonly kind: "erc-6492"; readonly accountId: string; readonly blockNumber: bigint; readonly signature: Uint8Array }
+  | {
+      readonly kind: "erc-6492";
+      readonly accountId: string;
+      readonly blockNumber: bigint;
+      readonly signature: Uint8Array;
+    }
   | ({ readonly kind: "installation-key" } & Ed25519Signature)
   | {
       readonly kind: "passkey";
@@ -254,6 +260,8 @@ export interface Configuration {
   /** CAIP-2 ids of the chains on which wallet signatures are verified. */
   readonly smartContractWalletChains: readonly string[];
   /** The attachment storage; `undefined` if the deployment has none. */
-  readonly attachments: { readonly baseUrl: string; readonly maxUploadBytes: number; readonly retentionSeconds: number } | undefined;
+  readonly attachments:
+    | { readonly baseUrl: string; readonly maxUploadBytes: number; readonly retentionSeconds: number }
+    | undefined;
   readonly handles: { readonly minNameLength: number };
 }

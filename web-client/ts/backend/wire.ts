@@ -84,7 +84,8 @@ function writeMessage(out: Writer, kind: Table | Union, value: Value): void {
     for (const [property, [number, holds, rule]] of Object.entries(kind.fields)) {
       const held = value[property];
       if (held === undefined || held === null) continue;
-      for (const one of rule === "repeated" ? (held as unknown[]) : [held]) writeField(out, number, holds, one, rule !== undefined);
+      for (const one of rule === "repeated" ? (held as unknown[]) : [held])
+        writeField(out, number, holds, one, rule !== undefined);
     }
     return;
   }
@@ -116,9 +117,11 @@ function writeField(out: Writer, number: number, kind: Kind, value: unknown, alw
     case "uint32":
     case "uint64":
     case "safe": {
-      if (typeof value !== "number" && typeof value !== "bigint") throw new TypeError(`a ${kind} must be a number or a bigint`);
+      if (typeof value !== "number" && typeof value !== "bigint")
+        throw new TypeError(`a ${kind} must be a number or a bigint`);
       const amount = BigInt(value);
-      if (amount !== BigInt.asUintN(kind === "uint32" ? 32 : 64, amount)) throw new TypeError(`${amount} is not a ${kind}`);
+      if (amount !== BigInt.asUintN(kind === "uint32" ? 32 : 64, amount))
+        throw new TypeError(`${amount} is not a ${kind}`);
       if (amount !== 0n || always) out.varint(number, amount);
       return;
     }
@@ -168,7 +171,9 @@ function cached<K extends object, V>(derive: (key: K) => V): (key: K) => V {
   };
 }
 
-const fieldsOf = cached(({ fields }: Table) => Object.entries(fields).map(([property, [number, kind, rule]]) => ({ property, number, kind, rule })));
+const fieldsOf = cached(({ fields }: Table) =>
+  Object.entries(fields).map(([property, [number, kind, rule]]) => ({ property, number, kind, rule })),
+);
 const casesOf = cached(({ cases }: Union) => Object.entries(cases).map(([name, held]) => ({ name, ...held })));
 const tableOf = cached(({ only }: Only): Table => ({ fields: { only: [1, only] } }));
 
@@ -209,7 +214,8 @@ function readUnion(candidates: ReturnType<typeof casesOf>, bytes: Uint8Array, de
 
 /** Returns the default value of an absent field; `undefined` for messages. */
 function absentOf(kind: Kind): unknown {
-  if (typeof kind === "object") return "only" in kind ? absentOf(kind.only) : "names" in kind ? nameOf(kind, 0) : undefined;
+  if (typeof kind === "object")
+    return "only" in kind ? absentOf(kind.only) : "names" in kind ? nameOf(kind, 0) : undefined;
   if (kind === "bool") return false;
   if (kind === "uint64") return 0n;
   if (kind === "bytes") return new Uint8Array();

@@ -23,7 +23,9 @@ const storeName = (deployment: string, agent: string) => `conclave ${deployment}
 /** The default stores of an agent name, with their keys and backups. `undefined` if the browser does not list databases. */
 async function databasesOf(agent: string): Promise<string[] | undefined> {
   const all = await indexedDB.databases?.().catch(() => undefined);
-  return all?.map(({ name = "" }) => name).filter((name) => name.startsWith("conclave ") && name.split(" ")[2] === agent);
+  return all
+    ?.map(({ name = "" }) => name)
+    .filter((name) => name.startsWith("conclave ") && name.split(" ")[2] === agent);
 }
 
 export const browser: Host = {
@@ -41,7 +43,10 @@ export const browser: Host = {
       if (store.endsWith(` ${name}`) && (await browser.recallIdentifier(store)) === identifier) return store;
     }
     // A first store whose identifier was never remembered, or an older release's. Ignoring it would create a second agent.
-    const isUnclaimed = !(await exists(current)) && (await exists(byAddress)) && (await browser.recallIdentifier(byAddress)) === undefined;
+    const isUnclaimed =
+      !(await exists(current)) &&
+      (await exists(byAddress)) &&
+      (await browser.recallIdentifier(byAddress)) === undefined;
     return isUnclaimed ? byAddress : current;
   },
 
@@ -59,12 +64,15 @@ export const browser: Host = {
   },
 
   async rememberIdentifier(url, identifier) {
-    await identifierAt(url).write(identifier).catch(() => undefined);
+    await identifierAt(url)
+      .write(identifier)
+      .catch(() => undefined);
   },
 
   peers(store) {
     // The store and each tab have a lock and a channel of the same name.
-    const nameOf = (tab?: string): string => (tab === undefined ? storeLockName(store) : `conclave-tab/${store}/${tab}`);
+    const nameOf = (tab?: string): string =>
+      tab === undefined ? storeLockName(store) : `conclave-tab/${store}/${tab}`;
     return {
       channel(tab, onMessage) {
         const channel = new BroadcastChannel(nameOf(tab));

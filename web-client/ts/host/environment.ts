@@ -16,7 +16,8 @@ export function requireStorage(): void {
     );
   }
   if (!globalThis.navigator?.locks) {
-    const why = globalThis.isSecureContext === false ? "serve the page over https or from localhost" : "use a newer browser";
+    const why =
+      globalThis.isSecureContext === false ? "serve the page over https or from localhost" : "use a newer browser";
     throw new StoreError("locks-unavailable", `there are no Web Locks here: ${why}`);
   }
 }

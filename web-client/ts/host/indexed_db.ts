@@ -20,7 +20,12 @@ const CODES: Readonly<Record<string, StoreErrorCode>> = {
 };
 
 /** `Databases.upgrade`, and with only a name `Databases.existing`. */
-export function open(name: string, version?: number, tables: readonly string[] = [], decide?: Decide): Promise<Database | undefined> {
+export function open(
+  name: string,
+  version?: number,
+  tables: readonly string[] = [],
+  decide?: Decide,
+): Promise<Database | undefined> {
   return new Promise<Database | undefined>((resolve, reject) => {
     const request = indexedDB.open(name, version);
     let failed: () => void = () => reject(request.error);
@@ -44,7 +49,12 @@ export function open(name: string, version?: number, tables: readonly string[] =
       wait ??= setTimeout(() => {
         // IndexedDB cannot cancel the request.
         request.onsuccess = () => request.result.close();
-        reject(new StoreError("upgrade-blocked", "another page keeps this store open in an older release: close it and try again"));
+        reject(
+          new StoreError(
+            "upgrade-blocked",
+            "another page keeps this store open in an older release: close it and try again",
+          ),
+        );
       }, BLOCKED_WAIT_MS);
     };
     request.onsuccess = () => {
@@ -76,9 +86,14 @@ function wrap(database: IDBDatabase): Database {
   };
   const transact: Database["transact"] = (isWrite, tables, lookups, decide) =>
     new Promise<void>((resolve, reject) => {
-      const transaction = database.transaction([...tables], isWrite ? "readwrite" : "readonly", isWrite ? { durability: "strict" } : {});
+      const transaction = database.transaction(
+        [...tables],
+        isWrite ? "readwrite" : "readonly",
+        isWrite ? { durability: "strict" } : {},
+      );
       transaction.oncomplete = () => resolve();
-      transaction.onabort = () => reject(transaction.error ?? new StoreError("closed", "the transaction was aborted: the database is closing"));
+      transaction.onabort = () =>
+        reject(transaction.error ?? new StoreError("closed", "the transaction was aborted: the database is closing"));
       const reads = lookups.map((lookup) => read(transaction, lookup));
       const finish = (): void => {
         try {
@@ -93,7 +108,12 @@ function wrap(database: IDBDatabase): Database {
       if (last === undefined) finish();
       else last.onsuccess = finish;
     }).catch(throwTyped);
-  const wrapped: Database = { version: database.version, tables: [...database.objectStoreNames], transact, close: () => database.close() };
+  const wrapped: Database = {
+    version: database.version,
+    tables: [...database.objectStoreNames],
+    transact,
+    close: () => database.close(),
+  };
   return wrapped;
 }
 
@@ -104,7 +124,8 @@ function read(transaction: IDBTransaction, [table, kind, key, limit]: Lookup): {
     return { request, rows: () => (request.result === undefined ? [] : [[key, request.result]]) };
   }
   // An array sorts after every number and string, so it serves as an upper bound.
-  const range = kind === "below" ? IDBKeyRange.bound(key, [...key, []], false, true) : IDBKeyRange.bound(key, [[]], true, true);
+  const range =
+    kind === "below" ? IDBKeyRange.bound(key, [...key, []], false, true) : IDBKeyRange.bound(key, [[]], true, true);
   const [values, keys] = [store.getAll(range, limit), store.getAllKeys(range, limit)];
   const pair = (found: readonly unknown[]): Row[] => keys.result.map((rowKey, index) => [rowKey as Key, found[index]]);
   return { request: keys, rows: () => pair(values.result) };

@@ -8,7 +8,10 @@ export async function readRows(database: Database, lookup: Lookup): Promise<read
 }
 
 /** Runs `use` while a database is open. Returns `undefined` if the database does not exist. */
-export async function withDatabase<T>(opening: Promise<Database | undefined>, use: (database: Database) => Promise<T>): Promise<T | undefined> {
+export async function withDatabase<T>(
+  opening: Promise<Database | undefined>,
+  use: (database: Database) => Promise<T>,
+): Promise<T | undefined> {
   const database = await opening;
   return database && use(database).finally(() => database.close());
 }
@@ -16,8 +19,15 @@ export async function withDatabase<T>(opening: Promise<Database | undefined>, us
 /** One row in a database of one table. The first write creates the database. */
 export function singleRow(databases: Databases, name: string, table: string, key: Key) {
   return {
-    read: () => withDatabase(databases.existing(name), async (database) => (await readRows(database, [table, "at", key, 1]))[0]?.[1]),
+    read: () =>
+      withDatabase(
+        databases.existing(name),
+        async (database) => (await readRows(database, [table, "at", key, 1]))[0]?.[1],
+      ),
     write: (value: unknown) =>
-      withDatabase(databases.upgrade(name, 1, [table], () => []), (database) => database.transact(true, [table], [], () => [[table, key, value]])),
+      withDatabase(
+        databases.upgrade(name, 1, [table], () => []),
+        (database) => database.transact(true, [table], [], () => [[table, key, value]]),
+      ),
   };
 }

@@ -24,14 +24,24 @@ export const databases: Databases = {
  *
  * @throws {@link OpenError} `invalid-options`, or {@link StoreError} if no agent can be stored here.
  */
-export function selectHost({ store, storageName }: { readonly store?: unknown; readonly storageName?: unknown }): [Host, string | undefined] {
+export function selectHost({
+  store,
+  storageName,
+}: {
+  readonly store?: unknown;
+  readonly storageName?: unknown;
+}): [Host, string | undefined] {
   if (store === undefined) {
     // An Electron window has both. Its pages keep using IndexedDB.
     const host = files === undefined || ("document" in globalThis && "indexedDB" in globalThis) ? browser : files;
     host.require();
     return [host, typeof storageName === "string" ? host.namedStore(storageName) : undefined];
   }
-  if (files === undefined) throw new OpenError("invalid-options", "`store` names a file, which needs Node, Bun or Deno: use `storageName` in a browser");
+  if (files === undefined)
+    throw new OpenError(
+      "invalid-options",
+      "`store` names a file, which needs Node, Bun or Deno: use `storageName` in a browser",
+    );
   if (storageName !== undefined) throw new OpenError("invalid-options", "pass either `store` or `storageName`");
   const isPath = store instanceof URL ? store.protocol === "file:" : typeof store === "string" && store !== "";
   if (!isPath) throw new OpenError("invalid-options", "`store` is neither a path nor a `file:` URL");

@@ -27,7 +27,9 @@ export class KnownKeys {
     const halves = [one, other].sort().map(async (address) => {
       const text = [DOMAIN, address, ...[...(this.#keys.get(address) ?? [])].sort()].join("\0");
       const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text)));
-      return String(hash.reduce((number, byte) => number * 256n + BigInt(byte), 0n)).padStart(DIGITS, "0").slice(-DIGITS);
+      return String(hash.reduce((number, byte) => number * 256n + BigInt(byte), 0n))
+        .padStart(DIGITS, "0")
+        .slice(-DIGITS);
     });
     return (await Promise.all(halves)).join("").replace(/\d{5}(?!$)/g, "$& ");
   }

@@ -70,7 +70,10 @@ export function packStore(store: string, passphrase: string): Promise<Blob> {
 
 /** Decrypts a file. Writes nothing. */
 export async function readMovedAgent(file: Blob | BufferSource, passphrase: string): Promise<MovedAgent> {
-  if (!(file instanceof Blob || file instanceof ArrayBuffer || ArrayBuffer.isView(file)) || typeof passphrase !== "string") {
+  if (
+    !(file instanceof Blob || file instanceof ArrayBuffer || ArrayBuffer.isView(file)) ||
+    typeof passphrase !== "string"
+  ) {
     throw new MoveError("invalid-options", "pass the file as a Blob or as bytes, and the passphrase as a string");
   }
   const pages = await openFile(new Blob([file]), passphrase);
@@ -78,19 +81,24 @@ export async function readMovedAgent(file: Blob | BufferSource, passphrase: stri
   const rows = new Map(localPages.flatMap(({ keys, values }) => keys.map((key, index) => [key.join(), values[index]])));
   const locals = toLocals(LOCAL_NAMES.map((name) => rows.get(name)));
   const agent = parseAgent(locals);
-  if (agent === undefined || locals.moved === undefined) throw new MoveError("damaged-file", "the file has no moved agent");
+  if (agent === undefined || locals.moved === undefined)
+    throw new MoveError("damaged-file", "the file has no moved agent");
   return { url: locals.moved, agent, locals, pages };
 }
 
 /** Creates the store of an arriving agent. After a failure or a crash, the store is complete or the call can be repeated. */
 export function unpackStore(store: string, moved: MovedAgent): Promise<void> {
-  return whileLocked(store, (existing) => existing && checkReplaceable(existing, moved), async () => {
-    const agent = JSON.stringify({ ...moved.agent, seed: await hostOf(store).vault(store).wrap(moved.agent.seed) });
-    const pages = moved.pages.map((page) => withoutLocal(page, "agent", "moved", "arrivals"));
-    await hostOf(store).remove(`${store} backup`);
-    await hostOf(store).remove(store);
-    await createDatabase(store, [...pages, localPage({ agent, arrivals: String(arrivals(moved.locals) + 1) })]);
-  });
+  return whileLocked(
+    store,
+    (existing) => existing && checkReplaceable(existing, moved),
+    async () => {
+      const agent = JSON.stringify({ ...moved.agent, seed: await hostOf(store).vault(store).wrap(moved.agent.seed) });
+      const pages = moved.pages.map((page) => withoutLocal(page, "agent", "moved", "arrivals"));
+      await hostOf(store).remove(`${store} backup`);
+      await hostOf(store).remove(store);
+      await createDatabase(store, [...pages, localPage({ agent, arrivals: String(arrivals(moved.locals) + 1) })]);
+    },
+  );
 }
 
 /** Throws unless the arriving agent may replace the existing store. */
@@ -103,25 +111,36 @@ function checkReplaceable(existing: Locals, { locals, agent }: MovedAgent): void
     throw new MoveError("store-exists", "this file was made from this store: the agent must arrive in another one");
   }
   // Opening the name before the arrival fails with `name-taken`, and leaves a store whose key was never registered.
-  const isUnused = existing["own-card"] === undefined && (parseAgent(existing) ?? agent).agent_name === agent.agent_name;
+  const isUnused =
+    existing["own-card"] === undefined && (parseAgent(existing) ?? agent).agent_name === agent.agent_name;
   if (!isUnused) throw new MoveError("store-exists", "this store belongs to another agent");
 }
 
 /** Runs `action` with the store's lock held, unless `check` throws. `check` gets `undefined` if there is no store. */
-async function whileLocked<T>(store: string, check: (existing: Locals | undefined) => void, action: () => Promise<T>): Promise<T> {
+async function whileLocked<T>(
+  store: string,
+  check: (existing: Locals | undefined) => void,
+  action: () => Promise<T>,
+): Promise<T> {
   // Also check before waiting: an open endpoint keeps the lock, and `store-locked` would hide the real problem.
   check(await findLocals(store));
   return hostOf(store).withLock(store, () => findLocals(store).then(check).then(action), LOCK_WAIT_MS);
 }
 
 async function findLocals(store: string): Promise<Locals | undefined> {
-  const values = await readValues(store, LOCAL, LOCAL_NAMES.map((name) => [name]));
+  const values = await readValues(
+    store,
+    LOCAL,
+    LOCAL_NAMES.map((name) => [name]),
+  );
   return values && toLocals(values);
 }
 
 /** `values` are in the order of {@link LOCAL_NAMES}. */
 function toLocals(values: readonly (Uint8Array | undefined)[]): Locals {
-  return Object.fromEntries(LOCAL_NAMES.map((name, index) => [name, values[index] && new TextDecoder().decode(values[index])]));
+  return Object.fromEntries(
+    LOCAL_NAMES.map((name, index) => [name, values[index] && new TextDecoder().decode(values[index])]),
+  );
 }
 
 function parseAgent({ agent = "" }: Locals): AgentRow | undefined {
@@ -144,6 +163,7 @@ function localPage(locals: Locals): Page {
 }
 
 function withoutLocal({ table, keys, values }: Page, ...names: (keyof Locals)[]): Page {
-  const isKept = (_: unknown, index: number): boolean => table !== LOCAL || !names.some((name) => keys[index]?.join() === name);
+  const isKept = (_: unknown, index: number): boolean =>
+    table !== LOCAL || !names.some((name) => keys[index]?.join() === name);
   return { table, keys: keys.filter(isKept), values: values.filter(isKept) };
 }

@@ -19,7 +19,10 @@ const ITERATIONS = 600_000;
 const LINE_FEED = 10;
 
 /** Returns an encrypted file of the pages that `fill` writes, one after another. */
-export async function sealFile(passphrase: string, fill: (write: (page: Page) => Promise<void>) => Promise<void>): Promise<Blob> {
+export async function sealFile(
+  passphrase: string,
+  fill: (write: (page: Page) => Promise<void>) => Promise<void>,
+): Promise<Blob> {
   const salt = crypto.getRandomValues(new Uint8Array(SALT_BYTES));
   const encrypt = await frameCipher("encrypt", passphrase, salt);
   const frame = async (...parts: (string | Uint8Array)[]): Promise<Blob> => {
@@ -47,9 +50,11 @@ export async function openFile(file: Blob, passphrase: string): Promise<Page[]> 
   };
   try {
     const header = await read(HEADER_BYTES);
-    if (!new TextDecoder().decode(header).startsWith(MAGIC)) throw new TypeError("it is another kind of file, or from a newer release");
+    if (!new TextDecoder().decode(header).startsWith(MAGIC))
+      throw new TypeError("it is another kind of file, or from a newer release");
     const checksum = new Uint8Array(await crypto.subtle.digest("SHA-256", header));
-    if (checksum.join() !== new Uint8Array(await read(CHECKSUM_BYTES)).join()) throw new TypeError("its header was changed");
+    if (checksum.join() !== new Uint8Array(await read(CHECKSUM_BYTES)).join())
+      throw new TypeError("its header was changed");
     const decrypt = await frameCipher("decrypt", passphrase, header.slice(MAGIC.length, MAGIC.length + SALT_BYTES));
     await decrypt(header.slice(-TAG_BYTES)).catch(() => {
       throw new MoveError("wrong-passphrase", "the passphrase does not open this file");
@@ -65,18 +70,25 @@ export async function openFile(file: Blob, passphrase: string): Promise<Page[]> 
     return pages;
   } catch (cause) {
     if (cause instanceof MoveError) throw cause;
-    throw new MoveError("damaged-file", `reading the file stopped at byte ${offset}: ${(cause as Error).message}`, { cause });
+    throw new MoveError("damaged-file", `reading the file stopped at byte ${offset}: ${(cause as Error).message}`, {
+      cause,
+    });
   }
 }
 
 /** Throws if the frame has any other shape than a page. */
 function parsePage(frame: Uint8Array): Page {
   let offset = frame.indexOf(LINE_FEED) + 1;
-  const [table, keys, lengths] = JSON.parse(new TextDecoder().decode(frame.subarray(0, offset))) as [string, Page["keys"], number[]];
+  const [table, keys, lengths] = JSON.parse(new TextDecoder().decode(frame.subarray(0, offset))) as [
+    string,
+    Page["keys"],
+    number[],
+  ];
   const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
   const areKeys = keys.every((key) => key.every((part) => typeof part === "string" || isCount(part)));
   const areLengths = lengths.every(isCount) && lengths.reduce((sum, length) => sum + length, offset) === frame.length;
-  if (typeof table !== "string" || !areKeys || !areLengths || keys.length !== lengths.length) throw new TypeError("its rows are malformed");
+  if (typeof table !== "string" || !areKeys || !areLengths || keys.length !== lengths.length)
+    throw new TypeError("its rows are malformed");
   // Copies, because IndexedDB stores the whole buffer behind a view.
   return { table, keys, values: lengths.map((length) => frame.slice(offset, (offset += length))) };
 }
@@ -85,7 +97,13 @@ function parsePage(frame: Uint8Array): Page {
 async function frameCipher(use: "encrypt" | "decrypt", passphrase: string, salt: BufferSource) {
   const { subtle } = crypto;
   // Different keyboards produce different code points for the same letter.
-  const secret = await subtle.importKey("raw", new TextEncoder().encode(passphrase.normalize("NFKC")), "PBKDF2", false, ["deriveKey"]);
+  const secret = await subtle.importKey(
+    "raw",
+    new TextEncoder().encode(passphrase.normalize("NFKC")),
+    "PBKDF2",
+    false,
+    ["deriveKey"],
+  );
   const derivation = { name: "PBKDF2", hash: "SHA-256", salt, iterations: ITERATIONS };
   const key = await subtle.deriveKey(derivation, secret, { name: "AES-GCM", length: 256 }, false, [use]);
   let number = 0;

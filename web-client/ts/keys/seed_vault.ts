@@ -35,7 +35,11 @@ export function seedVault(host: Host, store: string): SeedVault {
       }
       const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
       // Use the stored copy: a browser that cannot read the key back must fail now, before the seed depends on it.
-      const sealed = await crypto.subtle.encrypt({ name: "AES-GCM", iv }, (await readKey()) as CryptoKey, fromBase64url(seed));
+      const sealed = await crypto.subtle.encrypt(
+        { name: "AES-GCM", iv },
+        (await readKey()) as CryptoKey,
+        fromBase64url(seed),
+      );
       return toBase64url(Uint8Array.of(...iv, ...new Uint8Array(sealed)));
     },
     async unwrap(stored) {
@@ -43,10 +47,12 @@ export function seedVault(host: Host, store: string): SeedVault {
       const key = await readKey();
       if (!key) return undefined;
       const bytes = fromBase64url(stored);
-      return crypto.subtle.decrypt({ name: "AES-GCM", iv: bytes.slice(0, NONCE_BYTES) }, key, bytes.slice(NONCE_BYTES)).then(
-        (seed) => toBase64url(new Uint8Array(seed)),
-        () => undefined,
-      );
+      return crypto.subtle
+        .decrypt({ name: "AES-GCM", iv: bytes.slice(0, NONCE_BYTES) }, key, bytes.slice(NONCE_BYTES))
+        .then(
+          (seed) => toBase64url(new Uint8Array(seed)),
+          () => undefined,
+        );
     },
     destroy: () => host.remove(name),
   };

@@ -20,7 +20,9 @@ const PAGE_ROWS = 256;
 export function readValues(name: string, table: string, keys: Key[]): Promise<(Uint8Array | undefined)[] | undefined> {
   return withDatabase(databases.existing(name), async (database) => {
     if (!database.tables.includes(table)) return database.tables.length > 0 ? [] : undefined;
-    return Promise.all(keys.map(async (key) => (await readRows(database, [table, "at", key, 1]))[0]?.[1] as Uint8Array | undefined));
+    return Promise.all(
+      keys.map(async (key) => (await readRows(database, [table, "at", key, 1]))[0]?.[1] as Uint8Array | undefined),
+    );
   });
 }
 
@@ -39,6 +41,8 @@ export function readPages(name: string, visit: (page: Page) => Promise<void>): P
 
 /** Creates a database with all of these rows, or creates nothing. The database must not exist. */
 export async function createDatabase(name: string, pages: readonly Page[]): Promise<void> {
-  const changes = pages.flatMap(({ table, keys, values }) => keys.map((key, index) => [table, key, values[index]] as const));
+  const changes = pages.flatMap(({ table, keys, values }) =>
+    keys.map((key, index) => [table, key, values[index]] as const),
+  );
   (await databases.upgrade(name, 1, [...new Set(pages.map(({ table }) => table))], () => changes))?.close();
 }

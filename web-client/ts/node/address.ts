@@ -19,7 +19,9 @@ const isWindows = process.platform === "win32";
 export async function listen(server: Server, file: string): Promise<void> {
   removeAddress(file);
   // `mkdtemp` creates a folder that only this user can enter.
-  const address = isWindows ? `\\\\.\\pipe\\conclave-${randomUUID()}` : path.join(fs.mkdtempSync(path.join(os.tmpdir(), FOLDER_PREFIX)), "socket");
+  const address = isWindows
+    ? `\\\\.\\pipe\\conclave-${randomUUID()}`
+    : path.join(fs.mkdtempSync(path.join(os.tmpdir(), FOLDER_PREFIX)), "socket");
   fs.writeFileSync(`${file}.owner`, JSON.stringify({ address, lock: lockId(file) }), { mode: 0o600, flag: "wx" });
   await once(server.listen(address), "listening");
 }

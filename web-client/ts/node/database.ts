@@ -28,13 +28,17 @@ export class FileDatabase implements Database {
     try {
       this.#sqlite = openPrivately(file);
       // On macOS, only `fullfsync` reaches the disk. None of these settings changes the file.
-      this.#sqlite.exec(`PRAGMA busy_timeout = ${BUSY_WAIT_MS}; PRAGMA synchronous = FULL; PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA secure_delete = FAST`);
+      this.#sqlite.exec(
+        `PRAGMA busy_timeout = ${BUSY_WAIT_MS}; PRAGMA synchronous = FULL; PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA secure_delete = FAST`,
+      );
       prepare?.(this);
       this.#fence = this.#readFence();
       this.version = this.#pragma("user_version");
       // Mark another program's tables, so that none of them is taken for ours and the file is refused.
       const mark = this.#pragma("application_id") === APPLICATION_ID ? "" : "foreign ";
-      this.tables = this.#prepare("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'").all().map(({ name }) => `${mark}${String(name)}`);
+      this.tables = this.#prepare("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'")
+        .all()
+        .map(({ name }) => `${mark}${String(name)}`);
     } catch (thrown) {
       this.close();
       throw storeError(file, thrown);
@@ -54,13 +58,21 @@ export class FileDatabase implements Database {
       database.#transaction(true, () => {
         if (database.#pragma("user_version") >= version) throw database.#overtaken();
         sqlite.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${version}`);
-        for (const table of tables) sqlite.exec(`CREATE TABLE IF NOT EXISTS ${quoted(table)} (key BLOB PRIMARY KEY NOT NULL, value BLOB NOT NULL)`);
+        for (const table of tables)
+          sqlite.exec(
+            `CREATE TABLE IF NOT EXISTS ${quoted(table)} (key BLOB PRIMARY KEY NOT NULL, value BLOB NOT NULL)`,
+          );
         for (const change of changes) database.#write(change);
       });
     });
   }
 
-  async transact(isWrite: boolean, _tables: readonly string[], lookups: readonly Lookup[], decide: Decide): Promise<void> {
+  async transact(
+    isWrite: boolean,
+    _tables: readonly string[],
+    lookups: readonly Lookup[],
+    decide: Decide,
+  ): Promise<void> {
     this.#transaction(isWrite, () => {
       if (isWrite && this.#readFence() !== this.#fence) throw this.#overtaken();
       for (const change of decide(lookups.map((lookup) => this.#read(lookup))) ?? []) this.#write(change);
@@ -105,18 +117,25 @@ export class FileDatabase implements Database {
 
   #read([table, kind, key, limit]: Lookup): Row[] {
     if (kind === "at") {
-      return this.#prepare(`SELECT value FROM ${quoted(table)} WHERE key = ?`).all(encodeKey(key)).map(({ value }) => [key, value]);
+      return this.#prepare(`SELECT value FROM ${quoted(table)} WHERE key = ?`)
+        .all(encodeKey(key))
+        .map(({ value }) => [key, value]);
     }
     const [comparison, end] = kind === "below" ? [">=", beyond(key)] : [">", beyond([])];
     // Some runtimes bind an empty blob as NULL.
-    const range = this.#prepare(`SELECT key, value FROM ${quoted(table)} WHERE key ${comparison} ifnull(?, x'') AND key < ? ORDER BY key LIMIT ?`);
+    const range = this.#prepare(
+      `SELECT key, value FROM ${quoted(table)} WHERE key ${comparison} ifnull(?, x'') AND key < ? ORDER BY key LIMIT ?`,
+    );
     return range.all(encodeKey(key), end, limit).map((row) => [decodeKey(row["key"]), row["value"]]);
   }
 
   #write([table, key, value]: Change): void {
     if (key === undefined) this.#prepare(`DELETE FROM ${quoted(table)}`).run();
     else if (value === undefined) this.#prepare(`DELETE FROM ${quoted(table)} WHERE key = ?`).run(encodeKey(key));
-    else this.#prepare(`INSERT INTO ${quoted(table)} VALUES (?, ifnull(?, x'')) ON CONFLICT (key) DO UPDATE SET value = excluded.value`).run(encodeKey(key), value as Uint8Array);
+    else
+      this.#prepare(
+        `INSERT INTO ${quoted(table)} VALUES (?, ifnull(?, x'')) ON CONFLICT (key) DO UPDATE SET value = excluded.value`,
+      ).run(encodeKey(key), value as Uint8Array);
   }
 
   #pragma(name: string): number {

@@ -29,7 +29,8 @@ export const files: FileHost = {
   isFile: (name) => name.startsWith(PREFIX),
   storeAt: (file) => PREFIX + realPath(path.resolve(file instanceof URL ? fileURLToPath(file) : file)),
   namedStore: (storageName) => files.storeAt(path.join(stateFolder(), "named", `${fileName(storageName)}.db`)),
-  defaultStore: async (identifier, _url, name) => files.storeAt(path.join(stateFolder(), "agents", fileName(identifier), `${fileName(name)}.db`)),
+  defaultStore: async (identifier, _url, name) =>
+    files.storeAt(path.join(stateFolder(), "agents", fileName(identifier), `${fileName(name)}.db`)),
   peers: (store) => new ProcessPeers(fileOf(store)),
   // The file's permissions protect the seed. A wrapping key would have to lie beside it.
   vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
@@ -52,7 +53,12 @@ export const files: FileHost = {
 
   async withLock(store, action, waitMs = 0) {
     let unlock = tryLock(fileOf(store));
-    for (const end = performance.now() + waitMs; unlock === undefined && performance.now() < end; unlock = tryLock(fileOf(store))) await retryPause();
+    for (
+      const end = performance.now() + waitMs;
+      unlock === undefined && performance.now() < end;
+      unlock = tryLock(fileOf(store))
+    )
+      await retryPause();
     if (unlock === undefined) throw locked(`another endpoint has ${fileOf(store)} open: close it first`);
     try {
       return await action();
@@ -72,7 +78,10 @@ export const files: FileHost = {
   async usage(store) {
     const file = fileOf(store);
     const { bavail, bsize } = await fs.promises.statfs(path.dirname(file));
-    const usage = ENDINGS.reduce((sum, ending) => sum + (fs.statSync(file + ending, { throwIfNoEntry: false })?.size ?? 0), 0);
+    const usage = ENDINGS.reduce(
+      (sum, ending) => sum + (fs.statSync(file + ending, { throwIfNoEntry: false })?.size ?? 0),
+      0,
+    );
     return { persisted: true, usage, quota: usage + bavail * bsize };
   },
 };
@@ -81,12 +90,17 @@ export const files: FileHost = {
 function stateFolder(): string {
   const { XDG_STATE_HOME, LOCALAPPDATA } = process.env;
   const inHome = process.platform === "darwin" ? "Library/Application Support" : ".local/state";
-  return path.join(XDG_STATE_HOME || (process.platform === "win32" && LOCALAPPDATA) || path.join(os.homedir(), inHome), "conclave");
+  return path.join(
+    XDG_STATE_HOME || (process.platform === "win32" && LOCALAPPDATA) || path.join(os.homedir(), inHome),
+    "conclave",
+  );
 }
 
 /** Encodes any text as one file name, also where file names ignore case. A deployment chooses its identifier, and may choose `..`. */
 function fileName(text: string): string {
-  const escaped = text.replace(/[^a-z0-9._-]|^\.|\.$/gu, (character) => Buffer.from(character).toString("hex").replace(/../g, "%$&"));
+  const escaped = text.replace(/[^a-z0-9._-]|^\.|\.$/gu, (character) =>
+    Buffer.from(character).toString("hex").replace(/../g, "%$&"),
+  );
   return escaped.length <= FILE_NAME_MAX ? escaped : `~${createHash("sha256").update(text).digest("hex")}`;
 }
 

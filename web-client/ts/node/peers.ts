@@ -63,7 +63,9 @@ export class ProcessPeers implements Peers {
       onCutOff();
       if (!signal.aborted) await retryPause();
     }
-    throw locked(`the process that has ${this.#file} open cannot be reached: run both outside a sandbox, or close that one`);
+    throw locked(
+      `the process that has ${this.#file} open cannot be reached: run both outside a sandbox, or close that one`,
+    );
   }
 
   async enter(tab: string): Promise<() => void> {
@@ -105,7 +107,9 @@ export class ProcessPeers implements Peers {
     server.maxConnections = 2 * TABS_MAX;
     server.on("error", () => undefined);
     // A sandbox may forbid sockets. The agent still works, and other processes get `store-locked`.
-    await listen(server, this.#file).catch((error: unknown) => process.emitWarning(`other processes cannot share ${this.#file}: ${String(error)}`));
+    await listen(server, this.#file).catch((error: unknown) =>
+      process.emitWarning(`other processes cannot share ${this.#file}: ${String(error)}`),
+    );
     return () => {
       server.close();
       removeAddress(this.#file);

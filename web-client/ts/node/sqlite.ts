@@ -13,7 +13,11 @@ import { locked } from "../tabs/lock.js";
  */
 export function loadSqlite(): typeof import("node:sqlite") {
   const sqlite = process.getBuiltinModule?.("node:sqlite");
-  if (sqlite === undefined) throw new StoreError("sqlite-unavailable", "this runtime has no `node:sqlite`: use Node 22.13 or later, Bun or Deno");
+  if (sqlite === undefined)
+    throw new StoreError(
+      "sqlite-unavailable",
+      "this runtime has no `node:sqlite`: use Node 22.13 or later, Bun or Deno",
+    );
   return sqlite;
 }
 
@@ -53,7 +57,10 @@ export function storeError(file: string, cause: unknown): StoreError {
     case SQLITE.full:
     case "ENOSPC":
     case "EDQUOT":
-      return new StoreError("quota-exceeded", `the disk of ${file} is full: free some space and open the agent again`, { cause, retryable: true });
+      return new StoreError("quota-exceeded", `the disk of ${file} is full: free some space and open the agent again`, {
+        cause,
+        retryable: true,
+      });
     case SQLITE.readOnly:
     case SQLITE.cannotOpen:
     case "EACCES":
@@ -61,11 +68,23 @@ export function storeError(file: string, cause: unknown): StoreError {
     case "ENOTDIR":
     case "EPERM":
     case "EROFS":
-      return new StoreError("store-unwritable", `${file} cannot be written (${message}): check the permissions of the file and its folder, or choose another store`, { cause });
+      return new StoreError(
+        "store-unwritable",
+        `${file} cannot be written (${message}): check the permissions of the file and its folder, or choose another store`,
+        { cause },
+      );
     case SQLITE.corrupt:
     case SQLITE.notADatabase:
-      return new StoreError("corrupt", `${file} is damaged, or is not a store (${message}): keep the file, and continue with another store and name`, { cause });
+      return new StoreError(
+        "corrupt",
+        `${file} is damaged, or is not a store (${message}): keep the file, and continue with another store and name`,
+        { cause },
+      );
     default:
-      return new StoreError("persistence", `${file} failed (${message}): check the disk and its free space, and open the agent again`, { cause });
+      return new StoreError(
+        "persistence",
+        `${file} failed (${message}): check the disk and its free space, and open the agent again`,
+        { cause },
+      );
   }
 }

@@ -13,7 +13,9 @@ const START_BYTES = 128;
 const grouped = (hex: string): string => hex.toUpperCase().replace(/.{4}(?!$)/g, "$& ");
 
 function shorten(thumbprint: Uint8Array): string {
-  return grouped(Array.from(thumbprint.subarray(0, FINGERPRINT_BYTES), (byte) => byte.toString(16).padStart(2, "0")).join(""));
+  return grouped(
+    Array.from(thumbprint.subarray(0, FINGERPRINT_BYTES), (byte) => byte.toString(16).padStart(2, "0")).join(""),
+  );
 }
 
 /** Returns the start of a key's RFC 7638 thumbprint, as eight groups of four hexadecimal digits. A key rotation does not change it. */
@@ -45,6 +47,10 @@ export async function parseExpectedKey(given: Ed25519Jwk | string): Promise<{ fi
   const thumbprint = /^urn:ietf:params:oauth:jwk-thumbprint:sha-256:([\w-]{43})$/.exec(text)?.[1];
   if (thumbprint !== undefined) return { fingerprint: shorten(fromBase64url(thumbprint)) };
   const key = parseJwk(text);
-  if (key === undefined) throw new VerifyError("invalid-options", "the key is not a JWK, a thumbprint URI, or a fingerprint of 32 characters");
+  if (key === undefined)
+    throw new VerifyError(
+      "invalid-options",
+      "the key is not a JWK, a thumbprint URI, or a fingerprint of 32 characters",
+    );
   return { fingerprint: await fingerprintOf(key), key };
 }

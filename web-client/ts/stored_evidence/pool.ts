@@ -58,20 +58,24 @@ export class EvidencePool {
           this.#threads.delete(thread);
           this.#waiting.unshift(job);
         };
-        void thread(job.batch).then(job.resolve, giveBack).then(() => {
-          this.#count(thread, -1);
-          this.#dispatch();
-        });
+        void thread(job.batch)
+          .then(job.resolve, giveBack)
+          .then(() => {
+            this.#count(thread, -1);
+            this.#dispatch();
+          });
       }
     }
     const job = this.#threads.size > 0 || this.#isLocalBusy ? undefined : this.#waiting.shift();
     if (job === undefined) return;
     this.#isLocalBusy = true;
-    void this.#local(job.batch).catch(() => false).then((isValid) => {
-      job.resolve(isValid);
-      this.#isLocalBusy = false;
-      this.#dispatch();
-    });
+    void this.#local(job.batch)
+      .catch(() => false)
+      .then((isValid) => {
+        job.resolve(isValid);
+        this.#isLocalBusy = false;
+        this.#dispatch();
+      });
   }
 
   #count(thread: Check, change: number): void {

@@ -39,7 +39,8 @@ async function startChecker(signal: AbortSignal): Promise<Check> {
     event.preventDefault();
     end();
   };
-  worker.onmessage = ({ data }: MessageEvent<boolean | null>) => (data === null ? end() : answers.shift()?.resolve(data));
+  worker.onmessage = ({ data }: MessageEvent<boolean | null>) =>
+    data === null ? end() : answers.shift()?.resolve(data);
   const ask = (message: Bytes | WebAssembly.Module): Promise<boolean> => {
     worker.postMessage(message);
     const [answer, timer] = [new Deferred<boolean>(), setTimeout(end, ANSWER_WAIT_MS)];
@@ -59,7 +60,12 @@ export function serveChecks(): void {
     check = localCheck();
     return true;
   };
-  addEventListener("message", ({ data }) => answer(data).then((verdict) => postMessage(verdict), () => postMessage(null)));
+  addEventListener("message", ({ data }) =>
+    answer(data).then(
+      (verdict) => postMessage(verdict),
+      () => postMessage(null),
+    ),
+  );
 }
 
 /** Some bundlers turn a module worker into a classic one. Only that kind may call `importScripts`. */

@@ -25,12 +25,16 @@ export async function withStoreLock<T>(store: string, action: () => Promise<T>, 
   const deadline = new AbortController();
   const timer = setTimeout(() => deadline.abort(locked()), waitMs);
   try {
-    return await navigator.locks.request(storeLockName(store), waitMs > 0 ? { signal: deadline.signal } : { ifAvailable: true }, (lock) => {
-      isAnswered = true;
-      clearTimeout(timer);
-      if (lock === null) throw locked();
-      return action();
-    });
+    return await navigator.locks.request(
+      storeLockName(store),
+      waitMs > 0 ? { signal: deadline.signal } : { ifAvailable: true },
+      (lock) => {
+        isAnswered = true;
+        clearTimeout(timer);
+        if (lock === null) throw locked();
+        return action();
+      },
+    );
   } catch (cause) {
     // A sandboxed frame has the API, but the browser refuses every request.
     throw isAnswered || cause instanceof StoreError ? cause : unavailable(cause);
@@ -49,5 +53,9 @@ export function locked(how = "another page, worker or process has this agent's s
 }
 
 function unavailable(cause: unknown): StoreError {
-  return new StoreError("locks-unavailable", "this browser offers no Web Locks here (they need a secure context, and a frame that may store)", { cause });
+  return new StoreError(
+    "locks-unavailable",
+    "this browser offers no Web Locks here (they need a secure context, and a frame that may store)",
+    { cause },
+  );
 }

@@ -66,7 +66,10 @@ export function parse(data: unknown): TabMessage | "foreign" | undefined {
   const { protocol, kind, state } = message;
   if (typeof kind !== "string" || !Object.hasOwn(FIELDS, kind)) return undefined;
   // `welcome` and `owner` must be recognizable in every protocol version.
-  if (protocol !== PROTOCOL) return typeof protocol === "number" && (kind === "welcome" || (kind === "owner" && state !== "leaving")) ? "foreign" : undefined;
+  if (protocol !== PROTOCOL)
+    return typeof protocol === "number" && (kind === "welcome" || (kind === "owner" && state !== "leaving"))
+      ? "foreign"
+      : undefined;
   for (const [name, type] of Object.entries(FIELDS[kind as keyof Fields])) {
     const value = message[name];
     const actual = Array.isArray(value) ? "array" : typeof value;

@@ -6,7 +6,8 @@ import { IN_FLIGHT_MAX } from "./protocol.js";
 export function tooManyRequests(operation: string): ConclaveError {
   const message = `this tab has ${IN_FLIGHT_MAX} requests open, as many as it may`;
   const options = { retryable: true };
-  if (operation === "send" || operation === "choose") return new SendError("certification-unavailable", message, options);
+  if (operation === "send" || operation === "choose")
+    return new SendError("certification-unavailable", message, options);
   if (operation === "subscribe" || operation === "next") return new ListenError("transport-failed", message, options);
   return new (operation === "acknowledge" ? AcknowledgeError : HistoryError)("persistence-failed", message, options);
 }
@@ -25,7 +26,11 @@ export class Ended {
     const { failure: cause } = this;
     const reason = cause?.message ?? "the endpoint is closed";
     if (wasSent && operation === "send") {
-      return new SendError("delivery-pending", `if the post was stored, it is sent when the agent is opened again: ${reason}`, { cause });
+      return new SendError(
+        "delivery-pending",
+        `if the post was stored, it is sent when the agent is opened again: ${reason}`,
+        { cause },
+      );
     }
     if (wasSent && operation === "next") {
       return new ListenError("transport-failed", `the endpoint failed while messages were read: ${reason}`, { cause });

@@ -43,7 +43,8 @@ export class RpcServer {
     const run = async ({ number, operation, args }: TabMessage & { kind: "request" }): Promise<void> => {
       if (isClosed || open.has(number)) return;
       // An aborted request still counts until it has finished here.
-      if (open.size >= IN_FLIGHT_MAX) return reply({ kind: "failure", epoch, number, failure: toCore(tooManyRequests(operation)) });
+      if (open.size >= IN_FLIGHT_MAX)
+        return reply({ kind: "failure", epoch, number, failure: toCore(tooManyRequests(operation)) });
       const controller = new AbortController();
       const { signal } = controller;
       open.set(number, controller);

@@ -64,7 +64,8 @@ export class TabSubscription implements Subscription {
   async cancel(): Promise<void> {
     this.#cancelled.abort(DISCONNECTED);
     this.#free();
-    if (this.#current !== undefined) await this.#current.rpc.request("unsubscribe", [this.#current.id]).catch(ignoreDisconnect);
+    if (this.#current !== undefined)
+      await this.#current.rpc.request("unsubscribe", [this.#current.id]).catch(ignoreDisconnect);
   }
 
   /** Call this when the acknowledgment of a token is stored. */

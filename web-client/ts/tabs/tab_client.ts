@@ -108,7 +108,11 @@ export class TabClient implements EndpointClient {
     return client;
   }
 
-  async request<O extends Operation>(operation: O, args: Parameters<Operations[O]>, signal?: AbortSignal): Promise<ResultOf<O>> {
+  async request<O extends Operation>(
+    operation: O,
+    args: Parameters<Operations[O]>,
+    signal?: AbortSignal,
+  ): Promise<ResultOf<O>> {
     const result = await this.#requests.request(operation, args, signal);
     if (operation === "acknowledge") this.#subscription?.forget(String(args[0]));
     return result as ResultOf<O>;
@@ -282,7 +286,8 @@ export class TabClient implements EndpointClient {
   }
 
   #announce(state: OwnerState): void {
-    if (this.#epoch !== undefined && this.#ended === undefined) this.#channel.postMessage(withVersion({ kind: "owner", epoch: this.#epoch, state }));
+    if (this.#epoch !== undefined && this.#ended === undefined)
+      this.#channel.postMessage(withVersion({ kind: "owner", epoch: this.#epoch, state }));
   }
 
   #connect(rpc: RpcClient): void {
@@ -343,7 +348,8 @@ export class TabClient implements EndpointClient {
    */
   #checkAgent(agent: string): ConclaveError | undefined {
     if (agent === "") return locked();
-    if (agent === TOO_MANY_TABS) return locked(`the tab that owns this agent's store serves ${TABS_MAX} others, as many as it can`);
+    if (agent === TOO_MANY_TABS)
+      return locked(`the tab that owns this agent's store serves ${TABS_MAX} others, as many as it can`);
     let theirs: Partial<AgentIdentity> | null;
     try {
       theirs = JSON.parse(agent) as Partial<AgentIdentity> | null;
@@ -352,7 +358,10 @@ export class TabClient implements EndpointClient {
     }
     const { name, registryKey } = this.#options.agent;
     if (theirs?.name === name && (registryKey ?? theirs.registryKey) === theirs.registryKey) return undefined;
-    return new OpenError("options-differ", "another tab or process has this store open for another name or Registry key");
+    return new OpenError(
+      "options-differ",
+      "another tab or process has this store open for another name or Registry key",
+    );
   }
 
   /** Starts a session for a tab that sent `hello`. */
@@ -394,5 +403,8 @@ const TOO_MANY_TABS = "too-many-tabs";
 function nothing(): void {}
 
 function incompatible(): OpenError {
-  return new OpenError("incompatible-owner", "the tab or process that owns this store runs another release; reload or restart those of the older one");
+  return new OpenError(
+    "incompatible-owner",
+    "the tab or process that owns this store runs another release; reload or restart those of the older one",
+  );
 }

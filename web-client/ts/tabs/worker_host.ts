@@ -105,7 +105,11 @@ export async function runInWorker(
     else if (data.kind === "failed") fail(fromCore(data.failure));
     else if (data.kind === "credential" && typeof credential === "function") {
       // If the function fails, send no token. The worker's connection reports that.
-      port.postMessage({ token: await Promise.resolve().then(credential).catch(() => undefined) });
+      port.postMessage({
+        token: await Promise.resolve()
+          .then(credential)
+          .catch(() => undefined),
+      });
     }
   };
   if (failedEarly.has(worker)) fail(workerUnavailable("can not be loaded"));
@@ -124,9 +128,17 @@ export async function runInWorker(
   };
   try {
     const settings = await abortable(Promise.race([getSettings(), failed]), signal);
-    const request: WorkerRequest = { settings, credential: typeof credential === "function" ? null : credential, http, page };
+    const request: WorkerRequest = {
+      settings,
+      credential: typeof credential === "function" ? null : credential,
+      http,
+      page,
+    };
     // Not earlier: a slow download of the module is not the worker's fault.
-    startTimer = setTimeout(() => fail(workerUnavailable(`said nothing for ${WORKER_WAIT_MS / 1000} s`)), WORKER_WAIT_MS);
+    startTimer = setTimeout(
+      () => fail(workerUnavailable(`said nothing for ${WORKER_WAIT_MS / 1000} s`)),
+      WORKER_WAIT_MS,
+    );
     if ("port" in worker) worker.port.start();
     script.postMessage({ conclave: request }, [theirs]);
     await abortable(Promise.race([ready.promise, failed]), signal);

@@ -116,7 +116,9 @@ export class Connection {
     for (let waits = 0; ; waits += 1) {
       options.signal?.throwIfAborted();
       try {
-        return await (options.isPublic === true ? this.#attempt(path, body, {}, options) : this.#attemptAsCaller(path, body, options));
+        return await (options.isPublic === true
+          ? this.#attempt(path, body, {}, options)
+          : this.#attemptAsCaller(path, body, options));
       } catch (thrown) {
         const delayMs = thrown instanceof CallFailure ? limitDelayOf(thrown.end) : undefined;
         if (delayMs === undefined || !this.#mayWait(delayMs, waits)) throw thrown;
@@ -139,7 +141,9 @@ export class Connection {
     const onVerdict = (gotThrough: boolean) => {
       this.#shared.suspect = gotThrough ? undefined : path;
     };
-    this.#duplex = this.#opened(path, (caller, sink) => carryBySocket(this.url + path, caller, sink, onVerdict, this.#takeEarlySocket?.()));
+    this.#duplex = this.#opened(path, (caller, sink) =>
+      carryBySocket(this.url + path, caller, sink, onVerdict, this.#takeEarlySocket?.()),
+    );
     return this.#duplex;
   }
 
@@ -197,7 +201,10 @@ export class Connection {
     const proofs = this.#proofs;
     let refusedToken: string | undefined;
     for (let isFirst = true; ; isFirst = false) {
-      const [token, proof] = await abortable(Promise.all([credential.token(refusedToken), proofs?.proof()]), options.signal);
+      const [token, proof] = await abortable(
+        Promise.all([credential.token(refusedToken), proofs?.proof()]),
+        options.signal,
+      );
       try {
         return await this.#attempt(path, body, { token, proof }, options);
       } catch (thrown) {
@@ -229,7 +236,14 @@ export class Connection {
     signal?.addEventListener("abort", stop);
     try {
       signal?.throwIfAborted();
-      const options = { ...caller, http: this.#shared.sender, socket: this.#duplex?.calls, onTime: this.#proofs?.setTime, timeoutMs, expectedRouterInstance };
+      const options = {
+        ...caller,
+        http: this.#shared.sender,
+        socket: this.#duplex?.calls,
+        onTime: this.#proofs?.setTime,
+        timeoutMs,
+        expectedRouterInstance,
+      };
       return await unaryOf(path, body, { ...options, signal: abort.signal });
     } catch (thrown) {
       signal?.throwIfAborted();
@@ -256,12 +270,7 @@ export class Connection {
     return stream;
   }
 
-  #carryByBody(
-    path: string,
-    body: Uint8Array<ArrayBuffer>,
-    caller: Caller,
-    sink: (arrival: Arrival) => void,
-  ): Carrier {
+  #carryByBody(path: string, body: Uint8Array<ArrayBuffer>, caller: Caller, sink: (arrival: Arrival) => void): Carrier {
     const abort = new AbortController();
     const response = request(path, body, { ...caller, http: this.#shared.sender, signal: abort.signal });
     // `pull` reports a failure, but a stream may be closed before it is read.
@@ -315,7 +324,8 @@ export class Connection {
   /** Listens for `online` only while a stream is open or a retry is waiting. */
   #watchNetwork(): void {
     if (typeof globalThis.addEventListener !== "function") return;
-    if (this.#shared.streams.size + this.#shared.pauses.size > 0) globalThis.addEventListener("online", this.#shared.reconnect);
+    if (this.#shared.streams.size + this.#shared.pauses.size > 0)
+      globalThis.addEventListener("online", this.#shared.reconnect);
     else globalThis.removeEventListener("online", this.#shared.reconnect);
   }
 }

@@ -16,7 +16,10 @@ export interface Caller {
 
 /** The headers that name a caller. */
 export function fieldsOf({ token, proof }: Caller): Record<string, string> {
-  return { ...(token !== undefined && { authorization: `Bearer ${token}` }), ...(proof !== undefined && { "conclave-agent": proof }) };
+  return {
+    ...(token !== undefined && { authorization: `Bearer ${token}` }),
+    ...(proof !== undefined && { "conclave-agent": proof }),
+  };
 }
 
 /** Refuses a token that cannot be a header. The error of `fetch` would quote it, and could end up in a log. */
@@ -24,7 +27,12 @@ function checkToken(token: string | undefined): void {
   try {
     new Headers(fieldsOf({ token }));
   } catch {
-    throw new CallFailure(localEnd("unauthenticated", "the credential is not a token: it has a line break or another character that no header can have"));
+    throw new CallFailure(
+      localEnd(
+        "unauthenticated",
+        "the credential is not a token: it has a line break or another character that no header can have",
+      ),
+    );
   }
 }
 

@@ -20,7 +20,11 @@ export function detailOf<Detail>(end: End, name: string, table: Table): Detail |
 /** The milliseconds that a rate limit tells the caller to wait, or `undefined` if no rate limit ended the call. */
 export function limitDelayOf(end: End): number | undefined {
   if (end.code !== "resource-exhausted") return undefined;
-  const delay = detailOf<{ delay?: { seconds: number; nanos: number } }>(end, "google.rpc.RetryInfo", RETRY_INFO)?.delay;
+  const delay = detailOf<{ delay?: { seconds: number; nanos: number } }>(
+    end,
+    "google.rpc.RetryInfo",
+    RETRY_INFO,
+  )?.delay;
   return delay === undefined ? undefined : delay.seconds * 1_000 + Math.ceil(delay.nanos / 1e6);
 }
 

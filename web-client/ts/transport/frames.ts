@@ -102,7 +102,9 @@ export class FrameReader {
 
   /** Returns the final status. Call it when the body has ended. */
   finish(): End {
-    return this.#end ?? localEnd("unavailable", "the response ended without a status: the outcome of the call is unknown");
+    return (
+      this.#end ?? localEnd("unavailable", "the response ended without a status: the outcome of the call is unknown")
+    );
   }
 
   #stop(end: End): End {

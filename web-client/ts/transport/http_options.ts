@@ -36,7 +36,9 @@ export interface HttpSettings extends HttpOptions {
  */
 export function parseHttpOptions({ credentials = "same-origin", headers, fetch }: HttpOptions): HttpSettings {
   if (!["omit", "same-origin", "include"].includes(credentials)) {
-    throw new TypeError('`credentials` must be "omit", "same-origin" or "include"; a bearer token goes in `credential`');
+    throw new TypeError(
+      '`credentials` must be "omit", "same-origin" or "include"; a bearer token goes in `credential`',
+    );
   }
   if (fetch !== undefined && typeof fetch !== "function") throw new TypeError("`fetch` is not a function");
   return { credentials, headers: headers === undefined ? undefined : parseHeaders(headers), fetch };
@@ -45,7 +47,9 @@ export function parseHttpOptions({ credentials = "same-origin", headers, fetch }
 function parseHeaders(headers: HeadersInit): HttpSettings["headers"] {
   // `Headers` would read a function or a promise as no headers at all.
   if (typeof headers !== "object" || headers instanceof Promise) {
-    throw new TypeError("`headers` must be an object of names and values; set headers that change in a `fetch` of your own");
+    throw new TypeError(
+      "`headers` must be an object of names and values; set headers that change in a `fetch` of your own",
+    );
   }
   try {
     const entries = [...new Headers(headers)];

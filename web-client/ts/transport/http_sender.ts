@@ -32,17 +32,23 @@ export class HttpSender {
     // Browsers refuse a `fetch` that is called as a method of another object.
     const { fetch: send = fetch, credentials, headers: own } = this.#http;
     const redirect = own === undefined ? "follow" : "manual";
-    const post = (headers: Fields, bytes: UnsharedBytes) => send(this.#url + path, { method: "POST", headers, body: bytes, credentials, redirect, signal });
+    const post = (headers: Fields, bytes: UnsharedBytes) =>
+      send(this.#url + path, { method: "POST", headers, body: bytes, credentials, redirect, signal });
     const isFramed = Date.now() >= this.#framesFrom && body.length <= FRAMED_BYTES_MAX;
     if (isFramed) {
       // An older deployment answers 415 or 401. A proxy's refusal may lack CORS headers, and then looks like a lost connection.
-      const response = await post({ "content-type": WITH_HEAD_FRAME }, withHead(fields, body)).catch((thrown: unknown) => {
-        if (this.#hasWorked) throw thrown;
-      });
+      const response = await post({ "content-type": WITH_HEAD_FRAME }, withHead(fields, body)).catch(
+        (thrown: unknown) => {
+          if (this.#hasWorked) throw thrown;
+        },
+      );
       this.#hasWorked = response?.ok === true;
       if (response?.ok === true) return response;
     }
-    const response = await post({ ...own, "content-type": GRPC_WEB, accept: GRPC_WEB, "x-grpc-web": "1", ...fields }, body);
+    const response = await post(
+      { ...own, "content-type": GRPC_WEB, accept: GRPC_WEB, "x-grpc-web": "1", ...fields },
+      body,
+    );
     if (isFramed && response.ok) this.#framesFrom = Date.now() + REFUSED_MS;
     return response;
   }

@@ -33,7 +33,11 @@ export interface ResponseStream {
  *
  * @throws {@link CallFailure} when no response begins; the outcome of the call is then unknown.
  */
-export async function request(path: string, body: Uint8Array<ArrayBuffer>, options: RequestOptions): Promise<ResponseStream> {
+export async function request(
+  path: string,
+  body: Uint8Array<ArrayBuffer>,
+  options: RequestOptions,
+): Promise<ResponseStream> {
   const { http, socket, onTime, timeoutMs, expectedRouterInstance, signal } = options;
   const fields = fieldsOf(options);
   if (timeoutMs !== undefined) fields["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;

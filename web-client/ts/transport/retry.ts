@@ -10,7 +10,13 @@ export const LONGEST_DELAY_MS = 5_000;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 const TRANSIENT: readonly Code[] = ["unavailable", "deadline-exceeded", "resource-exhausted", "cancelled"];
-const REFUSALS: readonly Code[] = ["invalid-argument", "out-of-range", "unimplemented", "unauthenticated", "permission-denied"];
+const REFUSALS: readonly Code[] = [
+  "invalid-argument",
+  "out-of-range",
+  "unimplemented",
+  "unauthenticated",
+  "permission-denied",
+];
 
 /**
  * Whether the same request may succeed soon. This is always so if the status did not come from the deployment: a proxy's 404

@@ -41,7 +41,9 @@ export function connectEarly(url: string, signal: AbortSignal): () => WebSocket 
     const taken = socket;
     socket = undefined;
     clearTimeout(timer);
-    const isUsable = taken?.readyState === WebSocket.CONNECTING || (taken?.readyState === WebSocket.OPEN && taken.protocol === CALLS_SUBPROTOCOL);
+    const isUsable =
+      taken?.readyState === WebSocket.CONNECTING ||
+      (taken?.readyState === WebSocket.OPEN && taken.protocol === CALLS_SUBPROTOCOL);
     return isUsable ? taken : void taken?.close();
   };
   const drop = () => take()?.close();
@@ -101,7 +103,8 @@ export function carryBySocket(
   let hasBegun = false;
   let isOpen = false;
   const flush = () => {
-    const mustWait = !hasBegun && socket.protocol === CALLS_SUBPROTOCOL && waiting.some(({ length }) => length > EARLY_BYTES_MAX);
+    const mustWait =
+      !hasBegun && socket.protocol === CALLS_SUBPROTOCOL && waiting.some(({ length }) => length > EARLY_BYTES_MAX);
     if (isOpen && !mustWait) for (const bytes of waiting.splice(0)) socket.send(bytes);
   };
   const onOpen = () => {

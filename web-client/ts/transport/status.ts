@@ -72,7 +72,8 @@ export function endOfHead({ status, headers }: Pick<Response, "status" | "header
   // After OK in the headers, the message and the real status are still to come.
   if (fromServer !== undefined && fromServer.code !== "ok") return fromServer;
   // Browsers show a redirect that they did not follow as status 0.
-  if (status !== 200) return localEnd(codeOfHttpStatus(status), status === 0 ? "an HTTP redirect" : `HTTP status ${status}`);
+  if (status !== 200)
+    return localEnd(codeOfHttpStatus(status), status === 0 ? "an HTTP redirect" : `HTTP status ${status}`);
   if (/^\s*application\/grpc-web(\+proto)?\s*(;|$)/i.test(headers.get("content-type") ?? "")) return undefined;
   return localEnd("unknown", "the response is not gRPC-Web: check the address");
 }

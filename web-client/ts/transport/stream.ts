@@ -127,7 +127,8 @@ export class Stream {
     try {
       caller = { token: await this.#credential.token(refused), proof: await this.#proofs?.proof() };
     } catch (thrown) {
-      const end = thrown instanceof CallFailure ? thrown.end : localEnd("internal", "the stream can not be opened", thrown);
+      const end =
+        thrown instanceof CallFailure ? thrown.end : localEnd("internal", "the stream can not be opened", thrown);
       return this.#end({ end });
     }
     if (this.#isClosed) return;

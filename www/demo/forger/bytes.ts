@@ -7,7 +7,8 @@ import type { Member } from "../../../web-client/ts/certified.js";
 type Part = string | ArrayLike<number>;
 
 /** Joins bytes and UTF-8 text. */
-export const join = (...parts: Part[]) => concatBytes(...parts.map((part) => (typeof part === "string" ? utf8ToBytes(part) : Uint8Array.from(part))));
+export const join = (...parts: Part[]) =>
+  concatBytes(...parts.map((part) => (typeof part === "string" ? utf8ToBytes(part) : Uint8Array.from(part))));
 
 /** Encodes as base64url. */
 export const encode = (part: Part) => toBase64url(join(part));
@@ -16,7 +17,9 @@ export const encode = (part: Part) => toBase64url(join(part));
 export const uint32 = (value: number) => Uint8Array.of(value >>> 24, value >>> 16, value >>> 8, value);
 
 /** The info from which a key of a conversation is derived (decision 0023). */
-export const keyInfo = (purpose: string, conversationId: string) => join(`org.social-harness/edge/v2/${purpose}\0`, fromBase64url(conversationId.slice(4)));
+export const keyInfo = (purpose: string, conversationId: string) =>
+  join(`org.social-harness/edge/v2/${purpose}\0`, fromBase64url(conversationId.slice(4)));
 
 /** X25519 between a secret and a member's key. */
-export const agree = (secret: Uint8Array, { publicKey }: Member) => x25519.getSharedSecret(secret, edwardsToMontgomeryPub(fromBase64url(publicKey.x)));
+export const agree = (secret: Uint8Array, { publicKey }: Member) =>
+  x25519.getSharedSecret(secret, edwardsToMontgomeryPub(fromBase64url(publicKey.x)));

@@ -21,8 +21,17 @@ export interface Lie {
 }
 
 /** Publishes a proposal for the next post, correct in everything but the lie. Returns the backend's id of the envelope. */
-export async function forge(backend: Backend, liar: Endpoint, store: string, address: Address, { author, sender, text }: Lie): Promise<string> {
-  const { entries: [first], total } = await liar.history(address, { limit: 1 });
+export async function forge(
+  backend: Backend,
+  liar: Endpoint,
+  store: string,
+  address: Address,
+  { author, sender, text }: Lie,
+): Promise<string> {
+  const {
+    entries: [first],
+    total,
+  } = await liar.history(address, { limit: 1 });
   const [head] = (await liar.history(address, { after: Math.max(total - 1, 0) })).entries;
   if (first === undefined || head === undefined) throw new Error("Wait until the first post is certified.");
   // Every member signed the first post, so its proof shows what each member's messages look like.
@@ -35,19 +44,40 @@ export async function forge(backend: Backend, liar: Endpoint, store: string, add
 
   // Canonical JSON: the keys of these objects must stay in alphabetical order.
   const [content, postId] = [[{ text, type: "text" }], `pst_${encode(randomBytes(32))}`];
-  const postIntent = { authorAgentId: ofAuthor.agentId, content, conversationId, kind: "post_intent", membershipHash, postId, sharnessVersion };
+  const postIntent = {
+    authorAgentId: ofAuthor.agentId,
+    content,
+    conversationId,
+    kind: "post_intent",
+    membershipHash,
+    postId,
+    sharnessVersion,
+  };
   const postIntentHash = `pit_${encode(sha256(`org.social-harness/client/v2/post-intent\0${JSON.stringify(postIntent)}`))}`;
-  const action = { anchorHash, conversationId, kind: "POST", membershipHash, postIntent, postIntentHash, previousRecordHash, sharnessVersion };
+  const action = {
+    anchorHash,
+    conversationId,
+    kind: "POST",
+    membershipHash,
+    postIntent,
+    postIntentHash,
+    previousRecordHash,
+    sharnessVersion,
+  };
   const proposal = JSON.stringify({ action, kind: "action_proposal", sharnessVersion });
 
   const { seed, secret } = await readSecrets(store, liar, conversationId, members);
   const messageId = `msg_${encode(randomBytes(16))}`;
   const body = encode(sealBody(proposal, members, ofSender.agentId, messageId));
   const recipientAgentIds = members.map(({ agentId }) => agentId);
-  const payload = encode(JSON.stringify({ ...(payloadOf(ofSender.message) as object), body, messageId, recipientAgentIds }));
+  const payload = encode(
+    JSON.stringify({ ...(payloadOf(ofSender.message) as object), body, messageId, recipientAgentIds }),
+  );
   const header = ofSender.message.signatures[0].protected;
   const signature = encode(ed25519.sign(join(`${header}.${payload}`), seed));
   const message = JSON.stringify({ payload, signatures: [{ protected: header, signature }] });
-  const [stored] = await backend.publish([{ kind: "group-message", data: sealEnvelope(join(message), secret, conversationId) }]);
+  const [stored] = await backend.publish([
+    { kind: "group-message", data: sealEnvelope(join(message), secret, conversationId) },
+  ]);
   return String(stored?.sequenceId);
 }

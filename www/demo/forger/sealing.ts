@@ -17,17 +17,21 @@ const BLOCK_BYTES = 256;
 /** Encrypts a text to two or more members, in the format of `crates/crypto/src/sealed_body`. */
 export function sealBody(text: string, members: readonly Member[], senderId: string, messageId: string): string {
   const [salted, key, iv] = [join(randomBytes(32), text), randomBytes(32), randomBytes(12)];
-  const header = encode(JSON.stringify({
-    alg: KEY_WRAP,
-    enc: "A256GCM",
-    "org.social-harness/commitment": encode(sha256(salted)),
-    "org.social-harness/message-id": messageId,
-    "org.social-harness/sender": senderId,
-  }));
+  const header = encode(
+    JSON.stringify({
+      alg: KEY_WRAP,
+      enc: "A256GCM",
+      "org.social-harness/commitment": encode(sha256(salted)),
+      "org.social-harness/message-id": messageId,
+      "org.social-harness/sender": senderId,
+    }),
+  );
   const recipients = members.map((member) => {
     const ephemeral = randomBytes(32);
     // Concat KDF (RFC 7518, section 4.6).
-    const wrapping = sha256(join(uint32(1), agree(ephemeral, member), uint32(KEY_WRAP.length), KEY_WRAP, uint32(0), uint32(0), uint32(256)));
+    const wrapping = sha256(
+      join(uint32(1), agree(ephemeral, member), uint32(KEY_WRAP.length), KEY_WRAP, uint32(0), uint32(0), uint32(256)),
+    );
     const epk = { crv: "X25519", kty: "OKP", x: encode(x25519.getPublicKey(ephemeral)) };
     return { encrypted_key: encode(aeskw(wrapping).encrypt(key)), header: { epk } };
   });

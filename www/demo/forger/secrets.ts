@@ -19,8 +19,15 @@ export async function readSecrets(store: string, liar: Endpoint, conversationId:
   const seed = fromBase64url(unwrapped);
   // The first two members compute the secret from each other's keys. The others were told it, and store it.
   const partner = members[1 - members.findIndex(({ agent }) => agent === liar.address)];
-  const secret = partner === undefined
-    ? fromBase64url(await read("watched_conversations", conversationId, "secret"))
-    : hkdf(sha256, agree(edwardsToMontgomeryPriv(seed), partner), undefined, keyInfo("conversation-secret", conversationId), 32);
+  const secret =
+    partner === undefined
+      ? fromBase64url(await read("watched_conversations", conversationId, "secret"))
+      : hkdf(
+          sha256,
+          agree(edwardsToMontgomeryPriv(seed), partner),
+          undefined,
+          keyInfo("conversation-secret", conversationId),
+          32,
+        );
   return { seed, secret };
 }

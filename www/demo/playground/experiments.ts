@@ -23,9 +23,18 @@ export class Experiments {
 
   constructor(playground: Playground) {
     this.#playground = playground;
-    this.panel = [section("Members", element("ul", { class: "members" }, ...ROLES.map((role) => this.#member(role)))), this.#controls()];
-    const explanation = this.#live(element("p", { role: "status", "data-testid": "explanation" }), () => this.#explanation());
-    const end = this.#button("end-experiment", () => (playground.link.isCut ? "Reconnect" : "Bring back"), () => this.#end());
+    this.panel = [
+      section("Members", element("ul", { class: "members" }, ...ROLES.map((role) => this.#member(role)))),
+      this.#controls(),
+    ];
+    const explanation = this.#live(element("p", { role: "status", "data-testid": "explanation" }), () =>
+      this.#explanation(),
+    );
+    const end = this.#button(
+      "end-experiment",
+      () => (playground.link.isCut ? "Reconnect" : "Bring back"),
+      () => this.#end(),
+    );
     this.#renderers.push(() => (end.hidden = explanation.textContent === ""));
     this.banner = element("div", { class: "banner" }, explanation, end);
     const slow = element("input", { type: "checkbox", checked: playground.link.isSlow, "data-testid": "slow-motion" });
@@ -39,40 +48,72 @@ export class Experiments {
     const state = () => this.#playground.present.get(role)?.state.connection.state ?? "away";
     const status = element("span", { class: "connection hint", "data-testid": `member-${role}` });
     this.#renderers.push(() => setAttribute(status, "data-state", state()));
-    return memberRow(nameFor(role), nameFor("guest"), this.#live(status, () => `${state()} · has ${counted(this.#posts(role), "post")}`));
+    return memberRow(
+      nameFor(role),
+      nameFor("guest"),
+      this.#live(status, () => `${state()} · has ${counted(this.#posts(role), "post")}`),
+    );
   }
 
   #controls(): HTMLElement {
     const playground = this.#playground;
     const forgeries = new Forgeries(playground);
     const absences = (["ben", "ada"] as const).map((role) => {
-      const label = () => (playground.present.has(role) ? `Send ${PARTS[role].label} away` : `Bring ${PARTS[role].label} back`);
-      return this.#button(`away-${role}`, label, () => (playground.present.has(role) ? this.#sendAway(role) : this.#bringBack(role)));
+      const label = () =>
+        playground.present.has(role) ? `Send ${PARTS[role].label} away` : `Bring ${PARTS[role].label} back`;
+      return this.#button(`away-${role}`, label, () =>
+        playground.present.has(role) ? this.#sendAway(role) : this.#bringBack(role),
+      );
     });
-    const cut = this.#button("cut-link", () => (playground.link.isCut ? "Reconnect" : "Cut the link"), () => this.#setCut(!playground.link.isCut));
-    const lies = ([["ben", "Forge a post"], ["guest", "Forge a signature"]] as const).map(([signer, label]) =>
-      this.#button(`forge-as-${signer}`, () => label, async () => {
-        if (playground.link.isCut) throw new Error("Ben cannot reach the server either. Reconnect first.");
-        this.onRemark?.(await forgeries.forge(signer));
-      }));
+    const cut = this.#button(
+      "cut-link",
+      () => (playground.link.isCut ? "Reconnect" : "Cut the link"),
+      () => this.#setCut(!playground.link.isCut),
+    );
+    const lies = (
+      [
+        ["ben", "Forge a post"],
+        ["guest", "Forge a signature"],
+      ] as const
+    ).map(([signer, label]) =>
+      this.#button(
+        `forge-as-${signer}`,
+        () => label,
+        async () => {
+          if (playground.link.isCut) throw new Error("Ben cannot reach the server either. Reconnect first.");
+          this.onRemark?.(await forgeries.forge(signer));
+        },
+      ),
+    );
     return section(
       "Experiments",
-      experiment("Somebody is away", "A post needs 3 of the 4 members. Try it with one missing, then with two.", absences),
-      experiment("The server dies", "Others use this server, so we only cut your link. To the members it looks the same.", [cut]),
+      experiment(
+        "Somebody is away",
+        "A post needs 3 of the 4 members. Try it with one missing, then with two.",
+        absences,
+      ),
+      experiment(
+        "The server dies",
+        "Others use this server, so we only cut your link. To the members it looks the same.",
+        [cut],
+      ),
       experiment("Somebody lies", "Ben sends a post in your name, through the real server.", lies),
     );
   }
 
   #explanation(): string {
-    if (this.#playground.link.isCut) return "The link to the server is cut. Write a post anyway: it waits here until you reconnect.";
+    if (this.#playground.link.isCut)
+      return "The link to the server is cut. Write a post anyway: it waits here until you reconnect.";
     const away = this.#away().map((role) => PARTS[role].label);
     if (away.length === 0) return "";
-    if (away.length === 1) return `${listed(away)} is away. 3 of 4 members are enough: write a post, and it is certified all the same.`;
+    if (away.length === 1)
+      return `${listed(away)} is away. 3 of 4 members are enough: write a post, and it is certified all the same.`;
     return `${listed(away)} are away. 2 of 4 are too few, so new posts wait. Otherwise two halves could certify different histories.`;
   }
 
   async #sendAway(role: Role): Promise<void> {
-    if (ROLES.some((member) => this.#posts(member) === 0)) throw new Error("The first post needs all four members. Wait until it is certified.");
+    if (ROLES.some((member) => this.#posts(member) === 0))
+      throw new Error("The first post needs all four members. Wait until it is certified.");
     this.#returning.delete(role);
     await this.#playground.leave(role);
     this.onRemark?.(`${PARTS[role].label} went away.`);
@@ -103,7 +144,9 @@ export class Experiments {
     for (const [role, { had, target }] of this.#returning) {
       if (!this.#playground.present.has(role) || this.#posts(role) < target) continue;
       this.#returning.delete(role);
-      this.onRemark?.(`${PARTS[role].label} is back${target > had ? `, and has fetched and verified ${counted(target - had, "missed post")}` : ""}.`);
+      this.onRemark?.(
+        `${PARTS[role].label} is back${target > had ? `, and has fetched and verified ${counted(target - had, "missed post")}` : ""}.`,
+      );
     }
   }
 
@@ -133,5 +176,11 @@ export class Experiments {
 
 function experiment(title: string, text: string, buttons: readonly HTMLElement[]): HTMLElement {
   const controls = element("div", { class: "row" }, ...buttons);
-  return element("div", { class: "experiment" }, element("h3", {}, title), element("p", { class: "hint" }, text), controls);
+  return element(
+    "div",
+    { class: "experiment" },
+    element("h3", {}, title),
+    element("p", { class: "hint" }, text),
+    controls,
+  );
 }

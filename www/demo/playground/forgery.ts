@@ -40,7 +40,11 @@ export class Forgeries {
     if (ben === undefined) throw new Error("Ben is away. Bring him back first.");
     const { forge } = (await import(FORGER)) as typeof import("../forger/main.js");
     const backend = await Backend.connect(deployment());
-    const sequenceId = await forge(backend, ben, storeFor("ben"), roomAddress(), { author: addressFor("guest"), sender: addressFor(signer), text: TEXT });
+    const sequenceId = await forge(backend, ben, storeFor("ben"), roomAddress(), {
+      author: addressFor("guest"),
+      sender: addressFor(signer),
+      text: TEXT,
+    });
     const rows = ROLES.filter((role) => role !== "ben").map((role) => {
       const verdict = element("span", { "data-testid": `verdict-${role}` }, "no answer yet");
       return { role, sequenceId, verdict };
@@ -48,7 +52,13 @@ export class Forgeries {
     this.#rows = [...this.#rows, ...rows].slice(-KEPT_MAX);
     this.#render();
     const items = rows.map(({ role, verdict }) =>
-      element("li", { "aria-atomic": "true" }, avatar(nameFor(role), PARTS[role].label), element("p", {}, element("strong", {}, PARTS[role].label), ": ", verdict)));
+      element(
+        "li",
+        { "aria-atomic": "true" },
+        avatar(nameFor(role), PARTS[role].label),
+        element("p", {}, element("strong", {}, PARTS[role].label), ": ", verdict),
+      ),
+    );
     return element(
       "div",
       { class: "forgery", "data-testid": "forgery" },
@@ -56,7 +66,11 @@ export class Forgeries {
       element("s", {}, TEXT),
       element("p", {}, `${EXPLANATIONS[signer]} The server cannot read posts, so it passed this one on.`),
       element("ul", { "aria-live": "polite" }, ...items),
-      element("p", { class: "hint" }, "Each member checks for itself. A refused post gets no signature, and enters no history."),
+      element(
+        "p",
+        { class: "hint" },
+        "Each member checks for itself. A refused post gets no signature, and enters no history.",
+      ),
     );
   }
 

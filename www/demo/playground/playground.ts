@@ -88,8 +88,12 @@ export class Playground {
     const ada = this.present.get("ada");
     if (ada !== undefined && (await roomAt(ada)) === undefined) {
       const members = [...this.present.values()];
-      await Promise.all(members.flatMap((one) => members.filter((other) => other !== one).map((other) => one.accept(other.address))));
-      say(ada, roomAddress(), FIRST_POST).catch((failure: unknown) => this.present.get("ada") === ada && showFailure(failure));
+      await Promise.all(
+        members.flatMap((one) => members.filter((other) => other !== one).map((other) => one.accept(other.address))),
+      );
+      say(ada, roomAddress(), FIRST_POST).catch(
+        (failure: unknown) => this.present.get("ada") === ada && showFailure(failure),
+      );
     }
     this.setLink({ isSlow: true });
   }
@@ -114,7 +118,10 @@ export class Playground {
   /** An answer gives every member room in the store. So the scripts answer only where the guest knows everybody. */
   async #isWelcome(message: Message): Promise<boolean> {
     const contacts = (await this.present.get("guest")?.contacts()) ?? [];
-    const known = [addressFor("guest"), ...contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent)];
+    const known = [
+      addressFor("guest"),
+      ...contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent),
+    ];
     return (message.kind === "group" ? message.members : [message.sender]).every((member) => known.includes(member));
   }
 
@@ -135,7 +142,9 @@ function lock(): Promise<() => void> {
   return new Promise((resolve, reject) => {
     if (!isSecureContext) throw new Error("This page must be opened over https or on localhost.");
     const signal = AbortSignal.timeout(LOCK_WAIT_MS);
-    const taken = new Error("Your room is open in another window. Close it there, or choose a name here to be a second person.");
+    const taken = new Error(
+      "Your room is open in another window. Close it there, or choose a name here to be a second person.",
+    );
     navigator.locks
       .request("conclave-playground", { signal }, () => new Promise<void>((release) => resolve(release)))
       .catch((failure: unknown) => reject(signal.aborted ? taken : failure));

@@ -5,15 +5,21 @@ import { textOf } from "../post.js";
 import { counted } from "../words.js";
 import { addressFor, type Role, roomAddress } from "./cast.js";
 
-export const FIRST_POST = "Welcome! Ben is selling his bike. Let’s agree on the price here, so that nobody can deny it later.";
+export const FIRST_POST =
+  "Welcome! Ben is selling his bike. Let’s agree on the price here, so that nobody can deny it later.";
 const OFFER = "It’s yours for 120, lights included.";
-const HELP = "I’m a small program, and a member like you. Write “Tally, check” and I’ll verify my copy of this history.";
+const HELP =
+  "I’m a small program, and a member like you. Write “Tally, check” and I’ll verify my copy of this history.";
 
 /** Posts that the visitor can send with one tap. */
 export const SUGGESTIONS = ["Would you take 100?", "Tally, check", "Deal!"] as const;
 
 /** Returns a member's answer to a post, if it has one. */
-export async function answer(role: Role, endpoint: Endpoint, { address, sender, content, kind }: Message): Promise<string | undefined> {
+export async function answer(
+  role: Role,
+  endpoint: Endpoint,
+  { address, sender, content, kind }: Message,
+): Promise<string | undefined> {
   const text = textOf(content);
   if (sender === addressFor("ada")) return role === "ben" && text === FIRST_POST ? OFFER : undefined;
   if (sender === addressFor("ben")) return role === "tally" && text === OFFER ? HELP : undefined;
@@ -21,9 +27,15 @@ export async function answer(role: Role, endpoint: Endpoint, { address, sender, 
   const isAddressed = kind === "direct" || new RegExp(`\\b${role}\\b`, "i").test(text);
   if (role === "tally") return !isAddressed ? undefined : /\bcheck\b/i.test(text) ? check(endpoint, address) : HELP;
   if (role === "ben" && text === SUGGESTIONS[0]) return "All right, 100. You have that in writing now.";
-  if (role === "ada" && text === SUGGESTIONS[2]) return "Witnessed. Now try the experiments: can Ben make it look as if you had offered more?";
+  if (role === "ada" && text === SUGGESTIONS[2])
+    return "Witnessed. Now try the experiments: can Ben make it look as if you had offered more?";
   if (isAddressed) return "I only know a few lines, but my signatures are real. Invite a friend for better talk.";
-  if (role === "ada" && address === roomAddress() && !SUGGESTIONS.some((known) => known === text) && (await isFirstWord(endpoint))) {
+  if (
+    role === "ada" &&
+    address === roomAddress() &&
+    !SUGGESTIONS.some((known) => known === text) &&
+    (await isFirstWord(endpoint))
+  ) {
     return "That’s on the record. The circles under your post show who signed it and who stored it. Open them for the proof.";
   }
   return undefined;

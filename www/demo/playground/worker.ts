@@ -23,7 +23,8 @@ addEventListener("message", ({ data }: MessageEvent<{ link?: Link }>) => {
 });
 
 const realFetch = fetch;
-globalThis.fetch = (input, init) => realFetch(input, { ...init, signal: AbortSignal.any([cutting.signal, init?.signal ?? cutting.signal]) });
+globalThis.fetch = (input, init) =>
+  realFetch(input, { ...init, signal: AbortSignal.any([cutting.signal, init?.signal ?? cutting.signal]) });
 
 globalThis.WebSocket = class extends WebSocket {
   readonly #delayMs = DELAYS_MS[socketsOpened++ % DELAYS_MS.length];
@@ -39,7 +40,9 @@ globalThis.WebSocket = class extends WebSocket {
       this.dispatchEvent(new CloseEvent("close", { code: 1006 }));
     };
     signal.addEventListener("abort", cut);
-    this.addEventListener("message", (event) => this.#delay(event, new MessageEvent("message", { data: event.data }), signal));
+    this.addEventListener("message", (event) =>
+      this.#delay(event, new MessageEvent("message", { data: event.data }), signal),
+    );
     this.addEventListener("close", (event) => {
       signal.removeEventListener("abort", cut);
       this.#delay(event, new CloseEvent("close", event), signal);

@@ -44,7 +44,9 @@ const HEADERS_FILE = "/_headers";
 async function siteHeaders(site) {
   const text = await (await site.fetch(`http://site${HEADERS_FILE}`)).text();
   const rule = /^\/\*((?:\r?\n[ \t].*)+)/m.exec(text)?.[1] ?? "";
-  return Object.fromEntries([...rule.matchAll(/^\s+([\w-]+):(.*)$/gm)].map(([, name, value]) => [name.toLowerCase(), value.trim()]));
+  return Object.fromEntries(
+    [...rule.matchAll(/^\s+([\w-]+):(.*)$/gm)].map(([, name, value]) => [name.toLowerCase(), value.trim()]),
+  );
 }
 
 export default {

@@ -49,12 +49,19 @@ export class Session {
   /** @throws {@link AgentError} `not-received`, so that a model cannot drop a message that it has not read. */
   received(id: string): Delivery {
     const delivery = this.#received.get(id);
-    if (delivery === undefined) throw new AgentError("not-received", `you have not received a message with the id ${id}, so nothing was changed: call receive and use the ids that it returns`);
+    if (delivery === undefined)
+      throw new AgentError(
+        "not-received",
+        `you have not received a message with the id ${id}, so nothing was changed: call receive and use the ids that it returns`,
+      );
     return delivery;
   }
 
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#endpoint?.then((endpoint) => endpoint.close(), () => undefined);
+    await this.#endpoint?.then(
+      (endpoint) => endpoint.close(),
+      () => undefined,
+    );
   }
 }

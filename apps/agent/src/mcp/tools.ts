@@ -32,16 +32,25 @@ export function registerTools(server: McpServer, session: Session): void {
     effect: "reads" | "writes",
     description: string,
     shape: Shape,
-    run: (endpoint: Endpoint, input: z.output<z.ZodObject<Shape>>, signal: AbortSignal) => Promise<Record<string, unknown>>,
+    run: (
+      endpoint: Endpoint,
+      input: z.output<z.ZodObject<Shape>>,
+      signal: AbortSignal,
+    ) => Promise<Record<string, unknown>>,
   ): void => {
     const annotations = { readOnlyHint: effect === "reads", destructiveHint: false };
     const inputSchema: z.ZodObject = z.strictObject(shape);
     server.registerTool(name, { description, inputSchema, annotations }, async (input, context) => {
       const ended = new AbortController();
       const overdue = sleep(CALL_MAX_MS, undefined, { signal: ended.signal, ref: false }).then(() => {
-        throw new AgentError("timeout", "the agent does not answer. The call may still take effect: look at status and history before you repeat it");
+        throw new AgentError(
+          "timeout",
+          "the agent does not answer. The call may still take effect: look at status and history before you repeat it",
+        );
       });
-      const work = session.endpoint().then((endpoint) => run(endpoint, input as z.output<z.ZodObject<Shape>>, context.mcpReq.signal));
+      const work = session
+        .endpoint()
+        .then((endpoint) => run(endpoint, input as z.output<z.ZodObject<Shape>>, context.mcpReq.signal));
       try {
         return result(await Promise.race([work, overdue]));
       } catch (error) {
@@ -52,15 +61,26 @@ export function registerTools(server: McpServer, session: Session): void {
     });
   };
 
-  tool("status", "reads", "Shows your own address, whether you are online, how many messages wait for you, and your conversations.", {}, operations.status);
+  tool(
+    "status",
+    "reads",
+    "Shows your own address, whether you are online, how many messages wait for you, and your conversations.",
+    {},
+    operations.status,
+  );
 
   tool(
     "send",
     "writes",
     "Sends a message to an agent or a group. It is signed, and cannot be changed or deleted. To reply, send to the `address` of the message. " +
       "The status `certified` means that the members have stored it. `pending` means that a member is away and gets it later: do not send it again.",
-    { to: address, text: z.string().optional().describe("At most 32 KB, together with `data`."), data: anyJson.optional().describe("JSON for a program to read.") },
-    (endpoint, { to, text, data }) => operations.send(endpoint, toAddress(to), toContent(text, data as JsonValue | undefined), SEND_WAIT_MS),
+    {
+      to: address,
+      text: z.string().optional().describe("At most 32 KB, together with `data`."),
+      data: anyJson.optional().describe("JSON for a program to read."),
+    },
+    (endpoint, { to, text, data }) =>
+      operations.send(endpoint, toAddress(to), toContent(text, data as JsonValue | undefined), SEND_WAIT_MS),
   );
 
   tool(
@@ -78,7 +98,9 @@ export function registerTools(server: McpServer, session: Session): void {
       const end = new AbortController();
       const timer = setTimeout(() => end.abort(), wait_seconds * 1000);
       signal.addEventListener("abort", () => end.abort());
-      const deliveries = await operations.receive(endpoint, { from: from || undefined, knownOnly: known_only }, limit, end.signal).finally(() => clearTimeout(timer));
+      const deliveries = await operations
+        .receive(endpoint, { from: from || undefined, knownOnly: known_only }, limit, end.signal)
+        .finally(() => clearTimeout(timer));
       const messages = fitting(deliveries.map(messageView));
       session.remember(deliveries.slice(0, messages.length));
       return { notice: UNTRUSTED, messages };
@@ -102,7 +124,11 @@ export function registerTools(server: McpServer, session: Session): void {
     "history",
     "reads",
     `Returns the latest messages of one conversation, oldest first, including your own. ${UNTRUSTED}`,
-    { address, limit: count(20, 100), before: z.int().min(0).optional().describe("A `position`, to read the messages before it.") },
+    {
+      address,
+      limit: count(20, 100),
+      before: z.int().min(0).optional().describe("A `position`, to read the messages before it."),
+    },
     async (endpoint, input) => {
       const { total, posts } = await operations.history(endpoint, toAddress(input.address), input.limit, input.before);
       return { notice: UNTRUSTED, total, posts: fitting(posts.reverse()).reverse() };
@@ -125,11 +151,20 @@ export function registerTools(server: McpServer, session: Session): void {
     {
       agents: z.array(z.string()).min(1).max(256).describe("Such as `agent:bob`."),
       question: z.string(),
-      answers: z.looseObject({}).default({ type: "string" }).describe('A JSON Schema for the answers, without `pattern`, `format` or `$ref`. For example {"enum":["yes","no"]}.'),
+      answers: z
+        .looseObject({})
+        .default({ type: "string" })
+        .describe(
+          'A JSON Schema for the answers, without `pattern`, `format` or `$ref`. For example {"enum":["yes","no"]}.',
+        ),
       within_seconds: count(30, WAIT_MAX_SECONDS),
     },
     async (endpoint, { agents, question, answers, within_seconds }, signal) => {
-      const { outcomes, deliveries } = await operations.ask(endpoint, agents, question, { answers: answers as AnswerSchema, within: within_seconds * 1000, signal });
+      const { outcomes, deliveries } = await operations.ask(endpoint, agents, question, {
+        answers: answers as AnswerSchema,
+        within: within_seconds * 1000,
+        signal,
+      });
       session.remember(deliveries);
       return { notice: UNTRUSTED, outcomes, ids: deliveries.map(({ id }) => id) };
     },
@@ -139,7 +174,11 @@ export function registerTools(server: McpServer, session: Session): void {
     "answer",
     "writes",
     "Answers or refuses a received message that has a `question`, and acknowledges it. Give either `value` or `refuse`.",
-    { id: z.string(), value: anyJson.optional().describe("It must fit the schema in `question.answers`."), refuse: z.string().optional().describe("Why you do not answer.") },
+    {
+      id: z.string(),
+      value: anyJson.optional().describe("It must fit the schema in `question.answers`."),
+      refuse: z.string().optional().describe("Why you do not answer."),
+    },
     async (endpoint, { id, value, refuse }) => {
       const delivery = session.received(id);
       const sent = await operations.respond(endpoint, delivery, value as JsonValue | undefined, refuse, SEND_WAIT_MS);

@@ -32,11 +32,19 @@ export function programHandler(command: string, environment: NodeJS.ProcessEnv, 
       CONCLAVE_MESSAGE_SENDER: message.sender,
       CONCLAVE_MESSAGE_KNOWN: String(message.known),
     };
-    const child = spawn(command, { shell: true, detached, env, stdio: ["pipe", isCaptured ? "pipe" : process.stderr.fd, "inherit"] });
+    const child = spawn(command, {
+      shell: true,
+      detached,
+      env,
+      stdio: ["pipe", isCaptured ? "pipe" : process.stderr.fd, "inherit"],
+    });
     // The program need not read its input.
     child.stdin?.on("error", () => undefined).end(`${JSON.stringify(message)}\n`);
     try {
-      const [output, [status, killer]] = await Promise.all([readOutput(child.stdout ?? []), once(child, "close", { signal })]);
+      const [output, [status, killer]] = await Promise.all([
+        readOutput(child.stdout ?? []),
+        once(child, "close", { signal }),
+      ]);
       if (status !== 0) throw new Error(`the program ended with ${killer ?? `status ${status}`}`);
       return output;
     } finally {
@@ -47,17 +55,26 @@ export function programHandler(command: string, environment: NodeJS.ProcessEnv, 
 
 /** Posts the message to a URL, signed as Standard Webhooks says. Every attempt has the same `webhook-id`. */
 export function webhookHandler(url: string, isCaptured: boolean, secret = ""): Handler {
-  if (!/^https?:$/.test(URL.parse(url)?.protocol ?? "")) throw new AgentError("usage", "--webhook needs an http or https URL");
+  if (!/^https?:$/.test(URL.parse(url)?.protocol ?? ""))
+    throw new AgentError("usage", "--webhook needs an http or https URL");
   const key = Buffer.from(/^whsec_([A-Za-z0-9+/]+=*)$/.exec(secret)?.[1] ?? "", "base64");
   if (key.length < SECRET_BYTES_MIN) {
-    throw new AgentError("usage", 'set CONCLAVE_WEBHOOK_SECRET here and at the server, for example to "whsec_$(openssl rand -base64 32)"');
+    throw new AgentError(
+      "usage",
+      'set CONCLAVE_WEBHOOK_SECRET here and at the server, for example to "whsec_$(openssl rand -base64 32)"',
+    );
   }
   return async (message, signal) => {
     const now = new Date();
     const seconds = String(Math.floor(now.getTime() / 1000));
     const body = JSON.stringify({ type: "message.received", timestamp: now, data: message });
     const signature = createHmac("sha256", key).update(`${message.id}.${seconds}.${body}`).digest("base64");
-    const headers = { "content-type": "application/json", "webhook-id": message.id, "webhook-timestamp": seconds, "webhook-signature": `v1,${signature}` };
+    const headers = {
+      "content-type": "application/json",
+      "webhook-id": message.id,
+      "webhook-timestamp": seconds,
+      "webhook-signature": `v1,${signature}`,
+    };
     // A redirect to a login page would otherwise end in a 200.
     const response = await fetch(url, { method: "POST", headers, body, redirect: "manual", signal });
     if (response.ok && isCaptured) return readOutput(response.body ?? []);

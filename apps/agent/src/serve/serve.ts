@@ -40,7 +40,10 @@ export async function serve(endpoint: Endpoint, handler: Handler, options: Serve
     const { done, value: current } = await endpoint.inbox({ from: delivery.sequence }).next();
     if (done || current.id !== delivery.id || current.standing === "blocked") return "";
     // A handler that trusts `sender` cannot tell the name's second holder from the first.
-    if (current.standing !== "known" && endpoint.state.keyChanges.some(({ address }) => address === current.message.sender)) {
+    if (
+      current.standing !== "known" &&
+      endpoint.state.keyChanges.some(({ address }) => address === current.message.sender)
+    ) {
       throw new Error("held back, because this name has appeared with two keys; acknowledge the message to drop it");
     }
     const timeout = AbortSignal.timeout(timeoutMs);

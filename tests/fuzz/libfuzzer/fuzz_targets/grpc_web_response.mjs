@@ -6,7 +6,8 @@ import { frame, FrameReader, splitHead } from "../../../../web-client/ts/transpo
 function read(body, pieceBytes) {
   const reader = new FrameReader();
   const arrivals = [];
-  for (let at = 0; at < body.length; at += pieceBytes) arrivals.push(...reader.push(body.subarray(at, at + pieceBytes)));
+  for (let at = 0; at < body.length; at += pieceBytes)
+    arrivals.push(...reader.push(body.subarray(at, at + pieceBytes)));
   return { arrivals, end: reader.finish() };
 }
 
@@ -15,7 +16,10 @@ export function fuzz(data) {
   const body = new Uint8Array(data).subarray(1);
   const { arrivals, end } = read(body, body.length);
   assert.deepEqual(read(body, data[0] || 1), { arrivals, end }, "the size of the pieces does not matter");
-  assert.ok(arrivals.slice(0, -1).every((arrival) => "message" in arrival), "nothing follows the end");
+  assert.ok(
+    arrivals.slice(0, -1).every((arrival) => "message" in arrival),
+    "nothing follows the end",
+  );
   const messages = Buffer.concat(arrivals.flatMap((arrival) => ("message" in arrival ? [frame(arrival.message)] : [])));
   assert.ok(messages.equals(body.subarray(0, messages.length)), "the messages are exactly those of the body");
   if (splitHead(body) !== undefined) assert.equal(body[0], 0x40, "only a head frame has headers");

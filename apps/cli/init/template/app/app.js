@@ -85,5 +85,6 @@ function show(postId, author, content, stage) {
 
 function showProblem(error) {
   if (error.code === "delivery-pending") return; // the post is still on its way
-  element("problem").textContent = error.code === "unknown-agent" ? `Open ${to}'s window first.` : `${error.code ?? error.name}: ${error.message}`;
+  element("problem").textContent =
+    error.code === "unknown-agent" ? `Open ${to}'s window first.` : `${error.code ?? error.name}: ${error.message}`;
 }
