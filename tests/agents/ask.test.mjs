@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { AjvJsonSchemaValidator } from "@modelcontextprotocol/server/validators/ajv";
-import { compile } from "../../target/client-package/dist/ask/schema.js";
+import { compile } from "../../target/client-package/dist/api/ask/schema.js";
 import { Endpoint, readQuestion } from "../../target/client-package/dist/node/index.js";
 import { Machine } from "../support/machine.mjs";
 

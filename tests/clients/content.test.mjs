@@ -5,7 +5,7 @@ import { describe, test } from "node:test";
 import vm from "node:vm";
 import { reactive } from "@vue/reactivity";
 import { encode } from "../../target/client-package/dist/backend/wire.js";
-import { encodeContent } from "../../target/client-package/dist/content.js";
+import { encodeContent } from "../../target/client-package/dist/api/content.js";
 
 const data = (value) => [{ type: "data", value }];
 const refuses = (content, message) =>

@@ -6,7 +6,7 @@ import { describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
-const { exportHistory, History, Snapshots } = await import(`${root}target/client-package/dist/history.js`);
+const { exportHistory, History, Snapshots } = await import(`${root}target/client-package/dist/api/history.js`);
 const { HistoryError } = await import(`${root}target/client-package/dist/errors.js`);
 
 const file = fs.readFileSync(`${root}crates/conversation/tests/export/history.jsonl`, "utf8");

@@ -5,8 +5,8 @@ import { describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 const dist = fileURLToPath(new URL("../../target/client-package/dist/", import.meta.url));
-const { BEGIN, LiveState } = await import(`${dist}live_state.js`);
-const { StorageUse } = await import(`${dist}storage_use.js`);
+const { BEGIN, LiveState } = await import(`${dist}tabs/live_state.js`);
+const { StorageUse } = await import(`${dist}owner/storage_use.js`);
 const { SendError, StoreError } = await import(`${dist}errors.js`);
 
 const ADDRESS = "agent:bob";

@@ -9,8 +9,8 @@ const dist = fileURLToPath(new URL("../../target/client-package/dist/", import.m
 const { parse, withVersion, IN_FLIGHT_MAX } = await import(`${dist}tabs/protocol.js`);
 const { RpcClient, DISCONNECTED } = await import(`${dist}tabs/rpc_client.js`);
 const { RpcServer } = await import(`${dist}tabs/rpc_server.js`);
-const { Messages } = await import(`${dist}messages.js`);
-const { Broadcast } = await import(`${dist}broadcast.js`);
+const { Messages } = await import(`${dist}api/messages.js`);
+const { Broadcast } = await import(`${dist}util/broadcast.js`);
 const { TabSubscription } = await import(`${dist}tabs/subscription.js`);
 const { AcknowledgeError, ConclaveError, fromCore, HistoryError, ListenError, SendError } = await import(
   `${dist}errors.js`

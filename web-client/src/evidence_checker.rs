@@ -1,4 +1,4 @@
-//! Lets JavaScript verify batches of stored evidence on any thread. See `ts/stored_evidence/checker.ts`.
+//! Lets JavaScript verify batches of stored evidence on any thread. See `ts/owner/stored_evidence/checker.ts`.
 
 use conclave_conversation::engine;
 use conclave_crypto::{UnverifiedSignature, WireVersions};
@@ -20,7 +20,7 @@ impl EvidenceChecker {
         Self::default()
     }
 
-    /// Decodes a batch and returns its signatures for `ts/stored_evidence/signatures.ts`. Each entry is the key, the signature,
+    /// Decodes a batch and returns its signatures for `ts/owner/stored_evidence/signatures.ts`. Each entry is the key, the signature,
     /// the text's length (four bytes, little-endian) and the text.
     pub fn begin(&mut self, batch: &[u8]) -> Vec<u8> {
         self.signatures = self.checker.begin(batch, &WireVersions::history());

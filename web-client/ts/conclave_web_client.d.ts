@@ -3,15 +3,15 @@
  *
  * Failures are thrown as plain objects that `fromCore` turns into typed errors.
  */
-import type { CoreTransport } from "./core_transport.js";
-import type { SignedHeads } from "./ending.js";
-import type { RawDelivery } from "./endpoint_client.js";
+import type { CoreTransport } from "./owner/core_transport.js";
+import type { SignedHeads } from "./api/ending.js";
+import type { RawDelivery } from "./tabs/endpoint_client.js";
 import type { EndpointEvent } from "./events.js";
-import type { SeedVault } from "./keys/seed_vault.js";
+import type { SeedVault } from "./host/keys/seed_vault.js";
 import type { Databases } from "./host/host.js";
-import type { EndpointSettings } from "./local_endpoint.js";
-import type { Contact, RawRequest } from "./requests.js";
-import type { Bytes } from "./stored_evidence/signatures.js";
+import type { EndpointSettings } from "./owner/local_endpoint.js";
+import type { Contact, RawRequest } from "./api/requests.js";
+import type { Bytes } from "./owner/stored_evidence/signatures.js";
 import type { AgentAddress, Content, Conversation, Ed25519Jwk, OpeningProgress } from "./types.js";
 
 /** Loads the module. Without an argument it is fetched from beside this file. */

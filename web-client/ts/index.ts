@@ -4,11 +4,11 @@
  *
  * @module client
  */
-export type { AskOptions, AskOutcome } from "./ask/ask.js";
-export { type Question, type QuestionResponse, readQuestion } from "./ask/question.js";
-export type { AnswerSchema } from "./ask/schema.js";
+export type { AskOptions, AskOutcome } from "./api/ask/ask.js";
+export { type Question, type QuestionResponse, readQuestion } from "./api/ask/question.js";
+export type { AnswerSchema } from "./api/ask/schema.js";
 export * from "./backend/index.js";
-export type { ExportedHistory, ExportOptions } from "./ending.js";
+export type { ExportedHistory, ExportOptions } from "./api/ending.js";
 export { Endpoint } from "./endpoint.js";
 export {
   AcknowledgeError,
@@ -31,18 +31,18 @@ export type {
   StoreErrorCode,
   VerifyErrorCode,
 } from "./errors.js";
-export { HISTORY_PAGE_DEFAULT, HISTORY_PAGE_MAX, HISTORY_SNAPSHOTS_MAX } from "./history.js";
-export type { History, HistoryOptions, HistoryPage } from "./history.js";
-export type { InboxOptions } from "./inbox.js";
-export type { GeneralJws } from "./certified.js";
+export { HISTORY_PAGE_DEFAULT, HISTORY_PAGE_MAX, HISTORY_SNAPSHOTS_MAX } from "./api/history.js";
+export type { History, HistoryOptions, HistoryPage } from "./api/history.js";
+export type { InboxOptions } from "./api/inbox.js";
+export type { GeneralJws } from "./api/certified.js";
 export type {
   ActionSignatureStatement,
   DurabilityVoteStatement,
   PostProof,
   ProofOptions,
   SignedStatement,
-} from "./proof.js";
-export type { Contact, ConversationRequest, RequestOptions, Standing } from "./requests.js";
+} from "./api/proof.js";
+export type { Contact, ConversationRequest, RequestOptions, Standing } from "./api/requests.js";
 export { verify } from "./verify.js";
 export type {
   AnchorEntry,
@@ -56,7 +56,7 @@ export type {
   VerifyOptions,
   VerifyProgress,
 } from "./verify.js";
-export type { StoreInspection, StoreOptions } from "./store.js";
+export type { StoreInspection, StoreOptions } from "./api/store.js";
 export type {
   ConnectionEvent,
   ConversationEvent,

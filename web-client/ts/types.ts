@@ -1,6 +1,6 @@
 /** The package's public data types, such as addresses and posts. Protocol internals appear only in history entries. */
 
-import type { RequestOptions, Standing } from "./requests.js";
+import type { RequestOptions, Standing } from "./api/requests.js";
 import type { CONNECTION, Connection } from "./transport/connection.js";
 import type { Credential } from "./transport/credential.js";
 import type { HttpOptions } from "./transport/http_options.js";

@@ -3,7 +3,7 @@
  *
  * @packageDocumentation
  */
-import { abortable } from "./abort.js";
+import { abortable } from "./util/abort.js";
 import {
   addressOf,
   type AnchorEntry,
@@ -17,14 +17,14 @@ import {
   type Members,
   readDescriptor,
   type TimestampLine,
-} from "./certified.js";
+} from "./api/certified.js";
 import { loadCore } from "./core.js";
 import { VerifyError } from "./errors.js";
-import { pause } from "./pause.js";
-import { keyJson } from "./registry_key.js";
+import { pause } from "./util/pause.js";
+import { keyJson } from "./api/registry_key.js";
 import type { AgentAddress, Ed25519Jwk, HistoryEntry, OpenOptions } from "./types.js";
 
-export type { AnchorEntry, Member } from "./certified.js";
+export type { AnchorEntry, Member } from "./api/certified.js";
 export { ConclaveError, OpenError, VerifyError, type VerifyErrorCode } from "./errors.js";
 export type { Content, ContentPart, Ed25519Jwk, HistoryEntry, JsonValue, SignerEntry } from "./types.js";
 

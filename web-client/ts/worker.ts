@@ -5,8 +5,8 @@
  * @packageDocumentation
  */
 import { toCore } from "./errors.js";
-import { tabOptions } from "./local_endpoint.js";
-import { CHECKER_NAME, serveChecks, startCheckers } from "./stored_evidence/workers.js";
+import { tabOptions } from "./owner/local_endpoint.js";
+import { CHECKER_NAME, serveChecks, startCheckers } from "./owner/stored_evidence/workers.js";
 import { hold, onReleased, workerLockName } from "./tabs/lock.js";
 import { TabClient } from "./tabs/tab_client.js";
 import type { WorkerRequest, WorkerMessage } from "./tabs/worker_host.js";

@@ -1,7 +1,7 @@
 /** Decides whether an endpoint runs in a worker, and in which one. */
 import { compileCore } from "./core.js";
 import { OpenError } from "./errors.js";
-import type { EndpointSettings } from "./local_endpoint.js";
+import type { EndpointSettings } from "./owner/local_endpoint.js";
 import type { TabOptions } from "./tabs/tab_client.js";
 import { runInWorker, watchEarly } from "./tabs/worker_host.js";
 import { parseHttpOptions } from "./transport/http_options.js";

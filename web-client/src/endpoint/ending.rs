@@ -1,4 +1,4 @@
-//! Makes and checks the lines that end an export. `ts/ending.ts` decides whom to ask, and how long to wait.
+//! Makes and checks the lines that end an export. `ts/api/ending.ts` decides whom to ask, and how long to wait.
 
 use conclave_conversation::binding::HeadRole;
 use conclave_conversation::engine::Input;
@@ -14,7 +14,7 @@ use crate::platform::{now_ms, to_js};
 
 #[wasm_bindgen]
 impl Handle {
-    /// Returns the `SignedHeads` of `ts/ending.ts`, with the answers to requests since `since_ms`. Also asks the members
+    /// Returns the `SignedHeads` of `ts/api/ending.ts`, with the answers to requests since `since_ms`. Also asks the members
     /// whose bits are set in `places`.
     pub async fn sign_head(
         &self,

@@ -36,7 +36,7 @@ pub(super) struct Shared {
 }
 
 impl Shared {
-    /// `RawDelivery` in `ts/endpoint_client.ts`.
+    /// `RawDelivery` in `ts/tabs/endpoint_client.ts`.
     fn raw(&self, delivery: Delivery) -> Vec<String> {
         let standings = self.standings.borrow();
         let contact = standings

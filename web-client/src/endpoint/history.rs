@@ -17,7 +17,7 @@ use super::driver::Driver;
 use super::handle::Handle;
 use crate::failure::{Failure, Operation, corrupt};
 
-/// `PageQuery` in `ts/history.ts`. A place in a history is a count of records and a count of re-anchors.
+/// `PageQuery` in `ts/api/history.ts`. A place in a history is a count of records and a count of re-anchors.
 #[derive(Deserialize)]
 struct PageQuery {
     start: Start,

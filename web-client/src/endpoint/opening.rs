@@ -31,7 +31,7 @@ use crate::transport::{Feeds, Transport};
 
 #[wasm_bindgen]
 extern "C" {
-    /// `EndpointSettings` in `ts/local_endpoint.ts`, with the store's vault.
+    /// `EndpointSettings` in `ts/owner/local_endpoint.ts`, with the store's vault.
     pub type OpenOptions;
 
     #[wasm_bindgen(method, getter)]

@@ -1,4 +1,4 @@
-//! Shows the host its requests, contacts and used-up shares, and passes its choices to the engine. `ts/requests.ts` has the types.
+//! Shows the host its requests, contacts and used-up shares, and passes its choices to the engine. `ts/api/requests.ts` has the types.
 
 use conclave_conversation::address::{Destination, agent_address, canonical_address};
 use conclave_conversation::engine::{Accept, Choice, Effect, Policy, RequestView, Standing, Step};
@@ -22,7 +22,7 @@ const PREVIEW_ENVELOPES_MAX: u32 = 4;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `Policy` in `ts/requests.ts`.
+    /// `Policy` in `ts/api/requests.ts`.
     pub(super) type JsPolicy;
 
     #[wasm_bindgen(method, getter, js_name = admitsAll)]
@@ -255,7 +255,7 @@ pub(super) fn changes_requests(step: &Step) -> bool {
     step.transitions.iter().any(changes_row) || step.effects.iter().any(changes_reading)
 }
 
-/// `Standing` in `ts/requests.ts`.
+/// `Standing` in `ts/api/requests.ts`.
 pub(super) fn standing_name(standing: Standing) -> &'static str {
     match standing {
         Standing::Known => "known",

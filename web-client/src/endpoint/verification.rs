@@ -1,6 +1,6 @@
 //! Reads and verifies a store before its endpoint starts, in short time slices (decision 0019).
 //!
-//! Signatures and votes take most of the time. `ts/stored_evidence` verifies them, on other threads where it can, while this
+//! Signatures and votes take most of the time. `ts/owner/stored_evidence` verifies them, on other threads where it can, while this
 //! code reads more rows and verifies the chain.
 
 use conclave_conversation::engine::{Context, Engine, EvidenceBatch, Local, OpenError, Startup, Step};

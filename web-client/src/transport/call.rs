@@ -13,7 +13,7 @@ use super::feed::{JsEvent, JsFeed};
 
 #[wasm_bindgen]
 extern "C" {
-    /// `CoreTransport` in `ts/core_transport.ts`. Each method copies the bytes it is given before it returns.
+    /// `CoreTransport` in `ts/owner/core_transport.ts`. Each method copies the bytes it is given before it returns.
     #[derive(Clone)]
     pub type Transport;
 
@@ -70,7 +70,7 @@ extern "C" {
     fn router_instance(this: &Outcome) -> Option<String>;
 }
 
-/// How a call failed. `ts/core_transport.ts` decides this.
+/// How a call failed. `ts/owner/core_transport.ts` decides this.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorKind {
     /// The same call may succeed soon.

@@ -1,5 +1,5 @@
 import { BackendError, PublishError } from "../errors.js";
-import { bindMembers } from "../proxy.js";
+import { bindMembers } from "../util/proxy.js";
 import { baseAddress } from "../transport/address.js";
 import { Connection, CONNECTION } from "../transport/connection.js";
 import type { Credential } from "../transport/credential.js";

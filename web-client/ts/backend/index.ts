@@ -39,7 +39,7 @@ export type {
   WelcomePointerWrapperAlgorithm,
   WelcomeWrapperAlgorithm,
 } from "./types.js";
-export type { AsyncReader } from "../async_reader.js";
+export type { AsyncReader } from "../util/async_reader.js";
 export { BackendError, ConclaveError, PublishError } from "../errors.js";
 export type { BackendErrorCode, ConclaveErrorOptions, PublishErrorReason } from "../errors.js";
 export type { Credential } from "../transport/credential.js";

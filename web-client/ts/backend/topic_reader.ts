@@ -4,7 +4,7 @@
  *
  * It tries a WebSocket, then a streaming response, then polling (docs/decisions/0015). Start reading at `#run`.
  */
-import { whenAborted } from "../abort.js";
+import { whenAborted } from "../util/abort.js";
 import type { Connection } from "../transport/connection.js";
 import { limitDelayOf } from "../transport/details.js";
 import { delayAfter, isRefusal, LONGEST_DELAY_MS, waitOut } from "../transport/retry.js";

@@ -3,7 +3,7 @@
  * `../node/host.ts` with SQLite files and local sockets. See `docs/decisions/0031-store-in-a-file.md`.
  */
 import type { StorageUseEvent } from "../events.js";
-import type { SeedVault } from "../keys/seed_vault.js";
+import type { SeedVault } from "./keys/seed_vault.js";
 
 /** A row's key. Numbers sort before strings, and a prefix before a longer key. */
 export type Key = readonly (string | number)[];

@@ -1,7 +1,7 @@
 /** Finds the Registry key that a file names, and gives keys a form that people can compare. */
-import { fromBase64url } from "../base64url.js";
+import { fromBase64url } from "../util/base64url.js";
 import { VerifyError } from "../errors.js";
-import { keyJson, parseJwk } from "../registry_key.js";
+import { keyJson, parseJwk } from "../api/registry_key.js";
 import type { Ed25519Jwk } from "../types.js";
 
 /** A forger needs about 2^128 tries to match a given fingerprint. */

@@ -3,8 +3,8 @@
  *
  * Nothing here awaits before it sends: promises that wait for the same event can resume in a different order than they began.
  */
-import { abortable } from "../abort.js";
-import { Deferred } from "../deferred.js";
+import { abortable } from "../util/abort.js";
+import { Deferred } from "../util/deferred.js";
 import { IN_FLIGHT_MAX } from "./protocol.js";
 import { type Ended, tooManyRequests } from "./request_errors.js";
 import { type RpcClient, DISCONNECTED } from "./rpc_client.js";

@@ -1,6 +1,6 @@
 /** A tab's subscription to deliveries. It survives changes of owner without losing or repeating a delivery. */
-import { abortable } from "../abort.js";
-import type { RawDelivery, Subscription } from "../endpoint_client.js";
+import { abortable } from "../util/abort.js";
+import type { RawDelivery, Subscription } from "./endpoint_client.js";
 import { Ended } from "./request_errors.js";
 import { type RpcClient, DISCONNECTED } from "./rpc_client.js";
 

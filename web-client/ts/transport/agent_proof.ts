@@ -1,5 +1,5 @@
 /** Supplies and renews the proof of an endpoint's agent (docs/decisions/0026). The wasm module signs it. */
-import { Deferred } from "../deferred.js";
+import { Deferred } from "../util/deferred.js";
 import { isProofRefused } from "./details.js";
 import type { End } from "./status.js";
 

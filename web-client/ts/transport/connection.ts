@@ -2,7 +2,7 @@
  * A shareable connection to a deployment: unary calls, streams, one credential and one set of call counters. It treats
  * messages as bytes, and runs in windows, workers and Node.
  */
-import { abortable } from "../abort.js";
+import { abortable } from "../util/abort.js";
 import type { ProofSource } from "./agent_proof.js";
 import { type Caller, type Credential, CredentialSource } from "./credential.js";
 import { isProofRefused, limitDelayOf } from "./details.js";

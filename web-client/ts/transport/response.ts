@@ -1,5 +1,5 @@
 /** Sends gRPC-Web requests on a WebSocket or with `fetch`, and reads their responses. */
-import { abortable } from "../abort.js";
+import { abortable } from "../util/abort.js";
 import { type Caller, fieldsOf } from "./credential.js";
 import { type Arrival, FrameReader, ROUTER_INSTANCE } from "./frames.js";
 import type { HttpSender } from "./http_sender.js";

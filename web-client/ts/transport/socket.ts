@@ -2,7 +2,7 @@
  * Runs a stream over a WebSocket (docs/decisions/0012). Every message is one binary frame, and the server's last
  * message is a trailer frame. An endpoint's socket also carries head frames and calls (docs/decisions/0033).
  */
-import { toBase64url } from "../base64url.js";
+import { toBase64url } from "../util/base64url.js";
 import { type Caller, fieldsOf } from "./credential.js";
 import { type Arrival, frame, FrameReader, withHead } from "./frames.js";
 import { SocketCalls } from "./socket_calls.js";

@@ -4,8 +4,8 @@ import { edwardsToMontgomeryPriv } from "@noble/curves/ed25519";
 import { hkdf } from "@noble/hashes/hkdf";
 import { sha256 } from "@noble/hashes/sha2";
 
-import { fromBase64url } from "../../../web-client/ts/base64url.js";
-import type { Member } from "../../../web-client/ts/certified.js";
+import { fromBase64url } from "../../../web-client/ts/util/base64url.js";
+import type { Member } from "../../../web-client/ts/api/certified.js";
 import { browser } from "../../../web-client/ts/host/browser.js";
 import { singleRow } from "../../../web-client/ts/host/rows.js";
 import { agree, keyInfo } from "./bytes.js";

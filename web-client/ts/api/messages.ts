@@ -1,0 +1,73 @@
+import type { AsyncReader } from "../util/async_reader.js";
+import type { EndpointClient, RawDelivery, Subscription } from "../tabs/endpoint_client.js";
+import { bindMembers } from "../util/proxy.js";
+import type { Delivery, Message } from "../types.js";
+
+/** Iterates deliveries: the backlog in the order it was certified here, then live ones, without gap or repetition. */
+export class Messages implements AsyncReader<Delivery> {
+  readonly #client: EndpointClient;
+  #subscription: Subscription | undefined;
+  #ended = false;
+  /** The latest call of `next`, until it settles. */
+  #reading: Promise<unknown> | undefined;
+  readonly #removeAbortListener: () => void;
+
+  constructor(client: EndpointClient, signal: AbortSignal | undefined) {
+    bindMembers(this);
+    this.#client = client;
+    // Ignore errors: a failed or closed endpoint has no subscription to cancel.
+    const stop = (): void => void this.return().catch(() => undefined);
+    this.#removeAbortListener = () => signal?.removeEventListener("abort", stop);
+    if (signal?.aborted === true) this.#ended = true;
+    else signal?.addEventListener("abort", stop);
+  }
+
+  /** Calls that overlap take turns, so that the first call gets the first message. */
+  next(): Promise<IteratorResult<Delivery, undefined>> {
+    const read = (): Promise<IteratorResult<Delivery, undefined>> => this.#read();
+    const reading = (this.#reading?.then(read, read) ?? read()).finally(() => {
+      if (this.#reading === reading) this.#reading = undefined;
+    });
+    this.#reading = reading;
+    return reading;
+  }
+
+  async #read(): Promise<IteratorResult<Delivery, undefined>> {
+    if (this.#ended) return { done: true, value: undefined };
+    try {
+      // Subscribe at the first read, so that an unused iterator does not block other subscribers.
+      this.#subscription ??= this.#client.subscribe();
+      const raw = await this.#subscription.next();
+      if (raw === undefined) {
+        this.#end();
+        return { done: true, value: undefined };
+      }
+      return { done: false, value: toDelivery(this.#client, raw) };
+    } catch (thrown) {
+      this.#end();
+      // Free the subscription, so that a new iterator can continue after the failure.
+      this.#subscription?.cancel().catch(() => undefined);
+      throw thrown;
+    }
+  }
+
+  async return(): Promise<IteratorResult<Delivery, undefined>> {
+    this.#end();
+    await this.#subscription?.cancel();
+    return { done: true, value: undefined };
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  #end(): void {
+    this.#ended = true;
+    this.#removeAbortListener();
+  }
+}
+
+export function toDelivery(client: EndpointClient, [id, messageJson, standing, sequence]: RawDelivery): Delivery {
+  const acknowledge = (): Promise<void> => client.request("acknowledge", [id]);
+  return { id, sequence: Number(sequence), message: JSON.parse(messageJson) as Message, standing, acknowledge };
+}

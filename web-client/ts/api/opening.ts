@@ -1,0 +1,123 @@
+/** Checks the options of `Endpoint.open`, finds the store, and joins or becomes its owner. */
+import { abortable } from "../util/abort.js";
+import { toBase64url } from "../util/base64url.js";
+import { loadCore } from "../core.js";
+import { askForRegistryKey, chooseStore, connectTo, type StoreChoice } from "./deployment.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+import { OpenError } from "../errors.js";
+import { browser } from "../host/browser.js";
+import { selectHost } from "../host/select.js";
+import { type EndpointSettings, tabOptions } from "../owner/local_endpoint.js";
+import { unwrap } from "../util/proxy.js";
+import { keyJson, parseJwk } from "./registry_key.js";
+import { applyRequestOptions, parsePolicy } from "./requests.js";
+import { requestPersistence } from "./store.js";
+import { TabClient } from "../tabs/tab_client.js";
+import { Connection, CONNECTION } from "../transport/connection.js";
+import type { OpenOptions } from "../types.js";
+import { workerStarter } from "../worker_choice.js";
+
+/** See `Endpoint.open`. `create` runs as soon as the store has an owner, so that the endpoint misses no event. */
+export async function openEndpoint<T>(
+  options: OpenOptions,
+  create: (settings: EndpointSettings, client: EndpointClient) => T,
+): Promise<T> {
+  if (typeof options !== "object" || options === null) throw new OpenError("invalid-options", "there are no options");
+  const { name, admissionToken, storageName, share, signal, wasm } = options;
+  let hasRegistered = false;
+  const onOpening: OpenOptions["onOpening"] = (progress) => {
+    hasRegistered ||= progress.phase === "registering";
+    options.onOpening?.(progress);
+  };
+  const connection = connectionOf(options);
+  const { url } = connection;
+  const registryKey = encodeRegistryKey(options.registryKey);
+  const policy = parsePolicy(options);
+  for (const [option, value] of Object.entries({ name, admissionToken, storageName })) {
+    if (typeof value !== "string" && (value !== undefined || option === "name")) {
+      throw new OpenError("invalid-options", `\`${option}\` is not a string`);
+    }
+  }
+  signal?.throwIfAborted();
+  const [host, named] = selectHost(options);
+  if (host !== browser && options.worker)
+    throw new OpenError(
+      "invalid-options",
+      "`worker` is for browsers: here, open the endpoint in a worker thread of your own",
+    );
+  // Not awaited, because some browsers prompt the user.
+  void requestPersistence();
+  const startWorker = host === browser ? workerStarter({ ...options, onOpening }) : undefined;
+  // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
+  if (startWorker === undefined) loadCore(wasm).catch(() => undefined);
+  const choice: StoreChoice =
+    named === undefined ? await abortable(chooseStore(host, connection, name, signal), signal) : { store: named };
+  const { store } = choice;
+  const settings: EndpointSettings = {
+    url,
+    name,
+    registryKey,
+    thumbprint: await thumbprint(registryKey),
+    admissionToken,
+    store,
+    isShared: share !== false,
+    policy,
+    wasm,
+  };
+  onOpening({ phase: "waiting-for-store" });
+  const client = await TabClient.open(
+    { ...tabOptions(settings, connection, onOpening), startWorker: startWorker?.(settings) },
+    signal,
+  );
+  const endpoint = create(settings, client);
+  try {
+    // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
+    const key = hasRegistered
+      ? undefined
+      : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
+    if (key !== undefined) await client.request("checkRegistryKey", [key], signal);
+    // The owner answers in order, so `state` is complete after any response.
+    await client.request("statistics", [], signal);
+    await choice.remember?.();
+  } catch (thrown) {
+    await client.close();
+    throw thrown;
+  }
+  applyRequestOptions(client, options);
+  return endpoint;
+}
+
+/** Returns the connection of the `backend` option, or creates a new connection. */
+export function connectionOf({ url, backend, credential, credentials, headers, fetch }: OpenOptions): Connection {
+  if (backend !== undefined) {
+    for (const [option, value] of Object.entries({ url, credential, credentials, headers, fetch })) {
+      if (value !== undefined)
+        throw new OpenError("invalid-options", `with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`);
+    }
+    const shared = unwrap(backend)?.[CONNECTION];
+    if (shared instanceof Connection) return shared;
+    throw new OpenError("invalid-options", "`backend` is not what `Backend.connect` gave");
+  }
+  return connectTo(url ?? "", credential, { credentials, headers, fetch });
+}
+
+/** Returns a thumbprint URI unchanged, and a key as canonical JSON. */
+function encodeRegistryKey(key: OpenOptions["registryKey"]): string | undefined {
+  if (key === undefined || (typeof key === "string" && key.startsWith("urn:"))) return key;
+  // The module compares texts. Another spelling of the right key, or its fingerprint, must not look like a false Registry.
+  const json = keyJson(typeof key === "string" ? parseJwk(key) : key);
+  if (json === undefined)
+    throw new OpenError(
+      "invalid-options",
+      "`registryKey` must be the whole key or its thumbprint URI; a fingerprint only checks exports",
+    );
+  return json;
+}
+
+/** Converts the result of {@link encodeRegistryKey} to a thumbprint URI (RFC 7638, RFC 9278). */
+async function thumbprint(key: string | undefined): Promise<string | undefined> {
+  // Without Web Crypto there are no Web Locks either, and opening reports that error.
+  if (key === undefined || !key.startsWith("{") || !("subtle" in crypto)) return key;
+  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(key)));
+  return `urn:ietf:params:oauth:jwk-thumbprint:sha-256:${toBase64url(hash)}`;
+}

@@ -1,0 +1,48 @@
+/** Reads and writes whole databases without knowing their tables. */
+import type { Key } from "../host.js";
+import { readRows, withDatabase } from "../rows.js";
+import { databases } from "../select.js";
+
+/** Some rows of one table. `values[i]` belongs to `keys[i]`. */
+export interface Page {
+  readonly table: string;
+  readonly keys: Key[];
+  readonly values: Uint8Array[];
+}
+
+/** The maximum number of rows in a page. */
+const PAGE_ROWS = 256;
+
+/**
+ * Reads the values at some keys. Returns `undefined` only for a missing or empty database: one that fails to open must not look
+ * free to overwrite. A missing table has no values.
+ */
+export function readValues(name: string, table: string, keys: Key[]): Promise<(Uint8Array | undefined)[] | undefined> {
+  return withDatabase(databases.existing(name), async (database) => {
+    if (!database.tables.includes(table)) return database.tables.length > 0 ? [] : undefined;
+    return Promise.all(
+      keys.map(async (key) => (await readRows(database, [table, "at", key, 1]))[0]?.[1] as Uint8Array | undefined),
+    );
+  });
+}
+
+/** Passes every row to `visit`. Each table gives at least one page, which may be empty. The caller must hold the store's lock. */
+export function readPages(name: string, visit: (page: Page) => Promise<void>): Promise<void> {
+  return withDatabase(databases.existing(name), async (database) => {
+    for (const table of database.tables) {
+      for (let after: Key | undefined = []; after !== undefined; ) {
+        const rows = await readRows(database, [table, after.length > 0 ? "after" : "below", after, PAGE_ROWS]);
+        after = rows[PAGE_ROWS - 1]?.[0];
+        await visit({ table, keys: rows.map(([key]) => key), values: rows.map(([, value]) => value as Uint8Array) });
+      }
+    }
+  });
+}
+
+/** Creates a database with all of these rows, or creates nothing. The database must not exist. */
+export async function createDatabase(name: string, pages: readonly Page[]): Promise<void> {
+  const changes = pages.flatMap(({ table, keys, values }) =>
+    keys.map((key, index) => [table, key, values[index]] as const),
+  );
+  (await databases.upgrade(name, 1, [...new Set(pages.map(({ table }) => table))], () => changes))?.close();
+}

@@ -1,0 +1,44 @@
+/** Lists the Registry's agents. The cards are not verified here: a send looks the name up, and verifies and pins its card. */
+import { callOnce } from "../backend/calls.js";
+import { type GeneralJws, payloadOf } from "../api/certified.js";
+import { SendError } from "../errors.js";
+import type { Connection } from "../transport/connection.js";
+import type { AgentAddress } from "../types.js";
+
+const LIST = {
+  path: "/conclave.registry.v1.RegistryService/List",
+  request: { fields: { after: [1, "string", "optional"] } },
+  response: { fields: { cards: [1, "string", "repeated"], hasMore: [2, "bool"] } },
+} as const;
+
+export interface AgentPage {
+  readonly agents: readonly AgentAddress[];
+  /** Where the next page begins; `undefined` on the last page. */
+  readonly next: string | undefined;
+}
+
+/** `after` is empty for the first page. */
+export async function listAgents(
+  connection: Connection,
+  after: string,
+  signal: AbortSignal | undefined,
+): Promise<AgentPage> {
+  try {
+    const page = (await callOnce(connection, LIST, after === "" ? {} : { after }, { signal })) as {
+      cards: string[];
+      hasMore: boolean;
+    };
+    const cards = page.cards.map(
+      (card) => payloadOf(JSON.parse(card) as GeneralJws) as { agentId: string; agentName: string },
+    );
+    return {
+      agents: cards.map(({ agentName }) => `agent:${agentName}` as const),
+      next: page.hasMore ? cards.at(-1)?.agentId : undefined,
+    };
+  } catch (cause) {
+    throw new SendError("network-unavailable", `the Registry does not list its agents: ${(cause as Error).message}`, {
+      cause,
+      retryable: true,
+    });
+  }
+}
