@@ -33,18 +33,6 @@ describe("the deployment of a store", () => {
     suite.deployment = await Deployment.start({ port, variables });
   }
 
-  test("a Registry with outdated cards fails the opening with its own code and the Registry's advice", async () => {
-    const [page] = await tabs(1, "current");
-    const headers = {
-      "content-type": "application/grpc-web+proto",
-      "grpc-status": "9",
-      "grpc-message": "use%20empty%20storage",
-    };
-    await page.route(/RegistryService\//, (route) => route.fulfill({ headers }));
-    assert.equal(await open(page, "outdated"), "OpenError registry-outdated");
-    assert.match(await statically(page, "open", "outdated"), /use empty storage/);
-  });
-
   test("another address of the deployment opens the same agent, beside the first tab and alone", async () => {
     const [first] = await tabs(1, "moved");
     await peer("stayed");

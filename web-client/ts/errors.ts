@@ -113,11 +113,6 @@ export type OpenErrorCode =
    */
   | "registry-untrusted"
   /**
-   * The Registry holds agent cards in an older format and refuses to work. Final: ask the operator to start the deployment with
-   * empty storage.
-   */
-  | "registry-outdated"
-  /**
    * The stored key does not match the stored card, so the store is damaged. Final: export any readable history, and
    * open with another `storageName`.
    */

@@ -255,8 +255,9 @@ pub(super) fn open_failure(error: &CallError) -> Failure {
         ErrorKind::Retryable => Failure::open("network-unavailable", message).retryable(),
         ErrorKind::RateLimited => Failure::open("rate-limited", error).retryable(),
         ErrorKind::CredentialRefused => Failure::open("unauthenticated", message),
-        ErrorKind::FailedPrecondition => Failure::open("registry-outdated", error),
-        ErrorKind::Refusal | ErrorKind::Fault => Failure::open("decode-failed", message),
+        ErrorKind::FailedPrecondition | ErrorKind::Refusal | ErrorKind::Fault => {
+            Failure::open("decode-failed", message)
+        }
     }
 }
 
