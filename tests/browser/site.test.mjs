@@ -48,13 +48,6 @@ describe("the site", () => {
     });
   }
 
-  test("an old link to an agent leads to the demo", async (context) => {
-    const page = await visit(context, "about:blank");
-    await page.route("**/demo/main.js", (route) => route.abort());
-    await page.goto("/?agent=alice#agent:bob", { waitUntil: "commit" });
-    await page.waitForURL("/demo/?agent=alice#agent:bob");
-  });
-
   test("the picture moves, can be paused, and shows its last step under reduced motion", async (context) => {
     const page = await visit(context, "/", { reducedMotion: "no-preference" });
     const states = () => page.evaluate(() => [...new Set(document.getAnimations().map(({ playState }) => playState))]);

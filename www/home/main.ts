@@ -2,9 +2,6 @@
 import { addCopyButtons } from "../shared/copy.js";
 import { byId } from "../shared/dom.js";
 
-// In release 0.1 the demo was at this address, and people have bookmarks of their agents.
-if (new URLSearchParams(location.search).has("agent")) location.replace(`/demo/${location.search}${location.hash}`);
-
 addCopyButtons();
 
 const pause = byId("pause");
