@@ -5,8 +5,7 @@ use std::{ffi::OsString, os::unix::process::CommandExt as _, path::PathBuf, proc
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use crate::{
-    bench, children, dev, docs, doctor, fuzz, parts, release, requirements, sim, test, tools::Tools,
-    workspace::Workspace,
+    bench, children, dev, docs, doctor, fuzz, parts, release, sim, test, tools::Tools, workspace::Workspace,
 };
 
 /// Builds, runs and tests Conclave. Start with `cargo xtask dev`.
@@ -187,12 +186,12 @@ pub(crate) struct BuildArguments {
     cargo xtask requirements CONV-D API-22         only ids with these prefixes\n  \
     cargo xtask requirements --missing             only ids without a test\n\n\
     A test claims an id by a comment directly above it: `// API-222, CONV-D01..D03`. tests/requirements.toml lists the\n\
-    ids. A deferred id is listed with the subject of the issue that will cover it.")]
+    ids.")]
 pub(crate) struct RequirementsArguments {
     /// List only ids with one of these prefixes.
     #[arg(value_name = "PREFIX")]
     pub(crate) prefixes: Vec<String>,
-    /// List only ids that have no test and are not deferred to a later issue.
+    /// List only ids that have no test.
     #[arg(long)]
     pub(crate) missing: bool,
 }
@@ -346,7 +345,15 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
         }
         Command::Docs => docs::run(&workspace)?,
         Command::Release(arguments) => release::run(&workspace, &arguments)?,
-        Command::Requirements(arguments) => requirements::run(&workspace, &arguments)?,
+        Command::Requirements(arguments) => {
+            let mut node = Tools::ready(&workspace)?.node();
+            node.arg("xtask/scripts/requirements.mjs")
+                .args(arguments.missing.then_some("--missing"))
+                .args(&arguments.prefixes);
+            if !children::finish("the list of requirements", &mut node)?.success() {
+                return Ok(ExitCode::FAILURE);
+            }
+        }
         Command::Sim(arguments) => {
             if !sim::run(&workspace, &arguments)? {
                 return Ok(ExitCode::FAILURE);

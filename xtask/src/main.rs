@@ -20,7 +20,6 @@ mod parts;
 mod progress;
 mod reference_build;
 mod release;
-mod requirements;
 mod sim;
 mod site_build;
 mod stamp;

@@ -12,7 +12,6 @@ use anyhow::Context as _;
 use super::counts::Counts;
 use crate::{
     children, progress,
-    requirements::Report,
     sim::mutants,
     tools::{Tools, WASM_TARGET, install_checkers},
     workspace::Workspace,
@@ -42,7 +41,7 @@ pub(super) fn run(workspace: &Workspace, tools: &Tools, filter: Option<&str>) ->
         counts += types(workspace, tools, "web-client/tsconfig.types.json")?;
         counts += types(workspace, tools, "apps/cli/tsconfig.json")?;
         counts += types(workspace, tools, "edge/tsconfig.json")?;
-        counts += requirements(workspace);
+        counts += requirements(tools)?;
     }
     counts += crates(workspace, filter)?;
     if filter.is_none() {
@@ -81,14 +80,12 @@ fn types(workspace: &Workspace, tools: &Tools, project: &str) -> anyhow::Result<
     Ok(Counts::one(status.success()))
 }
 
-fn requirements(workspace: &Workspace) -> Counts {
+fn requirements(tools: &Tools) -> anyhow::Result<Counts> {
     progress::step("requirements");
-    let faults =
-        Report::make(workspace).map_or_else(|error| vec![format!("{error:#}")], |report| report.faults());
-    for fault in &faults {
-        progress::step(format_args!("FAILED: requirements: {fault}"));
-    }
-    Counts::one(faults.is_empty())
+    let mut node = tools.node();
+    node.args(["xtask/scripts/requirements.mjs", "--missing"]);
+    let status = children::finish("requirements", node.stdout(std::io::stderr()))?;
+    Ok(Counts::one(status.success()))
 }
 
 /// Runs every crate's native tests. Uses nextest, if installed, to run them in parallel.
