@@ -286,7 +286,7 @@ pub(crate) struct BenchArguments {
     cargo xtask fuzz --keep                                 add the inputs found so far to tests/fuzz/corpus\n\n\
     Fuzzing needs a C++ compiler, for libFuzzer. The ordinary tests replay tests/fuzz/corpus without one.")]
 pub(crate) struct FuzzArguments {
-    /// The targets, by the names of the files in tests/fuzz/libfuzzer/fuzz_targets [default: all].
+    /// The targets, by the names of the files in tests/fuzz/src/targets [default: all].
     #[arg(value_name = "TARGET")]
     pub(crate) targets: Vec<String>,
     /// How long each target runs, in seconds.

@@ -4,7 +4,8 @@
 //! nightly toolchain nor cargo-fuzz. Results go to target/fuzz. `--keep` copies the inputs that reach
 //! new code into the committed corpus, which the tests of `conclave-fuzz` replay.
 //!
-//! A target that is an `.mjs` file tests the TypeScript client. `tests/fuzz/libfuzzer/run.mjs` runs it and takes the same arguments.
+//! A target that is an `.mjs` file tests the TypeScript client. `tests/fuzz/run.mjs` runs it and takes the same
+//! arguments.
 
 use std::process::Command;
 
@@ -12,6 +13,9 @@ use anyhow::{Context as _, ensure};
 use fs_err as fs;
 
 use crate::{children, cli::FuzzArguments, progress, tools::Tools, workspace::Workspace};
+
+/// The folder with one file for each target.
+const TARGETS: &str = "tests/fuzz/src/targets";
 
 /// Compiler flags that instrument branches and comparisons for libFuzzer.
 const COVERAGE_FLAGS: &[&str] = &[
@@ -57,7 +61,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &FuzzArguments) -> anyhow::R
         for folder in [&found, &kept, &artifacts] {
             fs::create_dir_all(folder)?;
         }
-        let script = format!("tests/fuzz/libfuzzer/fuzz_targets/{name}.mjs");
+        let script = format!("{TARGETS}/{name}.mjs");
         let mut command = if workspace.path(&script).exists() {
             script_fuzzer(workspace, &script)?
         } else {
@@ -90,11 +94,12 @@ pub(crate) fn run(workspace: &Workspace, arguments: &FuzzArguments) -> anyhow::R
     Ok(all_held)
 }
 
-/// Lists the targets, named after the files in tests/fuzz/libfuzzer/fuzz_targets.
+/// Lists the targets, named after the files in [`TARGETS`].
 fn targets(workspace: &Workspace) -> anyhow::Result<Vec<String>> {
-    let folder = workspace.path("tests/fuzz/libfuzzer/fuzz_targets");
+    let folder = workspace.path(TARGETS);
     let mut names: Vec<String> = fs::read_dir(&folder)?
         .filter_map(|entry| Some(entry.ok()?.path().file_stem()?.to_str()?.to_owned()))
+        .filter(|name| name != "mod")
         .collect();
     names.sort();
     Ok(names)
@@ -108,13 +113,13 @@ fn script_fuzzer(workspace: &Workspace, script: &str) -> anyhow::Result<Command>
     esbuild.args([script, "--bundle", "--platform=node", "--format=esm"]);
     children::run("esbuild", esbuild.arg(format!("--outfile={BUNDLE}")))?;
     let mut command = tools.node();
-    command.args(["tests/fuzz/libfuzzer/run.mjs", BUNDLE]);
+    command.args(["tests/fuzz/run.mjs", BUNDLE]);
     Ok(command)
 }
 
-/// Builds a Rust target. Returns the command that fuzzes it.
+/// Builds the program that has all Rust targets. Returns the command that fuzzes the target `name`.
 fn native_fuzzer(workspace: &Workspace, name: &str) -> anyhow::Result<Command> {
-    progress::step(format_args!("building {name}"));
+    progress::step("building the fuzzer");
     // An explicit `--target` keeps the flags away from build scripts and macros, which do not link libFuzzer.
     let host = children::output(Command::new("rustc").args(["--print", "host-tuple"]))
         .context("rustc does not name its platform")?;
@@ -130,10 +135,12 @@ fn native_fuzzer(workspace: &Workspace, name: &str) -> anyhow::Result<Command> {
             "--manifest-path",
             "tests/fuzz/libfuzzer/Cargo.toml",
         ])
-        .args(["--bin", name, "--target", &host]);
+        .args(["--target", &host]);
     children::run("cargo build of the fuzz targets", &mut command)
         .context("libFuzzer is compiled from C++: a C++ compiler is needed")?;
-    Ok(Command::new(target.join(host).join("release").join(name)))
+    let mut fuzzer = Command::new(target.join(host).join("release/conclave-fuzz-targets"));
+    fuzzer.env("CONCLAVE_FUZZ_TARGET", name);
+    Ok(fuzzer)
 }
 
 #[cfg(test)]

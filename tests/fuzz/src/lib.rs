@@ -2,15 +2,15 @@
 //! Fuzz targets for every decoder of untrusted bytes. A target must not panic or fail an assertion on any input.
 //! `cargo xtask fuzz` searches for such inputs; this crate's tests replay the saved corpus.
 //!
-//! [`targets`] has one file per target. [`TARGETS`] lists them by the names used in `tests/fuzz/libfuzzer/fuzz_targets` and
-//! `tests/fuzz/corpus`. Targets for the TypeScript client are the `.mjs` files in `tests/fuzz/libfuzzer/fuzz_targets`.
+//! [`targets`] has one file per target, and [`TARGETS`] lists them. The `.mjs` files beside them are targets for the
+//! TypeScript client.
 
 pub mod targets;
 
 /// A decoder under test.
 #[derive(Clone, Copy, Debug)]
 pub struct Target {
-    /// The name of the target's file here and in `tests/fuzz/libfuzzer/fuzz_targets`, and of its folder in `tests/fuzz/corpus`.
+    /// The name of the target's file, and of its folder in `tests/fuzz/corpus`.
     pub name: &'static str,
     /// Runs the target on one input. Panics if it finds a bug.
     pub run: fn(&[u8]),

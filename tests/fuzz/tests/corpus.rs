@@ -56,11 +56,11 @@ fn the_signed_seeds_are_in_the_current_wire_format() {
 }
 
 #[test]
-fn every_target_has_its_file_for_libfuzzer_and_no_file_is_left_over() {
-    let mut files: Vec<String> = fs::read_dir(fuzz_folder().join("libfuzzer/fuzz_targets"))
+fn every_file_of_a_target_is_listed() {
+    let mut files: Vec<String> = fs::read_dir(fuzz_folder().join("src/targets"))
         .expect("the targets")
         .map(|entry| entry.expect("a file").path())
-        .filter(|path| path.extension() == Some("rs".as_ref()))
+        .filter(|path| path.extension() == Some("rs".as_ref()) && !path.ends_with("mod.rs"))
         .map(|path| {
             path.file_stem()
                 .and_then(|stem| stem.to_str())
