@@ -1,12 +1,11 @@
 // `cargo xtask bench browser`: measures endpoints in Chromium against a local deployment. The baselines ("floors") run
 // in the same page: strict IndexedDB transactions, Ed25519 verifications in WebAssembly, and compiling the module.
-// CONCLAVE_FIGURES is the path of the module built from tests/bench/verification.
 
-import fs from "node:fs";
 import { chromium } from "playwright-core";
 import { LAUNCH } from "../support/browser.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { writeLongHistory } from "../support/long_history.mjs";
+import { prepareCase } from "./support/cases.mjs";
 import { isQuick, report } from "./support/figures.mjs";
 import { RAISED_LIMITS, median } from "./support/load.mjs";
 
@@ -152,28 +151,17 @@ const transactions = (page, databases, milliseconds) =>
     [databases, milliseconds],
   );
 
-/** Milliseconds that one Ed25519 verification takes in the page. */
-const verification = (page, module) =>
-  page.evaluate(
-    async ([module, number, milliseconds]) => {
-      window.bench.figures ??= await (async () => {
-        const { instance } = await WebAssembly.instantiate(
-          Uint8Array.from(atob(module), (letter) => letter.charCodeAt(0)),
-          {},
-        );
-        instance.exports.prepare(number);
-        return instance.exports;
-      })();
-      let rounds = 0;
-      const begin = performance.now();
-      while (performance.now() - begin < milliseconds) {
-        window.bench.figures.floor(16);
-        rounds += 16;
-      }
-      return (performance.now() - begin) / rounds / 2;
-    },
-    [module, TWO_VERIFICATIONS, TURN_MS / 4],
-  );
+/** Milliseconds that one Ed25519 verification takes in the page that has prepared `TWO_VERIFICATIONS`. */
+const verification = (prepared) =>
+  prepared.evaluate(({ floor }, milliseconds) => {
+    let rounds = 0;
+    const begin = performance.now();
+    while (performance.now() - begin < milliseconds) {
+      floor(16);
+      rounds += 16;
+    }
+    return (performance.now() - begin) / rounds / 2;
+  }, TURN_MS / 4);
 
 /** Measures wasm memory and the JavaScript heap (with its buffers) after garbage collection, in MiB. */
 async function memory(page) {
@@ -191,7 +179,6 @@ const deployment = await Deployment.start({ shards: 1, variables: RAISED_LIMITS 
 const profile = temporaryFolder();
 // Keep the profile on disk. In memory, durable transactions would cost nothing.
 const context = await chromium.launchPersistentContext(profile.path, LAUNCH);
-const module = fs.readFileSync(process.env.CONCLAVE_FIGURES).toString("base64");
 await context.addInitScript(observe);
 const newPage = async () => {
   const page = await context.newPage();
@@ -356,6 +343,7 @@ async function twoMembers() {
 async function coldOpen() {
   const page = await newPage();
   await writeLongHistory(page, "gil", POSTS_STORED);
+  const prepared = await prepareCase(page, TWO_VERIFICATIONS);
   const cores = await page.evaluate(() => navigator.hardwareConcurrency);
   for (const [where, worker, goal] of [
     [`on ${cores} cores`, undefined, cores >= 8 ? 0.4 : 1],
@@ -363,7 +351,7 @@ async function coldOpen() {
   ]) {
     const turns = [];
     for (let turn = 0; turn < Math.ceil(TURNS / 2); turn += 1) {
-      const bare = (await verification(page, module)) * POSTS_STORED * SIGNATURES_A_POST;
+      const bare = (await verification(prepared)) * POSTS_STORED * SIGNATURES_A_POST;
       turns.push([
         bare,
         await page.evaluate(async (worker) => {

@@ -1,8 +1,6 @@
 // `cargo xtask bench strangers`: measures what the attacks of a stranger cost an endpoint in Chromium. The endpoints run on the
 // page's thread, except in the last flood. The deployment's rate limits are raised, so the endpoint alone has to bear each attack.
-// CONCLAVE_FIGURES is the path of the module built from tests/bench/verification.
 
-import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { registerAgent } from "../support/agents.mjs";
 import * as fillRequests from "../support/attacks/fill_requests.mjs";
@@ -14,6 +12,7 @@ import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
 import { lookUp } from "../support/private_topics.mjs";
 import { commitsOf, countLookups, inviteAndWait } from "../support/requests.mjs";
+import { prepareCase } from "./support/cases.mjs";
 import { isQuick, report, reportValue } from "./support/figures.mjs";
 
 /** An endpoint opens 20 invitations a second, so these numbers decide how long the run takes. */
@@ -27,6 +26,8 @@ const REQUESTS_PER_NAME = isQuick ? 2 : 9;
 const STAGGER_MS = 6_333;
 /** The case of tests/bench/verification whose floor is one key agreement and one signature check. */
 const FORGERY_CASE = 8;
+/** How many times that floor a forged invitation may cost. */
+const FORGERY_RATIO_MAX = 1.5;
 const FLOOD = isQuick ? 200 : 2_000;
 
 const deployment = await Deployment.start({ variables: { ...CALLS_OVER_HTTP, CONCLAVE_LIMITS_FACTOR: "1000" } });
@@ -72,24 +73,15 @@ async function cpuClock({ context, page }) {
 async function startFloor() {
   const page = await EndpointPage.open(browser, url);
   const cpuMs = await cpuClock(page);
-  await page.evaluate(
-    async ([module, number]) => {
-      const {
-        instance: { exports },
-      } = await WebAssembly.instantiate(
-        Uint8Array.from(atob(module), (letter) => letter.charCodeAt(0)),
-        {},
-      );
-      exports.prepare(number);
-      exports.floor(1_000);
-      window.rounds = 0;
-      setInterval(() => {
-        exports.floor(20);
-        window.rounds += 20;
-      }, 1_000);
-    },
-    [fs.readFileSync(process.env.CONCLAVE_FIGURES).toString("base64"), FORGERY_CASE],
-  );
+  const prepared = await prepareCase(page.page, FORGERY_CASE);
+  await prepared.evaluate(({ floor }) => {
+    floor(1_000);
+    window.rounds = 0;
+    setInterval(() => {
+      floor(20);
+      window.rounds += 20;
+    }, 1_000);
+  });
   const before = await cpuMs();
   return async () => {
     const each = ((await cpuMs()) - before) / (await page.evaluate(() => window.rounds));
@@ -116,14 +108,8 @@ async function forge(stranger, impersonated, victim, forgery) {
   await run(FORGERIES_WARM_UP);
   const [idleMs, idleCommits] = await run(0);
   const [ms, commits] = await run(FORGERIES_TIMED);
-  reportValue(
-    `each of ${FORGERIES_TIMED} invitations with ${forgery}, from the socket to its refusal`,
-    (ms - idleMs) / FORGERIES_TIMED,
-    "ms of CPU",
-    0.6,
-  );
   await page.close();
-  return { lookups: lookups.count, commits: commits - idleCommits };
+  return { forgery, eachMs: (ms - idleMs) / FORGERIES_TIMED, lookups: lookups.count, commits: commits - idleCommits };
 }
 
 /** Each kind of forgery has its own victim. They run at once, because they mostly wait. */
@@ -137,11 +123,19 @@ async function forgeAll(stranger, impersonated) {
       return forge(stranger, impersonated, victims[index], forgery);
     }),
   );
-  reportValue(
-    "their floor: one key agreement and one signature check, in another page meanwhile",
-    await stopFloor(),
-    "ms of CPU",
-  );
+  const floor = await stopFloor();
+  for (const { forgery, eachMs } of costs) {
+    const what = `each of ${FORGERIES_TIMED} invitations with ${forgery}, from the socket to its refusal, over a key agreement and a signature`;
+    report({
+      what,
+      floor,
+      backend: eachMs,
+      ratio: eachMs / floor,
+      goal: FORGERY_RATIO_MAX,
+      unit: "ms of CPU",
+      digits: 2,
+    });
+  }
   const most = (cost) => Math.max(...costs.map((each) => each[cost]));
   reportValue(forgeInvitations.label, most("lookups"), "lookups", 0);
   // The engine stores its position after every 64, or an endpoint that is often restarted would never get past them.

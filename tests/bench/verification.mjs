@@ -1,10 +1,9 @@
 // `cargo xtask bench verification`: compares the cost of validating an envelope with that of its cryptography alone.
-// Runs under Node as WebAssembly, compiled like the Worker. CONCLAVE_FIGURES is the path of the module built from
-// tests/bench/verification.
+// Runs under Node as WebAssembly, compiled like the Worker.
 
-import fs from "node:fs";
+import { readCases } from "./support/cases.mjs";
 
-/** The numbers match tests/bench/verification/src/cases.rs. `most` is the highest acceptable ratio, `mostMicroseconds` the highest cost. */
+/** The numbers match tests/bench/verification/src/cases.rs. `most` is the highest acceptable ratio. */
 const CASES = [
   { number: 0, what: "a group message of 1 KiB, over SHA-256 twice", most: 10 },
   { number: 1, what: "a key package, over its two signatures" },
@@ -16,17 +15,17 @@ const CASES = [
   {
     number: 7,
     what: "a member refuses 4 KiB of junk on its invitation topic, over one key agreement",
-    mostMicroseconds: 600,
+    most: 1.5,
   },
   {
     number: 8,
     what: "a member refuses an invitation in another agent's name, over a key agreement and a signature",
-    mostMicroseconds: 600,
+    most: 1.5,
   },
   {
     number: 9,
     what: "a member refuses a signed invitation with a forged card, over a key agreement and a signature",
-    mostMicroseconds: 600,
+    most: 1.5,
   },
 ];
 
@@ -35,7 +34,7 @@ const TURNS = quick ? 5 : 15;
 /** Minimum CPU time of a turn, in milliseconds. */
 const TURN_MS = quick ? 20 : 100;
 
-const { instance } = await WebAssembly.instantiate(fs.readFileSync(process.env.CONCLAVE_FIGURES), {});
+const { instance } = await WebAssembly.instantiate(readCases(), {});
 const { prepare, floor, act } = instance.exports;
 
 /** Measures CPU microseconds per round, so other programs on the machine do not affect the result. */
@@ -53,7 +52,7 @@ const roundsOf = (work) => {
 };
 const digits = (value) => String(Number(value.toPrecision(3)));
 
-for (const { number, what, most, mostMicroseconds } of CASES) {
+for (const { number, what, most } of CASES) {
   if (!prepare(number)) throw new Error(`there is no case ${number}`);
   const rounds = [floor, act].map(roundsOf);
   const turns = Array.from({ length: TURNS }, () => [timed(floor, rounds[0]), timed(act, rounds[1])]);
@@ -67,7 +66,6 @@ for (const { number, what, most, mostMicroseconds } of CASES) {
       backend: digits(cost),
       ratio: ratio.toFixed(2),
       ...(most && { goal: `at most ${most}`, is_met: ratio <= most }),
-      ...(mostMicroseconds && { goal: `at most ${mostMicroseconds} µs`, is_met: cost <= mostMicroseconds }),
     }),
   );
 }
