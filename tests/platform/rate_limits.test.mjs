@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { exportSPKI } from "jose";
 import { registerAgent } from "../support/agents.mjs";
+import { whileRefused } from "../support/attacked.mjs";
 import * as forgedProofs from "../support/attacks/forged_proofs.mjs";
 import * as ignoreDelay from "../support/attacks/ignore_delay.mjs";
 import { Code, connect } from "../support/clients.mjs";
@@ -12,7 +13,6 @@ import { addressOf, startEmulator } from "../support/emulator.mjs";
 import { groupId, groupMessage, groupMessageOf, groupTopic, welcome } from "../support/envelopes.mjs";
 import { keyPair, now, sign } from "../support/issuer.mjs";
 import { grpcStatus, request, statusDetails } from "../support/raw.mjs";
-import { until } from "../support/until.mjs";
 
 const OPERATOR = "o".repeat(32);
 const daily = (count) => `${count}/86400`;
@@ -172,24 +172,14 @@ test("Cloudflare's rate limiting binding is used if the deployment has one", asy
   assert.ok(count >= 2 && count <= 4, String(count));
 });
 
-for (const { title, attack } of [ignoreDelay, forgedProofs]) {
+for (const [category, { title, attack }] of Object.entries({ publish: ignoreDelay, proof: forgedProofs })) {
   test(`with default settings, a caller that tries to ${title} is refused and an agent beside it is served`, async (t) => {
     const deployment = await Deployment.start({ shards: 1 });
-    const abort = new AbortController();
-    let isRefused = false;
-    const attacking = attack({
-      url: deployment.url,
-      address: "127.0.0.2",
-      signal: abort.signal,
-      onRefused: () => (isRefused = true),
+    t.after(() => deployment.stop());
+    await whileRefused(attack, deployment.url, category, async () => {
+      const agent = await registerAgent(deployment.url, "honest");
+      const envelopes = Array(1_000).fill(groupMessage(groupId(), "served"));
+      for (let round = 0; round < 3; round += 1) await connect(deployment.url).publish.publish({ envelopes }, agent);
     });
-    t.after(async () => {
-      abort.abort();
-      await attacking.finally(() => deployment.stop());
-    });
-    await until("a refusal", () => isRefused);
-    const agent = await registerAgent(deployment.url, "honest");
-    const envelopes = Array(1_000).fill(groupMessage(groupId(), "served"));
-    for (let round = 0; round < 3; round += 1) await connect(deployment.url).publish.publish({ envelopes }, agent);
   });
 }

@@ -1,7 +1,7 @@
 // Sends calls from a chosen source address, as fast as the deployment answers them. The attacks use it.
 
-import http from "node:http";
 import { randomFillSync } from "node:crypto";
+import http from "node:http";
 import { frame, grpcStatus, statusDetails } from "./raw.mjs";
 import { encode } from "./wire.mjs";
 
@@ -21,13 +21,12 @@ export function variantOf(envelope, group) {
 }
 
 /** Starts a request with a body of `length` bytes, and sends none of them. The signal `cut` breaks its connection. */
-export function begin({ url, address, cut }, path, length) {
-  const headers = { "content-type": "application/grpc-web+proto", "content-length": length };
+export function begin({ url, address, cut, agent, headers }, path, length) {
   const request = http.request(new URL(path, url), {
     method: "POST",
-    headers,
+    headers: { "content-type": "application/grpc-web+proto", "content-length": length, ...headers },
     localAddress: address,
-    agent: false,
+    agent: agent ?? false,
     signal: cut,
   });
   return request.on("error", () => {});
@@ -73,4 +72,10 @@ export async function flood(target, { connections, path, body }) {
   };
   await Promise.all(Array.from({ length: connections }, repeat));
   return counts;
+}
+
+/** Floods with one body, on connections that stay open. That is the fastest way to send small calls. */
+export function repeatCall(target, path, body) {
+  const agent = new http.Agent({ keepAlive: true });
+  return flood({ ...target, agent }, { connections: 16, path, body: () => body }).finally(() => agent.destroy());
 }
