@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, describe, test } from "node:test";
 import { Code, connect, failure, publishError } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { bytes, CHAIN_ID, compileWallets, Evm, FACTORY, HANG, Proxy, someHash, wrapped } from "../support/evm.mjs";
+import { bytes, CHAIN_ID, compileWallets, Evm, FACTORY, Proxy, someHash, wrapped } from "../support/evm.mjs";
 import {
   account,
   add,
@@ -17,6 +17,7 @@ import {
   revoke,
   withRandomNonce,
 } from "../support/identities.mjs";
+import { FAULTS, isCall, otherwise, stuck } from "../support/node_faults.mjs";
 
 /** A configured chain with an unreachable node. */
 const DEAD_CHAIN_ID = 5;
@@ -63,12 +64,6 @@ describe("signatures of smart contract wallets", () => {
   const verify = async (...signatures) =>
     (await client.identity.verifySmartContractWalletSignatures({ signatures })).responses;
   const verdicts = async (...signatures) => (await verify(...signatures)).map(({ isValid }) => isValid);
-
-  const isBlock = ({ method }) => method === "eth_getBlockByNumber";
-  const isCall = ({ method }) => method === "eth_call";
-  const raised = (hex) => `0x${(BigInt(hex) + 1n).toString(16)}`;
-  const otherwise = (applies, faulty) => async (call, honest) =>
-    applies(call) ? faulty(call, honest) : { body: await honest() };
 
   test("the chains that are asked are published, and the nodes are not", async () => {
     const configuration = await client.configuration.getConfiguration({});
@@ -299,37 +294,6 @@ describe("signatures of smart contract wallets", () => {
     }
   });
 
-  /** Node failures. None of them may count as a verdict on the signature. */
-  const FAULTS = {
-    "does not answer": () => HANG,
-    "answers with HTTP status 500": () => ({ status: 500, body: "{}" }),
-    "wants to be paid": async (_, honest) => ({ status: 402, body: await honest() }),
-    "sends elsewhere": () => ({ status: 307, headers: { location: evm.url }, body: "" }),
-    "answers with a page": () => ({ body: "<html>it works</html>" }),
-    "answers with nothing": () => ({ body: "" }),
-    "answers with too much": async (_, honest) => ({
-      body: JSON.stringify({ ...(await honest()), padding: "x".repeat(5_000_000) }),
-    }),
-    "answers another request": async (_, honest) => ({ body: { ...(await honest()), id: 2 } }),
-    "fails at every call": otherwise(isCall, ({ id }) => ({
-      body: { id, error: { code: 3, message: "execution reverted" } },
-    })),
-    "lacks the block": otherwise(isBlock, ({ id }) => ({ body: { id, result: null } })),
-    "answers about a later block": otherwise(isBlock, async (_, honest) => {
-      const { id, result } = await honest();
-      return { body: { id, result: { ...result, number: raised(result.number) } } };
-    }),
-    "is on another chain": otherwise(isCall, async (_, honest) => {
-      const { id, result } = await honest();
-      return { body: { id, result: raised(result) } };
-    }),
-    "answers with nothing from the call": otherwise(isCall, ({ id }) => ({ body: { id, result: "0x" } })),
-    "answers with a bare yes": otherwise(isCall, ({ id }) => ({ body: { id, result: "0x01" } })),
-    "forgot the state of the block": otherwise(isCall, ({ id }) => ({
-      body: { id, error: { code: -32000, message: "missing trie node" } },
-    })),
-  };
-
   for (const [what, manner] of Object.entries(FAULTS)) {
     // API-231
     test(`a node that ${what} gives no verdict, neither on a good signature nor on a bad one`, async () => {
@@ -461,12 +425,6 @@ describe("signatures of smart contract wallets", () => {
     const wrapping = await signer(address, { wrap: (signature) => wrapped(FACTORY, "0x", signature) });
     await publish(await identityUpdate(inbox, [add(withRandomNonce(key), wrapping)]));
   });
-
-  /** A node whose latest block is two hours old. */
-  const stuck = otherwise(
-    (call) => isBlock(call) && call.params[0] === "latest",
-    async (call, honest) => ({ body: await honest({ ...call, params: ["0x0", false] }) }),
-  );
 
   // API-231, API-224
   test("while the node fails an update is neither stored nor refused, and the same bytes are stored afterwards", async () => {

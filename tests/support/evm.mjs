@@ -185,7 +185,7 @@ export class Proxy {
   #target;
   #waiting = new Set();
 
-  /** An optional function that builds the response from the request and the real node's answer. */
+  /** An optional function that builds the response from the request, the real node's answer and its address. */
   manner = undefined;
 
   /** How often each method was asked. */
@@ -219,7 +219,7 @@ export class Proxy {
       });
       return answered.json();
     };
-    const answer = this.manner ? await this.manner(call, honest) : { body: await honest() };
+    const answer = this.manner ? await this.manner(call, honest, this.#target) : { body: await honest() };
     if (answer === HANG) {
       this.#waiting.add(response);
       return;

@@ -1,0 +1,25 @@
+// The built `Backend` client, and conversions between its envelopes and those of the tests.
+
+import { clientEnvelope } from "../../target/client-package/dist/backend/tables.js";
+import { decode } from "../../target/client-package/dist/backend/wire.js";
+import * as envelopes from "./envelopes.mjs";
+import { encode } from "./wire.mjs";
+
+export { Backend, BackendError, PublishError, topics } from "../../target/client-package/dist/backend/index.js";
+
+/** Converts a test envelope to the package's type. */
+export const ours = (envelope) => decode(clientEnvelope, encode("xmtp.backend.v1.ClientEnvelope", envelope));
+
+export const post = (group, text) => ours(envelopes.groupMessage(group, text));
+
+export const textOf = ({ envelope }) => envelopes.textOf({ envelope: { payload: { value: envelope } } });
+
+/** The error that a call must fail with. */
+export async function failure(call) {
+  try {
+    await call();
+  } catch (error) {
+    return error;
+  }
+  throw new Error("the call succeeded");
+}

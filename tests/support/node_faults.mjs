@@ -1,0 +1,46 @@
+// The ways in which a chain node fails. Each is a `manner` for the `Proxy` of evm.mjs.
+
+import { HANG } from "./evm.mjs";
+
+const isBlock = ({ method }) => method === "eth_getBlockByNumber";
+export const isCall = ({ method }) => method === "eth_call";
+const raised = (hex) => `0x${(BigInt(hex) + 1n).toString(16)}`;
+export const otherwise = (applies, faulty) => async (call, honest) =>
+  applies(call) ? faulty(call, honest) : { body: await honest() };
+
+/** Node failures. None of them may count as a verdict on the signature. */
+export const FAULTS = {
+  "does not answer": () => HANG,
+  "answers with HTTP status 500": () => ({ status: 500, body: "{}" }),
+  "wants to be paid": async (_, honest) => ({ status: 402, body: await honest() }),
+  "sends elsewhere": (_call, _honest, nodeUrl) => ({ status: 307, headers: { location: nodeUrl }, body: "" }),
+  "answers with a page": () => ({ body: "<html>it works</html>" }),
+  "answers with nothing": () => ({ body: "" }),
+  "answers with too much": async (_, honest) => ({
+    body: JSON.stringify({ ...(await honest()), padding: "x".repeat(5_000_000) }),
+  }),
+  "answers another request": async (_, honest) => ({ body: { ...(await honest()), id: 2 } }),
+  "fails at every call": otherwise(isCall, ({ id }) => ({
+    body: { id, error: { code: 3, message: "execution reverted" } },
+  })),
+  "lacks the block": otherwise(isBlock, ({ id }) => ({ body: { id, result: null } })),
+  "answers about a later block": otherwise(isBlock, async (_, honest) => {
+    const { id, result } = await honest();
+    return { body: { id, result: { ...result, number: raised(result.number) } } };
+  }),
+  "is on another chain": otherwise(isCall, async (_, honest) => {
+    const { id, result } = await honest();
+    return { body: { id, result: raised(result) } };
+  }),
+  "answers with nothing from the call": otherwise(isCall, ({ id }) => ({ body: { id, result: "0x" } })),
+  "answers with a bare yes": otherwise(isCall, ({ id }) => ({ body: { id, result: "0x01" } })),
+  "forgot the state of the block": otherwise(isCall, ({ id }) => ({
+    body: { id, error: { code: -32000, message: "missing trie node" } },
+  })),
+};
+
+/** A node whose latest block is two hours old. */
+export const stuck = otherwise(
+  (call) => isBlock(call) && call.params[0] === "latest",
+  async (call, honest) => ({ body: await honest({ ...call, params: ["0x0", false] }) }),
+);
