@@ -15,7 +15,10 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const source = fs.readFileSync(path.join(root, "web-client/ts/errors.ts"), "utf8");
 
 const COMMENT = String.raw`/\*\*((?:[^*]|\*(?!/))*)\*/`;
-/** Converts a comment to a table cell: one line, links replaced by their names, `|` escaped. */
+/**
+ * Converts a comment to a table cell: one line, links replaced by their names, `|` escaped.
+ * @param {string} comment
+ */
 const prose = (comment) =>
   comment
     .replace(/^\s*\*\s?/gm, "")
@@ -24,9 +27,13 @@ const prose = (comment) =>
     .replace(/\s+/g, " ")
     .trim();
 
+/** @type {string[]} */
 const problems = [];
 
-/** Formats a row: the code, when it occurs, whether it is retryable, what to do. */
+/**
+ * Formats a row: the code, when it occurs, whether it is retryable, what to do.
+ * @param {string} code @param {string} comment
+ */
 function row(code, comment) {
   const text = prose(comment);
   const match = /^(.*?)\s*\b(Retryable|Final):\s*(.+)$/.exec(text);

@@ -5,6 +5,8 @@ import fs from "node:fs";
 /**
  * Replaces the text between `<!-- begin NAME -->` and `<!-- end NAME -->` in `page`. With `--check`, fails instead if
  * that text is stale. `isCurrent` compares the old and new text; by default they must be equal.
+ * @param {string} page @param {string} name @param {string} text
+ * @param {(held: string, wanted: string) => boolean} [isCurrent]
  */
 export function put(page, name, text, isCurrent = (held, wanted) => held === wanted) {
   const [begin, end] = [`<!-- begin ${name} -->\n`, `\n<!-- end ${name} -->`];

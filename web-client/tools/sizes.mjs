@@ -21,6 +21,7 @@ const ROUNDING_KIB = 1;
 const { exports } = JSON.parse(fs.readFileSync(path.join(package_, "package.json"), "utf8"));
 const entries = Object.entries(exports).filter(([, target]) => typeof target === "object");
 
+/** @param {string} file */
 const brotli = (file) => {
   const { BROTLI_PARAM_QUALITY, BROTLI_PARAM_LGWIN, BROTLI_PARAM_SIZE_HINT } = zlib.constants;
   const bytes = fs.readFileSync(file);
@@ -28,12 +29,16 @@ const brotli = (file) => {
   return zlib.brotliCompressSync(bytes, { params }).length;
 };
 const sizes = new Map();
+/** @param {string} file @returns {number} */
 const sizeOf = (file) => {
   if (!sizes.has(file)) sizes.set(file, brotli(file));
   return sizes.get(file);
 };
 
-/** Lists the scripts that an entry imports, including dynamic imports. */
+/**
+ * Lists the scripts that an entry imports, including dynamic imports.
+ * @param {string} entry
+ */
 async function scriptsOf(entry) {
   const { metafile } = await build({
     entryPoints: [entry],
@@ -48,6 +53,7 @@ async function scriptsOf(entry) {
   return Object.keys(metafile.inputs).map((file) => path.join(package_, file));
 }
 
+/** @param {number} bytes */
 const kib = (bytes) => (bytes / 1024).toFixed(1);
 const rows = ["| import | scripts | module | together |", "|---|---|---|---|"];
 const module = sizeOf(path.join(package_, "dist", MODULE));
@@ -70,7 +76,9 @@ for (const [name, target] of entries) {
 const table = rows.join("\n");
 console.error(table);
 
+/** @param {string} text */
 const numbers = (text) => text.match(/\d+\.\d+/g)?.map(Number) ?? [];
+/** @param {string} text */
 const shape = (text) => text.replace(/\d+\.\d+/g, "N");
 put(
   path.join(root, "web-client/README.md"),

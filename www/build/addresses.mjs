@@ -4,9 +4,13 @@ import fs from "node:fs";
 import { posix as path } from "node:path";
 import { exists, inCheckout } from "./files.mjs";
 
+/** @param {string} file */
 export const isPicture = (file) => /\.(svg|png|jpg|webp|gif)$/.test(file);
 
-/** For example, `docs/keys.md` is `/docs/keys/`, `apps/agent/README.md` is `/docs/agent/`, and `LICENSE` is `/source/LICENSE/`. */
+/**
+ * For example, `docs/keys.md` is `/docs/keys/`, `apps/agent/README.md` is `/docs/agent/`, and `LICENSE` is `/source/LICENSE/`.
+ * @param {string} file
+ */
 export function addressOf(file) {
   if (isPicture(file)) return `/source/${file}`;
   if (!file.endsWith(".md")) return `/source/${file}/`;
@@ -17,6 +21,7 @@ export function addressOf(file) {
 /**
  * Resolves a link in the file `from`. Returns its `href` on the site, and the `file` that the site must then publish.
  * A folder without a README has no page, and so no `href`. A dead link stays as it is, for the link test to report.
+ * @param {string} from @param {string} link @returns {{ href?: string, file?: string }}
  */
 export function resolveLink(from, link) {
   if (/^([a-z]+:|#|\/)/i.test(link)) return { href: link };

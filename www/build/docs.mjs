@@ -1,5 +1,6 @@
 // Builds the documentation: every page in docs/, every file that a page links to, the text for the search, and the 404 page.
 
+/** @import { Section } from "./markdown.mjs" */
 import fs from "node:fs";
 import path from "node:path";
 import { addressOf, isPicture } from "./addresses.mjs";
@@ -14,30 +15,39 @@ const DESCRIPTION_CHARACTERS = 160;
 
 /** Follows links from the pages in docs/. Returns each page's sections by file, and the other files reached. */
 function collect() {
-  const names = fs.readdirSync(inCheckout("docs"), { recursive: true }).filter((name) => name.endsWith(".md"));
+  const names = fs
+    .readdirSync(inCheckout("docs"), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".md"));
   const files = new Set(names.sort().map((name) => `docs/${name.replaceAll(path.sep, "/")}`));
+  /** @type {Map<string, Section[]>} */
   const pages = new Map();
   // The loop also visits the files that it adds.
   for (const file of files) {
     if (!file.endsWith(".md")) continue;
-    pages.set(file, renderMarkdown(file));
-    for (const link of pages.get(file).flatMap(({ links }) => links)) files.add(link.file);
+    const sections = renderMarkdown(file);
+    pages.set(file, sections);
+    for (const link of sections.flatMap(({ links }) => links)) files.add(link.file);
   }
   return { pages, others: [...files].filter((file) => !pages.has(file)) };
 }
 
+/** @param {Section} section */
 function sectionHtml({ tag, id, headingHtml, html }) {
   const heading = tag === "h1" || headingHtml.includes("<a ") ? headingHtml : `<a href="#${id}">${headingHtml}</a>`;
   return `<${tag} id="${id}">${heading}</${tag}>\n${html}`;
 }
 
+/** @param {string} file @returns {Section} */
 function sourceSection(file) {
   const title = path.basename(file);
   const html = codeBlock(read(file), path.extname(file).slice(1), file);
-  return { tag: "h1", id: "source", title, headingHtml: escapeHtml(title), html, text: file };
+  return { tag: "h1", id: "source", title, links: [], headingHtml: escapeHtml(title), html, text: file };
 }
 
-/** A page's sections, as www/docs/search_index.ts reads them. */
+/**
+ * A page's sections, as www/docs/search_index.ts reads them.
+ * @param {[string, Section[]]} page
+ */
 function searchEntries([file, sections]) {
   if (file === INDEX) return [];
   return sections.map(({ id, title, text }, at) => ({
@@ -48,11 +58,13 @@ function searchEntries([file, sections]) {
   }));
 }
 
+/** @param {string} site */
 export async function buildDocs(site) {
   const { pages, others } = collect();
   const menu = menuOf(pages);
   const template = read("www/docs/index.html");
   const written = new Set();
+  /** @param {string} address @param {Section[]} sections */
   const writePage = (address, sections, kind = "") => {
     if (written.has(address)) throw new Error(`two files have the address ${address}; rename one`);
     written.add(address);

@@ -25,7 +25,10 @@ const FOOTER = `<footer class="site-footer">
 </nav>
 </footer>`;
 
-/** The logo and the links to the site's sections, for the page at `address`. */
+/**
+ * The logo and the links to the site's sections, for the page at `address`.
+ * @param {string} address
+ */
 export function siteLinks(address) {
   const links = Object.entries(SECTIONS).map(
     ([section, name]) => `<a href="${section}"${address.startsWith(section) ? ' aria-current="true"' : ""}>${name}</a>`,
@@ -33,9 +36,13 @@ export function siteLinks(address) {
   return `<a class="site-name" href="/">${LOGO}Conclave</a><nav aria-label="Site">${links.join("")}</nav>`;
 }
 
-/** Replaces each comment `<!-- name -->` in the page at `address` with the shared part of that name, or with `more[name]`. */
+/**
+ * Replaces each comment `<!-- name -->` in the page at `address` with the shared part of that name, or with `more[name]`.
+ * @param {string} html @param {string} address @param {Record<string, string>} [more]
+ */
 export function frame(html, address, more = {}) {
   const header = `<header class="site-header"><a class="skip" href="#content">Skip to content</a>${siteLinks(address)}</header>`;
+  /** @type {Record<string, string>} */
   const parts = { head: head(), header, footer: FOOTER, ...more };
   return html.replace(/<!-- (\w+) -->/g, (comment, name) => parts[name] ?? comment);
 }

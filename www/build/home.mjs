@@ -4,8 +4,10 @@ import { read, write } from "./files.mjs";
 import { renderMarkdown } from "./markdown.mjs";
 import { buildPage } from "./page.mjs";
 
+/** @param {string} site */
 export function buildHome(site) {
   const readme = renderMarkdown("README.md");
+  /** @param {string} title */
   const section = (title) => {
     const found = readme.find((candidate) => candidate.title === title);
     if (found === undefined) throw new Error(`the landing page needs the section "${title}" of README.md`);

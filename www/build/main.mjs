@@ -13,8 +13,10 @@ import { buildVerify } from "./verify.mjs";
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { out: { type: "string" } } });
 const site = path.resolve(values.out ?? inCheckout("target/site"));
+/** @param {string} from @param {string} to */
 const copy = (from, to) => fs.cpSync(inCheckout(from), path.join(site, to), { recursive: true });
 
+/** @type {Record<string, () => Promise<void> | void>} */
 const PARTS = {
   home: () => buildHome(site),
   docs: () => buildDocs(site),

@@ -1,15 +1,29 @@
 // Renders a Markdown file of the checkout. Start at `renderMarkdown`.
 
+/** @import { RendererRule, Token } from "markdown-it" */
 import Slugger from "github-slugger";
 import MarkdownIt from "markdown-it";
 import { resolveLink } from "./addresses.mjs";
 import { codeBlock, escapeHtml } from "./code.mjs";
 import { read } from "./files.mjs";
 
+/**
+ * A heading and everything up to the next one.
+ * @typedef {object} Section
+ * @property {string} tag The heading's element, such as `h2`.
+ * @property {string} id The anchor that GitHub gives the heading.
+ * @property {string} title
+ * @property {{ file: string, href: string, label: string }[]} links The links that lead to a file of the checkout.
+ * @property {string} headingHtml
+ * @property {string} html
+ * @property {string} text
+ */
+
 // HTML in Markdown stays text, because these pages share an origin with the keys of the demo's agents.
 const markdown = new MarkdownIt({ html: false });
 
-Object.assign(markdown.renderer.rules, {
+/** @type {Record<string, RendererRule>} */
+const RULES = {
   fence(tokens, at) {
     const [language, label] = tokens[at].info.split(" ");
     return codeBlock(tokens[at].content, language, label?.includes(".") ? label : undefined);
@@ -19,28 +33,43 @@ Object.assign(markdown.renderer.rules, {
   code_inline: (tokens, at) => `<code>${escapeHtml(tokens[at].content).replace(/[A-Z_]{13,}?_/g, "$&<wbr>")}</code>`,
   table_open: () => '<div class="table" tabindex="0"><table>',
   table_close: () => "</table></div>",
-});
+};
+Object.assign(markdown.renderer.rules, RULES);
 
 /** The comments around generated tables. */
 const MARKERS = /^<!-- (begin|end) .*-->$/gm;
 
+/** @param {Token} inline */
 const textOf = (inline) =>
-  inline.children.map(({ type, content }) => (type.endsWith("break") ? " " : content)).join("");
+  (inline.children ?? []).map(({ type, content }) => (type.endsWith("break") ? " " : content)).join("");
 
-/** Points the links and pictures of an inline token at the site. Returns those that lead to a file. */
-function rewriteLinks(from, { children }) {
+/**
+ * Points the links and pictures of an inline token at the site. Returns those that lead to a file.
+ * @param {string} from @param {Token} inline
+ */
+function rewriteLinks(from, inline) {
+  const children = inline.children ?? [];
   return children.flatMap((token, at) => {
     const attribute = { link_open: "href", image: "src" }[token.type];
     if (attribute === undefined) return [];
-    const { href, file } = resolveLink(from, token.attrGet(attribute));
-    if (href === undefined) token.hidden = children.slice(at).find(({ type }) => type === "link_close").hidden = true;
-    else token.attrSet(attribute, href);
+    const { href, file } = resolveLink(from, String(token.attrGet(attribute)));
+    if (href === undefined) {
+      const close = children.slice(at).find(({ type }) => type === "link_close");
+      if (close === undefined) throw new Error(`${from} has a picture that is a folder`);
+      token.hidden = close.hidden = true;
+      return [];
+    }
+    token.attrSet(attribute, href);
     return file === undefined ? [] : [{ file, href, label: children[at + 1]?.content }];
   });
 }
 
-/** Gives each table cell the name of its column, which a narrow screen shows beside it. */
+/**
+ * Gives each table cell the name of its column, which a narrow screen shows beside it.
+ * @param {Token[]} tokens
+ */
 function labelCells(tokens) {
+  /** @type {string[]} */
   const names = [];
   let column = 0;
   tokens.forEach((token, at) => {
@@ -50,12 +79,14 @@ function labelCells(tokens) {
   });
 }
 
+/** @param {string} file @param {Token[]} tokens @param {Slugger} slugger @returns {Section} */
 function renderSection(file, [open, heading, _close, ...body], slugger) {
   labelCells(body);
   const title = textOf(heading);
   const links = [heading, ...body]
     .filter(({ type }) => type === "inline")
     .flatMap((token) => rewriteLinks(file, token));
+  /** @param {Token[]} tokens */
   const render = (tokens) => markdown.renderer.render(tokens, markdown.options, {});
   return {
     tag: open.tag,
@@ -72,8 +103,12 @@ function renderSection(file, [open, heading, _close, ...body], slugger) {
   };
 }
 
-/** Returns one section for each heading. Its `id` is the anchor that GitHub gives the heading. */
+/**
+ * Returns one section for each heading.
+ * @param {string} file
+ */
 export function renderMarkdown(file) {
+  /** @type {Token[][]} */
   const groups = [];
   for (const token of markdown.parse(read(file).replace(MARKERS, ""), {})) {
     if (token.type === "heading_open") groups.push([]);

@@ -1,13 +1,20 @@
 // The links around a page of the documentation: the menu, the table of contents, and the previous and next page.
 
+/** @import { Section } from "./markdown.mjs" */
 import { addressOf } from "./addresses.mjs";
 import { escapeHtml } from "./code.mjs";
 
+/** @typedef {{ href: string, label: string }} Link */
+/** @typedef {{ title: string, links: Link[] }[]} Menu */
+
 export const INDEX = "docs/README.md";
 
-/** The menu's groups: the sections of the index, then any page of docs/ that the index lacks. `pages` maps files to their sections. */
+/**
+ * The menu's groups: the sections of the index, then any page of docs/ that the index lacks. `pages` maps files to their sections.
+ * @param {Map<string, Section[]>} pages @returns {Menu}
+ */
 export function menuOf(pages) {
-  const groups = pages.get(INDEX).slice(1);
+  const groups = pages.get(INDEX)?.slice(1) ?? [];
   const listed = new Set([INDEX, ...groups.flatMap(({ links }) => links.map(({ file }) => file))]);
   const others = [...pages]
     .filter(([file]) => /^docs\/[^/]+$/.test(file) && !listed.has(file))
@@ -15,15 +22,21 @@ export function menuOf(pages) {
   return [...groups, { title: "More", links: others }].filter(({ links }) => links.length > 0);
 }
 
+/** @param {Link} target */
 const link = ({ href, label }, attributes = "") => `<a href="${href}" ${attributes}>${escapeHtml(label)}</a>`;
 
-/** The parts of www/docs/index.html that lead away from the page at `address`. */
+/**
+ * The parts of www/docs/index.html that lead away from the page at `address`.
+ * @param {Menu} menu @param {string} address @param {Section[]} sections
+ */
 export function navigation(menu, address, sections) {
   const order = menu.flatMap(({ links }) => links);
   const at = order.findIndex(({ href }) => href === address);
   // A page that is not listed, such as one decision, belongs to the entry above it.
   const current = order[at] ?? order.find(({ href }) => address.startsWith(href));
+  /** @param {Link} entry */
   const item = (entry) => `<li>${link(entry, entry === current ? 'aria-current="true"' : "")}</li>`;
+  /** @param {number} step @param {string} relation */
   const neighbour = (step, relation) =>
     at >= 0 && order[at + step] ? link(order[at + step], `rel="${relation}"`) : "";
   const contents = sections
@@ -31,7 +44,7 @@ export function navigation(menu, address, sections) {
     .map(({ tag, id, title }) => `<li class="${tag}">${link({ href: `#${id}`, label: title })}</li>`);
   return {
     menu: menu.map(({ title, links }) => `<p>${escapeHtml(title)}</p><ul>${links.map(item).join("")}</ul>`).join("\n"),
-    group: escapeHtml(menu.find(({ links }) => links.includes(current))?.title ?? "Conclave"),
+    group: escapeHtml(menu.find(({ links }) => current && links.includes(current))?.title ?? "Conclave"),
     contents: contents.length > 1 ? `<p>On this page</p><ul>${contents.join("")}</ul>` : "",
     neighbours: neighbour(-1, "prev") + neighbour(1, "next"),
   };

@@ -5,7 +5,10 @@ import { build } from "esbuild";
 import { inCheckout, read, write } from "./files.mjs";
 import { frame } from "./frame.mjs";
 
-/** Bundles files of `www/<folder>` into `/<folder>/`. The client is not bundled: pages load it from `/client/`. */
+/**
+ * Bundles files of `www/<folder>` into `/<folder>/`. The client is not bundled: pages load it from `/client/`.
+ * @param {string} site @param {string} folder
+ */
 export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
   return build({
     entryPoints: entries.map((entry) => inCheckout(`www/${folder}/${entry}`)),
@@ -25,7 +28,10 @@ export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
   });
 }
 
-/** Builds the page in `www/<folder>`. `parts` are filled in as `frame` describes. */
+/**
+ * Builds the page in `www/<folder>`. `parts` are filled in as `frame` describes.
+ * @param {string} site @param {string} folder
+ */
 export async function buildPage(site, folder, address = `/${folder}/`, parts = {}) {
   write(site, address, frame(read(`www/${folder}/index.html`), address, parts));
   await bundle(site, folder);

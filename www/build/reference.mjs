@@ -8,12 +8,17 @@ import { bundle } from "./page.mjs";
 
 const BUILT = "target/reference";
 
-/** Does nothing unless `cargo xtask build reference` has run. */
+/**
+ * Does nothing unless `cargo xtask build reference` has run.
+ * @param {string} site
+ */
 export async function buildReference(site) {
   if (!exists(BUILT)) return;
   const folder = path.join(site, "reference");
   fs.cpSync(inCheckout(BUILT), folder, { recursive: true });
-  for (const name of fs.readdirSync(folder, { recursive: true }).filter((file) => file.endsWith(".html"))) {
+  for (const name of fs
+    .readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((file) => file.endsWith(".html"))) {
     const file = path.join(folder, name);
     const html = fs
       .readFileSync(file, "utf8")

@@ -9,9 +9,12 @@ import { frame, head } from "./frame.mjs";
 
 const CLIENT = "target/client-package/dist";
 
+/** @param {string} file */
 const packed = (file) => gzipSync(fs.readFileSync(inCheckout(file))).toString("base64");
+/** @param {string} source */
 const allowed = (source) => `'sha256-${createHash("sha256").update(source).digest("base64")}'`;
 
+/** @param {string} entry */
 async function bundled(entry) {
   const { outputFiles } = await build({
     entryPoints: [inCheckout(`www/verify/${entry}`)],
@@ -25,6 +28,7 @@ async function bundled(entry) {
   return outputFiles[0].text;
 }
 
+/** @param {string} site */
 export async function buildVerify(site) {
   const [script, style] = await Promise.all(["main.ts", "style.css"].map(bundled));
   // The browser itself refuses every request to the network. `blob:` lets the demo hand a file over.
