@@ -1,4 +1,4 @@
-// Tests the packed npm package in an empty project: its behaviour in Node, its types, its sizes and tree shaking.
+// Tests the packed npm package in an empty project: its behaviour in Node, its types and tree shaking.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -36,7 +36,7 @@ describe("the npm package", () => {
   let entries;
 
   before(() => {
-    project = makeProject();
+    project = makeProject({}, { withNpm: true });
     const { exports } = JSON.parse(
       fs.readFileSync(path.join(project.path, "node_modules/@conclave/client/package.json"), "utf8"),
     );
@@ -187,14 +187,9 @@ describe("the npm package", () => {
     }
   });
 
-  for (const [page, script] of [
-    ["the sizes in its README", "sizes"],
-    ["the table of its errors", "errors"],
-  ]) {
-    test(`${page} is that of what was built`, () => {
-      const file = path.join(root, `web-client/tools/${script}.mjs`);
-      const { stderr, status } = spawnSync(process.execPath, [file, "--check"], { encoding: "utf8" });
-      assert.equal(status, 0, stderr);
-    });
-  }
+  test("the table of its errors is that of what was built", () => {
+    const script = path.join(root, "web-client/tools/errors.mjs");
+    const { stderr, status } = spawnSync(process.execPath, [script, "--check"], { encoding: "utf8" });
+    assert.equal(status, 0, stderr);
+  });
 });

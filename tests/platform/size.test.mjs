@@ -1,6 +1,7 @@
-// The Worker's size budget (docs/decisions/0020-size-of-the-client.md).
+// The size budgets of the Worker and the client (docs/decisions/0020-size-of-the-client.md). Only release builds meet them.
 
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
@@ -13,4 +14,10 @@ test("the Worker's module and script fit in 1 MiB after gzip", () => {
   const size = (name) => gzipSync(fs.readFileSync(path.join(root, "target/worker", name))).length;
   const bytes = size("index_bg.wasm") + size("entry.js");
   assert.ok(bytes <= BUDGET_BYTES, `${bytes} bytes`);
+});
+
+test("the client fits its budget, and the sizes in its README are those of what was built", () => {
+  const script = path.join(root, "web-client/tools/sizes.mjs");
+  const { stderr, status } = spawnSync(process.execPath, [script, "--check"], { encoding: "utf8" });
+  assert.equal(status, 0, stderr);
 });

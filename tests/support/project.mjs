@@ -26,13 +26,23 @@ export const tool = (name) => path.join(root, "node_modules/.bin", name);
 export const OLDEST_NODE = path.join(root, "tests/oldest/node_modules/node/bin/node");
 export const OLDEST_TSC = path.join(root, "tests/oldest/node_modules/typescript/bin/tsc");
 
+/** Puts the files of a packed package into `folder`, as npm would, in a small part of its time. */
+export function unpack(archive, folder) {
+  fs.mkdirSync(folder, { recursive: true });
+  execFileSync("tar", ["-xzf", archive, "--strip-components=1"], { cwd: folder });
+}
+
 /** Creates a project with the client and `files` (path to content). `remove()` deletes it. */
-export function makeProject(files = {}) {
+export function makeProject(files = {}, { withNpm = false } = {}) {
   const folder = temporaryFolder();
   fs.writeFileSync(path.join(folder.path, "package.json"), JSON.stringify({ type: "module", private: true }));
-  // Installing offline works because the package has no dependencies.
-  const flags = ["install", "--offline", "--no-audit", "--no-fund", "--ignore-scripts", tarball()];
-  execFileSync("npm", flags, { cwd: folder.path, stdio: "pipe" });
+  if (withNpm) {
+    // Installing offline works because the package has no dependencies.
+    const flags = ["install", "--offline", "--no-audit", "--no-fund", "--ignore-scripts", tarball()];
+    execFileSync("npm", flags, { cwd: folder.path, stdio: "pipe" });
+  } else {
+    unpack(tarball(), path.join(folder.path, "node_modules/@conclave/client"));
+  }
   const write = (name, content) => {
     const file = path.join(folder.path, name);
     fs.mkdirSync(path.dirname(file), { recursive: true });

@@ -7,7 +7,7 @@ import path from "node:path";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { Child } from "./machine.mjs";
-import { root } from "./project.mjs";
+import { root, unpack } from "./project.mjs";
 import { SOON_MS, until } from "./until.mjs";
 
 export const RELEASE = path.join(root, "target/packages-test");
@@ -64,8 +64,7 @@ export class UserMachine {
   /** A quick `npm install`: unpacks a package of the release, and links the dependencies that it declares from the checkout. */
   unpack(name) {
     const folder = this.file(`node_modules/${name}`);
-    fs.mkdirSync(folder, { recursive: true });
-    execFileSync("tar", ["-xzf", path.join(RELEASE, archiveName(name)), "--strip-components=1"], { cwd: folder });
+    unpack(path.join(RELEASE, archiveName(name)), folder);
     for (const dependency in JSON.parse(fs.readFileSync(path.join(folder, "package.json"))).dependencies) {
       const link = path.join(folder, "node_modules", dependency);
       fs.mkdirSync(path.dirname(link), { recursive: true });
