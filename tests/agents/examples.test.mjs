@@ -11,7 +11,7 @@ import { temporaryFolder } from "../support/deployment.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { root } from "../support/project.mjs";
 
-const PYTHON = process.env.CONCLAVE_PYTHON ?? path.join(root, "target/python/bin/python");
+const PYTHON = path.join(root, "target/python/bin/python");
 const [TARBALL] = fs.globSync(path.join(root, "target/npm-agent/*.tgz"));
 
 const machine = new Machine();

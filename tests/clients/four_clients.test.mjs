@@ -14,8 +14,8 @@ import * as envelopes from "../support/envelopes.mjs";
 import { decode, encode, service } from "../support/wire.mjs";
 
 const fromRoot = (relative) => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
-const python = process.env.CONCLAVE_PYTHON ?? fromRoot("target/python/bin/python");
-const tonic = process.env.CONCLAVE_TONIC_CALLER ?? fromRoot("target/debug/conclave-tonic-caller");
+const python = fromRoot("target/python/bin/python");
+const tonic = fromRoot("target/debug/conclave-tonic-caller");
 const grpcio = fromRoot("tests/support/callers/grpcio_caller.py");
 
 const IDENTIFIER = "one-port-for-all";

@@ -1,6 +1,6 @@
 //! Defines the command line and its help text. `run` dispatches each command to its module.
 
-use std::{ffi::OsString, os::unix::process::CommandExt as _, path::PathBuf, process::ExitCode};
+use std::{ffi::OsString, fmt, os::unix::process::CommandExt as _, path::PathBuf, process::ExitCode};
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
@@ -17,8 +17,8 @@ use crate::{
     arg_required_else_help = true,
     after_help = "Examples:\n  \
         cargo xtask dev                  serve the worker, the client and the site on http://127.0.0.1:8787\n  \
-        cargo xtask test                 run every layer of tests, as CI does\n  \
-        cargo xtask test unit            run only the tests that need no runtime or browser\n  \
+        cargo xtask test                 run the unit tests and the main paths\n  \
+        cargo xtask test --all           run every test, on release builds\n  \
         cargo xtask bench publish        measure the cost of a publish\n  \
         cargo xtask sim backend          simulate the backend with injected faults (also: sim conversation)\n  \
         cargo xtask fuzz                 search for inputs that break a decoder\n  \
@@ -37,7 +37,7 @@ pub(crate) struct Arguments {
 pub(crate) enum Command {
     /// Serve the worker, client and site locally. Rebuilds on changes and restarts a crashed runtime.
     Dev(DevArguments),
-    /// Run the tests, layer by layer.
+    /// Run the quick tests, all tests, or one layer.
     Test(TestArguments),
     /// Build the worker, the client package and the site.
     Build(BuildArguments),
@@ -112,9 +112,9 @@ pub(crate) struct DevArguments {
 }
 
 /// A layer of tests.
-#[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, ValueEnum)]
 pub(crate) enum Layer {
-    /// Formatting, lints, and the tests of every crate.
+    /// Formatting, types, lints, the tests of every crate, and a few mutants.
     Unit,
     /// The built worker in workerd, state on disk: tests/platform.
     Platform,
@@ -128,20 +128,37 @@ pub(crate) enum Layer {
     Release,
 }
 
+/// Writes the layer's name, which is also its folder in `tests`.
+impl fmt::Display for Layer {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(self.to_possible_value().ok_or(fmt::Error)?.get_name())
+    }
+}
+
 /// `cargo xtask test`
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
-    cargo xtask test                              every layer, in order\n  \
-    cargo xtask test unit platform                only these two layers\n  \
-    cargo xtask test browser --filter reload      only tests whose name contains `reload`\n\n\
+    cargo xtask test                                    the quick run: unit tests, some seeds, and the main paths\n  \
+    cargo xtask test --all                              everything, on release builds\n  \
+    cargo xtask test unit platform                      all tests of these two layers\n  \
+    cargo xtask test browser --filter reload --debug    tests whose name contains `reload`, on quick builds\n\n\
     The last line is `N passed, N failed`. The browser layer needs Chromium, which xtask installs when run as root on Debian.")]
 pub(crate) struct TestArguments {
-    /// The layers to run [default: all].
+    /// Run all tests of these layers, and no others.
     #[arg(value_enum)]
     pub(crate) layers: Vec<Layer>,
+    /// Run every test, on release builds, with lints and a sample of the mutants.
+    #[arg(long)]
+    pub(crate) all: bool,
+    /// Run the part of --all that the quick run leaves out.
+    #[arg(long, conflicts_with_all = ["all", "filter"])]
+    pub(crate) rest: bool,
     /// Run only the tests whose name contains this text.
     #[arg(long, value_name = "TEXT")]
     pub(crate) filter: Option<String>,
+    /// Use quick builds, as the quick run does. Leaves out the tests of sizes and of wrangler.
+    #[arg(long)]
+    pub(crate) debug: bool,
 }
 
 /// A part that is built.
@@ -174,7 +191,7 @@ pub(crate) struct BuildArguments {
     /// Build the worker with its test-only features.
     #[arg(long)]
     pub(crate) test_build: bool,
-    /// Build unoptimised.
+    /// Make quick builds, as `dev` does: without link-time optimisation and wasm-opt, so larger and slower.
     #[arg(long)]
     pub(crate) debug: bool,
 }

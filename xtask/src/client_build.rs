@@ -10,6 +10,7 @@ use crate::{
     build::{self, Bindings, WasmCrate},
     children,
     folders::empty,
+    parts::Options,
     progress,
     stamp::{self, Stamp},
     tools::Tools,
@@ -57,11 +58,11 @@ const PACKAGE_INPUTS: &[&str] = &[
 ];
 
 /// Builds the package unless its inputs are unchanged. An error names the step that failed.
-pub(crate) fn client(workspace: &Workspace, tools: &Tools, debug: bool) -> anyhow::Result<()> {
+pub(crate) fn client(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
     let package = workspace.target().join(PACKAGE_FOLDER);
     let packed = workspace.target().join(PACKED_FOLDER);
-    let module = module(workspace, tools, debug)?;
-    let stamp = Stamp::new(workspace, "client", PACKAGE_INPUTS, &[kind(debug)])?;
+    let module = module(workspace, tools, options)?;
+    let stamp = Stamp::new(workspace, "client", PACKAGE_INPUTS, &[kind(options)])?;
     if stamp.holds(&[&package, &packed]) {
         return Ok(());
     }
@@ -83,7 +84,7 @@ pub(crate) fn client(workspace: &Workspace, tools: &Tools, debug: bool) -> anyho
             .arg("--outDir")
             .arg(&dist),
     )?;
-    if !debug {
+    if !options.debug {
         minify(workspace, tools, &dist)?;
     }
     // tsc does not copy hand-written declaration files to its output.
@@ -136,8 +137,8 @@ fn minify(workspace: &Workspace, tools: &Tools, folder: &Path) -> anyhow::Result
     Ok(())
 }
 
-fn kind(debug: bool) -> &'static str {
-    if debug { "debug" } else { "release" }
+fn kind(options: Options) -> &'static str {
+    if options.debug { "debug" } else { "release" }
 }
 
 /// The glue and the module.
@@ -146,19 +147,13 @@ fn module_files() -> [String; 2] {
 }
 
 /// Compiles the library, and regenerates the glue and optimised module if the output changed. Returns their folder.
-fn module(workspace: &Workspace, tools: &Tools, debug: bool) -> anyhow::Result<PathBuf> {
-    let compiled = WasmCrate {
-        package: "conclave-web-client",
-        features: &[],
-        profile: "client",
-        debug,
-    }
-    .compile(workspace)?;
+fn module(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<PathBuf> {
+    let compiled = WasmCrate::CLIENT.compile(workspace, options)?;
     let folder = workspace.target().join(MODULE_FOLDER);
     let [script, module] = module_files().map(|name| folder.join(name));
     let compiled_name = compiled.to_string_lossy();
     let inputs: Vec<&str> = MODULE_INPUTS.iter().copied().chain([&*compiled_name]).collect();
-    let stamp = Stamp::new(workspace, "client-module", &inputs, &[kind(debug)])?;
+    let stamp = Stamp::new(workspace, "client-module", &inputs, &[kind(options)])?;
     if stamp.holds(&[&script, &module]) {
         return Ok(folder);
     }
@@ -168,7 +163,7 @@ fn module(workspace: &Workspace, tools: &Tools, debug: bool) -> anyhow::Result<P
         replaceable_instance: false,
     };
     bindings.write(&compiled, &folder)?;
-    if !debug {
+    if !options.debug {
         let plain = folder.join("plain.wasm");
         fs::rename(&module, &plain)?;
         build::optimise(tools, &plain, &module, COMPRESSIBLE)?;

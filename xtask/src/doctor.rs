@@ -19,8 +19,7 @@ use crate::{
     children,
     cli::DoctorArguments,
     dev,
-    test::chromium,
-    tools::{self, Found},
+    tools::{self, Found, chromium},
     workspace::Workspace,
 };
 

@@ -9,20 +9,47 @@ use std::{
 use anyhow::Context as _;
 
 use crate::{
-    agent_build, build, cli::Part, client_build, progress, reference_build, site_build, store_suite_build,
-    tools::Tools, workspace::Workspace,
+    agent_build, build, cli::Part, client_build, progress, reference_build, site_build, stamp::Stamp,
+    store_suite_build, tools::Tools, workspace::Workspace,
 };
 
 /// The descriptor set of the wire types, in the target folder. The tests' clients make their types from it.
 const DESCRIPTORS: &str = "descriptors.binpb";
+
+/// The sources of the WebAssembly modules.
+const MODULE_SOURCES: &[&str] = &[
+    "Cargo.toml",
+    "Cargo.lock",
+    "package-lock.json",
+    "crates",
+    "edge",
+    "proto",
+    "web-client/Cargo.toml",
+    "web-client/src",
+    "xtask/src",
+];
 
 /// How parts are built.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Options {
     /// With test-only features.
     pub(crate) test_build: bool,
-    /// Unoptimised.
+    /// A quick build: without link-time optimisation and `wasm-opt`, and with debug assertions.
     pub(crate) debug: bool,
+}
+
+impl Options {
+    /// A release build with test-only features, for benchmarks.
+    pub(crate) const TEST_BUILD: Self = Self {
+        test_build: true,
+        debug: false,
+    };
+
+    /// A quick build with test-only features, for tests.
+    pub(crate) const QUICK_TEST_BUILD: Self = Self {
+        test_build: true,
+        debug: true,
+    };
 }
 
 /// Builds `parts`, or all served parts if the list is empty. An error names the step that failed.
@@ -39,8 +66,17 @@ pub(crate) fn build(
     )?;
     // Linking and `wasm-opt` take minutes on one core each, so the Worker is built beside the other parts.
     thread::scope(|scope| {
-        let worker =
-            is_wanted(parts, Part::Worker).then(|| scope.spawn(|| build::worker(workspace, tools, options)));
+        let name = if options.test_build {
+            "worker-test"
+        } else {
+            "worker"
+        };
+        let worker = move || {
+            keeping_release(workspace, name, options, |options| {
+                build::worker(workspace, tools, options)
+            })
+        };
+        let worker = is_wanted(parts, Part::Worker).then(|| scope.spawn(worker));
         let others = build_client_parts(workspace, tools, parts, options);
         if let Some(worker) = worker {
             worker.join().unwrap_or_else(|panic| resume_unwind(panic))?;
@@ -49,6 +85,21 @@ pub(crate) fn build(
     })?;
     progress::step("built");
     Ok(())
+}
+
+/// Runs the `build` of the part `name`. A release build of the same sources is never replaced by a quick one: it is
+/// better, and it is ready.
+fn keeping_release(
+    workspace: &Workspace,
+    name: &str,
+    mut options: Options,
+    build: impl FnOnce(Options) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let released = Stamp::new(workspace, &format!("{name}-released"), MODULE_SOURCES, &[])?;
+    options.debug &= !released.holds(&[]);
+    released.forget()?;
+    build(options)?;
+    if options.debug { Ok(()) } else { released.keep() }
 }
 
 fn is_wanted(parts: &[Part], served: Part) -> bool {
@@ -64,7 +115,11 @@ fn build_client_parts(
 ) -> anyhow::Result<()> {
     let wanted = |part| is_wanted(parts, part);
     if wanted(Part::Client) || wanted(Part::Site) || wanted(Part::Agent) {
-        client_build::client(workspace, tools, options.debug)?;
+        keeping_release(workspace, "client", options, |mut options| {
+            // Only a quick build shares its command with the Worker's. A release build never has the store suite.
+            options.test_build &= options.debug;
+            client_build::client(workspace, tools, options)
+        })?;
     }
     if parts.contains(&Part::Agent) {
         agent_build::agent(workspace, tools)?;
@@ -79,15 +134,6 @@ fn build_client_parts(
         store_suite_build::store_suite(workspace)?;
     }
     Ok(())
-}
-
-/// Builds the worker's test variant in its own folder. An error names the step that failed.
-pub(crate) fn build_test_worker(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
-    let options = Options {
-        test_build: true,
-        debug: false,
-    };
-    build(workspace, tools, &[Part::Worker], options)
 }
 
 /// Whether a build is running in this checkout. Fails if the lock file cannot be opened.

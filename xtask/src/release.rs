@@ -21,6 +21,8 @@ const FOLDER: &str = "target/packages";
 /// The tests' release has its own folder, so that its slow gateway is never shipped.
 const TEST_FOLDER: &str = "target/packages-test";
 
+const SHIPPED: &[Part] = &[Part::Worker, Part::Agent, Part::Reference, Part::Site];
+
 /// `cargo xtask release`
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
@@ -43,7 +45,7 @@ pub(crate) struct Arguments {
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Result<()> {
     let tools = Tools::ready(workspace)?;
     if arguments.for_tests {
-        return for_tests(workspace, &tools);
+        return for_tests(workspace, &tools, Options::default());
     }
     check_version(workspace)?;
     let mut targets = std::collections::BTreeMap::from([(host_platform()?, None)]);
@@ -54,11 +56,13 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Resul
     for (platform, target) in targets {
         gateways.push((platform, gateway_build::optimised(workspace, target)?));
     }
+    parts::build(workspace, &tools, SHIPPED, Options::default())?;
     pack(workspace, &tools, FOLDER, &gateways, arguments.for_npm)
 }
 
 /// Builds the release that tests and benchmarks install.
-pub(crate) fn for_tests(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
+pub(crate) fn for_tests(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
+    parts::build(workspace, tools, SHIPPED, options)?;
     let gateway = (host_platform()?, gateway_build::for_tests(workspace)?);
     pack(workspace, tools, TEST_FOLDER, &[gateway], false)
 }
@@ -70,8 +74,6 @@ fn pack(
     gateways: &[(String, PathBuf)],
     for_npm: bool,
 ) -> anyhow::Result<()> {
-    let shipped = [Part::Worker, Part::Agent, Part::Reference, Part::Site];
-    parts::build(workspace, tools, &shipped, Options::default())?;
     dev::packaged::write(workspace, &workspace.target().join("packaged-runtime"))?;
     progress::step("packing");
     let mut node = tools.node();

@@ -1,9 +1,10 @@
 //! Builds the browser store together with the shared store suite, for the browser tests.
 //!
-//! The unoptimised module and its glue go to `target/store-suite`. They are not part of the npm package.
+//! The module, always a quick build, and its glue go to `target/store-suite`. They are not part of the npm package.
 
 use crate::{
     build::{Bindings, WasmCrate},
+    parts::Options,
     stamp::Stamp,
     workspace::Workspace,
 };
@@ -11,18 +12,9 @@ use crate::{
 /// The folder below the target folder, and the stamp's name. `tests/browser/store_suite.test.mjs` serves it.
 const FOLDER: &str = "store-suite";
 
-/// The cargo feature of the client that adds the cases.
-const FEATURE: &str = "store-suite";
-
 /// Builds the suite unless its inputs are unchanged. An error names the step that failed.
 pub(crate) fn store_suite(workspace: &Workspace) -> anyhow::Result<()> {
-    let compiled = WasmCrate {
-        package: "conclave-web-client",
-        features: &[FEATURE],
-        profile: "client",
-        debug: true,
-    }
-    .compile(workspace)?;
+    let compiled = WasmCrate::CLIENT.compile(workspace, Options::QUICK_TEST_BUILD)?;
     let folder = workspace.target().join(FOLDER);
     let compiled_name = compiled.to_string_lossy();
     let inputs = [

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-const SIM = process.env.CONCLAVE_SIM ?? fileURLToPath(new URL("../../../target/debug/conclave-sim", import.meta.url));
+const SIM = fileURLToPath(new URL("../../../target/debug/conclave-sim", import.meta.url));
 
 const hex = (bytes) => Buffer.from(bytes).toString("hex");
 

@@ -26,21 +26,15 @@ use crate::{
     cli::{BenchArguments, Family, Part},
     parts::{self, Options},
     progress, release,
-    test::chromium::{self, CHROMIUM_VARIABLE},
-    tools::Tools,
+    tools::{
+        Tools,
+        chromium::{self, CHROMIUM_VARIABLE},
+    },
     workspace::Workspace,
 };
 
 /// Passes the path of the `conclave-bench-verification` module to the scripts.
 const FIGURES_VARIABLE: &str = "CONCLAVE_FIGURES";
-
-/// That module, compiled as the Worker is.
-const FIGURES: WasmCrate<'_> = WasmCrate {
-    package: "conclave-bench-verification",
-    features: &[],
-    profile: "release",
-    debug: false,
-};
 
 /// The page the figures are written to.
 const PAGE: &str = "docs/benchmarks.md";
@@ -92,16 +86,16 @@ impl Family {
 /// Runs the requested families and returns whether every goal was met. Fails if a build, a benchmark or the page update
 /// fails.
 pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::Result<bool> {
-    let tools = Tools::ready(workspace)?;
+    let tools = Tools::ready_for_all_tests(workspace)?;
     for family in &arguments.families {
         if !family.parts().is_empty() {
             parts::build(workspace, &tools, family.parts(), Options::default())?;
         }
         if *family == Family::Start {
-            release::for_tests(workspace, &tools)?;
+            release::for_tests(workspace, &tools, Options::default())?;
         }
         if family.needs_test_worker() {
-            parts::build_test_worker(workspace, &tools)?;
+            parts::build(workspace, &tools, &[Part::Worker], Options::TEST_BUILD)?;
         }
     }
     let mut are_met = true;
@@ -141,7 +135,10 @@ fn measure(workspace: &Workspace, tools: &Tools, family: Family, quick: bool) ->
         command.arg(workspace.path(format!("tests/bench/{name}.mjs")));
     }
     if matches!(family, Family::Verification | Family::Browser | Family::Strangers) {
-        command.env(FIGURES_VARIABLE, FIGURES.compile(workspace)?);
+        command.env(
+            FIGURES_VARIABLE,
+            WasmCrate::FIGURES.compile(workspace, Options::default())?,
+        );
     }
     if matches!(
         family,

@@ -1,11 +1,13 @@
-//! Compiles a crate to an optimised WebAssembly module and generates its JavaScript glue.
+//! Compiles a crate to a WebAssembly module, generates its JavaScript glue, and shrinks it.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
 use crate::{
-    children, folders, progress,
+    children, folders,
+    parts::Options,
+    progress,
     tools::{Tools, WASM_TARGET},
     workspace::Workspace,
 };
@@ -24,35 +26,65 @@ const WASM_FEATURES: &[&str] = &[
 ];
 
 /// A crate of this workspace that is compiled to WebAssembly.
-#[derive(Clone, Debug)]
-pub(crate) struct WasmCrate<'a> {
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct WasmCrate {
     /// The package's name in its manifest.
-    pub(crate) package: &'a str,
-    /// Cargo features to switch on.
-    pub(crate) features: &'a [&'a str],
-    /// The cargo profile, unless `debug` is set.
-    pub(crate) profile: &'a str,
-    /// Compile unoptimised.
-    pub(crate) debug: bool,
+    package: &'static str,
+    /// The cargo profile of its release build.
+    profile: &'static str,
+    /// The cargo feature that its test build adds.
+    test_feature: Option<&'static str>,
 }
 
-impl WasmCrate<'_> {
+impl WasmCrate {
+    /// The Worker. Its test build has requests that fail on purpose.
+    pub(super) const WORKER: Self = Self {
+        package: "conclave-edge",
+        profile: "release",
+        test_feature: Some("test-panics"),
+    };
+
+    /// The client library. Its test build has the cases of the store suite.
+    pub(crate) const CLIENT: Self = Self {
+        package: "conclave-web-client",
+        profile: "client",
+        test_feature: Some("store-suite"),
+    };
+
+    /// The module that the verification benchmark measures, compiled as the Worker is.
+    pub(crate) const FIGURES: Self = Self {
+        package: "conclave-bench-verification",
+        profile: "release",
+        test_feature: None,
+    };
+
     /// Compiles the crate and returns the module's path. Fails if cargo cannot start or reports errors.
-    pub(crate) fn compile(&self, workspace: &Workspace) -> anyhow::Result<PathBuf> {
-        progress::step(format_args!("compiling {} for {WASM_TARGET}", self.package));
+    pub(crate) fn compile(self, workspace: &Workspace, options: Options) -> anyhow::Result<PathBuf> {
+        let what = format!("compiling {} for {WASM_TARGET}", self.package);
+        progress::step(&what);
         let mut cargo = workspace.cargo();
         cargo.args(["build", "--quiet", "--lib", "--target", WASM_TARGET]);
-        cargo.args(["--package", self.package]);
-        if !self.debug {
+        let (folder, crates) = if options.debug {
+            // The profile `dev` shares macros and build scripts with the native builds. Both crates are named, because
+            // each alone turns on other features of their common dependencies, which cargo would compile again.
+            ("debug", &[Self::WORKER, Self::CLIENT][..])
+        } else {
             cargo.args(["--profile", self.profile]);
+            (self.profile, &[self][..])
+        };
+        for Self {
+            package,
+            test_feature,
+            ..
+        } in crates
+        {
+            let feature = test_feature.filter(|_| options.test_build);
+            cargo.args(["--package", package]);
+            cargo.args(feature.map(|feature| format!("--features={package}/{feature}")));
         }
-        if !self.features.is_empty() {
-            cargo.arg("--features").arg(self.features.join(","));
-        }
-        children::run(&format!("compiling {}", self.package), &mut cargo)?;
-        let profile = if self.debug { "debug" } else { self.profile };
+        children::run(&what, &mut cargo)?;
         let module = self.package.replace('-', "_") + ".wasm";
-        Ok(workspace.target().join(WASM_TARGET).join(profile).join(module))
+        Ok(workspace.target().join(WASM_TARGET).join(folder).join(module))
     }
 }
 

@@ -12,9 +12,6 @@ use crate::{
     children, folders::empty, parts::Options, progress, stamp::Stamp, tools::Tools, workspace::Workspace,
 };
 
-/// The cargo feature of `conclave-edge` that adds requests which fail on purpose.
-const TEST_FEATURE: &str = "test-panics";
-
 /// The hand-written scripts in `edge/js`. The first is the entry point.
 const SCRIPTS: [&str; 9] = [
     "entry.js",
@@ -44,14 +41,7 @@ pub(crate) fn worker(workspace: &Workspace, tools: &Tools, options: Options) -> 
         "worker"
     };
     let artifacts = workspace.target().join(folder);
-    let features: &[&str] = if options.test_build { &[TEST_FEATURE] } else { &[] };
-    let compiled = WasmCrate {
-        package: "conclave-edge",
-        features,
-        profile: "release",
-        debug: options.debug,
-    }
-    .compile(workspace)?;
+    let compiled = WasmCrate::WORKER.compile(workspace, options)?;
 
     let module = compiled.to_string_lossy();
     let stamp = Stamp::new(

@@ -9,21 +9,6 @@ pub(crate) struct Counts {
 }
 
 impl Counts {
-    /// Counts a single check, such as formatting, as one test.
-    pub(crate) fn one(passed: bool) -> Self {
-        Self {
-            passed: u64::from(passed),
-            failed: u64::from(!passed),
-            skipped: 0,
-        }
-    }
-
-    /// Counts a failure even if the runner reported none, for example after a compile error.
-    pub(crate) fn at_least_one_failure(mut self) -> Self {
-        self.failed = self.failed.max(1);
-        self
-    }
-
     /// Reads one line of cargo's own runner: `test result: ok. 3 passed; 0 failed; 0 ignored; …`.
     pub(crate) fn of_cargo_line(line: &str) -> Option<Self> {
         let rest = line.trim().strip_prefix("test result: ")?;

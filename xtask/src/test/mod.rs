@@ -1,173 +1,81 @@
-//! `cargo xtask test`: runs the test layers in order and prints a summary line.
+//! `cargo xtask test`: builds what the chosen tests need, runs them, and prints a summary. Start at `run`.
 //!
-//! - [`unit`]: checks that need no runtime;
-//! - [`node_layers`]: the layers that use Node's test runner;
-//! - [`chromium`]: finds the browser;
-//! - [`counts`]: parses the runners' results.
+//! - [`plan`]: which tests a command line chooses;
+//! - [`checks`]: formatting, types, requirements and lints;
+//! - [`native`]: the tests of the crates;
+//! - [`needs`]: the builds and tools of the tests that run in Node; [`node`] runs their files;
+//! - [`summary`]: collects each step's [`outcome`] and time.
 
-pub(crate) mod chromium;
+mod checks;
 mod counts;
-mod node_layers;
-mod unit;
+mod native;
+mod needs;
+mod node;
+mod outcome;
+mod plan;
+mod summary;
 
-use std::{io::Write as _, path::PathBuf};
+use std::{panic::resume_unwind, thread};
 
-use self::counts::Counts;
+use self::{needs::Ready, plan::Plan, summary::Summary};
 use crate::{
-    children,
-    cli::{Layer, Part, TestArguments},
-    parts::{self, Options},
-    progress, release,
-    tools::{self, Tools},
+    cli::{Layer, TestArguments},
+    sim::mutants,
     workspace::Workspace,
 };
 
-/// Passes the path of a Python with grpcio and mcp to the tests.
-const PYTHON_VARIABLE: &str = "CONCLAVE_PYTHON";
-
-/// Passes the path of the tonic client to the tests.
-const TONIC_VARIABLE: &str = "CONCLAVE_TONIC_CALLER";
-
-/// The name of the tonic client's package and binary.
-const TONIC_PACKAGE: &str = "conclave-tonic-caller";
-
-/// Tells the tests where the program with the history checkers is.
-const SIM_VARIABLE: &str = "CONCLAVE_SIM";
-
-/// All layers in run order, with the fastest feedback first.
-const ALL: &[Layer] = &[
-    Layer::Unit,
-    Layer::Platform,
-    Layer::Clients,
-    Layer::Browser,
-    Layer::Agents,
-    Layer::Release,
-];
-
-/// Runs every requested layer, even after a failure, and returns whether all passed. Fails if the tools cannot be
-/// installed.
+/// Runs every chosen test, even after a failure, and returns whether all passed. Fails if a test folder cannot be read.
 pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::Result<bool> {
-    let tools = Tools::ready(workspace)?;
-    let filter = arguments.filter.as_deref();
-    let asked: &[Layer] = if arguments.layers.is_empty() {
-        ALL
-    } else {
-        &arguments.layers
-    };
-    let mut summary = Vec::new();
-    let mut is_built = false;
-    for layer in ALL.iter().copied().filter(|layer| asked.contains(layer)) {
-        let counts = if layer == Layer::Unit {
-            unit::run(workspace, &tools, filter)
-        } else {
-            prepare(workspace, &tools, &mut is_built)
-                .and_then(|()| run_in_node(workspace, &tools, layer, filter))
-        };
-        let counts = counts.unwrap_or_else(|error| {
-            progress::failure(&error);
-            Counts::default().at_least_one_failure()
+    let plan = Plan::new(arguments);
+    let mut files = plan.files(workspace)?;
+    let summary = Summary::default();
+    // Downloads, linking and `wasm-opt` leave cores idle, so the native crates are compiled and tested meanwhile.
+    let ready = thread::scope(|scope| {
+        let crates = scope.spawn(|| test_crates(workspace, &plan, &summary));
+        let ready = build_and_check(workspace, &plan, &summary);
+        crates.join().unwrap_or_else(|panic| resume_unwind(panic));
+        ready
+    });
+    if let Some(ready) = ready {
+        files.retain(|file| ready.serves(file.layer()));
+        node::run(workspace, &ready, &files, plan.filter(), &summary);
+    }
+    print!("{}", summary.text(plan.left_out()));
+    Ok(summary.is_success())
+}
+
+/// The steps that need only Rust.
+fn test_crates(workspace: &Workspace, plan: &Plan, summary: &Summary) {
+    if !plan.has(Layer::Unit) {
+        return;
+    }
+    if summary
+        .prepare("compiling the tests of the crates", || native::compile(workspace))
+        .is_some()
+    {
+        summary.test("tests of the crates", || native::run(workspace, plan));
+    }
+    if plan.has_thorough_tests() {
+        summary.test("examples in doc comments", || {
+            native::run_examples(workspace, plan)
         });
-        progress::step(format_args!("{}: {counts}", name(layer)));
-        summary.push((layer, counts));
     }
-    let total: Counts = summary.iter().map(|(_, counts)| *counts).sum();
-    let mut output = std::io::stdout().lock();
-    for (layer, counts) in &summary {
-        writeln!(output, "{}: {counts}", name(*layer))?;
-    }
-    writeln!(output, "{total}")?;
-    output.flush()?;
-    if total.passed + total.failed == 0 {
-        progress::step("no test ran");
-    }
-    Ok(total.failed == 0 && total.passed > 0)
-}
-
-/// Builds the tonic test client and returns its path.
-fn build_tonic_caller(workspace: &Workspace) -> anyhow::Result<PathBuf> {
-    progress::step("building the tonic client");
-    let what = "cargo build of the tonic client";
-    children::run(
-        what,
-        workspace
-            .cargo()
-            .args(["build", "--quiet", "--package", TONIC_PACKAGE]),
-    )?;
-    Ok(workspace.target().join("debug").join(TONIC_PACKAGE))
-}
-
-/// Builds `conclave-sim`, whose checkers judge the histories that the tests record.
-fn build_history_checker(workspace: &Workspace) -> anyhow::Result<PathBuf> {
-    progress::step("building the history checker");
-    // With the whole workspace and a test target, Cargo picks the unit layer's features and reuses that build.
-    let arguments = [
-        "build",
-        "--quiet",
-        "--workspace",
-        "--bin=conclave-sim",
-        "--test=backend",
-    ];
-    children::run(
-        "cargo build of the history checker",
-        workspace.cargo().args(arguments),
-    )?;
-    Ok(workspace.target().join("debug/conclave-sim"))
-}
-
-fn name(layer: Layer) -> &'static str {
-    match layer {
-        Layer::Unit => "unit",
-        Layer::Platform => "platform",
-        Layer::Clients => "clients",
-        Layer::Browser => "browser",
-        Layer::Agents => "agents",
-        Layer::Release => "release",
+    if plan.has_thorough_checks() {
+        summary.test("lints", || checks::lints(workspace));
+        summary.test("a sample of the mutants", || {
+            Ok(mutants::run_sample(workspace)?.into())
+        });
     }
 }
 
-/// Builds all parts and the worker's test variant, once for all layers.
-fn prepare(workspace: &Workspace, tools: &Tools, is_built: &mut bool) -> anyhow::Result<()> {
-    if !*is_built {
-        parts::build(workspace, tools, &[], Options::default())?;
-        parts::build_test_worker(workspace, tools)?;
-        *is_built = true;
+/// The steps that need Node. Returns nothing if the tools or the builds failed.
+fn build_and_check(workspace: &Workspace, plan: &Plan, summary: &Summary) -> Option<Ready> {
+    let ready = needs::prepare(workspace, plan, summary)?;
+    if plan.has_quick_checks() {
+        let tools = ready.tools();
+        summary.test("formatting", || checks::formatting(workspace, tools));
+        summary.test("types", || checks::types(tools));
+        summary.test("requirements", || Ok(checks::requirements(tools)));
     }
-    Ok(())
-}
-
-fn run_in_node(
-    workspace: &Workspace,
-    tools: &Tools,
-    layer: Layer,
-    filter: Option<&str>,
-) -> anyhow::Result<Counts> {
-    let variables = match layer {
-        Layer::Browser => {
-            parts::build(workspace, tools, &[Part::StoreSuite], Options::default())?;
-            vec![(chromium::CHROMIUM_VARIABLE, chromium::find_or_install()?)]
-        }
-        Layer::Agents => {
-            parts::build(
-                workspace,
-                tools,
-                &[Part::Agent, Part::StoreSuite],
-                Options::default(),
-            )?;
-            vec![
-                (chromium::CHROMIUM_VARIABLE, chromium::find_or_install()?),
-                (PYTHON_VARIABLE, tools::python::with_packages(workspace)?),
-            ]
-        }
-        Layer::Release => {
-            release::for_tests(workspace, tools)?;
-            vec![(chromium::CHROMIUM_VARIABLE, chromium::find_or_install()?)]
-        }
-        Layer::Clients => vec![
-            (PYTHON_VARIABLE, tools::python::with_packages(workspace)?),
-            (TONIC_VARIABLE, build_tonic_caller(workspace)?),
-        ],
-        Layer::Platform => vec![(SIM_VARIABLE, build_history_checker(workspace)?)],
-        Layer::Unit => Vec::new(),
-    };
-    node_layers::run(workspace, tools, name(layer), filter, variables)
+    Some(ready)
 }

@@ -3,7 +3,8 @@
 //! The root `package.json` and its lock file pin the npm packages; the constants here specify the rest. All tools come
 //! from package registries, because some machines can reach nothing else.
 
-pub(crate) mod debian;
+pub(crate) mod chromium;
+mod debian;
 mod node;
 mod npm;
 pub(crate) mod python;
@@ -12,7 +13,8 @@ mod rust;
 use std::{path::PathBuf, process::Command};
 
 use node::Node;
-pub(crate) use rust::install_checkers;
+use npm::Packages;
+pub(crate) use rust::install_component;
 
 use crate::workspace::Workspace;
 
@@ -57,10 +59,20 @@ pub(crate) struct Tools {
 }
 
 impl Tools {
-    /// Installs any missing tools; fast if none is missing. An error tells the user what to install.
+    /// Installs the tools of the builds and of the quick tests; fast if none is missing. An error tells the user what to
+    /// install.
     pub(crate) fn ready(workspace: &Workspace) -> anyhow::Result<Self> {
+        Self::with(workspace, Packages::Basic)
+    }
+
+    /// As [`Self::ready`], and installs the large tools that only the other tests and the benchmarks run.
+    pub(crate) fn ready_for_all_tests(workspace: &Workspace) -> anyhow::Result<Self> {
+        Self::with(workspace, Packages::All)
+    }
+
+    fn with(workspace: &Workspace, packages: Packages) -> anyhow::Result<Self> {
         rust::install_target(workspace)?;
-        npm::install(workspace)?;
+        npm::install(workspace, packages)?;
         Ok(Self {
             root: workspace.root().to_owned(),
             node: node::find(workspace)?,

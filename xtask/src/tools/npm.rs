@@ -24,38 +24,58 @@ const SPOKEN_OF: &[&str] = &[
 /// Flags that turn off npm's audit request, funding messages and warnings.
 const QUIET: &[&str] = &["--no-audit", "--no-fund", "--loglevel=error"];
 
-/// Installs the packages of the root `package.json` if they are missing or the lock file changed.
+/// Which of the packages in the lock file are installed.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Packages {
+    /// Those of the root and of the reference's generator.
+    Basic,
+    /// Also those of the workspaces in `tests`: other runtimes, bundlers and a chain node.
+    All,
+}
+
+impl Packages {
+    /// The stamp's name, a package that only this choice installs, and npm's flags.
+    fn describe(self) -> (&'static str, &'static str, &'static [&'static str]) {
+        match self {
+            Self::Basic => (
+                "npm",
+                "workerd",
+                &["--include-workspace-root", "--workspace=www/reference"],
+            ),
+            Self::All => ("npm-all", "bun", &[]),
+        }
+    }
+}
+
+/// Installs `packages` if they are missing or the lock file changed.
 ///
 /// # Errors
 ///
 /// npm is missing or does not succeed.
-pub(super) fn install(workspace: &Workspace) -> anyhow::Result<()> {
-    let stamp = Stamp::new(workspace, "npm", &["package.json", "package-lock.json"], &[])?;
+pub(super) fn install(workspace: &Workspace, packages: Packages) -> anyhow::Result<()> {
+    let stamp = |name| Stamp::new(workspace, name, &["package.json", "package-lock.json"], &[]);
     let modules = workspace.path("node_modules");
-    if stamp.holds(&[&modules]) {
-        return Ok(());
+    for installed in [packages, Packages::All] {
+        let (name, package, _) = installed.describe();
+        if stamp(name)?.holds(&[&modules.join(package)]) {
+            return Ok(());
+        }
     }
-    stamp.forget()?;
-    let locked = workspace.path("package-lock.json").exists();
+    let (name, _, flags) = packages.describe();
+    stamp(name)?.forget()?;
     // `npm ci` is exact but deletes node_modules first, so use it only for a fresh checkout.
-    let verb = if locked && !modules.exists() {
-        "ci"
-    } else {
-        "install"
-    };
+    let verb = if modules.exists() { "install" } else { "ci" };
     progress::step(format_args!("npm {verb}"));
-    children::run(
-        &format!("npm {verb}"),
-        Command::new("npm")
-            .arg(verb)
-            .args(QUIET)
-            .current_dir(workspace.root()),
-    )
-    .context(
+    let mut npm = Command::new("npm");
+    npm.arg(verb)
+        .args(QUIET)
+        .args(flags)
+        .current_dir(workspace.root());
+    children::run(&format!("npm {verb}"), &mut npm).context(
         "the npm packages could not be installed; Node with npm and a reachable npm registry are needed",
     )?;
     // npm may have changed the lock file, so compute the stamp again.
-    Stamp::new(workspace, "npm", &["package.json", "package-lock.json"], &[])?.keep()
+    stamp(name)?.keep()
 }
 
 /// Locates a binary in a platform-specific npm package, such as `SCOPE/linux-x64/bin/…`.

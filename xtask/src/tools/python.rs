@@ -9,7 +9,7 @@ use std::{
 use anyhow::{Context as _, bail};
 
 use super::{Version, debian};
-use crate::{children, progress, stamp::Stamp, workspace::Workspace};
+use crate::{children, stamp::Stamp, workspace::Workspace};
 
 /// The packages, pinned.
 const REQUIREMENTS: &str = "tests/support/callers/requirements.txt";
@@ -20,20 +20,19 @@ const AT_LEAST: Version = Version(3, 10, 0);
 /// Checks for the modules that create a virtual environment, which a system Python may lack.
 const ENVIRONMENT_MODULES: &str = "import ensurepip, venv";
 
-/// Returns the path of a Python with the packages installed. Fast if they are already there.
+/// Installs the packages for `target/python/bin/python`. Fast if they are already there.
 ///
 /// # Errors
 /// Fails if Python or the packages are missing and cannot be installed.
-pub(crate) fn with_packages(workspace: &Workspace) -> anyhow::Result<PathBuf> {
+pub(crate) fn install(workspace: &Workspace) -> anyhow::Result<()> {
     let folder = workspace.target().join("python");
     let python = folder.join("bin/python");
     let stamp = Stamp::new(workspace, "python", &[REQUIREMENTS], &[])?;
     if stamp.holds(&[&python]) {
-        return Ok(python);
+        return Ok(());
     }
     stamp.forget()?;
     let system = find_or_install()?;
-    progress::step("installing Python packages for the client tests");
     children::run(
         "python -m venv",
         Command::new(&system).args(["-m", "venv", "--clear"]).arg(&folder),
@@ -53,8 +52,7 @@ pub(crate) fn with_packages(workspace: &Workspace) -> anyhow::Result<PathBuf> {
             .arg(workspace.path(REQUIREMENTS)),
     )
     .context("the Python packages could not be installed; a reachable package index is needed")?;
-    stamp.keep()?;
-    Ok(python)
+    stamp.keep()
 }
 
 fn find_or_install() -> anyhow::Result<PathBuf> {

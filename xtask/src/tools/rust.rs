@@ -16,12 +16,12 @@ pub(super) fn install_target(workspace: &Workspace) -> anyhow::Result<()> {
     add(workspace, "target", WASM_TARGET)
 }
 
-/// Adds rustfmt and clippy if the toolchain lacks them. Fails if rustup cannot add them.
-pub(crate) fn install_checkers(workspace: &Workspace) -> anyhow::Result<()> {
-    for (component, command) in COMPONENTS {
-        if !has_command(workspace, command) {
-            add(workspace, "component", component)?;
-        }
+/// Adds one of [`COMPONENTS`] if the toolchain lacks it. Fails if rustup cannot add it.
+pub(crate) fn install_component(workspace: &Workspace, name: &str) -> anyhow::Result<()> {
+    let is_missing =
+        |(component, command): &(&str, &str)| *component == name && !has_command(workspace, command);
+    if COMPONENTS.iter().any(is_missing) {
+        add(workspace, "component", name)?;
     }
     Ok(())
 }

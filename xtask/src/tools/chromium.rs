@@ -4,7 +4,7 @@ use std::{env, path::PathBuf};
 
 use anyhow::{Context as _, bail};
 
-use crate::tools::debian;
+use super::debian;
 
 /// Overrides the browser's path, and passes the chosen path to the tests.
 pub(crate) const CHROMIUM_VARIABLE: &str = "CONCLAVE_CHROMIUM";
@@ -43,6 +43,7 @@ pub(crate) fn find_or_install() -> anyhow::Result<PathBuf> {
             "the browser tests need Chromium: install it (on Debian `apt-get install chromium`), or name one in {CHROMIUM_VARIABLE}"
         );
     }
-    debian::install("Chromium", &["chromium"])?;
+    // The tests prefer the headless shell, whose pages cost a quarter of the CPU.
+    debian::install("Chromium", &["chromium", "chromium-headless-shell"])?;
     find().context("apt-get installed chromium, but it cannot be found")
 }

@@ -1,0 +1,109 @@
+//! Compiles and runs the tests of every crate.
+
+use std::{
+    io::{BufRead as _, BufReader, pipe},
+    process::Command,
+};
+
+use anyhow::Context as _;
+
+use super::{
+    counts::Counts,
+    outcome::{Outcome, Timed},
+    plan::{Plan, Scope},
+};
+use crate::{children, workspace::Workspace};
+
+/// The quick run leaves out the tests in modules of this name.
+const THOROUGH: &str = "thorough::";
+
+/// Every command names the whole workspace, so that cargo picks the same features and compiles nothing twice.
+const TARGETS: [&str; 2] = ["--workspace", "--tests"];
+
+/// Compiles the test programs. Fails if the compiler reports errors.
+pub(super) fn compile(workspace: &Workspace) -> anyhow::Result<()> {
+    let mut cargo = workspace.cargo();
+    cargo.args(["test", "--quiet", "--no-run"]).args(TARGETS);
+    children::run("compiling the tests of the crates", &mut cargo)
+}
+
+/// Runs the chosen tests. Prefers nextest, which keeps all cores busy and times each test.
+pub(super) fn run(workspace: &Workspace, plan: &Plan) -> anyhow::Result<Outcome> {
+    let mut cargo = workspace.cargo();
+    if children::output(Command::new("cargo-nextest").args(["nextest", "--version"])).is_some() {
+        cargo.args(["nextest", "run", "--no-tests=pass", "--status-level=pass"]);
+    } else {
+        cargo.args(["test", "--quiet"]);
+    }
+    cargo.args(TARGETS).args(["--no-fail-fast", "--"]);
+    match plan.scope() {
+        Scope::Quick => cargo.args(["--skip", THOROUGH]),
+        Scope::Rest => cargo.arg(THOROUGH),
+        Scope::All => cargo.args(plan.filter()),
+    };
+    counted(cargo)
+}
+
+/// Runs the examples in doc comments.
+pub(super) fn run_examples(workspace: &Workspace, plan: &Plan) -> anyhow::Result<Outcome> {
+    let mut cargo = workspace.cargo();
+    cargo.args(["test", "--quiet", "--doc", "--no-fail-fast", "--workspace"]);
+    cargo.args(plan.filter());
+    counted(cargo)
+}
+
+/// Runs a test runner and reads its report. Prints every line except those of passed tests.
+fn counted(mut runner: Command) -> anyhow::Result<Outcome> {
+    let (output, writer) = pipe()?;
+    let mut child = children::start(runner.stdout(writer.try_clone()?).stderr(writer))?;
+    // The pipe ends only when this process has closed its writing ends too.
+    drop(runner);
+    let mut outcome = Outcome::default();
+    for line in BufReader::new(output).split(b'\n') {
+        let line = String::from_utf8_lossy(&line?).into_owned();
+        let plain = without_colour(&line);
+        if let Some(test) = Timed::of_nextest_line(&plain) {
+            outcome.tests.push(test);
+        } else {
+            eprintln!("{line}");
+            let counts = Counts::of_nextest_line(&plain).or_else(|| Counts::of_cargo_line(&plain));
+            outcome.counts += counts.unwrap_or_default();
+        }
+    }
+    let status = child.child().wait().context("waiting for the test runner")?;
+    Ok(outcome.ended(status.success()))
+}
+
+/// Removes ANSI colour codes.
+fn without_colour(line: &str) -> String {
+    let mut plain = String::with_capacity(line.len());
+    let mut letters = line.chars();
+    while let Some(letter) = letters.next() {
+        if letter == '\u{1b}' {
+            letters.by_ref().find(char::is_ascii_alphabetic);
+        } else {
+            plain.push(letter);
+        }
+    }
+    plain
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn colours_are_left_out() {
+        assert_eq!(
+            without_colour("\u{1b}[32;1m     Summary\u{1b}[0m [ 1s]"),
+            "     Summary [ 1s]"
+        );
+    }
+
+    #[test]
+    fn a_runner_that_fails_without_a_count_is_a_failure() -> anyhow::Result<()> {
+        let counts = counted(Command::new("false"))?.counts;
+        assert_eq!((counts.passed, counts.failed), (0, 1));
+        Ok(())
+    }
+}

@@ -1,0 +1,156 @@
+//! Builds and installs what the chosen layers need, and nothing else.
+
+use std::{path::PathBuf, process::Command};
+
+use super::{plan::Plan, summary::Summary};
+use crate::{
+    children,
+    cli::{Layer, Part},
+    parts::{self, Options},
+    release,
+    tools::{
+        Tools,
+        chromium::{self, CHROMIUM_VARIABLE},
+        python,
+    },
+    workspace::Workspace,
+};
+
+/// Something that a layer needs besides the Worker, the client and the site.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+enum Need {
+    Chromium,
+    Python,
+    Agent,
+    StoreSuite,
+    TestWorker,
+    HistoryChecker,
+    TonicClient,
+    Release,
+}
+
+/// The needs of a layer's main paths, and the further needs of its other files.
+fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
+    use Need::*;
+    match layer {
+        Layer::Unit => (&[], &[]),
+        Layer::Platform => (&[], &[TestWorker, HistoryChecker]),
+        Layer::Clients => (&[], &[TestWorker, Python, TonicClient]),
+        Layer::Browser => (&[Chromium], &[TestWorker, StoreSuite]),
+        Layer::Agents => (&[Agent], &[Chromium, Python, StoreSuite]),
+        Layer::Release => (&[], &[Chromium, Release]),
+    }
+}
+
+impl Need {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Chromium => "finding Chromium",
+            Self::Python => "installing Python packages",
+            Self::Agent => "building the agent",
+            Self::StoreSuite => "building the store suite",
+            Self::TestWorker => "building the Worker that fails on request",
+            Self::HistoryChecker => "building the history checker",
+            Self::TonicClient => "building the tonic client",
+            Self::Release => "packing the release",
+        }
+    }
+
+    /// Builds or installs it. Returns the variable that tells the tests its path, if they do not know the path.
+    fn meet(
+        self,
+        workspace: &Workspace,
+        tools: &Tools,
+        options: Options,
+    ) -> anyhow::Result<Option<Variable>> {
+        let build = |part, options| parts::build(workspace, tools, &[part], options);
+        match self {
+            Self::Chromium => return Ok(Some((CHROMIUM_VARIABLE, chromium::find_or_install()?))),
+            Self::Python => python::install(workspace)?,
+            Self::Agent => build(Part::Agent, options)?,
+            Self::StoreSuite => build(Part::StoreSuite, options)?,
+            Self::TestWorker => build(Part::Worker, Options::QUICK_TEST_BUILD)?,
+            Self::HistoryChecker => build_program(workspace, "conclave-sim")?,
+            Self::TonicClient => build_program(workspace, "conclave-tonic-caller")?,
+            Self::Release => release::for_tests(workspace, tools, options)?,
+        }
+        Ok(None)
+    }
+}
+
+type Variable = (&'static str, PathBuf);
+
+/// The tools and builds that exist for the tests.
+pub(super) struct Ready {
+    tools: Tools,
+    variables: Vec<Variable>,
+    layers: Vec<Layer>,
+}
+
+impl Ready {
+    pub(super) fn tools(&self) -> &Tools {
+        &self.tools
+    }
+
+    /// Whether all needs of `layer` are met.
+    pub(super) fn serves(&self, layer: Layer) -> bool {
+        self.layers.contains(&layer)
+    }
+
+    /// A command that runs Node with the variables that the tests read.
+    pub(super) fn node(&self) -> anyhow::Result<Command> {
+        let mut node = self.tools.node_with_xtask()?;
+        node.envs(self.variables.iter().cloned());
+        Ok(node)
+    }
+}
+
+/// Meets the needs of `plan`, each as a step of `summary`. A failure stops only the layers that have that need.
+/// Returns nothing if a step failed that all layers need.
+pub(super) fn prepare(workspace: &Workspace, plan: &Plan, summary: &Summary) -> Option<Ready> {
+    let mut layers: Vec<_> = plan.node_layers().collect();
+    let tools = summary.prepare("installing npm packages", || {
+        if layers.is_empty() || !plan.has_thorough_tests() {
+            Tools::ready(workspace)
+        } else {
+            Tools::ready_for_all_tests(workspace)
+        }
+    })?;
+    let options = Options {
+        test_build: false,
+        debug: plan.is_debug(),
+    };
+    if !layers.is_empty() {
+        summary.prepare("building the Worker, the client and the site", || {
+            parts::build(workspace, &tools, &[], options)
+        })?;
+    } else if plan.has_quick_checks() {
+        summary.prepare("building the client", || {
+            parts::build(workspace, &tools, &[Part::Client], options)
+        })?;
+    }
+
+    let needs_here = |layer| match needs_of(layer) {
+        (main, further) if plan.has_thorough_tests() => [main, further].concat(),
+        (main, _) => main.to_vec(),
+    };
+    let needs: std::collections::BTreeSet<_> = layers.iter().copied().flat_map(needs_here).collect();
+    let mut variables = Vec::new();
+    for need in needs {
+        match summary.prepare(need.name(), || need.meet(workspace, &tools, options)) {
+            Some(variable) => variables.extend(variable),
+            None => layers.retain(|layer| !needs_here(*layer).contains(&need)),
+        }
+    }
+    Some(Ready {
+        tools,
+        variables,
+        layers,
+    })
+}
+
+fn build_program(workspace: &Workspace, name: &str) -> anyhow::Result<()> {
+    // With the whole workspace and a test target, cargo picks the features of the unit layer and reuses that build.
+    let arguments = ["build", "--quiet", "--workspace", "--test=launch", "--bin", name];
+    children::run(&format!("building {name}"), workspace.cargo().args(arguments))
+}

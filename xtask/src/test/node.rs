@@ -1,0 +1,87 @@
+//! Runs the files of the layers in `tests/` with Node's test runner, one file for each core at a time.
+
+use std::{
+    num::NonZero,
+    sync::atomic::{AtomicUsize, Ordering},
+    thread,
+};
+
+use fs_err as fs;
+
+use super::{needs::Ready, outcome::Outcome, plan::TestFile, summary::Summary};
+use crate::{children, workspace::Workspace};
+
+/// How long one test may take before it counts as hung, in milliseconds.
+const TEST_TIMEOUT_MS: u32 = 300_000;
+
+/// Each file may run a browser and a deployment, so memory limits their number on a machine with many cores.
+const FILES_AT_ONCE_MAX: usize = 6;
+
+/// Runs `files`, starting them in order. Only tests whose name contains `filter` run.
+pub(super) fn run(
+    workspace: &Workspace,
+    ready: &Ready,
+    files: &[TestFile],
+    filter: Option<&str>,
+    summary: &Summary,
+) {
+    let next = AtomicUsize::new(0);
+    let take_files = || {
+        while let Some(file) = files.get(next.fetch_add(1, Ordering::Relaxed)) {
+            let layer = format!("tests/{}", file.layer());
+            summary.test_part(&layer, &file.path(), || run_file(workspace, ready, file, filter));
+        }
+    };
+    let cores = thread::available_parallelism().map_or(1, NonZero::get);
+    thread::scope(|scope| {
+        for _ in 0..cores.min(FILES_AT_ONCE_MAX) {
+            scope.spawn(take_files);
+        }
+    });
+}
+
+/// Prints the file's output when it ends, so that the lines of two files never mix.
+fn run_file(
+    workspace: &Workspace,
+    ready: &Ready,
+    file: &TestFile,
+    filter: Option<&str>,
+) -> anyhow::Result<Outcome> {
+    let reports = workspace.target().join("test-reports");
+    fs::create_dir_all(reports.join(file.layer().to_string()))?;
+    let [log, report] = ["log", "tap"].map(|extension| reports.join(file.name()).with_extension(extension));
+    // Empty the old report, so that it is not mistaken for this run's.
+    fs::write(&report, "")?;
+    let output = fs::File::create(&log)?.into_file();
+
+    let mut node = ready.node()?;
+    node.args(["--test", &format!("--test-timeout={TEST_TIMEOUT_MS}")])
+        .args(["--test-reporter=spec", "--test-reporter-destination=stdout"])
+        .arg("--test-reporter=tap")
+        .arg(format!("--test-reporter-destination={}", report.display()))
+        .args(filter.map(|text| format!("--test-name-pattern={}", literal_pattern(text))))
+        .arg(file.path());
+    let status = children::finish(&file.path(), node.stdout(output.try_clone()?).stderr(output))?;
+    eprint!("{}", String::from_utf8_lossy(&fs::read(log)?));
+    Ok(Outcome::of_tap(file.name(), &fs::read_to_string(report)?).ended(status.success()))
+}
+
+/// Escapes `text` for a regular expression.
+fn literal_pattern(text: &str) -> String {
+    text.chars()
+        .flat_map(|letter| {
+            let escape = (!letter.is_alphanumeric() && letter != ' ').then_some('\\');
+            escape.into_iter().chain(std::iter::once(letter))
+        })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_filter_is_taken_literally() {
+        assert_eq!(literal_pattern("a.b (c) d"), "a\\.b \\(c\\) d");
+    }
+}

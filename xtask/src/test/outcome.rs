@@ -1,0 +1,110 @@
+//! The result of one step, and how it is read from the reports of the test runners.
+
+use std::time::Duration;
+
+use super::counts::Counts;
+
+/// How long one test ran.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(super) struct Timed {
+    pub(super) time: Duration,
+    pub(super) name: String,
+}
+
+impl Timed {
+    /// Reads nextest's line for a passed test: `PASS [   0.002s] ( 1/20) crate module::test`.
+    pub(super) fn of_nextest_line(line: &str) -> Option<Self> {
+        let (seconds, rest) = line.trim().strip_prefix("PASS [")?.split_once("s] ")?;
+        Some(Self {
+            time: Duration::try_from_secs_f64(seconds.trim().parse().ok()?).ok()?,
+            name: rest.split_once(") ").map_or(rest, |(_, name)| name).to_owned(),
+        })
+    }
+}
+
+/// The counts of a step, and the times of its tests if the runner reports them.
+#[derive(Debug, Default)]
+pub(super) struct Outcome {
+    pub(super) counts: Counts,
+    pub(super) tests: Vec<Timed>,
+}
+
+impl Outcome {
+    /// Reads the TAP report of Node's test runner. Each test's name gets the prefix `file`.
+    pub(super) fn of_tap(file: &str, report: &str) -> Self {
+        let mut outcome = Self::default();
+        let (mut name, mut time) = ("", Duration::ZERO);
+        for line in report.lines() {
+            outcome.counts += Counts::of_tap_line(line).unwrap_or_default();
+            let line = line.trim();
+            if line.starts_with("ok ") || line.starts_with("not ok ") {
+                name = line.split_once(" - ").map_or(line, |(_, name)| name);
+            } else if let Some(milliseconds) = line.strip_prefix("duration_ms: ") {
+                let seconds = milliseconds.parse().unwrap_or(0.0) / 1000.0;
+                time = Duration::try_from_secs_f64(seconds).unwrap_or_default();
+            } else if line == "type: 'test'" {
+                let name = format!("{file}: {name}");
+                outcome.tests.push(Timed { time, name });
+            }
+        }
+        outcome
+    }
+
+    /// Counts a failure if the runner failed without reporting one, for example after a crash.
+    pub(super) fn ended(mut self, is_success: bool) -> Self {
+        self.counts.failed = self.counts.failed.max(u64::from(!is_success));
+        self
+    }
+}
+
+/// A check, such as formatting, counts as one test.
+impl From<bool> for Outcome {
+    fn from(passed: bool) -> Self {
+        let mut outcome = Self::default().ended(passed);
+        outcome.counts.passed = u64::from(passed);
+        outcome
+    }
+}
+
+impl FromIterator<Self> for Outcome {
+    fn from_iter<I: IntoIterator<Item = Self>>(outcomes: I) -> Self {
+        let mut sum = Self::default();
+        for outcome in outcomes {
+            sum.counts += outcome.counts;
+            sum.tests.extend(outcome.tests);
+        }
+        sum
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn timed(milliseconds: u64, name: &str) -> Timed {
+        Timed {
+            time: Duration::from_millis(milliseconds),
+            name: name.to_owned(),
+        }
+    }
+
+    #[test]
+    fn a_passed_test_of_nextest_has_a_time() {
+        let read = Timed::of_nextest_line;
+        assert_eq!(
+            read("    PASS [   1.500s] ( 1/20) a b::c"),
+            Some(timed(1500, "a b::c"))
+        );
+        assert_eq!(read("    PASS [   1.500s] a b::c"), Some(timed(1500, "a b::c")));
+        assert_eq!(read("    FAIL [   1.500s] ( 1/20) a b::c"), None);
+    }
+
+    #[test]
+    fn a_tap_report_times_its_tests_and_not_their_suites() {
+        let report = "    not ok 1 - a - b\n      ---\n      duration_ms: 250\n      type: 'test'\n      ...\n\
+            not ok 1 - suite\n  ---\n  duration_ms: 900\n  type: 'suite'\n  ...\n# pass 0\n# fail 1\n";
+        let outcome = Outcome::of_tap("file", report);
+        assert_eq!(outcome.tests, [timed(250, "file: a - b")]);
+        assert_eq!(outcome.counts.failed, 1);
+    }
+}

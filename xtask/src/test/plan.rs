@@ -1,0 +1,229 @@
+//! Decides which tests a command line chooses. The quick run and `--rest` together are `--all`, and share no test.
+
+use clap::ValueEnum as _;
+use fs_err as fs;
+
+use crate::{
+    cli::{Layer, TestArguments},
+    workspace::Workspace,
+};
+
+/// The files of the quick run: the product's main paths in workerd, Chromium and Node. They must pass on quick builds,
+/// with the npm packages of the root alone.
+const MAIN_PATHS: &[&str] = &[
+    "platform/durability",
+    "platform/transport",
+    "clients/publish",
+    "clients/registry",
+    "clients/subscribe",
+    "browser/reload",
+    "browser/verify_page",
+    "agents/commands",
+];
+
+/// The longest files start first, so that none of them runs alone at the end.
+const LONGEST: &[&str] = &["browser/demo", "browser/demo_playground"];
+
+/// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes release builds.
+const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];
+
+const LEFT_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds lints, doc examples, more seeds,\n\
+    mutants, the other tests in workerd, Chromium and Node, third-party clients, Bun, Deno and the packed release.";
+
+const FILE_SUFFIX: &str = ".test.mjs";
+
+/// How much of each layer runs.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Scope {
+    /// The tests that show soonest whether the product works.
+    Quick,
+    /// The tests that the quick run leaves out.
+    Rest,
+    /// Both.
+    All,
+}
+
+/// A file for Node's test runner.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(super) struct TestFile {
+    layer: Layer,
+    /// Such as `browser/demo`.
+    name: String,
+}
+
+impl TestFile {
+    pub(super) fn layer(&self) -> Layer {
+        self.layer
+    }
+
+    pub(super) fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// The path below the root of the checkout.
+    pub(super) fn path(&self) -> String {
+        format!("tests/{}{FILE_SUFFIX}", self.name)
+    }
+}
+
+/// The tests that one command line chooses.
+#[derive(Debug)]
+pub(super) struct Plan {
+    scope: Scope,
+    layers: Vec<Layer>,
+    filter: Option<String>,
+    debug: bool,
+}
+
+impl Plan {
+    pub(super) fn new(arguments: &TestArguments) -> Self {
+        let is_narrowed = !arguments.layers.is_empty() || arguments.filter.is_some();
+        let scope = if arguments.rest {
+            Scope::Rest
+        } else if arguments.all || is_narrowed {
+            Scope::All
+        } else {
+            Scope::Quick
+        };
+        let is_chosen = |layer: &Layer| arguments.layers.is_empty() || arguments.layers.contains(layer);
+        let mut layers: Vec<_> = Layer::value_variants()
+            .iter()
+            .copied()
+            .filter(is_chosen)
+            .collect();
+        if scope == Scope::Quick {
+            layers.retain(|layer| *layer != Layer::Release);
+        }
+        Self {
+            scope,
+            // The unit layer needs only the client's type declarations.
+            debug: arguments.debug || scope == Scope::Quick || layers == [Layer::Unit],
+            layers,
+            filter: arguments.filter.clone(),
+        }
+    }
+
+    pub(super) fn scope(&self) -> Scope {
+        self.scope
+    }
+
+    pub(super) fn has(&self, layer: Layer) -> bool {
+        self.layers.contains(&layer)
+    }
+
+    /// The chosen layers whose tests run in Node.
+    pub(super) fn node_layers(&self) -> impl Iterator<Item = Layer> {
+        self.layers.iter().copied().filter(|layer| *layer != Layer::Unit)
+    }
+
+    /// Only tests whose name contains this text run.
+    pub(super) fn filter(&self) -> Option<&str> {
+        self.filter.as_deref()
+    }
+
+    /// Whether quick builds are enough.
+    pub(super) fn is_debug(&self) -> bool {
+        self.debug
+    }
+
+    /// Whether tests run that the quick run leaves out.
+    pub(super) fn has_thorough_tests(&self) -> bool {
+        self.scope != Scope::Quick
+    }
+
+    /// Whether formatting, types and requirements are checked.
+    pub(super) fn has_quick_checks(&self) -> bool {
+        self.has_checks() && self.scope != Scope::Rest
+    }
+
+    /// Whether lints and mutants run.
+    pub(super) fn has_thorough_checks(&self) -> bool {
+        self.has_checks() && self.has_thorough_tests()
+    }
+
+    fn has_checks(&self) -> bool {
+        self.has(Layer::Unit) && self.filter.is_none()
+    }
+
+    /// Tells the reader of a quick run what did not run.
+    pub(super) fn left_out(&self) -> Option<&'static str> {
+        (self.scope == Scope::Quick).then_some(LEFT_OUT)
+    }
+
+    /// The chosen files, in the order in which they start. Fails if a layer's folder cannot be read.
+    pub(super) fn files(&self, workspace: &Workspace) -> anyhow::Result<Vec<TestFile>> {
+        let mut files = Vec::new();
+        for layer in self.node_layers() {
+            for entry in fs::read_dir(workspace.path(format!("tests/{layer}")))? {
+                if let Some(stem) = entry?.file_name().to_string_lossy().strip_suffix(FILE_SUFFIX) {
+                    let name = format!("{layer}/{stem}");
+                    files.push(TestFile { layer, name });
+                }
+            }
+        }
+        files.retain(|file| match self.scope {
+            Scope::Quick => MAIN_PATHS.contains(&file.name()),
+            Scope::Rest => !MAIN_PATHS.contains(&file.name()),
+            Scope::All => true,
+        });
+        files.retain(|file| !(self.debug && RELEASE_ONLY.contains(&file.name())));
+        files.sort_by_key(|file| (!LONGEST.contains(&file.name()), file.layer, file.name.clone()));
+        Ok(files)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser as _;
+
+    use super::*;
+    use crate::cli::{Arguments, Command};
+
+    fn plan(words: &str) -> Plan {
+        match Arguments::parse_from(format!("xtask test {words}").split_whitespace()).command {
+            Command::Test(arguments) => Plan::new(&arguments),
+            other => panic!("{other:?} is not the test command"),
+        }
+    }
+
+    fn names(words: &str) -> Vec<String> {
+        let files = plan(words).files(&Workspace::here()).expect("the test folders");
+        let mut names: Vec<_> = files.into_iter().map(|file| file.name).collect();
+        names.sort();
+        names
+    }
+
+    #[test]
+    fn the_quick_run_and_the_rest_run_every_file_and_check_exactly_once() {
+        let mut both = [names(""), names("--rest")].concat();
+        both.sort();
+        assert_eq!(both, names("--all"));
+        let checks = |words| (plan(words).has_quick_checks(), plan(words).has_thorough_checks());
+        assert_eq!(
+            ["", "--rest", "--all"].map(checks),
+            [(true, false), (false, true), (true, true)]
+        );
+    }
+
+    #[test]
+    fn every_listed_file_exists() {
+        let all = names("--all");
+        for name in [MAIN_PATHS, LONGEST, RELEASE_ONLY].concat() {
+            assert!(all.iter().any(|file| file == name), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_named_layer_runs_whole_and_on_release_builds() {
+        assert_eq!(names("browser"), names("browser --all"));
+        assert!(!plan("browser").is_debug());
+        assert!(plan("browser --debug").is_debug() && plan("").is_debug());
+    }
+
+    #[test]
+    fn a_filter_searches_all_tests_and_skips_the_checks() {
+        assert_eq!(names("--filter reload"), names("--all"));
+        let plan = plan("--filter reload");
+        assert!(plan.has_thorough_tests() && !plan.has_quick_checks() && !plan.has_thorough_checks());
+    }
+}
