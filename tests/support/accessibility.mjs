@@ -1,16 +1,20 @@
 // Checks a page with axe-core.
 
+/** @import { Page } from "playwright-core" */
 import assert from "node:assert/strict";
 import axe from "axe-core";
 
 const RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
 
-/** Fails if the page, as it is now, breaks a rule of WCAG 2.2 AA or is wider than its window. `except` names axe rules to ignore. */
+/**
+ * Fails if the page, as it is now, breaks a rule of WCAG 2.2 AA or is wider than its window. `except` names axe rules to ignore.
+ * @param {Page} page @param {{ except?: string[] }} [options]
+ */
 export async function assertAccessible(page, { except = [] } = {}) {
   // The page's content security policy would refuse a script element.
   await page.evaluate(`if (!globalThis.axe) { ${axe.source} }`);
   const { violations } = await page.evaluate(
-    (runOnly) => globalThis.axe.run({ runOnly, resultTypes: ["violations"] }),
+    (runOnly) => window.axe.run({ runOnly, resultTypes: ["violations"] }),
     RULES,
   );
   const broken = violations.filter(({ id }) => !except.includes(id));

@@ -1,13 +1,24 @@
 // Registers agents and signs their proofs with jose, a third-party implementation of JWS.
 
+/** @import { KeyObject } from "node:crypto" */
+/** @import { Clients } from "./messages.js" */
 import { createHash, generateKeyPairSync } from "node:crypto";
 import { CompactSign } from "jose";
 import { connect } from "./clients.mjs";
 import { registration } from "./registration.mjs";
 
+/** @typedef {{ payload: string }} Card An agent's card, as a JWS. */
+/** @typedef {Awaited<ReturnType<typeof registerAgent>>} Agent */
+
 const PREFIX = createHash("sha256").update("org.social-harness/edge/v2/invitation-topic\0").digest().subarray(0, 16);
 
-/** The bytes of an agent's invitation topic. A Welcome's installation key is the same without the first byte. */
+/** @param {Card} card @returns {{ agentId: string, agentName: string, publicKey: { x: string } }} */
+export const claimsOf = (card) => JSON.parse(Buffer.from(card.payload, "base64url").toString());
+
+/**
+ * The bytes of an agent's invitation topic. A Welcome's installation key is the same without the first byte.
+ * @param {Uint8Array} idBytes
+ */
 export function invitationTopic(idBytes) {
   return Buffer.concat([Buffer.of(1), PREFIX, idBytes]);
 }
@@ -15,6 +26,8 @@ export function invitationTopic(idBytes) {
 /**
  * Registers an agent. `proof(claims, key)` signs a proof, optionally with other claims or another key. `headers` has a
  * proof that is valid for ten minutes. Objects here are written in sorted order, which makes their JSON canonical.
+ * @param {string} url @param {string} name
+ * @param {{ admissionToken?: string, headers?: HeadersInit, client?: Clients }} [options]
  */
 export async function registerAgent(url, name, { admissionToken, headers, client = connect(url) } = {}) {
   const { publicKey, privateKey } = generateKeyPairSync("ed25519");
@@ -22,10 +35,12 @@ export async function registerAgent(url, name, { admissionToken, headers, client
   const request = registration({ jwk: { crv, kty, x }, privateKey }, name);
   const { result } = await client.registry.register({ ...request, admissionToken }, { headers });
   if (result.case !== "agentCard") throw new Error(`the Registry refused ${name} with reason ${result.value}`);
-  const card = JSON.parse(Buffer.from(result.value));
-  const id = JSON.parse(Buffer.from(card.payload, "base64url")).agentId;
+  /** @type {Card} */
+  const card = JSON.parse(Buffer.from(result.value).toString());
+  const id = claimsOf(card).agentId;
   const idBytes = Buffer.from(id.slice("agt_".length), "base64url");
   const { identifier } = await client.configuration.getConfiguration({});
+  /** @param {{ iat?: number }} [claims] @param {KeyObject} [key] */
   const proof = (claims = {}, key = privateKey) => {
     const iat = claims.iat ?? Math.floor(Date.now() / 1000);
     return new CompactSign(Buffer.from(JSON.stringify({ aud: identifier, card, exp: iat + 600, iat, ...claims })))

@@ -1,5 +1,6 @@
 // The built `Backend` client, and conversions between its envelopes and those of the tests.
 
+/** @import { Envelope } from "./messages.js" */
 import { clientEnvelope } from "../../target/client-package/dist/backend/tables.js";
 import { decode } from "../../target/client-package/dist/backend/wire.js";
 import * as envelopes from "./envelopes.mjs";
@@ -7,14 +8,22 @@ import { encode } from "./wire.mjs";
 
 export { Backend, BackendError, PublishError, topics } from "../../target/client-package/dist/backend/index.js";
 
-/** Converts a test envelope to the package's type. */
+/**
+ * Converts a test envelope to the package's type.
+ * @param {Envelope} envelope
+ */
 export const ours = (envelope) => decode(clientEnvelope, encode("xmtp.backend.v1.ClientEnvelope", envelope));
 
+/** @param {Uint8Array} group @param {string} text */
 export const post = (group, text) => ours(envelopes.groupMessage(group, text));
 
+/** @param {{ envelope: { data: Uint8Array } }} stored */
 export const textOf = ({ envelope }) => envelopes.textOf({ envelope: { payload: { value: envelope } } });
 
-/** The error that a call must fail with. */
+/**
+ * The error that a call must fail with.
+ * @param {() => unknown} call
+ */
 export async function failure(call) {
   try {
     await call();

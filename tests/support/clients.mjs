@@ -1,14 +1,21 @@
 // Creates clients for a deployment with connect-es, a third-party gRPC-Web implementation.
 
+/** @import { DescService } from "@bufbuild/protobuf" */
+/** @import { GrpcWebTransportOptions } from "@connectrpc/connect-node" */
+/** @import { Case, Clients } from "./messages.js" */
 import { Code, ConnectError, createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-node";
 import * as wire from "./wire.mjs";
 
-/** One client per service, all over one connection to `url`. */
+/**
+ * One client per service, all over one connection to `url`.
+ * @param {string} url @param {Partial<Extract<GrpcWebTransportOptions, { httpVersion: "1.1" }>>} [options]
+ */
 export function connect(url, options = {}) {
   const transport = createGrpcWebTransport({ baseUrl: url, httpVersion: "1.1", ...options });
+  /** @param {DescService} description */
   const of = (description) => createClient(description, transport);
-  return {
+  const clients = {
     publish: of(wire.PublishService),
     query: of(wire.QueryService),
     subscription: of(wire.SubscriptionService),
@@ -21,14 +28,17 @@ export function connect(url, options = {}) {
     router: of(wire.RouterService),
     operator: of(wire.OperatorService),
   };
+  return /** @type {typeof clients & Clients} */ (clients);
 }
 
 /** Creates a request queue for a bidirectional stream. A test can push to it and end it. */
 export function outgoing() {
+  /** @type {{ request: Case }[]} */
   const waiting = [];
   let wake = () => {};
   let isOver = false;
   return {
+    /** @param {Case} request */
     push(request) {
       waiting.push({ request });
       wake();
@@ -42,14 +52,17 @@ export function outgoing() {
         while (waiting.length > 0) yield waiting.shift();
         if (isOver) return;
         await new Promise((resolve) => {
-          wake = resolve;
+          wake = () => resolve(undefined);
         });
       }
     },
   };
 }
 
-/** Runs `call` and returns the ConnectError it must fail with. */
+/**
+ * Runs `call` and returns the ConnectError it must fail with.
+ * @param {() => unknown} call
+ */
 export async function failure(call) {
   try {
     await call();
@@ -59,7 +72,10 @@ export async function failure(call) {
   throw new Error("the call succeeded");
 }
 
-/** The PublishError detail of a failed publish, decoded. */
+/**
+ * The PublishError detail of a failed publish, decoded.
+ * @param {ConnectError} error
+ */
 export function publishError(error) {
   const [detail] = error.findDetails(wire.message("xmtp.backend.v1.PublishError"));
   return detail;

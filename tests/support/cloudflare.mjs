@@ -1,27 +1,32 @@
 // Imitates the part of Cloudflare's API that wrangler uses to deploy one Worker, on loopback.
 
-import { once } from "node:events";
 import http from "node:http";
 import { buffer } from "node:stream/consumers";
+import { listen } from "./listen.mjs";
+
+/** @typedef {{ type: string, name: string }} Binding */
 
 const VERSION = "11111111-2222-4333-8444-555555555555";
 const NO_SUCH_WORKER = { status: 404, code: 10007 };
 
 export class Cloudflare {
   accounts = [{ id: "a".repeat(32), name: "Personal" }];
-  /** The running Worker, if there is one: `{ bindings, migrationTag }`. */
+  /**
+   * The running Worker, if there is one.
+   * @type {{ bindings: Binding[], migrationTag?: string } | undefined}
+   */
   worker;
-  /** The metadata of each upload, with the names of its `modules` and static `files`. */
+  /** @type {object[]} The metadata of each upload, with the names of its `modules` and static `files`. */
   uploads = [];
-  /** Requests whose method and path match this are refused. */
+  /** @type {RegExp | undefined} Requests whose method and path match this are refused. */
   refused;
+  /** @type {string[] | undefined} */
   #files;
   #server = http.createServer((request, response) => void this.#serve(request, response));
 
   /** Returns the environment variables that lead wrangler here. */
   async start() {
-    await once(this.#server.listen(0, "127.0.0.1"), "listening");
-    const url = `http://127.0.0.1:${this.#server.address().port}`;
+    const url = await listen(this.#server);
     // Without its banner, wrangler does not look for updates.
     return { CLOUDFLARE_API_BASE_URL: url, CLOUDFLARE_API_TOKEN: "not-a-real-token", WRANGLER_HIDE_BANNER: "true" };
   }
@@ -30,9 +35,12 @@ export class Cloudflare {
     this.#server.close().closeAllConnections();
   }
 
+  /** @param {http.IncomingMessage} request @param {http.ServerResponse} response */
   async #serve(request, response) {
-    const body = new Response(await buffer(request), { headers: request.headers });
-    const path = request.url
+    const body = new Response(await buffer(request), {
+      headers: { "content-type": request.headers["content-type"] ?? "" },
+    });
+    const path = String(request.url)
       .split("?")[0]
       .replace(/^\/accounts\/\w+\/workers/, "")
       .replace(/^\/(scripts|services|workers)\/[\w-]+/, "/$1/NAME");
@@ -42,7 +50,12 @@ export class Cloudflare {
       response.end(
         JSON.stringify({ success: true, errors: [], messages: [], result: await this.#answer(route, body) }),
       );
-    } catch ({ status = 400, code, message = route }) {
+    } catch (error) {
+      const {
+        status = 400,
+        code,
+        message = route,
+      } = /** @type {{ status?: number, code?: number, message?: string }} */ (error);
       response
         .writeHead(status)
         .end(JSON.stringify({ success: false, errors: [{ code, message }], messages: [], result: null }));
@@ -54,6 +67,7 @@ export class Cloudflare {
     return this.worker;
   }
 
+  /** @param {string} route @param {Response} body */
   async #answer(route, body) {
     if (this.refused?.test(route)) throw new Error("refused by the test");
     switch (route) {
@@ -105,8 +119,9 @@ export class Cloudflare {
     }
   }
 
+  /** @param {FormData} form */
   #upload(form) {
-    const metadata = JSON.parse(form.get("metadata"));
+    const metadata = JSON.parse(String(form.get("metadata")));
     this.uploads.push({
       ...metadata,
       modules: [...form.keys()].filter((name) => name !== "metadata"),

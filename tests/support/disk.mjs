@@ -4,7 +4,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
 
-/** Lists the shards' database files. Excludes the runtime's own database, which stores their alarms. */
+/**
+ * Lists the shards' database files. Excludes the runtime's own database, which stores their alarms.
+ * @param {string} state
+ */
 function shardFiles(state) {
   const folder = path.join(state, "objects/conclave-Shard");
   return fs
@@ -13,6 +16,7 @@ function shardFiles(state) {
     .map((name) => path.join(folder, name));
 }
 
+/** @template T @param {string} file @param {boolean} readOnly @param {(database: DatabaseSync) => T} use */
 function withDatabase(file, readOnly, use) {
   const database = new DatabaseSync(file, { readOnly });
   try {
@@ -25,31 +29,44 @@ function withDatabase(file, readOnly, use) {
 /** SQLite's extended code for a read-only connection to a database that needs a rollback. */
 const READONLY_ROLLBACK = 776;
 
-/** Reads the committed state. First rolls back any transaction that a kill interrupted. */
+/**
+ * Reads the committed state. First rolls back any transaction that a kill interrupted.
+ * @template T @param {string} file @param {(database: DatabaseSync) => T} use
+ */
 function readDatabase(file, use) {
   try {
     return withDatabase(file, true, use);
   } catch (error) {
-    if (error.errcode !== READONLY_ROLLBACK) throw error;
+    if (/** @type {{ errcode?: number }} */ (error).errcode !== READONLY_ROLLBACK) throw error;
     return withDatabase(file, false, use);
   }
 }
 
-/** Whether a shard created its tables before it was killed. It creates them all at once. */
+/**
+ * Whether a shard created its tables before it was killed. It creates them all at once.
+ * @param {DatabaseSync} database
+ */
 function hasTables(database) {
   return database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'envelope'").get() !== undefined;
 }
 
-/** Runs a query for a single number on every shard, and returns the sum. */
+/**
+ * Runs a query for a single number on every shard, and returns the sum.
+ * @param {string} state @param {string} statement
+ */
 export function countOnDisk(state, statement) {
-  const count = (database) => Number(Object.values(database.prepare(statement).get())[0]);
+  /** @param {DatabaseSync} database */
+  const count = (database) => Number(Object.values(database.prepare(statement).get() ?? {})[0]);
   const counts = shardFiles(state).map((file) =>
     readDatabase(file, (database) => (hasTables(database) ? count(database) : 0)),
   );
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-/** Runs statements on every shard. The deployment must be stopped. */
+/**
+ * Runs statements on every shard. The deployment must be stopped.
+ * @param {string} state @param {string} statements
+ */
 export function changeOnDisk(state, statements) {
   for (const file of shardFiles(state)) withDatabase(file, false, (database) => database.exec(statements));
 }

@@ -1,6 +1,9 @@
 // Seeded pseudo-random numbers.
 
-/** A generator of whole numbers below a bound. */
+/**
+ * A generator of whole numbers below a bound.
+ * @param {number} seed @returns {(bound: number) => number}
+ */
 export function draws(seed) {
   let state = seed;
   return (bound) => {

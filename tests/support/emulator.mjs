@@ -1,21 +1,29 @@
 // Runs the built Worker on wrangler's emulator, which can evict objects on request and accepts non-text variables.
 
+/** @import { Miniflare as Emulator } from "miniflare" */
 import { on, once } from "node:events";
 import fs from "node:fs";
 import { createRequire } from "node:module";
 import { SOON_MS } from "./until.mjs";
 
 const require = createRequire(createRequire(import.meta.url).resolve("wrangler"));
-const { Miniflare } = require("miniflare");
+/** @type {new (options: object) => Emulator} */
+const Miniflare = require("miniflare").Miniflare;
 
 /** The worker's name. */
 export const SCRIPT = "conclave";
 
-/** Starts an emulator. `variables` may be strings or other JSON values. `state` is an optional folder to persist in. */
+/**
+ * Starts an emulator. `variables` may be strings or other JSON values. `state` is an optional folder to persist in.
+ * @param {{ variables: object, state?: string, bindings?: object, testBuild?: boolean, inspectorPort?: number }} options
+ * @returns {Emulator}
+ */
 export function startEmulator({ variables, state, bindings, testBuild = false, inspectorPort }) {
+  /** @param {string} name */
   const built = (name) =>
     fs.readFileSync(new URL(`../../target/worker${testBuild ? "-test" : ""}/${name}`, import.meta.url));
   const classes = { SEQUENCER: "Sequencer", SHARD: "Shard", REGISTRY: "Registry" };
+  /** @param {unknown} value */
   const toBinding = (value) => ({ type: typeof value === "string" ? "text" : "json", value });
   const config = {
     name: SCRIPT,
@@ -44,7 +52,10 @@ export function startEmulator({ variables, state, bindings, testBuild = false, i
   return new Miniflare({ resourcePersistencePath: state, inspectorPort, workers: [{ config }] });
 }
 
-/** Returns an emulator's address when it is ready. */
+/**
+ * Returns an emulator's address when it is ready.
+ * @param {Emulator} emulator
+ */
 export async function addressOf(emulator) {
   return String(await emulator.ready).replace(/\/$/, "");
 }
@@ -52,11 +63,13 @@ export async function addressOf(emulator) {
 /**
  * Connects to the inspector of an emulator that has an `inspectorPort`. `bytes()` collects the Worker's garbage, and
  * returns the size of its JavaScript heap and array buffers.
+ * @param {Emulator} emulator
  */
 export async function inspectHeap(emulator) {
   const socket = new WebSocket(new URL(`/core:user:${SCRIPT}`, await emulator.getInspectorURL()));
   await once(socket, "open");
   let id = 0;
+  /** @param {string} method */
   const ask = async (method) => {
     socket.send(JSON.stringify({ id: (id += 1), method }));
     for await (const [{ data }] of on(socket, "message", { signal: AbortSignal.timeout(SOON_MS) })) {

@@ -1,5 +1,8 @@
 // Runs several of the package's agents in one page, without the demo.
 
+/** @import { Browser, BrowserContext, Page } from "playwright-core" */
+/** @import { Address, EndpointEvent, EndpointOptions } from "/client/index.js" */
+/** @import { RecordedAgent } from "./globals.js" */
 import { watch } from "./browser.mjs";
 import { SOON_MS, until } from "./until.mjs";
 
@@ -31,7 +34,10 @@ function prepare() {
 
 /** One page and its agents. Their stores are named after them. */
 export class EndpointPage {
-  /** Opens a page in a profile of its own. */
+  /**
+   * Opens a page in a profile of its own.
+   * @param {Browser} browser @param {string} url @param {{ before?: (page: EndpointPage) => unknown }} [options]
+   */
   static async open(browser, url, { before } = {}) {
     const context = await browser.newContext();
     await context.addInitScript(prepare);
@@ -43,10 +49,12 @@ export class EndpointPage {
     return opened;
   }
 
+  /** @param {BrowserContext} context @param {Page} page @param {string} url */
   constructor(context, page, url) {
     this.context = context;
     this.page = page;
     this.url = url;
+    this.evaluate = page.evaluate.bind(page);
     this.said = watch(page, "page");
   }
 
@@ -55,16 +63,18 @@ export class EndpointPage {
     return this.page.goto(`${this.url}/favicon.svg`);
   }
 
-  evaluate(work, argument) {
-    return this.page.evaluate(work, argument);
-  }
-
-  /** Opens agents, records and acknowledges their deliveries, and records their events. */
+  /**
+   * Opens agents, records and acknowledges their deliveries, and records their events.
+   * @param {...string} names
+   */
   join(...names) {
     return this.joinWith({}, ...names);
   }
 
-  /** Like `join`, with more options for `Endpoint.open`. */
+  /**
+   * Like `join`, with more options for `Endpoint.open`.
+   * @param {Partial<EndpointOptions>} options @param {...string} names
+   */
   joinWith(options, ...names) {
     return this.page.evaluate(
       async ([all, more]) => {
@@ -79,6 +89,7 @@ export class EndpointPage {
               worker: false,
               ...more,
             });
+            /** @type {RecordedAgent} */
             const agent = { endpoint, taken: [], standings: [], events: [], sent: [], ended: undefined };
             window.agents[name] = agent;
             void endpoint.closed.then((failure) => (agent.ended = failure?.code ?? "closed"));
@@ -99,19 +110,26 @@ export class EndpointPage {
           }),
         );
       },
-      [names, options],
+      /** @type {const} */ ([names, options]),
     );
   }
 
-  /** Calls a method of an agent's endpoint. An error keeps its `code`. */
+  /**
+   * Calls a method of an agent's endpoint. An error keeps its `code`.
+   * @param {string} name @param {string} method @param {...unknown} args
+   */
   async call(name, method, ...args) {
     const { result, code, message } = await this.page.evaluate(
-      ([of, called, given]) =>
-        window.agents[of].endpoint[called](...given).then(
-          (result) => ({ result }),
-          ({ code, message }) => ({ code, message }),
-        ),
-      [name, method, args],
+      ([of, called, given]) => {
+        const { endpoint } = window.agents[of];
+        /** @type {Promise<unknown>} */
+        const calling = Reflect.get(endpoint, called).apply(endpoint, given);
+        return calling.then(
+          (result) => ({ result, code: undefined, message: undefined }),
+          ({ code, message }) => ({ result: undefined, code, message }),
+        );
+      },
+      /** @type {const} */ ([name, method, args]),
     );
     if (message !== undefined) throw Object.assign(new Error(message), { code });
     return result;
@@ -127,7 +145,10 @@ export class EndpointPage {
     return taken;
   }
 
-  /** Makes each store stop after a number of further commits. Entries are `[name, commits]`. */
+  /**
+   * Makes each store stop after a number of further commits. Entries are `[name, commits]`.
+   * @param {[string, number][]} stores
+   */
   stop(stores) {
     return this.page.evaluate((all) => {
       for (const [name, commits] of all) window.stops[name] = (window.commits[name] ?? 0) + commits;
@@ -141,6 +162,7 @@ export class EndpointPage {
         Object.entries(window.agents).map(async ([name, { endpoint, sent, taken, ended }]) => {
           const hasStopped = () => (window.commits[name] ?? 0) >= (window.stops[name] ?? Infinity);
           // An endpoint whose store stops now would never answer.
+          /** @type {Promise<[]>} */
           const stops = new Promise((resolve) => (window.waiting[name] = [resolve]));
           const asks = hasStopped() || ended !== undefined ? [] : endpoint.conversations();
           const conversations = await Promise.race([asks, stops]);
@@ -152,7 +174,10 @@ export class EndpointPage {
     });
   }
 
-  /** Counts the agent's own posts in its store. The store must not be open. */
+  /**
+   * Counts the agent's own posts in its store. The store must not be open.
+   * @param {string} name @returns {Promise<number>}
+   */
   recorded(name) {
     return this.page.evaluate(
       (of) =>
@@ -173,7 +198,10 @@ export class EndpointPage {
     );
   }
 
-  /** Starts a send without waiting for it. */
+  /**
+   * Starts a send without waiting for it.
+   * @param {string} name @param {Address} to @param {string} text
+   */
   send(name, to, text) {
     return this.page.evaluate(
       ([from, address, content]) => {
@@ -184,11 +212,14 @@ export class EndpointPage {
           (error) => (sent[place] = error.code),
         );
       },
-      [name, to, text],
+      /** @type {const} */ ([name, to, text]),
     );
   }
 
-  /** Returns the record hashes in an agent's history of a conversation. */
+  /**
+   * Returns the record hashes in an agent's history of a conversation.
+   * @param {string} name @param {Address} address
+   */
   history(name, address) {
     return this.page.evaluate(
       async ([agent, of]) => {
@@ -200,11 +231,14 @@ export class EndpointPage {
           return [];
         }
       },
-      [name, address],
+      /** @type {const} */ ([name, address]),
     );
   }
 
-  /** What an agent received and how its sends ended. */
+  /**
+   * What an agent received and how its sends ended.
+   * @param {string} name
+   */
   agent(name) {
     return this.page.evaluate((of) => {
       const { taken, sent, ended } = window.agents[of];
@@ -212,7 +246,11 @@ export class EndpointPage {
     }, name);
   }
 
-  /** Waits for the agent's first recorded event for which `passes(event, argument)` is true. */
+  /**
+   * Waits for the agent's first recorded event for which `passes(event, argument)` is true.
+   * @template A @param {string} name @param {string} what
+   * @param {(event: EndpointEvent, argument: A) => boolean} passes @param {A} [argument]
+   */
   event(name, what, passes, argument) {
     return until(`${name} to tell ${what}`, () =>
       this.page.evaluate(
@@ -220,12 +258,15 @@ export class EndpointPage {
           const test = new Function(`return (${source})`)();
           return window.agents[of].events.find((event) => test(event, given));
         },
-        [name, passes.toString(), argument],
+        /** @type {const} */ ([name, passes.toString(), argument]),
       ),
     );
   }
 
-  /** Clears an agent's recorded events. */
+  /**
+   * Clears an agent's recorded events.
+   * @param {string} name
+   */
   forget(name) {
     return this.page.evaluate((of) => void (window.agents[of].events.length = 0), name);
   }

@@ -1,5 +1,6 @@
 // A real EVM node, wallets on it, and a proxy that makes it misbehave.
 
+/** @import { ChildProcess } from "node:child_process" */
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
@@ -8,7 +9,16 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { listen } from "./listen.mjs";
 import { SOON_MS, until } from "./until.mjs";
+
+/** @typedef {{ id: number, method: string, params: unknown[] }} Call A JSON-RPC request. */
+/** @typedef {{ id: number, result: any }} Reply The type of its result depends on the method. */
+/** @typedef {{ status?: number, headers?: Record<string, string>, body: unknown } | typeof HANG} Answer */
+/**
+ * Answers in place of a node. `honest` asks the real node, optionally with another call.
+ * @typedef {(call: Call, honest: (changed?: Call) => Promise<Reply>, nodeUrl: string) => Answer | Promise<Answer>} Manner
+ */
 
 const require = createRequire(import.meta.url);
 
@@ -21,16 +31,24 @@ export const FACTORY = "0x4e59b44847b379578588920ca78fbf26c0b4956c";
 /** What an ERC-6492 signature ends with. */
 const WRAPPER_MAGIC = "6492".repeat(16);
 
+/** @param {string} hex */
 const bare = (hex) => (hex.startsWith("0x") ? hex.slice(2) : hex);
+/** @param {string} hex */
 const word = (hex) => bare(hex).padStart(64, "0");
+/** @param {string} hex */
 const rightPadded = (hex) => bare(hex).padEnd(Math.ceil(bare(hex).length / 64) * 64, "0");
+/** @param {string} hex */
 const lengthOf = (hex) => word((bare(hex).length / 2).toString(16));
 
-/** Bytes of a hexadecimal string. */
+/**
+ * Bytes of a hexadecimal string.
+ * @param {string} hex
+ */
 export function bytes(hex) {
   return new Uint8Array(Buffer.from(bare(hex), "hex"));
 }
 
+/** @param {Uint8Array} array */
 function hexOf(array) {
   return `0x${Buffer.from(array).toString("hex")}`;
 }
@@ -40,7 +58,10 @@ export function someHash() {
   return hexOf(randomBytes(32));
 }
 
-/** Builds an ERC-6492 signature from the call that deploys or prepares a wallet, and the wallet's signature. */
+/**
+ * Builds an ERC-6492 signature from the call that deploys or prepares a wallet, and the wallet's signature.
+ * @param {string} factory @param {string} message @param {string} signature
+ */
 export function wrapped(factory, message, signature) {
   const messageTail = lengthOf(message) + rightPadded(message);
   const second = 96 + messageTail.length / 2;
@@ -64,26 +85,34 @@ export function compileWallets() {
       }),
     ),
   );
-  const errors = (compiled.errors ?? []).filter(({ severity }) => severity === "error");
+  /** @type {{ severity: string, formattedMessage: string }[]} */
+  const messages = compiled.errors ?? [];
+  const errors = messages.filter(({ severity }) => severity === "error");
   if (errors.length > 0) throw new Error(errors.map(({ formattedMessage }) => formattedMessage).join("\n"));
   const contracts = Object.entries(compiled.contracts["wallets.sol"]);
   return Object.fromEntries(contracts.map(([name, { evm }]) => [name, `0x${evm.bytecode.object}`]));
 }
 
 function binary() {
-  const system = { linux: "linux", darwin: "darwin" }[process.platform];
-  const architecture = { x64: "amd64", arm64: "arm64" }[process.arch];
+  const architecture = process.arch === "x64" ? "amd64" : process.arch;
   const root = fileURLToPath(new URL("../../node_modules/@foundry-rs/", import.meta.url));
-  return path.join(root, `anvil-${system}-${architecture}`, "bin/anvil");
+  return path.join(root, `anvil-${process.platform}-${architecture}`, "bin/anvil");
 }
 
 /** A chain with one node on this machine. */
 export class Evm {
   #process;
+  url = "";
+  /** @type {string[]} The addresses whose keys the node has. */
+  accounts = [];
+
+  /** @param {ChildProcess} node */
+  constructor(node) {
+    this.#process = node;
+  }
 
   /** Starts a node and waits until it answers. Its first block is `ageSeconds` old, and its second is new. */
   static async start({ ageSeconds = 7200 } = {}) {
-    const evm = new Evm();
     const now = Math.floor(Date.now() / 1000);
     const flags = [
       "--host",
@@ -95,14 +124,15 @@ export class Evm {
       "--timestamp",
       String(now - ageSeconds),
     ];
-    evm.#process = spawn(binary(), flags, { stdio: ["ignore", "pipe", "ignore"] });
-    const lines = createInterface({ input: evm.#process.stdout });
+    const node = spawn(binary(), flags, { stdio: ["ignore", "pipe", "ignore"] });
+    const evm = new Evm(node);
+    const lines = createInterface({ input: node.stdout });
     lines.on("line", (line) => {
       const match = /Listening on (127\.0\.0\.1:\d+)/.exec(line);
       if (match) evm.url = `http://${match[1]}`;
     });
-    await until("the EVM node to listen", () => evm.url ?? evm.#process.exitCode !== null, 2 * SOON_MS);
-    if (evm.url === undefined) throw new Error("the EVM node ended before it listened");
+    await until("the EVM node to listen", () => evm.url !== "" || node.exitCode !== null, 2 * SOON_MS);
+    if (evm.url === "") throw new Error("the EVM node ended before it listened");
     evm.accounts = await evm.rpc("eth_accounts");
     await evm.rpc("evm_setTime", Math.floor(Date.now() / 1000));
     await evm.mine();
@@ -117,6 +147,7 @@ export class Evm {
     }
   }
 
+  /** @param {string} method @param {...unknown} params */
   async rpc(method, ...params) {
     const response = await fetch(this.url, {
       method: "POST",
@@ -128,6 +159,7 @@ export class Evm {
     return result;
   }
 
+  /** @param {string} hex @returns {Promise<string>} */
   keccak(hex) {
     return this.rpc("web3_sha3", hex);
   }
@@ -141,7 +173,10 @@ export class Evm {
     await this.rpc("anvil_mine", `0x${blocks.toString(16)}`);
   }
 
-  /** Sends a transaction and resolves with its receipt once it is in a block. */
+  /**
+   * Sends a transaction and resolves with its receipt once it is in a block.
+   * @param {{ to?: string, data: string }} transaction
+   */
   async send(transaction) {
     const hash = await this.rpc("eth_sendTransaction", { from: this.accounts[0], ...transaction });
     const receipt = await until("a receipt", () => this.rpc("eth_getTransactionReceipt", hash));
@@ -149,13 +184,19 @@ export class Evm {
     return receipt;
   }
 
-  /** Creates a contract; `owner`, if there is one, is its constructor's argument. Resolves with its address. */
+  /**
+   * Creates a contract; `owner`, if there is one, is its constructor's argument. Resolves with its address.
+   * @param {string} code @param {string} [owner] @returns {Promise<string>}
+   */
   async create(code, owner) {
     const { contractAddress } = await this.send({ data: code + (owner ? word(owner) : "") });
     return contractAddress.toLowerCase();
   }
 
-  /** The message to FACTORY that creates a contract, and the address the contract then has. */
+  /**
+   * The message to FACTORY that creates a contract, and the address the contract then has.
+   * @param {string} code @param {string} [owner]
+   */
   async counterfactual(code, owner, salt = someHash()) {
     const creation = code + (owner ? word(owner) : "");
     const hash = await this.keccak(creation);
@@ -163,13 +204,19 @@ export class Evm {
     return { address: `0x${address.slice(-40)}`, message: salt + bare(creation) };
   }
 
-  /** The message that calls a function without results. */
+  /**
+   * The message that calls a function without results.
+   * @param {string} signature @param {...string} words
+   */
   async message(signature, ...words) {
     const selector = (await this.keccak(hexOf(Buffer.from(signature)))).slice(0, 10);
     return selector + words.map(word).join("");
   }
 
-  /** A personal message's hash, and its signature by the key of an account. */
+  /**
+   * A personal message's hash, and its signature by the key of an account.
+   * @param {string} account
+   */
   async sign(account, text = randomBytes(16).toString("hex")) {
     const message = Buffer.from(text);
     const prefix = Buffer.from(`\u0019Ethereum Signed Message:\n${message.length}`);
@@ -181,22 +228,26 @@ export class Evm {
 
 /** A proxy for a node. It forwards everything unchanged until `manner` is set. */
 export class Proxy {
-  #server;
-  #target;
+  url = "";
+  #server = http.createServer((request, response) => this.#answer(request, response));
+  #target = "";
+  /** @type {Set<http.ServerResponse>} */
   #waiting = new Set();
 
-  /** An optional function that builds the response from the request, the real node's answer and its address. */
+  /**
+   * An optional function that builds the response from the request, the real node's answer and its address.
+   * @type {Manner | undefined}
+   */
   manner = undefined;
 
-  /** How often each method was asked. */
+  /** @type {Record<string, number>} How often each method was asked. */
   asked = {};
 
+  /** @param {string} target */
   static async start(target) {
     const proxy = new Proxy();
     proxy.#target = target;
-    proxy.#server = http.createServer((request, response) => proxy.#answer(request, response));
-    await new Promise((resolve) => proxy.#server.listen(0, "127.0.0.1", resolve));
-    proxy.url = `http://127.0.0.1:${proxy.#server.address().port}`;
+    proxy.url = await listen(proxy.#server);
     return proxy;
   }
 
@@ -206,9 +257,11 @@ export class Proxy {
     await new Promise((resolve) => this.#server.close(resolve));
   }
 
+  /** @param {http.IncomingMessage} request @param {http.ServerResponse} response */
   async #answer(request, response) {
     const chunks = [];
     for await (const chunk of request) chunks.push(chunk);
+    /** @type {Call} */
     const call = JSON.parse(Buffer.concat(chunks).toString());
     this.asked[call.method] = (this.asked[call.method] ?? 0) + 1;
     const honest = async (changed = call) => {
@@ -219,6 +272,7 @@ export class Proxy {
       });
       return answered.json();
     };
+    /** @type {Answer} */
     const answer = this.manner ? await this.manner(call, honest, this.#target) : { body: await honest() };
     if (answer === HANG) {
       this.#waiting.add(response);

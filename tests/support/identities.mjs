@@ -1,6 +1,7 @@
 // Builds inboxes, identity updates and key packages. Third-party libraries sign them: viem for accounts, @noble/curves
 // for installations, and Node's crypto module for passkeys and key packages.
 
+/** @import { Case, Fields } from "./messages.js" */
 import { createHash, createPrivateKey, generateKeyPairSync, randomBytes, sign } from "node:crypto";
 import { bytesToNumberLE, numberToBytesLE } from "@noble/curves/abstract/utils";
 import { ed25519, ed25519ph } from "@noble/curves/ed25519";
@@ -8,16 +9,37 @@ import { generatePrivateKey, privateKeyToAccount } from "viem/accounts";
 import { variableLength } from "./envelopes.mjs";
 import { encode } from "./wire.mjs";
 
+/**
+ * A key or wallet that signs updates.
+ * @typedef {object} Signer
+ * @property {number} [kind] The kind of identifier. An installation has none.
+ * @property {string} text Its name in a signed text.
+ * @property {{ add: string[], revoke: string[] }} lines The words of the steps that add and revoke it.
+ * @property {Fields} member
+ * @property {(text: string) => Promise<Fields>} sign
+ */
+/** @typedef {Signer & { seed: Uint8Array, key: Uint8Array }} Installation */
+/**
+ * One action of an update: the words that its signers see, and the function that writes it with their signatures.
+ * @typedef {{ line: string[], write: (by: (signer: Signer) => Promise<Fields>) => Promise<Case> }} Step
+ */
+
 export const ETHEREUM = 1;
 export const PASSKEY = 2;
 export const HANDLE = 3;
 
+/** @param {Uint8Array} bytes */
 const hex = (bytes) => Buffer.from(bytes).toString("hex");
+/** @param {string} text */
 const bytesOf = (text) => new Uint8Array(Buffer.from(text, "hex"));
+/** @param {string} text */
 const utf8 = (text) => new TextEncoder().encode(text);
 const CONTEXT = utf8("IDENTITY UPDATE SIGNATURE");
 
-/** An Ethereum account. `checksummed` is its address in mixed case, as people see it. */
+/**
+ * An Ethereum account. `checksummed` is its address in mixed case, as people see it.
+ * @returns {Signer & { checksummed: string }}
+ */
 export function account() {
   const own = privateKeyToAccount(generatePrivateKey());
   const address = own.address.toLowerCase();
@@ -33,7 +55,10 @@ export function account() {
   };
 }
 
-/** An installation: the key that also signs its key packages. */
+/**
+ * An installation: the key that also signs its key packages.
+ * @returns {Installation}
+ */
 export function installation() {
   const seed = new Uint8Array(randomBytes(32));
   const key = ed25519.getPublicKey(seed);
@@ -58,10 +83,12 @@ export function installation() {
 /**
  * The same installation, signing with a random nonce. Ed25519 is deterministic only for honest signers: the owner of a key
  * can make any number of valid signatures of one text (RFC 8032, section 5.1.6).
+ * @param {Installation} own @returns {Installation}
  */
 export function withRandomNonce(own) {
   const order = ed25519.CURVE.n;
   const { scalar } = ed25519.utils.getExtendedPublicKey(own.seed);
+  /** @param {...Uint8Array} parts */
   const sha512 = (...parts) => createHash("sha512").update(Buffer.concat(parts)).digest();
   const domain = Buffer.from([...utf8("SigEd25519 no Ed25519 collisions"), 1, CONTEXT.length, ...CONTEXT]);
   return {
@@ -76,11 +103,14 @@ export function withRandomNonce(own) {
   };
 }
 
-/** A passkey, as a browser's authenticator would sign with it. */
+/**
+ * A passkey, as a browser's authenticator would sign with it.
+ * @returns {Signer}
+ */
 export function passkey() {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });
-  const { x, y } = publicKey.export({ format: "jwk" });
-  const odd = Buffer.from(y, "base64url").at(-1) & 1;
+  const { x = "", y = "" } = publicKey.export({ format: "jwk" });
+  const odd = Buffer.from(y, "base64url")[31] & 1;
   const key = new Uint8Array([2 + odd, ...Buffer.from(x, "base64url")]);
   return {
     kind: PASSKEY,
@@ -107,7 +137,10 @@ export function passkey() {
   };
 }
 
-/** A fake smart contract wallet that exists on no chain. */
+/**
+ * A fake smart contract wallet that exists on no chain.
+ * @returns {Signer}
+ */
 export function wallet(chainId = 1) {
   const address = `0x${hex(randomBytes(20))}`;
   return {
@@ -127,23 +160,33 @@ export function wallet(chainId = 1) {
   };
 }
 
-/** The id of the inbox that an account or passkey opens with a nonce. */
+/**
+ * The id of the inbox that an account or passkey opens with a nonce.
+ * @param {{ text: string }} owner
+ */
 export function inboxId(owner, nonce = 0n) {
   return createHash("sha256").update(`${owner.text}${nonce}`).digest("hex");
 }
 
-/** The topic of an inbox: kind 2 and its id. */
+/**
+ * The topic of an inbox: kind 2 and its id.
+ * @param {string} inbox
+ */
 export function identityTopic(inbox) {
   return { topic: new Uint8Array([2, ...bytesOf(inbox)]) };
 }
 
-/** The topic of an installation's key packages: kind 3 and its key. */
+/**
+ * The topic of an installation's key packages: kind 3 and its key.
+ * @param {Uint8Array} key
+ */
 export function keyPackageTopic(key) {
   return { topic: new Uint8Array([3, ...key]) };
 }
 
 // Steps of an update.
 
+/** @param {Signer} owner @returns {Step} */
 export const create = (owner, nonce = 0n) => ({
   line: ["Create inbox", "Owner", owner.text],
   write: async (by) => ({
@@ -157,6 +200,7 @@ export const create = (owner, nonce = 0n) => ({
   }),
 });
 
+/** @param {Signer} member @param {Signer} existing @returns {Step} */
 export const add = (member, existing) => ({
   line: [...member.lines.add, member.text],
   write: async (by) => ({
@@ -169,6 +213,7 @@ export const add = (member, existing) => ({
   }),
 });
 
+/** @param {Signer} member @param {Signer} recovery @returns {Step} */
 export const revoke = (member, recovery) => ({
   line: [...member.lines.revoke, member.text],
   write: async (by) => ({
@@ -177,6 +222,7 @@ export const revoke = (member, recovery) => ({
   }),
 });
 
+/** @param {Signer} next @param {Signer} recovery @returns {Step} */
 export const changeRecovery = (next, recovery) => ({
   line: ["Change inbox recovery address", "Address", next.text],
   write: async (by) => ({
@@ -189,6 +235,7 @@ export const changeRecovery = (next, recovery) => ({
   }),
 });
 
+/** @param {string} handle @param {Signer} member @returns {Step} */
 export const claim = (handle, member) => ({
   line: ["Claim handle", "Handle", handle],
   write: async (by) => ({
@@ -199,7 +246,10 @@ export const claim = (handle, member) => ({
 
 let lastMillisecond = 0;
 
-/** Builds the envelope of an identity update. Each update in a process has a different second in its signed text. */
+/**
+ * Builds the envelope of an identity update. Each update in a process has a different second in its signed text.
+ * @param {string} inbox @param {Step[]} steps
+ */
 export async function identityUpdate(inbox, steps) {
   lastMillisecond = Math.max(lastMillisecond + 1000, Date.now());
   const seconds = Math.floor(lastMillisecond / 1000);
@@ -209,6 +259,7 @@ export async function identityUpdate(inbox, steps) {
     `XMTP : Authenticate to inbox\n\nInbox ID: ${inbox}\nCurrent time: ${time}\n\n${lines.join("\n")}\n\n` +
     "For more info: https://xmtp.org/signatures";
   const made = new Map();
+  /** @param {Signer} signer */
   const by = (signer) => {
     if (!made.has(signer)) made.set(signer, signer.sign(text));
     return made.get(signer);
@@ -219,13 +270,18 @@ export async function identityUpdate(inbox, steps) {
   return { payload: { case: "identityUpdate", value } };
 }
 
+/** @param {number} number */
 const u16 = (number) => [number >> 8, number & 0xff];
+/** @param {number} number */
 const u64 = (number) => [...new Uint8Array(new BigUint64Array([BigInt(number)]).buffer)].reverse();
+/** @param {number[]} list */
 const numbers = (list) => variableLength(list.flatMap(u16));
 
 /**
  * A serialized key package of an installation (RFC 9420, section 10), valid from `notBefore` until before `notAfter`,
  * both in seconds since 1970.
+ * @param {Installation} installation @param {string} inbox
+ * @param {{ notBefore?: number, notAfter?: number, damage?: boolean }} [options]
  */
 export function keyPackage(installation, inbox, { notBefore, notAfter, damage = false } = {}) {
   const now = Math.floor(Date.now() / 1000);
@@ -234,6 +290,7 @@ export function keyPackage(installation, inbox, { notBefore, notAfter, damage = 
     format: "der",
     type: "pkcs8",
   });
+  /** @param {string} label @param {number[]} content */
   const signed = (label, content) => {
     const bytes = new Uint8Array([...variableLength(utf8(`MLS 1.0 ${label}`)), ...variableLength(content)]);
     return variableLength(new Uint8Array(sign(null, bytes, privateKey)));

@@ -1,5 +1,6 @@
 // Opens many connections that send a few bytes and then stay silent.
 
+/** @import { Attacker } from "./flood.mjs" */
 import { once } from "node:events";
 import net from "node:net";
 
@@ -9,21 +10,26 @@ const CONNECTING_MAX = 32;
  * Opens `count` connections from `address`, sends `bytes` on each, and keeps them until `signal` aborts. Resolves with
  * the counts, which a test can watch as `counts`: `admitted` connections are open, `refused` ones were reset,
  * and `expired` ones were closed after a timeout.
+ * @param {Attacker} target @param {number} count @param {string} bytes
  */
 export async function holdConnections({ url, address, signal, counts = {} }, count, bytes) {
   const { hostname: host, port } = new URL(url);
+  /** @type {Set<net.Socket>} */
   const open = new Set();
   Object.assign(counts, { admitted: 0, refused: 0, expired: 0 });
+  /** @returns {Promise<unknown>} */
   const connect = () =>
     new Promise((resolve) => {
-      const socket = net.connect({ host, port, localAddress: address }, () => socket.write(bytes, resolve));
+      const socket = net.connect({ host, port: Number(port), localAddress: address }, () =>
+        socket.write(bytes, resolve),
+      );
       counts.admitted = open.add(socket).size;
       socket
         .resume()
         .on("error", () => {})
         .on("close", (wasReset) => {
           open.delete(socket);
-          resolve();
+          resolve(undefined);
           if (signal.aborted) return;
           counts.admitted = open.size;
           counts[wasReset ? "refused" : "expired"] += 1;

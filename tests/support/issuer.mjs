@@ -1,16 +1,22 @@
 // A test token issuer: creates keys of every kind with the third-party library `jose`, and serves the key set over
 // HTTP.
 
+/** @import { JWTPayload } from "jose" */
 import http from "node:http";
-import { once } from "node:events";
 import { SignJWT, exportJWK, generateKeyPair } from "jose";
+import { listen } from "./listen.mjs";
+
+/** @typedef {Awaited<ReturnType<typeof keyPair>>} KeyPair */
 
 /** The algorithms a deployment accepts. */
 export const ALGORITHMS = ["RS256", "RS384", "RS512", "ES256", "ES384", "EdDSA"];
 
 export const now = () => Math.floor(Date.now() / 1000);
 
-/** A key pair with a name. */
+/**
+ * A key pair with a name.
+ * @param {string} kid @param {string} algorithm
+ */
 export async function keyPair(kid, algorithm) {
   const { publicKey, privateKey } = await generateKeyPair(algorithm, { extractable: true });
   return {
@@ -22,7 +28,10 @@ export async function keyPair(kid, algorithm) {
   };
 }
 
-/** A token of these claims, signed with `pair`. */
+/**
+ * A token of these claims, signed with `pair`.
+ * @param {KeyPair} pair @param {JWTPayload} claims
+ */
 export function sign(pair, claims, header = {}) {
   return new SignJWT(claims)
     .setProtectedHeader({ alg: pair.algorithm, kid: pair.kid, ...header })
@@ -31,31 +40,27 @@ export function sign(pair, claims, header = {}) {
 
 /** A key set over HTTP, on the loopback address. */
 export class KeySetServer {
-  #server;
+  #server = http.createServer((request, response) => {
+    this.requests += 1;
+    if (this.misbehave) return this.misbehave(request, response);
+    response.writeHead(200, { "content-type": "application/json" });
+    response.end(JSON.stringify({ keys: this.keys.map(({ jwk }) => jwk) }));
+  });
+  /** The key set's URL. Its path must not appear in any log. */
+  url = "";
   /** How often the key set was asked for. */
   requests = 0;
-  /** The keys that are served. */
+  /** @type {KeyPair[]} The keys that are served. */
   keys = [];
-  /** An optional handler that replaces the normal response. */
+  /** @type {http.RequestListener | undefined} An optional handler that replaces the normal response. */
   misbehave;
 
+  /** @param {KeyPair[]} keys */
   static async start(keys) {
     const server = new KeySetServer();
     server.keys = keys;
-    server.#server = http.createServer((request, response) => {
-      server.requests += 1;
-      if (server.misbehave) return server.misbehave(request, response);
-      response.writeHead(200, { "content-type": "application/json" });
-      response.end(JSON.stringify({ keys: server.keys.map(({ jwk }) => jwk) }));
-    });
-    server.#server.listen(0, "127.0.0.1");
-    await once(server.#server, "listening");
+    server.url = `${await listen(server.#server)}/a-private-path/jwks.json`;
     return server;
-  }
-
-  /** The key set's URL. Its path must not appear in any log. */
-  get url() {
-    return `http://127.0.0.1:${this.#server.address().port}/a-private-path/jwks.json`;
   }
 
   stop() {

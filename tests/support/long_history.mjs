@@ -1,20 +1,33 @@
 // Writes a long certified history straight into a store. Sending ten thousand posts would take a quarter of an hour.
 
+/** @import { Page } from "playwright-core" */
+
+/** @typedef {[table: string, key: IDBValidKey, value: object]} Row */
+/** @typedef {Record<"evidence_kind" | "evidence_key" | "subject_id" | "canonical_evidence", string>} Evidence */
+
 /**
  * Runs in a page. Appends `posts` posts to the store `reader`, as copies of its last post with new ids and real signatures.
  *
  * Both stores must be closed. `reader` must hold one conversation, with the agent of `writer`, who sent the last of at least two
  * posts. The writer's store is not changed, so that agent must not be opened again.
+ * @param {{ reader: string, writer: string, posts: number }} options
  */
 async function lengthenHistory({ reader, writer, posts }) {
   const POSTS_A_TRANSACTION = 200;
   const { hostOf } = await import("/client/host/select.js");
+  /** @param {string} text */
   const utf8 = (text) => new TextEncoder().encode(text);
+  /** @param {Uint8Array} bytes */
   const parse = (bytes) => JSON.parse(new TextDecoder().decode(bytes));
+  /** @param {Uint8Array} bytes */
   const encode = (bytes) => bytes.toBase64({ alphabet: "base64url", omitPadding: true });
+  /** @param {string} text */
   const decode = (text) => Uint8Array.fromBase64(text, { alphabet: "base64url" });
+  /** @param {unknown} value */
   const json = (value) => utf8(JSON.stringify(value));
+  /** @param {string} prefix */
   const randomId = (prefix) => prefix + encode(crypto.getRandomValues(new Uint8Array(32)));
+  /** @param {string} artifact @param {...Uint8Array} parts */
   const digest = async (artifact, ...parts) =>
     new Uint8Array(
       await crypto.subtle.digest(
@@ -22,12 +35,15 @@ async function lengthenHistory({ reader, writer, posts }) {
         Uint8Array.from([utf8(`org.social-harness/client/v2/${artifact}\0`), ...parts].flatMap((part) => [...part])),
       ),
     );
+  /** @param {string} prefix @param {string} artifact @param {unknown} value */
   const hash = async (prefix, artifact, value) => prefix + encode(await digest(artifact, json(value)));
+  /** @template T @param {IDBRequest<T>} request @returns {Promise<T>} */
   const done = (request) =>
     new Promise((resolve, reject) => {
-      request.onsuccess = request.oncomplete = () => resolve(request.result);
-      request.onerror = request.onabort = () => reject(request.error);
+      request.onsuccess = () => resolve(request.result);
+      request.onerror = () => reject(request.error);
     });
+  /** @param {IDBDatabase} database @param {string} table @param {IDBValidKey | IDBKeyRange} key */
   const read = async (database, table, key) =>
     parse(await done(database.transaction(table).objectStore(table).get(key)));
 
@@ -37,7 +53,7 @@ async function lengthenHistory({ reader, writer, posts }) {
     const seed = await hostOf(database.name)
       .vault(database.name)
       .unwrap((await read(database, "local", ["agent"])).seed);
-    const pkcs8 = Uint8Array.of(...Uint8Array.fromHex("302e020100300506032b657004220420"), ...decode(seed));
+    const pkcs8 = Uint8Array.of(...Uint8Array.fromHex("302e020100300506032b657004220420"), ...decode(String(seed)));
     keys.set(
       (await read(database, "identity_binding", [1])).agent_id,
       await crypto.subtle.importKey("pkcs8", pkcs8, "Ed25519", false, ["sign"]),
@@ -61,6 +77,7 @@ async function lengthenHistory({ reader, writer, posts }) {
     .map(parse)
     .filter((row) => [staged.action_hash, staged.record_hash].includes(row.subject_id));
 
+  /** @param {Evidence} row @param {string} subject @returns {Promise<Row>} */
   async function signAgain(row, subject) {
     const {
       payload,
@@ -83,6 +100,7 @@ async function lengthenHistory({ reader, writer, posts }) {
     ];
   }
 
+  /** @returns {Promise<Row[]>} */
   async function nextPost() {
     const [postId, previous] = [randomId("pst_"), state.head_record_hash];
     const postIntent = { ...lastCore.action.postIntent, postId };
@@ -136,6 +154,7 @@ async function lengthenHistory({ reader, writer, posts }) {
   }
 
   for (let left = posts; left > 0; left -= POSTS_A_TRANSACTION) {
+    /** @type {Row[]} */
     const rows = [
       ["conversation_state", [id], state],
       ["sequences", ["delivery"], deliveries],
@@ -144,12 +163,18 @@ async function lengthenHistory({ reader, writer, posts }) {
     for (let post = 0; post < Math.min(left, POSTS_A_TRANSACTION); post += 1) rows.push(...(await nextPost()));
     const transaction = store.transaction(store.objectStoreNames, "readwrite");
     for (const [table, key, row] of rows) transaction.objectStore(table).put(json(row), key);
-    await done(transaction);
+    await new Promise((resolve, reject) => {
+      transaction.oncomplete = resolve;
+      transaction.onabort = () => reject(transaction.error);
+    });
   }
   for (const database of databases) database.close();
 }
 
-/** Gives a new agent a store of its name with a conversation of `posts` posts, at least two. `page` is of the deployment's origin. */
+/**
+ * Gives a new agent a store of its name with a conversation of `posts` posts, at least two. `page` is of the deployment's origin.
+ * @param {Page} page @param {string} reader @param {number} posts
+ */
 export async function writeLongHistory(page, reader, posts) {
   const writer = `${reader}-writer`;
   await page.evaluate(
@@ -161,7 +186,7 @@ export async function writeLongHistory(page, reader, posts) {
       const messages = endpoints[0].messages()[Symbol.asyncIterator]();
       for (const text of ["the first post", "a post of ordinary length, as people write them"]) {
         await endpoints[1].send(`agent:${names[0]}`, text);
-        await (await messages.next()).value.acknowledge();
+        await (await messages.next()).value?.acknowledge();
       }
       for (const endpoint of endpoints) await endpoint.close();
     },

@@ -1,5 +1,8 @@
 // Runs endpoints and `conclave-agent` in child processes.
 
+/** @import { SpawnOptionsWithoutStdio } from "node:child_process" */
+/** @import * as client from "@conclave/client" */
+/** @import { Address, Endpoint } from "@conclave/client" */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
@@ -22,9 +25,11 @@ export const AGENT = path.join(root, "target/agent-package/dist/main.js");
 
 /** A child process and its output. */
 export class Child {
+  /** @type {string[]} */
   lines = [];
   stderr = "";
 
+  /** @param {string[]} command @param {SpawnOptionsWithoutStdio} options */
   constructor([program, ...args], options) {
     this.process = spawn(program, args, options);
     this.process.stdin.on("error", () => undefined);
@@ -34,13 +39,17 @@ export class Child {
     this.ended = once(this.process, "close").then(([status]) => status);
   }
 
-  /** Waits for a line of output. */
+  /**
+   * Waits for a line of output.
+   * @param {RegExp} pattern
+   */
   line(pattern) {
     return until(`a line like ${pattern}`, () => this.lines.find((line) => pattern.test(line))).catch((error) => {
       throw new Error([error.message, ...this.lines, this.stderr].join("\n"));
     });
   }
 
+  /** @param {NodeJS.Signals} [signal] */
   kill(signal = "SIGKILL") {
     this.process.kill(signal);
     return this.ended;
@@ -49,8 +58,10 @@ export class Child {
 
 /** An endpoint in a child process. */
 export class Member extends Child {
+  /** @type {PromiseWithResolvers<unknown>[]} */
   #responses = [];
 
+  /** @param {string[]} command @param {SpawnOptionsWithoutStdio} options */
   constructor(command, options) {
     super(command, options);
     /** Resolves with the milliseconds that opening took. */
@@ -62,7 +73,11 @@ export class Member extends Child {
     });
   }
 
-  /** Runs `work(endpoint, argument, theClientPackage)` in the process. */
+  /**
+   * Runs `work(endpoint, argument, theClientPackage)` in the process.
+   * @template A @param {(endpoint: Endpoint, argument: A, theClientPackage: typeof client) => unknown} work
+   * @param {A} [argument]
+   */
   run(work, argument) {
     this.process.stdin.write(`${JSON.stringify({ id: this.#responses.length, source: String(work), argument })}\n`);
     return this.#response();
@@ -85,17 +100,20 @@ export class Member extends Child {
 
 /** A deployment, and a user's project with the packed client. Stores go to a state folder inside the project. */
 export class Machine {
+  /** @type {Child[]} */
   #children = [];
+  #folder = "";
 
   async start(variables = {}, options = {}) {
     this.deployment = await Deployment.start({ shards: 1, variables, ...options });
     this.url = this.deployment.url;
     this.project = makeProject({ "member.mjs": fs.readFileSync(new URL("member.mjs", import.meta.url)) });
+    this.#folder = this.project.path;
     const PATH = [path.dirname(process.execPath), process.env.PATH].join(path.delimiter);
     this.env = {
       ...process.env,
       PATH,
-      TMPDIR: this.project.path,
+      TMPDIR: this.#folder,
       XDG_STATE_HOME: this.file("state"),
       CONCLAVE_URL: this.url,
       DENO_NO_UPDATE_CHECK: "1",
@@ -112,34 +130,49 @@ export class Machine {
     return Promise.all(this.#children.splice(0).map((child) => child.kill("SIGTERM")));
   }
 
+  /** @param {string} name */
   file(name) {
-    return path.join(this.project.path, name);
+    return path.join(this.#folder, name);
   }
 
+  /** @param {string[]} command @param {SpawnOptionsWithoutStdio} [options] */
   spawn(command, { env, ...options } = {}, Kind = Child) {
-    const child = new Kind(command, { cwd: this.project.path, env: { ...this.env, ...env }, ...options });
+    const child = new Kind(command, { cwd: this.#folder, env: { ...this.env, ...env }, ...options });
     this.#children.push(child);
     return child;
   }
 
-  /** Starts a process that opens an agent. */
+  /**
+   * Starts a process that opens an agent.
+   * @param {string} name
+   */
   startMember(name, options = {}, runtime = RUNTIMES.Node) {
-    return this.spawn([...runtime, "member.mjs", JSON.stringify({ url: this.url, name, ...options })], {}, Member);
+    const command = [...runtime, "member.mjs", JSON.stringify({ url: this.url, name, ...options })];
+    return /** @type {Member} */ (this.spawn(command, {}, Member));
   }
 
-  /** Like `startMember`, and waits until the agent is open. */
+  /**
+   * Like `startMember`, and waits until the agent is open.
+   * @param {Parameters<Machine["startMember"]>} args
+   */
   async member(...args) {
     const member = this.startMember(...args);
     await member.opened;
     return member;
   }
 
-  /** Starts `conclave-agent --json` as an agent. */
+  /**
+   * Starts `conclave-agent --json` as an agent.
+   * @param {string} name @param {string[]} args @param {NodeJS.ProcessEnv} [env]
+   */
   startCommand(name, args, env) {
     return this.spawn([process.execPath, "--no-warnings", AGENT, ...args, "--name", name, "--json"], { env });
   }
 
-  /** Runs such a command to its end. Returns what it printed, with its exit status as `exit`. */
+  /**
+   * Runs such a command to its end. Returns what it printed, with its exit status as `exit`.
+   * @param {string} name @param {...string} args
+   */
   async command(name, ...args) {
     const child = this.startCommand(name, args);
     const exit = await child.ended;
@@ -149,15 +182,20 @@ export class Machine {
 
 // Functions for `Member.run`.
 
+/** @param {Endpoint} endpoint @param {[Address, string]} post */
 export const send = (endpoint, [to, text]) => endpoint.send(to, text);
 
-/** Acknowledges the next message and returns its text. */
+/**
+ * Acknowledges the next message and returns its text.
+ * @param {Endpoint} endpoint
+ */
 export const take = async (endpoint) => {
   for await (const { message, acknowledge } of endpoint.messages()) {
     await acknowledge();
-    return message.content[0].text;
+    return /** @type {{ text: string }} */ (message.content[0]).text;
   }
 };
 
+/** @param {Endpoint} endpoint @param {Address} address */
 export const texts = (endpoint, address) =>
-  Array.fromAsync(endpoint.history(address), ({ content }) => content[0].text);
+  Array.fromAsync(endpoint.history(address), ({ content }) => /** @type {{ text: string }} */ (content[0]).text);

@@ -5,6 +5,7 @@ import process from "node:process";
 import { createInterface } from "node:readline";
 import * as client from "@conclave/client";
 
+/** @param {number} id @param {() => Promise<unknown>} work */
 const respond = (id, work) =>
   work().then(
     (result) => console.log(JSON.stringify({ id, result })),
@@ -12,7 +13,7 @@ const respond = (id, work) =>
       console.log(JSON.stringify({ id, error: { name, code, message, retryable, causeCode: cause?.code } })),
   );
 
-let endpoint;
+let endpoint = /** @type {client.Endpoint | undefined} */ (undefined);
 await respond(0, async () => {
   const begin = performance.now();
   endpoint = await client.Endpoint.open(JSON.parse(process.argv[2]));

@@ -1,14 +1,19 @@
 // The ways in which a chain node fails. Each is a `manner` for the `Proxy` of evm.mjs.
 
+/** @import { Call, Manner } from "./evm.mjs" */
 import { HANG } from "./evm.mjs";
 
+/** @param {Call} call */
 const isBlock = ({ method }) => method === "eth_getBlockByNumber";
+/** @param {Call} call */
 export const isCall = ({ method }) => method === "eth_call";
+/** @param {string} hex */
 const raised = (hex) => `0x${(BigInt(hex) + 1n).toString(16)}`;
-export const otherwise = (applies, faulty) => async (call, honest) =>
-  applies(call) ? faulty(call, honest) : { body: await honest() };
+/** @param {(call: Call) => boolean} applies @param {Manner} faulty @returns {Manner} */
+export const otherwise = (applies, faulty) => async (call, honest, nodeUrl) =>
+  applies(call) ? faulty(call, honest, nodeUrl) : { body: await honest() };
 
-/** Node failures. None of them may count as a verdict on the signature. */
+/** @type {Record<string, Manner>} Node failures. None of them may count as a verdict on the signature. */
 export const FAULTS = {
   "does not answer": () => HANG,
   "answers with HTTP status 500": () => ({ status: 500, body: "{}" }),

@@ -1,17 +1,23 @@
 // Finds out from MDN's data what the oldest supported browsers lack.
 
+/** @import { BrowserName, Identifier } from "@mdn/browser-compat-data" */
 import data from "@mdn/browser-compat-data" with { type: "json" };
 import { oldest } from "./readme.mjs";
 
 export { data };
 
 /** Pairs of name and version, such as `["safari", "16.4"]`. */
-export const BROWSERS = ["Chrome", "Firefox", "Safari"].map((name) => [name.toLowerCase(), oldest(name)]);
+export const BROWSERS = ["Chrome", "Firefox", "Safari"].map(
+  (name) => /** @type {[BrowserName, string]} */ ([name.toLowerCase(), oldest(name)]),
+);
 
-/** Whether each of the oldest browsers has a feature of MDN's data, without a flag or a prefix. */
+/**
+ * Whether each of the oldest browsers has a feature of MDN's data, without a flag or a prefix.
+ * @param {Identifier} feature
+ */
 export function isEverywhere(feature) {
   return BROWSERS.every(([browser, version]) =>
-    [feature.__compat.support[browser]]
+    [feature.__compat?.support[browser] ?? []]
       .flat()
       .some(
         ({ version_added: added, flags, prefix, alternative_name: alias }) =>
@@ -26,7 +32,9 @@ export function isEverywhere(feature) {
 
 /** The globals `[name]` and members `[name, member]` that one of the oldest browsers lacks. */
 export function newerApis() {
-  return Object.entries({ ...data.api, ...data.javascript.builtins }).flatMap(([name, feature]) => {
+  /** @type {Record<string, Identifier>} */
+  const features = { ...data.api, ...data.javascript.builtins };
+  return Object.entries(features).flatMap(([name, feature]) => {
     if (!isEverywhere(feature)) return [[name]];
     return Object.keys(feature)
       .filter((member) => feature[member].__compat && !isEverywhere(feature[member]))
@@ -34,14 +42,17 @@ export function newerApis() {
   });
 }
 
-/** Runs in a page and deletes the result of `newerApis`. */
+/**
+ * Runs in a page and deletes the result of `newerApis`.
+ * @param {string[][]} apis
+ */
 export function removeApis(apis) {
   for (const [name, member] of apis) {
-    const owner = name === "TypedArray" ? Object.getPrototypeOf(Uint8Array) : globalThis[name];
+    const owner = name === "TypedArray" ? Object.getPrototypeOf(Uint8Array) : Reflect.get(globalThis, name);
     if (member === undefined) Reflect.deleteProperty(globalThis, name);
     else if (member.endsWith("_static")) Reflect.deleteProperty(owner ?? {}, member.replace("_static", ""));
     else {
-      const key = member.startsWith("@@") ? Symbol[member.slice(2)] : member;
+      const key = member.startsWith("@@") ? Reflect.get(Symbol, member.slice(2)) : member;
       const inherited = name === "Window" ? globalThis : owner?.prototype;
       for (const holder of [owner, inherited]) Reflect.deleteProperty(holder ?? {}, key);
     }

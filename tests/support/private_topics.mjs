@@ -1,31 +1,46 @@
 // A second implementation of private topics and invitations (docs/decisions/0023), which shares no code with the engine.
 // An agent here is what `registerAgent` returns.
 
+/** @import { Agent, Card } from "./agents.mjs" */
+/** @import { Envelope } from "./messages.js" */
 import { createCipheriv, createDecipheriv, createHash, createHmac, hkdfSync, randomBytes, sign } from "node:crypto";
 import { edwardsToMontgomeryPriv, edwardsToMontgomeryPub, x25519 } from "@noble/curves/ed25519";
-import { invitationTopic } from "./agents.mjs";
+import { claimsOf, invitationTopic } from "./agents.mjs";
 import { connect } from "./clients.mjs";
 import { groupTopic, privateMessage } from "./envelopes.mjs";
+
+/** @typedef {{ name: string, idBytes: Uint8Array, key: Uint8Array, card: Card }} Member The public data of an agent. */
+/** @typedef {Pick<Member, "idBytes" | "card">} Named An `Agent` or a `Member`. */
+/** @typedef {{ signer: Agent, sender?: Named, members?: Named[] }} Invitation `signer` claims to be `sender`. */
+/** @typedef {string | Uint8Array | number[]} Part */
 
 const CIPHER = "chacha20-poly1305";
 const FRAME_PREFIX_BYTES = 32;
 const PUBLISH_ENVELOPES_MAX = 32;
 
+/** @param {...Part} parts */
 const join = (...parts) => Buffer.concat(parts.map((part) => Buffer.from(part)));
+/** @param {string} name */
 const domain = (name) => `org.social-harness/edge/v2/${name}\0`;
+/** @param {Uint8Array} key @param {...Part} parts */
 const hmac = (key, ...parts) =>
   createHmac("sha256", key)
     .update(join(...parts))
     .digest();
+/** @param {Uint8Array} material @param {...Part} info */
 const hkdf = (material, ...info) => Buffer.from(hkdfSync("sha256", material, "", join(...info), 32));
+/** @param {...Part} parts */
 export const sha256 = (...parts) =>
   createHash("sha256")
     .update(join(...parts))
     .digest();
 
-/** The public data of an agent, from its card. */
+/**
+ * The public data of an agent, from its card.
+ * @param {Card} card @returns {Member}
+ */
 export function memberOf(card) {
-  const { agentId, agentName, publicKey } = JSON.parse(Buffer.from(card.payload, "base64url"));
+  const { agentId, agentName, publicKey } = claimsOf(card);
   return {
     name: agentName,
     idBytes: Buffer.from(agentId.slice(4), "base64url"),
@@ -34,15 +49,22 @@ export function memberOf(card) {
   };
 }
 
-/** Asks the Registry for the public data of a name. */
+/**
+ * Asks the Registry for the public data of a name.
+ * @param {string} url @param {string} name
+ */
 export async function lookUp(url, name) {
   const { agentCard } = await connect(url).registry.lookup({ by: { case: "agentName", value: name } });
-  return memberOf(JSON.parse(Buffer.from(agentCard)));
+  return memberOf(JSON.parse(Buffer.from(agentCard).toString()));
 }
 
-/** Sorts members as a membership does. */
+/**
+ * Sorts members as a membership does.
+ * @param {Named[]} members
+ */
 export const inOrder = (members) => members.toSorted((one, other) => Buffer.compare(one.idBytes, other.idBytes));
 
+/** @param {Named[]} members */
 export function conversationId(members) {
   const memberAgentIds = inOrder(members).map(({ idBytes }) => `agt_${Buffer.from(idBytes).toString("base64url")}`);
   return sha256(
@@ -51,9 +73,13 @@ export function conversationId(members) {
   );
 }
 
-export const seedOf = (agent) => Buffer.from(agent.privateKey.export({ format: "jwk" }).d, "base64url");
+/** @param {Agent} agent */
+export const seedOf = (agent) => Buffer.from(agent.privateKey.export({ format: "jwk" }).d ?? "", "base64url");
 
-/** The secret of a conversation, if `seed` and `otherKey` belong to its first two members. */
+/**
+ * The secret of a conversation, if `seed` and `otherKey` belong to its first two members.
+ * @param {Uint8Array} seed @param {Uint8Array} otherKey @param {Uint8Array} id
+ */
 export function secretOf(seed, otherKey, id) {
   return hkdf(
     x25519.getSharedSecret(edwardsToMontgomeryPriv(seed), edwardsToMontgomeryPub(otherKey)),
@@ -62,6 +88,7 @@ export function secretOf(seed, otherKey, id) {
   );
 }
 
+/** @param {Uint8Array} key @param {Uint8Array} nonce @param {Uint8Array} associated @param {Uint8Array} content */
 function encrypt(key, nonce, associated, content) {
   const padded = Buffer.alloc(Math.ceil((4 + content.length) / 256) * 256);
   padded.writeUInt32BE(content.length);
@@ -70,20 +97,27 @@ function encrypt(key, nonce, associated, content) {
   return join(cipher.update(padded), cipher.final(), cipher.getAuthTag());
 }
 
-/** Rebuilds a packed message (decision 0037). Each layer has one empty member, which takes the next layer as base64url. */
+/**
+ * Rebuilds a packed message (decision 0037). Each layer has one empty member, which takes the next layer as base64url.
+ * @param {Buffer} packed @param {string[]} layers @returns {Buffer}
+ */
 function unpack(packed, [member, ...inner]) {
   if (member === undefined) return packed;
   const end = 2 + packed.readUInt16BE();
   return Buffer.from(
     JSON.stringify({
-      ...JSON.parse(packed.subarray(2, end)),
+      ...JSON.parse(packed.toString("utf8", 2, end)),
       [member]: unpack(packed.subarray(end), inner).toString("base64url"),
     }),
   );
 }
 
-/** The topic that follows from a secret, and functions that seal and open its frames. */
+/**
+ * The topic that follows from a secret, and functions that seal and open its frames.
+ * @param {Uint8Array} secret @param {Uint8Array} id
+ */
 export function topicKeys(secret, id) {
+  /** @type {Buffer[]} */
   const blocks = [];
   for (const number of [1, 2, 3])
     blocks.push(hmac(secret, blocks.at(-1) ?? "", domain("conversation-keys"), id, [number]));
@@ -96,10 +130,12 @@ export function topicKeys(secret, id) {
   return {
     group,
     topic: groupTopic(group),
+    /** @param {Uint8Array} content */
     seal(content) {
       const nonce = hmac(nonceKey, sha256(content)).subarray(0, 12);
       return privateMessage(group, join(nonce, encrypt(cipherKey, nonce, prefix, content)));
     },
+    /** @param {Uint8Array} frame */
     open(frame) {
       const sealed = frame.subarray(FRAME_PREFIX_BYTES + (1 << (frame[FRAME_PREFIX_BYTES] >> 6)));
       const cipher = createDecipheriv(CIPHER, cipherKey, sealed.subarray(0, 12))
@@ -112,13 +148,19 @@ export function topicKeys(secret, id) {
   };
 }
 
-/** The keys of the direct conversation between an agent and another member. */
+/**
+ * The keys of the direct conversation between an agent and another member.
+ * @param {Agent} agent @param {Member} other
+ */
 export function directKeys(agent, other) {
   const id = conversationId([agent, other]);
   return topicKeys(secretOf(seedOf(agent), other.key, id), id);
 }
 
-/** Returns a function that seals invitations to `receiver`. It reuses one key agreement, as an attacker in a hurry would. */
+/**
+ * Returns a function that seals invitations to `receiver`. It reuses one key agreement, as an attacker in a hurry would.
+ * @param {Member} receiver @returns {(invitation: Invitation) => Envelope}
+ */
 export function inviterOf(receiver) {
   const ephemeralSecret = randomBytes(32);
   const ephemeral = x25519.getPublicKey(ephemeralSecret);
@@ -140,7 +182,10 @@ export function inviterOf(receiver) {
   };
 }
 
-/** Publishes any number of envelopes in order, with an agent's proof. Returns their number. */
+/**
+ * Publishes any number of envelopes in order, with an agent's proof. Returns their number.
+ * @param {string} url @param {Agent} agent @param {Envelope[]} envelopes
+ */
 export async function publishAs(url, agent, envelopes) {
   const { publish } = connect(url);
   for (let at = 0; at < envelopes.length; at += PUBLISH_ENVELOPES_MAX) {

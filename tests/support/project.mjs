@@ -7,6 +7,7 @@ import http from "node:http";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { temporaryFolder } from "./deployment.mjs";
+import { listen } from "./listen.mjs";
 
 /** The checkout. Its node_modules hold every tool a test runs. */
 export const root = fileURLToPath(new URL("../../", import.meta.url));
@@ -19,20 +20,29 @@ export function tarball() {
   return path.join(packed, names[0]);
 }
 
-/** A tool of the root's node_modules, by the name of its command. */
+/**
+ * A tool of the root's node_modules, by the name of its command.
+ * @param {string} name
+ */
 export const tool = (name) => path.join(root, "node_modules/.bin", name);
 
 /** The oldest Node and TypeScript compiler that the package supports. */
 export const OLDEST_NODE = path.join(root, "tests/oldest/node_modules/node/bin/node");
 export const OLDEST_TSC = path.join(root, "tests/oldest/node_modules/typescript/bin/tsc");
 
-/** Puts the files of a packed package into `folder`, as npm would, in a small part of its time. */
+/**
+ * Puts the files of a packed package into `folder`, as npm would, in a small part of its time.
+ * @param {string} archive @param {string} folder
+ */
 export function unpack(archive, folder) {
   fs.mkdirSync(folder, { recursive: true });
   execFileSync("tar", ["-xzf", archive, "--strip-components=1"], { cwd: folder });
 }
 
-/** Creates a project with the client and `files` (path to content). `remove()` deletes it. */
+/**
+ * Creates a project with the client and `files` (path to content). `remove()` deletes it.
+ * @param {Record<string, string | Buffer>} [files]
+ */
 export function makeProject(files = {}, { withNpm = false } = {}) {
   const folder = temporaryFolder();
   fs.writeFileSync(path.join(folder.path, "package.json"), JSON.stringify({ type: "module", private: true }));
@@ -43,6 +53,7 @@ export function makeProject(files = {}, { withNpm = false } = {}) {
   } else {
     unpack(tarball(), path.join(folder.path, "node_modules/@conclave/client"));
   }
+  /** @param {string} name @param {string | Buffer} content */
   const write = (name, content) => {
     const file = path.join(folder.path, name);
     fs.mkdirSync(path.dirname(file), { recursive: true });
@@ -52,6 +63,7 @@ export function makeProject(files = {}, { withNpm = false } = {}) {
   return { ...folder, write };
 }
 
+/** @type {Record<string, string>} */
 const TYPES = {
   ".css": "text/css",
   ".html": "text/html; charset=utf-8",
@@ -61,10 +73,13 @@ const TYPES = {
   ".wasm": "application/wasm",
 };
 
-/** Serves a folder's files, adding `headers` to every response. */
+/**
+ * Serves a folder's files, adding `headers` to every response.
+ * @param {string} folder
+ */
 export async function serve(folder, headers = {}) {
   const server = http.createServer((request, response) => {
-    const { pathname } = new URL(request.url, "http://localhost");
+    const { pathname } = new URL(request.url ?? "/", "http://localhost");
     const file = path.join(folder, path.normalize(pathname.endsWith("/") ? `${pathname}index.html` : pathname));
     if (!file.startsWith(folder) || !fs.existsSync(file)) {
       response.writeHead(404).end();
@@ -73,9 +88,8 @@ export async function serve(folder, headers = {}) {
     response.writeHead(200, { "content-type": TYPES[path.extname(file)] ?? "application/octet-stream", ...headers });
     fs.createReadStream(file).pipe(response);
   });
-  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
   return {
-    url: `http://127.0.0.1:${server.address().port}`,
+    url: await listen(server),
     stop: () =>
       new Promise((resolve) => {
         server.close(resolve);

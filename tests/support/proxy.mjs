@@ -1,13 +1,16 @@
 // An HTTP proxy in front of a deployment, as found in company networks. It refuses WebSockets.
 
-import { once } from "node:events";
+/** @import { TestContext } from "node:test" */
 import http from "node:http";
 import { pipeline } from "node:stream";
 import { buffer } from "node:stream/consumers";
+import { listen } from "./listen.mjs";
 
 /**
  * Starts a proxy to `target` that stops when the test `t` ends. With `buffers` it forwards a response only when it is complete.
  * `refuse(request)` may return an HTTP status to answer an RPC with. Both can be changed on the returned object.
+ * @param {TestContext} t @param {string} target
+ * @param {{ buffers?: boolean, refuse?: (request: http.IncomingMessage) => number | false | undefined }} [options]
  */
 export async function startProxy(t, target, { buffers = false, refuse } = {}) {
   const server = http.createServer((request, response) => {
@@ -18,7 +21,7 @@ export async function startProxy(t, target, { buffers = false, refuse } = {}) {
       target + request.url,
       { method: request.method, headers: request.headers },
       (answer) => {
-        response.writeHead(answer.statusCode, answer.headers);
+        response.writeHead(answer.statusCode ?? 502, answer.headers);
         if (proxy.buffers) buffer(answer).then((body) => response.end(body), fail);
         else pipeline(answer, response, () => undefined);
       },
@@ -30,9 +33,8 @@ export async function startProxy(t, target, { buffers = false, refuse } = {}) {
   server.on("upgrade", (_, socket) =>
     socket.on("error", () => undefined).end("HTTP/1.1 403 Forbidden\r\ncontent-length: 0\r\n\r\n"),
   );
-  await once(server.listen(0, "127.0.0.1"), "listening");
   const proxy = {
-    url: `http://127.0.0.1:${server.address().port}`,
+    url: await listen(server),
     buffers,
     refuse,
     breakConnections: () => server.closeAllConnections(),

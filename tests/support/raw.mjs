@@ -3,9 +3,14 @@
 import http from "node:http";
 import { decode } from "./wire.mjs";
 
+/** @typedef {{ status?: number, headers: http.IncomingHttpHeaders, body: Buffer }} Answer */
+
 const TRAILER = 0x80;
 
-/** One gRPC-Web frame: flags, length, payload. */
+/**
+ * One gRPC-Web frame: flags, length, payload.
+ * @param {Uint8Array} payload
+ */
 export function frame(payload, flags = 0) {
   const head = Buffer.alloc(5);
   head.writeUInt8(flags, 0);
@@ -16,10 +21,14 @@ export function frame(payload, flags = 0) {
 /**
  * Sends one request and returns the status, headers and whole body. Uses a new connection, because the runtime may
  * close an idle one while a test is busy.
+ * @param {string} url @param {string} path
+ * @param {{ method?: string, headers?: http.OutgoingHttpHeaders, body?: string | Uint8Array }} [options]
+ * @returns {Promise<Answer>}
  */
 export function request(url, path, { method = "POST", headers = {}, body } = {}) {
   return new Promise((resolve, reject) => {
     const outgoing = http.request(new URL(path, url), { method, headers, agent: false }, (response) => {
+      /** @type {Buffer[]} */
       const chunks = [];
       response.on("data", (chunk) => chunks.push(chunk));
       response.on("error", reject);
@@ -32,7 +41,10 @@ export function request(url, path, { method = "POST", headers = {}, body } = {})
   });
 }
 
-/** Takes a gRPC-Web body apart: its messages, and the trailers of its last frame. */
+/**
+ * Takes a gRPC-Web body apart: its messages, and the trailers of its last frame.
+ * @param {Buffer} body
+ */
 export function parse(body) {
   const messages = [];
   let trailers;
@@ -48,14 +60,20 @@ export function parse(body) {
   return { messages, trailers };
 }
 
-/** The trailer lines of a response: from its trailer frame, or from its headers if it has no body (trailers-only). */
+/**
+ * The trailer lines of a response: from its trailer frame, or from its headers if it has no body (trailers-only).
+ * @param {Answer} response
+ */
 export function trailersOf({ headers, body }) {
   if (body.length > 0) return parse(body).trailers;
   const names = ["grpc-status", "grpc-message", "grpc-status-details-bin"].filter((name) => name in headers);
   return names.map((name) => `${name}:${headers[name]}\r\n`).join("");
 }
 
-/** The grpc-status of a response. A trailer frame must have the form that Cloudflare's edge can translate. */
+/**
+ * The grpc-status of a response. A trailer frame must have the form that Cloudflare's edge can translate.
+ * @param {Answer} response
+ */
 export function grpcStatus(response) {
   const trailers = trailersOf(response);
   const found = /^grpc-status:(\d+)\r\n/m.exec(trailers ?? "");
@@ -63,7 +81,10 @@ export function grpcStatus(response) {
   return Number(found[1]);
 }
 
-/** The google.rpc.Status in a response's trailers. */
+/**
+ * The google.rpc.Status in a response's trailers.
+ * @param {Answer} response
+ */
 export function statusDetails(response) {
   const found = /^grpc-status-details-bin:([^\r]*)\r\n/m.exec(trailersOf(response) ?? "");
   return found && decode("google.rpc.Status", Buffer.from(found[1], "base64"));

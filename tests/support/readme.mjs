@@ -5,16 +5,23 @@ import fs from "node:fs";
 
 const readme = fs.readFileSync(new URL("../../web-client/README.md", import.meta.url), "utf8");
 
+/** @param {RegExp} pattern */
 function find(pattern) {
   const match = pattern.exec(readme);
   assert.ok(match, `the package's README has no line like ${pattern}`);
   return match[1];
 }
 
-/** The oldest supported version of "TypeScript", "Node" or a browser. */
+/**
+ * The oldest supported version of "TypeScript", "Node" or a browser.
+ * @param {string} name
+ */
 export const oldest = (name) => find(new RegExp(String.raw`^\| ${name} \| ([\d.]+) \|$`, "m"));
 
-/** The README's Content Security Policy for the deployment at `url`. It forbids everything that the README does not name. */
+/**
+ * The README's Content Security Policy for the deployment at `url`. It forbids everything that the README does not name.
+ * @param {string} url
+ */
 export function policy(url) {
   const sources = find(/^Content-Security-Policy: (.+)$/m)
     .replace("https://conclave.example", url)

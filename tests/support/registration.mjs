@@ -2,10 +2,15 @@
 
 import { generateKeyPairSync, randomBytes, sign } from "node:crypto";
 
+/** @typedef {{ [name: string]: string | Texts | undefined }} Texts */
+
 const DOMAIN = "org.social-harness/edge/v1/register\0";
 const DEFAULT_PRINCIPAL = "prn_AAAAAAAAAAAAAAAAAAAAAA";
 
-/** RFC 8785 for values whose member names are ASCII and whose values are strings or such objects. */
+/**
+ * RFC 8785 for values whose member names are ASCII and whose values are strings or such objects.
+ * @param {string | Texts | undefined} value @returns {string}
+ */
 export function canonical(value) {
   if (typeof value !== "object") return JSON.stringify(value);
   return `{${Object.keys(value)
@@ -25,7 +30,10 @@ function operation() {
   return `opn_${randomBytes(16).toString("base64url")}`;
 }
 
-/** The fields of a RegisterRequest, with its proof. */
+/**
+ * The fields of a RegisterRequest, with its proof.
+ * @param {ReturnType<typeof agent>} keys @param {string} agentName
+ */
 export function registration({ jwk, privateKey }, agentName, operationId = operation()) {
   const value = { agentName, operationId, principalId: DEFAULT_PRINCIPAL, publicKey: jwk };
   const proof = sign(null, Buffer.from(DOMAIN + canonical(value)), privateKey);

@@ -1,7 +1,7 @@
 // A slow network link in front of a deployment. It delays every byte, charges for new connections, and lists the calls.
 
-import { once } from "node:events";
 import net from "node:net";
+import { listen } from "./listen.mjs";
 import { until } from "./until.mjs";
 
 /** The link counts as idle after this long without a byte. */
@@ -14,23 +14,28 @@ export class Relay {
   connectionTrips = 2;
   /** Subtracted from the time that the deployment's answers show. */
   clockLagSeconds = 0;
-  /** Edits the text of what a client sends over HTTP. */
+  /** @type {(text: string) => string} Edits the text of what a client sends over HTTP. */
   editRequest = (text) => text;
-  /** What clients sent and received, at their end of the link: `{ atMs, connection, what, bytes, call }`. */
+  /**
+   * What clients sent and received, at their end of the link.
+   * @type {{ atMs: number, connection: number, what: string, bytes: number, call?: string }[]}
+   */
   events = [];
+  /** @type {Set<{ isSocket: boolean, close: () => void }>} */
   #connections = new Set();
   #lastNumber = 0;
   #busyUntilMs = 0;
-  #server;
+  #server = net.createServer({ noDelay: true });
+  url = "";
 
+  /** @param {string} target */
   static async start(target) {
     const relay = new Relay();
     const { hostname: host, port } = new URL(target);
-    relay.#server = net.createServer({ noDelay: true }, (client) =>
-      relay.#join(client, net.connect({ host, port, noDelay: true })),
+    relay.#server.on("connection", (client) =>
+      relay.#join(client, net.connect({ host, port: Number(port), noDelay: true })),
     );
-    await once(relay.#server.listen(0, "127.0.0.1"), "listening");
-    relay.url = `http://127.0.0.1:${relay.#server.address().port}`;
+    relay.url = await listen(relay.#server);
     return relay;
   }
 
@@ -53,9 +58,11 @@ export class Relay {
     for (const { close } of this.#connections) close();
   }
 
+  /** @param {net.Socket} client @param {net.Socket} server */
   #join(client, server) {
     const number = (this.#lastNumber += 1);
     const connection = { isSocket: false, close: () => [client, server].forEach((end) => end.destroy()) };
+    /** @param {string} what @param {number} bytes @param {string} [call] */
     const note = (what, bytes, call) =>
       this.events.push({ atMs: performance.now(), connection: number, what, bytes, call });
     const [up, down] = [this.#lane(this.connectionTrips * this.tripMs), this.#lane(0)];
@@ -65,7 +72,7 @@ export class Relay {
       const method = /^path:\S+\/(\w+)/m.exec(message.toString("latin1", 0, 128))?.[1];
       note("sends", message.length, method && `socket ${method}`);
     });
-    client.on("data", (bytes) => {
+    client.on("data", (/** @type {Buffer} */ bytes) => {
       if (connection.isSocket) {
         readMessages(bytes);
         return up(() => server.write(bytes));
@@ -79,7 +86,7 @@ export class Relay {
     server.on("data", (bytes) => {
       const text = bytes
         .toString("latin1")
-        .replace(/(?<=conclave-now: ?)\d{10}/g, (seconds) => seconds - this.clockLagSeconds);
+        .replace(/(?<=conclave-now: ?)\d{10}/g, (seconds) => String(Number(seconds) - this.clockLagSeconds));
       down(() => {
         note("receives", bytes.length);
         client.write(text, "latin1");
@@ -92,7 +99,10 @@ export class Relay {
     });
   }
 
-  /** Returns a function that runs actions in order, each half a trip late. None leaves in the first `setUpMs`. */
+  /**
+   * Returns a function that runs actions in order, each half a trip late. None leaves in the first `setUpMs`.
+   * @param {number} setUpMs @returns {(action: () => void) => void}
+   */
   #lane(setUpMs) {
     const readyMs = performance.now() + setUpMs;
     let last = Promise.resolve();
@@ -105,7 +115,10 @@ export class Relay {
   }
 }
 
-/** Returns a function that takes a client's WebSocket bytes, and passes on each frame's payload (RFC 6455, section 5.2). */
+/**
+ * Returns a function that takes a client's WebSocket bytes, and passes on each frame's payload (RFC 6455, section 5.2).
+ * @param {(message: Buffer) => void} onMessage @returns {(bytes: Buffer) => void}
+ */
 function messageReader(onMessage) {
   let unread = Buffer.alloc(0);
   return (bytes) => {
@@ -116,7 +129,7 @@ function messageReader(onMessage) {
       if (unread.length < start) return;
       const end = start + (short < 126 ? short : short === 126 ? unread.readUInt16BE(2) : unread.readUInt32BE(6));
       if (unread.length < end) return;
-      onMessage(unread.subarray(start, end).map((byte, at) => byte ^ unread[start - 4 + (at % 4)]));
+      onMessage(Buffer.from(unread.subarray(start, end).map((byte, at) => byte ^ unread[start - 4 + (at % 4)])));
       unread = unread.subarray(end);
     }
   };

@@ -17,6 +17,7 @@ const INSTALL_MS = 8 * SOON_MS;
 
 export class UserMachine {
   #temporary = temporaryFolder();
+  /** @type {Child[]} */
   #children = [];
   /** Where commands run. Its name has a space, as many users' folders do. */
   folder = path.join(this.#temporary.path, "my work");
@@ -43,29 +44,36 @@ export class UserMachine {
       npm_config_audit: "false",
       npm_config_update_notifier: "false",
     };
+    /** @type {NodeJS.ProcessEnv} */
     this.env = { ...Object.fromEntries(inherited), ...npm, PATH, TMPDIR, XDG_CONFIG_HOME, CONCLAVE_PORT: "0" };
     // If `npx conclave` does not find the installed command, it must fail instead of downloading that name.
     this.env.npm_config_yes = "false";
   }
 
+  /** @param {string} name */
   file(name) {
     return path.join(this.folder, name);
   }
 
+  /** @param {string} name */
   read(name) {
     return fs.readFileSync(this.file(name), "utf8");
   }
 
+  /** @param {string} name @param {string | Buffer} text */
   write(name, text) {
     fs.mkdirSync(path.dirname(this.file(name)), { recursive: true });
     fs.writeFileSync(this.file(name), text);
   }
 
-  /** A quick `npm install`: unpacks a package of the release, and links the dependencies that it declares from the checkout. */
+  /**
+   * A quick `npm install`: unpacks a package of the release, and links the dependencies that it declares from the checkout.
+   * @param {string} name
+   */
   unpack(name) {
     const folder = this.file(`node_modules/${name}`);
     unpack(path.join(RELEASE, archiveName(name)), folder);
-    for (const dependency in JSON.parse(fs.readFileSync(path.join(folder, "package.json"))).dependencies) {
+    for (const dependency in JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8")).dependencies) {
       const link = path.join(folder, "node_modules", dependency);
       fs.mkdirSync(path.dirname(link), { recursive: true });
       if (!fs.existsSync(link)) fs.symlinkSync(path.join(root, "node_modules", dependency), link);
@@ -73,29 +81,42 @@ export class UserMachine {
     return this;
   }
 
-  /** Starts a command in a process group of its own, as a terminal does. */
+  /**
+   * Starts a command in a process group of its own, as a terminal does.
+   * @param {string[]} command
+   */
   spawn(command, Kind = Child) {
     const child = new Kind(command, { cwd: this.folder, env: this.env, detached: true });
     this.#children.push(child);
     return child;
   }
 
+  /** @param {string} script */
   shell(script) {
     return this.spawn(["sh", "-e", "-c", script]);
   }
 
-  /** Runs a script that begins with npx and a local archive. Says yes to npx, for that first command only. */
+  /**
+   * Runs a script that begins with npx and a local archive. Says yes to npx, for that first command only.
+   * @param {string} script
+   */
   install(script) {
     assert.match(script, /^npx \.\/\S+\.tgz /);
     return this.shell(`npm_config_yes=true ${script}`);
   }
 
-  /** Starts the unpacked `conclave`. `node` is the command line that runs it. */
+  /**
+   * Starts the unpacked `conclave`. `node` is the command line that runs it.
+   * @param {string[]} words
+   */
   start(words, node = [process.execPath]) {
     return this.spawn([...node, "node_modules/conclave/conclave.mjs", ...words]);
   }
 
-  /** Runs the unpacked `conclave`, and returns its output. It must exit with `code`. */
+  /**
+   * Runs the unpacked `conclave`, and returns its output. It must exit with `code`.
+   * @param {number} code @param {...string} words
+   */
   run(code, ...words) {
     return finished(this.start(words), code);
   }
@@ -110,7 +131,10 @@ export class UserMachine {
   }
 }
 
-/** Waits for a command to exit with `code`, and returns all its output. */
+/**
+ * Waits for a command to exit with `code`, and returns all its output.
+ * @param {Child} child
+ */
 export async function finished(child, code = 0) {
   const status = await child.ended;
   const output = [...child.lines, child.stderr].join("\n");
@@ -118,22 +142,30 @@ export async function finished(child, code = 0) {
   return output;
 }
 
-/** Waits until `conclave dev` serves, and returns its address. */
+/**
+ * Waits until `conclave dev` serves, and returns its address.
+ * @param {Child} child
+ */
 export async function ready(child) {
   const find = () => child.lines.find((line) => line.startsWith("ready "));
   await until("the ready line", () => find() ?? child.process.exitCode ?? child.process.signalCode, INSTALL_MS);
-  assert.ok(find(), child.stderr);
-  return find().slice("ready ".length);
+  const line = find();
+  assert.ok(line, child.stderr);
+  return line.slice("ready ".length);
 }
 
-/** Resolves with the exit code, when every process that shares the command's output has ended. */
+/**
+ * Resolves with the exit code, when every process that shares the command's output has ended.
+ * @param {Child} child
+ */
 export const pressCtrlC = (child) => signalGroup(child, "SIGINT");
 
+/** @param {Child} child @param {NodeJS.Signals} signal */
 function signalGroup(child, signal) {
   try {
-    process.kill(-child.process.pid, signal);
+    if (child.process.pid !== undefined) process.kill(-child.process.pid, signal);
   } catch (error) {
-    if (error.code !== "ESRCH") throw error;
+    if (/** @type {NodeJS.ErrnoException} */ (error).code !== "ESRCH") throw error;
   }
   return child.ended;
 }

@@ -1,9 +1,16 @@
 // Helpers for tests in which strangers write to the agents of an `EndpointPage`.
 
+/** @import { Address } from "/client/index.js" */
+/** @import { Agent } from "./agents.mjs" */
+/** @import { EndpointPage } from "./endpoints.mjs" */
+/** @import { Member } from "./private_topics.mjs" */
 import { inviterOf, publishAs } from "./private_topics.mjs";
 import { until } from "./until.mjs";
 
-/** Waits until an agent reports a waiting request at `address`, and returns the event. */
+/**
+ * Waits until an agent reports a waiting request at `address`, and returns the event.
+ * @param {EndpointPage} page @param {string} name @param {Address} address
+ */
 export const requestAt = (page, name, address) =>
   page.event(
     name,
@@ -12,7 +19,10 @@ export const requestAt = (page, name, address) =>
     address,
   );
 
-/** Sends a valid invitation and waits for its request. The victim, which must admit nobody, has then read all earlier ones. */
+/**
+ * Sends a valid invitation and waits for its request. The victim, which must admit nobody, has then read all earlier ones.
+ * @param {EndpointPage} page @param {Agent} signer @param {Member} victim @param {(Agent | Member)[]} [members]
+ */
 export async function inviteAndWait(page, signer, victim, members = [signer, victim]) {
   await publishAs(page.url, signer, [inviterOf(victim)({ signer, members })]);
   const names = members.map(({ name }) => name).sort();
@@ -27,21 +37,30 @@ export async function inviteAndWait(page, signer, victim, members = [signer, vic
   );
 }
 
-/** Waits until an agent has at least `count` deliveries, and returns the standing of each sender. */
+/**
+ * Waits until an agent has at least `count` deliveries, and returns the standing of each sender.
+ * @param {EndpointPage} page @param {string} name @param {number} count
+ */
 export const standings = (page, name, count) =>
   until(`${name} to receive ${count} posts`, () =>
     page.evaluate(
       ([of, least]) => window.agents[of].standings.length >= least && window.agents[of].standings,
-      [name, count],
+      /** @type {const} */ ([name, count]),
     ),
   );
 
-/** Counts the Registry lookups that a page makes from now on. The deployment needs `CALLS_OVER_HTTP`. */
+/**
+ * Counts the Registry lookups that a page makes from now on. The deployment needs `CALLS_OVER_HTTP`.
+ * @param {EndpointPage} opened
+ */
 export function countLookups({ page }) {
   const lookups = { count: 0 };
   page.on("request", (request) => (lookups.count += Number(request.url().endsWith("/Lookup"))));
   return lookups;
 }
 
-/** The number of durable commits of an agent's store. */
+/**
+ * The number of durable commits of an agent's store.
+ * @param {EndpointPage} page @param {string} name
+ */
 export const commitsOf = (page, name) => page.evaluate((of) => window.commits[of], name);

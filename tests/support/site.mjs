@@ -15,12 +15,15 @@ const TYPES = {
   "/client/conclave_web_client_bg.wasm": /^application\/wasm/,
 };
 
-/** Checks the content types, folder addresses and 404 page of the site at `url`. */
+/**
+ * Checks the content types, folder addresses and 404 page of the site at `url`.
+ * @param {string} url
+ */
 export async function assertServesSite(url) {
   for (const [address, type] of Object.entries(TYPES)) {
     const { status, headers } = await fetch(url + address, { method: "HEAD" });
     assert.equal(status, 200, address);
-    assert.match(headers.get("content-type"), type, address);
+    assert.match(headers.get("content-type") ?? "", type, address);
     assert.equal(headers.get("content-security-policy"), "frame-ancestors 'none'", address);
   }
   for (const folder of ["/reference", "/docs/questions"]) {

@@ -1,36 +1,49 @@
 // A frame-level Subscribe client, over a request body or a WebSocket.
 
+/** @import { Case, Position, StreamFrame, Topic } from "./messages.js" */
 import http from "node:http";
 import net from "node:net";
 import { frame } from "./raw.mjs";
 import { decode, encode } from "./wire.mjs";
 
+/** @typedef {{ status?: number, cut?: boolean }} Ending */
+
 const PATH = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const TRAILERS = 0x80;
 const HEADER_BYTES = 5;
 
-/** The grpc-status of a trailer frame's payload. */
+/**
+ * The grpc-status of a trailer frame's payload.
+ * @param {Buffer} payload
+ */
 const statusOf = (payload) => Number(/^grpc-status:(\d+)\r\n/m.exec(payload.toString("latin1"))?.[1]);
 
 /** The base class of both transports: a queue of decoded frames, and the final status. */
 class Subscriber {
+  /** @type {StreamFrame[]} */
   #waiting = [];
+  /** @type {((frame: StreamFrame | undefined) => void)[]} */
   #takers = [];
-  /** Set when the stream ends: its grpc-status, or another reason. */
+  /** @type {Ending | undefined} Set when the stream ends: its grpc-status, or another reason. */
   ended;
 
-  /** Handles one incoming frame. */
+  /**
+   * Handles one incoming frame.
+   * @param {number} flags @param {Buffer} payload
+   */
   take(flags, payload) {
     if (flags & TRAILERS) this.finish({ status: statusOf(payload) });
     else this.#deliver(decode("xmtp.backend.v1.SubscribeResponse", payload).response);
   }
 
+  /** @param {StreamFrame} frame */
   #deliver(frame) {
     const taker = this.#takers.shift();
     if (taker) taker(frame);
     else this.#waiting.push(frame);
   }
 
+  /** @param {Ending} ended */
   finish(ended) {
     this.ended = { ...ended, ...this.ended };
     for (const taker of this.#takers.splice(0)) taker(undefined);
@@ -45,25 +58,40 @@ class Subscriber {
     }
   }
 
-  /** Returns the next frame, including Pings. */
+  /**
+   * Returns the next frame, including Pings.
+   * @returns {Promise<StreamFrame | undefined>}
+   */
   nextOfAll() {
     if (this.#waiting.length > 0) return Promise.resolve(this.#waiting.shift());
     if (this.ended) return Promise.resolve(undefined);
     return new Promise((resolve) => this.#takers.push(resolve));
   }
 
+  /**
+   * Each transport sends a frame in its own way.
+   * @param {Buffer<ArrayBuffer>} _bytes
+   */
+  sendFrame(_bytes) {
+    throw new Error("a transport must override sendFrame");
+  }
+
+  /** @param {Case} request */
   send(request) {
     this.sendFrame(frame(Buffer.from(encode("xmtp.backend.v1.SubscribeRequest", { request }))));
   }
 
+  /** @param {number | bigint} id @param {Position[]} [adds] @param {Topic[]} [removes] */
   update(id, adds = [], removes = []) {
     this.send({ case: "update", value: { id: BigInt(id), adds, removes } });
   }
 
+  /** @param {number | bigint} nonce */
   ping(nonce) {
     this.send({ case: "ping", value: { nonce: BigInt(nonce) } });
   }
 
+  /** @param {bigint} nonce */
   pong(nonce) {
     this.send({ case: "pong", value: { nonce } });
   }
@@ -71,8 +99,14 @@ class Subscriber {
 
 /** Over a POST whose body stays open. */
 class DuplexSubscriber extends Subscriber {
+  /** @type {http.ClientRequest | undefined} */
   #request;
+  /** @type {http.IncomingMessage | undefined} */
+  response;
+  /** @type {http.IncomingHttpHeaders} */
+  headers = {};
 
+  /** @param {string} url @param {{ headers?: http.OutgoingHttpHeaders }} [options] @returns {Promise<DuplexSubscriber>} */
   static open(url, { headers = {} } = {}) {
     const subscriber = new DuplexSubscriber();
     return new Promise((resolve, reject) => {
@@ -102,31 +136,42 @@ class DuplexSubscriber extends Subscriber {
     });
   }
 
-  /** Resolves when the system has taken the bytes, or the connection has failed. */
+  /**
+   * Resolves when the system has taken the bytes, or the connection has failed.
+   * @param {Buffer<ArrayBuffer>} bytes
+   */
   sendFrame(bytes) {
-    return new Promise((resolve) => this.#request.write(bytes, resolve));
+    return new Promise((resolve) => this.#request?.write(bytes, resolve));
   }
 
   /** Closes the client's sending side. */
   end() {
-    this.#request.end();
+    this.#request?.end();
   }
 
   /** Cuts the connection. */
   leave() {
-    this.#request.destroy();
+    this.#request?.destroy();
   }
 }
 
 /** Over a WebSocket, as a browser does. */
 class SocketSubscriber extends Subscriber {
   #socket;
+  #closed;
 
+  /** @param {WebSocket} socket */
+  constructor(socket) {
+    super();
+    this.#socket = socket;
+    this.#closed = new Promise((resolve) => socket.addEventListener("close", ({ code }) => resolve(code)));
+  }
+
+  /** @param {string} url @param {{ protocols?: string[] }} [options] @returns {Promise<SocketSubscriber>} */
   static open(url, { protocols } = {}) {
-    const subscriber = new SocketSubscriber();
     const socket = new WebSocket(new URL(PATH, url.replace(/^http/, "ws")), protocols);
     socket.binaryType = "arraybuffer";
-    subscriber.#socket = socket;
+    const subscriber = new SocketSubscriber(socket);
     return new Promise((resolve, reject) => {
       socket.addEventListener("open", () => resolve(subscriber));
       socket.addEventListener("error", () => reject(new Error("the socket does not open")));
@@ -135,18 +180,16 @@ class SocketSubscriber extends Subscriber {
         if (bytes.readUInt32BE(1) !== bytes.length - HEADER_BYTES) throw new Error("a message is not one frame");
         subscriber.take(bytes[0], bytes.subarray(HEADER_BYTES));
       });
-      socket.addEventListener("close", ({ code }) => {
-        subscriber.closeCode = code;
-        subscriber.finish({ cut: true });
-        subscriber.onClosed?.();
-      });
+      socket.addEventListener("close", () => subscriber.finish({ cut: true }));
     });
   }
 
+  /** @param {Buffer<ArrayBuffer>} bytes */
   sendFrame(bytes) {
     this.#socket.send(bytes);
   }
 
+  /** @param {string} text */
   sendText(text) {
     this.#socket.send(text);
   }
@@ -162,10 +205,7 @@ class SocketSubscriber extends Subscriber {
 
   /** Resolves with the close code. */
   closed() {
-    if (this.closeCode !== undefined) return Promise.resolve(this.closeCode);
-    return new Promise((resolve) => {
-      this.onClosed = () => resolve(this.closeCode);
-    });
+    return this.#closed;
   }
 }
 
@@ -177,14 +217,14 @@ export const TRANSPORTS = {
 
 /** A WebSocket client that sends frames but reads nothing until `read` is called. */
 export class DeafSocket {
-  #connection;
+  #connection = new net.Socket();
 
+  /** @param {string} url @returns {Promise<DeafSocket>} */
   static open(url) {
     const deaf = new DeafSocket();
     const { hostname, port, host } = new URL(url);
     return new Promise((resolve, reject) => {
-      const connection = net.connect({ port: Number(port), host: hostname });
-      deaf.#connection = connection;
+      const connection = deaf.#connection.connect({ port: Number(port), host: hostname });
       connection.once("error", reject);
       connection.once("data", (head) => {
         connection.pause();
@@ -203,7 +243,10 @@ export class DeafSocket {
     });
   }
 
-  /** Sends a request as one short binary message, masked with zeros. */
+  /**
+   * Sends a request as one short binary message, masked with zeros.
+   * @param {Case} request
+   */
   send(request) {
     const message = frame(Buffer.from(encode("xmtp.backend.v1.SubscribeRequest", { request })));
     if (message.length > 125) throw new Error("too long for this client");
@@ -214,7 +257,7 @@ export class DeafSocket {
   read() {
     return new Promise((resolve) => {
       let end = Buffer.alloc(0);
-      this.#connection.on("data", (piece) => {
+      this.#connection.on("data", (/** @type {Buffer} */ piece) => {
         end = Buffer.concat([end, piece]).subarray(-512);
         const found = /grpc-status:(\d+)\r\n/.exec(end.toString("latin1"));
         if (found) resolve(Number(found[1]));

@@ -1,17 +1,24 @@
 // A program that uses each part of the package once. Tests run it in unusual places.
 
+/** @import * as client from "/client/index.js" */
 import fs from "node:fs";
 import { groupId, privateMessage } from "./envelopes.mjs";
 
-/** Runs from its source text, so it may use only its arguments. Each result is "works" or describes the failure. */
+/**
+ * Runs from its source text, so it may use only its arguments. Each result is "works" or describes the failure.
+ * @param {typeof client} client
+ * @param {{ url: string, name: string, bytes: number[], file: string, key: client.Ed25519Jwk }} input
+ */
 async function tour({ Backend, Endpoint, topics, verify }, { url, name, bytes, file, key }) {
   const parts = {
     async backend() {
       const backend = await Backend.connect({ url });
+      /** @type {client.Envelope} */
       const envelope = { kind: "group-message", data: new Uint8Array(bytes) };
       await backend.publish([envelope]);
       const { value } = await backend.subscribe(topics.of(envelope)).next();
       backend.close();
+      if (!value?.envelope) return false;
       const [{ outcome }] = await backend.settle([value.envelope]);
       return outcome === "stored";
     },
@@ -21,7 +28,7 @@ async function tour({ Backend, Endpoint, topics, verify }, { url, name, bytes, f
         ["alice", "bob"].map((role) => Endpoint.open({ url, name: `${name}-${role}` })),
       );
       const { postId } = await alice.send(bob.address, "hello");
-      await (await bob.messages().next()).value.acknowledge();
+      await (await bob.messages().next()).value?.acknowledge();
       const { entries } = await bob.history(alice.address);
       const { recordHash } = await bob.proof(alice.address, postId);
       const { head } = await verify(await bob.export(alice.address), await bob.registryKey());
@@ -31,6 +38,7 @@ async function tour({ Backend, Endpoint, topics, verify }, { url, name, bytes, f
     inspect: async () => (await Endpoint.inspect({ storageName: "unused" })) === "create",
     reset: () => Endpoint.reset({ storageName: "unused" }).then(() => true),
   };
+  /** @type {Record<string, string>} */
   const results = {};
   for (const [part, run] of Object.entries(parts)) {
     results[part] = await run().then(
@@ -41,8 +49,12 @@ async function tour({ Backend, Endpoint, topics, verify }, { url, name, bytes, f
   return results;
 }
 
-/** An expression that runs the tour with the package in the variable `client`. Its agents' names begin with `name`. */
+/**
+ * An expression that runs the tour with the package in the variable `client`. Its agents' names begin with `name`.
+ * @param {string} url @param {string} name
+ */
 export function tourSource(url, name) {
+  /** @param {string} file */
   const read = (file) =>
     fs.readFileSync(new URL(`../../crates/conversation/tests/export/${file}`, import.meta.url), "utf8");
   const bytes = [...privateMessage(groupId(), new Uint8Array(8))];

@@ -8,6 +8,8 @@ const POLL_MS = 20;
 /**
  * Calls `probe` until it returns something other than `undefined`, `null` or `false`, and returns that.
  * A probe that throws counts as "not yet"; its last error is the cause of the failure.
+ * @template T @param {string} what @param {() => T | Promise<T>} probe
+ * @returns {Promise<Exclude<T, undefined | null | false>>}
  */
 export async function until(what, probe, deadlineMs = SOON_MS) {
   const deadline = Date.now() + deadlineMs;
@@ -15,7 +17,8 @@ export async function until(what, probe, deadlineMs = SOON_MS) {
   for (;;) {
     try {
       const found = await probe();
-      if (found !== undefined && found !== null && found !== false) return found;
+      if (found !== undefined && found !== null && found !== false)
+        return /** @type {Exclude<T, undefined | null | false>} */ (found);
       cause = undefined;
     } catch (error) {
       cause = error;

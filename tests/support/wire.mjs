@@ -1,5 +1,6 @@
 // The wire types, built at run time from the descriptor set that `cargo xtask build` writes.
 
+/** @import { Decoded, Fields } from "./messages.js" */
 import fs from "node:fs";
 import { create, createFileRegistry, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
@@ -7,10 +8,24 @@ import { FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 const descriptors = new URL("../../target/descriptors.binpb", import.meta.url);
 const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, fs.readFileSync(descriptors)));
 
-/** The description of a service, for `createClient`. */
+/**
+ * The description of a service, for `createClient`.
+ * @param {string} name
+ */
 export function service(name) {
   const found = registry.getService(name);
   if (!found) throw new Error(`no service ${name}`);
+  return found;
+}
+
+/**
+ * The description of the method that a path such as `/package.Service/Method` calls.
+ * @param {string} path
+ */
+export function method(path) {
+  const [, serviceName, name] = path.split("/");
+  const found = service(serviceName).methods.find((candidate) => candidate.name === name);
+  if (!found) throw new Error(`no method ${path}`);
   return found;
 }
 
@@ -19,21 +34,32 @@ export const contractServices = [...registry].filter(
   ({ kind, typeName }) => kind === "service" && typeName.startsWith("xmtp.backend.v1."),
 );
 
-/** The description of a message. */
+/**
+ * The description of a message.
+ * @param {string} name
+ */
 export function message(name) {
   const found = registry.getMessage(name);
   if (!found) throw new Error(`no message ${name}`);
   return found;
 }
 
-/** The encoded bytes of a message given by its fields. */
+/**
+ * The encoded bytes of a message given by its fields.
+ * @param {string} name @param {Fields} fields
+ */
 export function encode(name, fields) {
   return toBinary(message(name), create(message(name), fields));
 }
 
-/** A decoded message. */
+/**
+ * A decoded message.
+ * @template {string} Name @param {Name} name @param {Uint8Array} bytes
+ */
 export function decode(name, bytes) {
-  return fromBinary(message(name), bytes);
+  /** @type {Fields} */
+  const fields = fromBinary(message(name), bytes);
+  return /** @type {Name extends keyof Decoded ? Decoded[Name] : Fields} */ (fields);
 }
 
 export const PublishService = service("xmtp.backend.v1.PublishService");

@@ -1,5 +1,6 @@
 // Makes the operator's chain node run an endless loop, as the creation code of a wallet that does not exist yet.
 
+/** @import { Attacker } from "../flood.mjs" */
 import { CHAIN_ID, Evm, FACTORY, bytes, someHash, wrapped } from "../evm.mjs";
 import { bodyOf, flood } from "../flood.mjs";
 
@@ -14,6 +15,7 @@ export async function prepare() {
   return { variables: { [`CONCLAVE_CHAIN_${CHAIN_ID}_RPC_URL`]: evm.url }, stop: () => evm.stop() };
 }
 
+/** @param {Attacker} target */
 export function attack(target) {
   const signature = () => ({
     accountId: `eip155:${CHAIN_ID}:0x${"11".repeat(20)}`,

@@ -1,5 +1,6 @@
 // Keeps the largest allowed publishes and reads under way, beside uploads that never end and responses that are not read.
 
+/** @import { Attacker } from "../flood.mjs" */
 import { setMaxListeners } from "node:events";
 import * as envelopes from "../envelopes.mjs";
 import { PUBLISH, QUERY, begin, bodyOf, call, flood, variantOf } from "../flood.mjs";
@@ -8,6 +9,7 @@ export const title = "exceed an isolate's 128 MB";
 
 const AT_ONCE = 16;
 
+/** @param {Attacker} options */
 export async function attack({ counts = {}, ...rest }) {
   const target = { counts, cut: rest.signal, ...rest };
   setMaxListeners(0, target.cut);

@@ -1,18 +1,25 @@
 // Strangers register many names, and invite one agent to more groups than it has places for.
 
+/** @import { Agent } from "../agents.mjs" */
+/** @import { Member } from "../private_topics.mjs" */
 import { registerAgent } from "../agents.mjs";
 import { inviterOf, publishAs } from "../private_topics.mjs";
 
 export const label = "fill an agent's places for requests";
 
-/** Each of `names` new agents sends `each` valid invitations, all to different groups. Returns the number of invitations. */
+/**
+ * Each of `names` new agents sends `each` valid invitations, all to different groups. Returns the number of invitations.
+ * @param {{ url: string, victim: Member, names: number, each: number }} options
+ */
 export async function attack({ url, victim, names, each }) {
+  /** @type {Agent[]} */
   const strangers = [];
   for (let number = 0; number < names; number += 1)
     strangers.push(await registerAgent(url, `${victim.name}-filler-${number}`));
   const invite = inviterOf(victim);
   for (const [at, signer] of strangers.entries()) {
     // The bits of a group's number select its other members from the strangers that follow the signer.
+    /** @param {number} number */
     const others = (number) =>
       [0, 1, 2, 3, 4].filter((bit) => number & (1 << bit)).map((bit) => strangers[(at + bit + 1) % names]);
     await publishAs(

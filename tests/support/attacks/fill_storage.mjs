@@ -1,5 +1,6 @@
 // Publishes large MLS commits, which are kept for ever, to one shard. Each goes to a new group.
 
+/** @import { Attacker } from "../flood.mjs" */
 import { createHash } from "node:crypto";
 import * as envelopes from "../envelopes.mjs";
 import { PUBLISH, bodyOf, flood, variantOf } from "../flood.mjs";
@@ -14,6 +15,7 @@ function groupOnFirstShard() {
   }
 }
 
+/** @param {Attacker} target */
 export function attack(target) {
   const commit = envelopes.commit(envelopes.groupId(), "x".repeat(1_000_000));
   const body = () => bodyOf("PublishRequest", { envelopes: [variantOf(commit, groupOnFirstShard())] });

@@ -1,5 +1,8 @@
 // A stranger who has every card looks for conversations and invitations.
 
+/** @import { Agent } from "../agents.mjs" */
+/** @import { Topic } from "../messages.js" */
+/** @import { Member } from "../private_topics.mjs" */
 import { invitationTopic } from "../agents.mjs";
 import { Code, connect } from "../clients.mjs";
 import { groupTopic, welcomeTopic } from "../envelopes.mjs";
@@ -7,9 +10,15 @@ import { conversationId, secretOf, seedOf, sha256, topicKeys } from "../private_
 
 export const label = "find the conversations of a deployment";
 
-/** The group ids that follow from public data and the stranger's own key, for every set of two or more of `members`. */
+/**
+ * The group ids that follow from public data and the stranger's own key, for every set of two or more of `members`.
+ * @param {Agent} stranger @param {Member[]} members
+ */
 export function guessGroups(stranger, members) {
-  const sets = members.reduce((all, member) => all.flatMap((set) => [set, [...set, member]]), [[]]);
+  const sets = members.reduce(
+    (all, member) => all.flatMap((set) => [set, [...set, member]]),
+    /** @type {Member[][]} */ ([[]]),
+  );
   return sets
     .filter((set) => set.length >= 2)
     .flatMap((set) => {
@@ -20,20 +29,24 @@ export function guessGroups(stranger, members) {
     });
 }
 
-/** Returns the number of topics that showed an envelope, and the number of reads that were denied. */
+/**
+ * Returns the number of topics that showed an envelope, and the number of reads that were denied.
+ * @param {{ url: string, stranger: Agent, members: Member[] }} options
+ */
 export async function attack({ url, stranger, members }) {
   const { query } = connect(url);
   const found = new Set();
   let refused = 0;
+  /** @param {Topic[]} topics @param {HeadersInit} headers */
   const read = async (topics, headers) => {
     const calls = [
-      query.query({ queries: topics.map((topic) => ({ topic })) }, { headers }),
-      query.queryNewest({ topics }, { headers }),
+      query.query({ queries: topics.map((topic) => ({ topic })) }, { headers }).then(({ envelopes }) => envelopes),
+      query.queryNewest({ topics }, { headers }).then(({ results }) => results),
     ];
-    for (const { value, reason } of await Promise.allSettled(calls)) {
-      if (reason?.code === Code.PermissionDenied) refused += 1;
-      else if (reason !== undefined) throw reason;
-      else for (const { meta } of value.envelopes ?? value.results) found.add(String(meta.topic.topic));
+    for (const call of await Promise.allSettled(calls)) {
+      if (call.status === "fulfilled") for (const { meta } of call.value) found.add(String(meta.topic.topic));
+      else if (call.reason.code === Code.PermissionDenied) refused += 1;
+      else throw call.reason;
     }
   };
   await read(

@@ -1,26 +1,38 @@
 // A stranger sends invitations in the name of another agent.
 
+/** @import { Agent } from "../agents.mjs" */
+/** @import { Invitation, Member } from "../private_topics.mjs" */
+import { claimsOf } from "../agents.mjs";
 import { inviterOf, publishAs } from "../private_topics.mjs";
+
+/** @typedef {{ stranger: Agent, victim: Member, impersonated: Member }} Roles */
 
 export const label = "forge invitations in another agent's name";
 
-/** The card of `agent` with the key of `stranger` in it. The Registry's signature no longer fits. */
+/**
+ * The card of `agent` with the key of `stranger` in it. The Registry's signature no longer fits.
+ * @param {Agent} stranger @param {Member} agent
+ */
 function withKeyOf(stranger, agent) {
-  const [claims, { publicKey }] = [agent.card, stranger.card].map(({ payload }) =>
-    JSON.parse(Buffer.from(payload, "base64url")),
-  );
+  const [claims, { publicKey }] = [agent.card, stranger.card].map(claimsOf);
   const payload = Buffer.from(JSON.stringify({ ...claims, publicKey })).toString("base64url");
   return { ...agent, card: { ...agent.card, payload } };
 }
 
-/** Each forgery fails another check of the receiver. */
+/**
+ * Each forgery fails another check of the receiver.
+ * @type {Record<string, (roles: Roles) => Omit<Invitation, "signer">>}
+ */
 export const FORGERIES = {
   "a wrong signature": ({ impersonated }) => ({ sender: impersonated }),
   "a sender that is no member": ({ impersonated, victim }) => ({ members: [impersonated, victim] }),
   "a forged card": ({ impersonated, stranger }) => ({ sender: withKeyOf(stranger, impersonated) }),
 };
 
-/** Sends `count` invitations of one of the {@link FORGERIES}, and returns their number. */
+/**
+ * Sends `count` invitations of one of the {@link FORGERIES}, and returns their number.
+ * @param {Roles & { url: string, forgery: string, count: number }} options
+ */
 export function attack({ url, stranger, victim, impersonated, forgery, count }) {
   const invite = inviterOf(victim);
   const forged = { signer: stranger, ...FORGERIES[forgery]({ stranger, victim, impersonated }) };

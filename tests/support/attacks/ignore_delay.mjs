@@ -1,10 +1,12 @@
 // Publishes without a pause, and ignores every delay that it is told.
 
+/** @import { Attacker } from "../flood.mjs" */
 import { groupId, groupMessage } from "../envelopes.mjs";
 import { PUBLISH, bodyOf, repeatCall } from "../flood.mjs";
 
 export const title = "publish without a pause and ignore the delay";
 
+/** @param {Attacker} target */
 export function attack(target) {
   // Duplicates store nothing, so only the rate limit stops them.
   const envelopes = Array(1_000).fill(groupMessage(groupId(), "again"));

@@ -1,5 +1,6 @@
 // Registers names as fast as possible, starting with names that users would trust.
 
+/** @import { Attacker } from "../flood.mjs" */
 import { randomBytes } from "node:crypto";
 import { Code, connect } from "../clients.mjs";
 import { agent, registration } from "../registration.mjs";
@@ -8,6 +9,7 @@ export const title = "register names";
 
 const CONNECTIONS = 8;
 
+/** @param {Attacker} target */
 export async function attack({ url, address, signal, counts = {} }) {
   const { registry } = connect(url, { nodeOptions: { localAddress: address } });
   const trusted = ["admin", "support"];

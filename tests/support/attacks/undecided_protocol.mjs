@@ -1,7 +1,9 @@
 // Keeps the gateway guessing: `P` may begin HTTP/2 (`PRI`) or HTTP/1.1 (`POST`).
 
+/** @import { Attacker } from "../flood.mjs" */
 import { holdConnections } from "../idle_connections.mjs";
 
 export const title = "2,000 connections that send `P`";
 
+/** @param {Attacker} target */
 export const attack = (target) => holdConnections(target, 2_000, "P");

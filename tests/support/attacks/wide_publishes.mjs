@@ -1,10 +1,12 @@
 // Publishes to 1,000 topics at a time on four connections, to keep every shard busy.
 
+/** @import { Attacker } from "../flood.mjs" */
 import * as envelopes from "../envelopes.mjs";
 import { PUBLISH, bodyOf, flood, variantOf } from "../flood.mjs";
 
 export const title = "slow everybody with publishes to 1,000 topics";
 
+/** @param {Attacker} target */
 export function attack(target) {
   const messages = Array.from({ length: 1_000 }, () => envelopes.groupMessage(envelopes.groupId(), "x".repeat(16)));
   const body = () => bodyOf("PublishRequest", { envelopes: messages.map((message) => variantOf(message)) });

@@ -1,5 +1,8 @@
 // A stranger writes junk into every topic that it can derive for other agents.
 
+/** @import { Page } from "playwright-core" */
+/** @import { Agent } from "../agents.mjs" */
+/** @import { Member } from "../private_topics.mjs" */
 import { randomBytes } from "node:crypto";
 import { groupMessage } from "../envelopes.mjs";
 import { directKeys, publishAs } from "../private_topics.mjs";
@@ -9,7 +12,10 @@ export const label = "write junk into a conversation";
 
 const MARK = "junk from a stranger";
 
-/** Returns the number of envelopes written. */
+/**
+ * Returns the number of envelopes written.
+ * @param {{ url: string, stranger: Agent, members: Member[] }} options
+ */
 export function attack({ url, stranger, members }) {
   const groups = [...guessGroups(stranger, members), ...members.map((member) => directKeys(stranger, member).group)];
   return publishAs(
@@ -19,14 +25,20 @@ export function attack({ url, stranger, members }) {
   );
 }
 
-/** The same by an agent that `victim` has accepted: its junk is sealed correctly, so the victim must open all of it. */
+/**
+ * The same by an agent that `victim` has accepted: its junk is sealed correctly, so the victim must open all of it.
+ * @param {{ url: string, agent: Agent, victim: Member, count: number }} options
+ */
 export function attackAsMember({ url, agent, victim, count }) {
   const { seal } = directKeys(agent, victim);
   const junk = () => ({ payload: { case: "groupMessage", value: { data: seal(randomBytes(1_000)) } } });
   return publishAs(url, agent, Array.from({ length: count }, junk));
 }
 
-/** Counts the frames on the WebSockets that a page opens from now on, and those with junk of `attack`. */
+/**
+ * Counts the frames on the WebSockets that a page opens from now on, and those with junk of `attack`.
+ * @param {Page} page
+ */
 export function countFrames(page) {
   const frames = { all: 0, junk: 0 };
   page.on("websocket", (socket) =>

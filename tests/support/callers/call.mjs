@@ -1,20 +1,37 @@
 // A common interface to one call by any client library, for tests/clients/four_clients.test.mjs.
-//
-// A caller is `{ name, isBidirectional, begin(path, { timeoutMs, headers }, listener) }`. `begin` returns an object
-// with `send(bytes)`, `halfClose()` and `cancel()`. The listener receives `headers`, `message` and `end`, or `fail` if
-// the caller itself fails.
 
 import { until } from "../until.mjs";
 
+/** @typedef {{ code: number, text: string, details: Uint8Array }} End The status with which a call ends. */
+/** @typedef {{ timeoutMs?: number, headers?: Record<string, string> }} Options */
+/** @typedef {{ send(bytes: Uint8Array): void, halfClose(): void, cancel(): void }} Handle */
+/**
+ * @typedef {object} Listener
+ * @property {(headers: Record<string, string>) => void} headers
+ * @property {(bytes: Uint8Array) => void} message
+ * @property {(end: End) => void} end
+ * @property {(error: Error) => void} fail The caller itself has failed.
+ */
+/**
+ * A client library.
+ * @typedef {object} Caller
+ * @property {string} name
+ * @property {boolean} isBidirectional
+ * @property {(path: string, options: Options, listener: Listener) => Handle} begin
+ */
+
 export class Call {
-  /** The response's headers, once they are here. */
+  /** @type {Record<string, string> | undefined} The response's headers, once they are here. */
   headers;
-  /** `{ code, text, details }`, once the call has ended. */
+  /** @type {End | undefined} */
   ended;
+  /** @type {Error | undefined} */
   #failure;
+  /** @type {Uint8Array[]} */
   #messages = [];
   #handle;
 
+  /** @param {Caller} caller @param {string} path @param {Options} [options] */
   constructor(caller, path, options = {}) {
     this.#handle = caller.begin(path, options, {
       headers: (headers) => {
@@ -30,6 +47,7 @@ export class Call {
     });
   }
 
+  /** @param {Uint8Array} bytes */
   send(bytes) {
     this.#handle.send(bytes);
   }
@@ -52,9 +70,10 @@ export class Call {
   /** Waits for the call's final status, ignoring any messages. */
   async end() {
     await this.#until("the end of the call", () => this.ended);
-    return this.ended;
+    return /** @type {End} */ (this.ended);
   }
 
+  /** @param {string} what @param {() => unknown} probe */
   async #until(what, probe) {
     await until(what, () => probe() || this.#failure);
     if (this.#failure) throw this.#failure;

@@ -1,5 +1,8 @@
 // Adapts connect-es as a caller. Its transport selects native gRPC over HTTP/2 or gRPC-Web.
 
+/** @import { DescMethod, DescMethodStreaming, DescMethodUnary, Message } from "@bufbuild/protobuf" */
+/** @import { Transport } from "@connectrpc/connect" */
+/** @import { Handle, Listener, Options } from "./call.mjs" */
 import { ConnectError } from "@connectrpc/connect";
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import * as wire from "../wire.mjs";
@@ -7,14 +10,15 @@ import * as wire from "../wire.mjs";
 export class ConnectCaller {
   isBidirectional = true;
 
+  /** @param {string} name @param {Transport} transport */
   constructor(name, transport) {
     this.name = name;
     this.transport = transport;
   }
 
-  begin(path, { timeoutMs, headers } = {}, listener) {
-    const [, service, name] = path.split("/");
-    const method = wire.service(service).methods.find((candidate) => candidate.name === name);
+  /** @param {string} path @param {Options} options @param {Listener} listener @returns {Handle} */
+  begin(path, { timeoutMs, headers }, listener) {
+    const method = wire.method(path);
     const requests = new Requests();
     const controller = new AbortController();
     this.#follow(method, controller.signal, timeoutMs, headers, requests, listener).then(
@@ -36,25 +40,35 @@ export class ConnectCaller {
     };
   }
 
+  /**
+   * @param {DescMethod} method @param {AbortSignal} signal @param {number | undefined} timeoutMs
+   * @param {HeadersInit | undefined} headers @param {Requests} requests @param {Listener} listener
+   */
   async #follow(method, signal, timeoutMs, headers, requests, listener) {
-    const isUnary = method.methodKind === "unary";
-    const call = isUnary
-      ? this.transport.unary(method, signal, timeoutMs, headers, (await requests[Symbol.asyncIterator]().next()).value)
-      : this.transport.stream(method, signal, timeoutMs, headers, requests);
-    const response = await call;
+    const response = await (method.methodKind === "unary"
+      ? this.transport.unary(
+          /** @type {DescMethodUnary} */ (method),
+          signal,
+          timeoutMs,
+          headers,
+          await requests.first(),
+        )
+      : this.transport.stream(/** @type {DescMethodStreaming} */ (method), signal, timeoutMs, headers, requests));
     listener.headers(Object.fromEntries(response.header));
-    const tell = (message) => listener.message(toBinary(method.output, message));
-    if (isUnary) return tell(response.message);
-    for await (const message of response.message) tell(message);
+    for await (const message of response.stream ? response.message : [response.message]) {
+      listener.message(toBinary(method.output, message));
+    }
   }
 }
 
 /** A closable queue of outgoing messages. */
 class Requests {
+  /** @type {Message[]} */
   #waiting = [];
   #isClosed = false;
   #wake = () => {};
 
+  /** @param {Message} message */
   push(message) {
     this.#waiting.push(message);
     this.#wake();
@@ -65,13 +79,18 @@ class Requests {
     this.#wake();
   }
 
+  async first() {
+    for await (const message of this) return message;
+    throw new Error("a unary call needs a request");
+  }
+
   async *[Symbol.asyncIterator]() {
     for (;;) {
-      if (this.#waiting.length > 0) yield this.#waiting.shift();
+      if (this.#waiting.length > 0) yield* this.#waiting.splice(0);
       else if (this.#isClosed) return;
       else
         await new Promise((resolve) => {
-          this.#wake = resolve;
+          this.#wake = () => resolve(undefined);
         });
     }
   }

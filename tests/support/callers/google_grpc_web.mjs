@@ -1,12 +1,14 @@
 // Adapts Google's grpc-web as a caller. Uses text mode, the only mode in which it streams. A call has one request
 // message, and starts when that is sent.
 
+/** @import { Handle, Listener, Options } from "./call.mjs" */
 import grpcWeb from "grpc-web";
 import { XmlHttpRequest } from "./xml_http_request.mjs";
 import * as wire from "../wire.mjs";
 
-globalThis.XMLHttpRequest ??= XmlHttpRequest;
+Object.assign(globalThis, { XMLHttpRequest: XmlHttpRequest });
 
+/** @param {Uint8Array} bytes */
 const asIs = (bytes) => bytes;
 const SERVER_STREAMING = "server_streaming";
 const UNARY = "unary";
@@ -17,18 +19,20 @@ export class GoogleCaller {
   #client = new grpcWeb.GrpcWebClientBase({ format: "text" });
   #origin;
 
+  /** @param {string} origin */
   constructor(origin) {
     this.#origin = origin;
   }
 
-  begin(path, { timeoutMs, headers } = {}, listener) {
-    const [, service, name] = path.split("/");
-    const kind = wire.service(service).methods.find((method) => method.name === name).methodKind;
-    const type = kind === "unary" ? UNARY : SERVER_STREAMING;
+  /** @param {string} path @param {Options} options @param {Listener} listener @returns {Handle} */
+  begin(path, { timeoutMs, headers }, listener) {
+    const type = wire.method(path).methodKind === "unary" ? UNARY : SERVER_STREAMING;
     const descriptor = new grpcWeb.MethodDescriptor(path, type, Uint8Array, Uint8Array, asIs, asIs);
     const metadata = { ...headers };
     if (timeoutMs !== undefined) metadata.deadline = String(Date.now() + timeoutMs);
+    /** @type {grpcWeb.ClientReadableStream<Uint8Array>} */
     let stream;
+    /** @param {{ code: number, message?: string, details?: string, metadata?: grpcWeb.Metadata }} status */
     const end = ({ code, message, details, metadata: trailers }) => {
       const encoded = trailers?.["grpc-status-details-bin"] ?? "";
       listener.end({ code, text: message ?? details ?? "", details: new Uint8Array(Buffer.from(encoded, "base64")) });

@@ -3,19 +3,25 @@
 //     Input:  {"call": 1, "begin": {"path", "timeoutMs"?, "headers"?}, "send"?: base64, "halfClose"?: true, "cancel"?: true}
 //     Output: {"call": 1, "headers": {…}} · {"call": 1, "message": base64} · {"call": 1, "end": {"code", "text", "details"}}
 
+/** @import { Handle, Listener, Options } from "./call.mjs" */
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 
+/** @param {Uint8Array} bytes */
 const encode = (bytes) => Buffer.from(bytes).toString("base64");
+/** @param {string} text */
 const decode = (text) => new Uint8Array(Buffer.from(text, "base64"));
 
 export class ProcessCaller {
   isBidirectional = true;
   #process;
+  /** @type {Map<number, Listener>} */
   #listeners = new Map();
   #calls = 0;
+  /** @type {Error | undefined} */
   #failure;
 
+  /** @param {string} name @param {string} program @param {string[]} argument */
   constructor(name, program, argument) {
     this.name = name;
     this.#process = spawn(program, argument, { stdio: ["pipe", "pipe", "inherit"] });
@@ -30,16 +36,21 @@ export class ProcessCaller {
     });
   }
 
-  /** Fails every call because the process has failed. */
+  /**
+   * Fails every call because the process has failed.
+   * @param {string} reason
+   */
   #fail(reason) {
     this.#failure ??= new Error(`${this.name}: ${reason}`);
     for (const listener of this.#listeners.values()) listener.fail(this.#failure);
   }
 
-  begin(path, { timeoutMs, headers } = {}, listener) {
+  /** @param {string} path @param {Options} options @param {Listener} listener @returns {Handle} */
+  begin(path, { timeoutMs, headers }, listener) {
     if (this.#failure) throw this.#failure;
     const call = ++this.#calls;
     this.#listeners.set(call, listener);
+    /** @param {object} command */
     const tell = (command) => this.#process.stdin.write(`${JSON.stringify({ call, ...command })}\n`);
     tell({ begin: { path, timeoutMs, headers } });
     return {

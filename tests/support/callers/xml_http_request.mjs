@@ -10,26 +10,33 @@ export class XmlHttpRequest {
   responseText = "";
   responseType = "";
   withCredentials = false;
+  /** @type {((event: { type: string }) => void) | null} */
   onreadystatechange = null;
-  #method;
-  #url;
+  #method = "";
+  #url = "";
+  /** @type {Record<string, string>} */
   #headers = {};
+  /** @type {[string, string][]} */
   #responseHeaders = [];
+  /** @type {http.ClientRequest | undefined} */
   #request;
 
   get response() {
     return this.responseText;
   }
 
+  /** @param {string} method @param {string} url */
   open(method, url) {
     [this.#method, this.#url] = [method, url];
     this.#become(1);
   }
 
+  /** @param {string} name @param {string} value */
   setRequestHeader(name, value) {
     this.#headers[name] = value;
   }
 
+  /** @param {string} name */
   getResponseHeader(name) {
     const found = this.#responseHeaders.find(([key]) => key === name.toLowerCase());
     return found ? found[1] : null;
@@ -39,10 +46,11 @@ export class XmlHttpRequest {
     return this.#responseHeaders.map(([name, value]) => `${name}: ${value}\r\n`).join("");
   }
 
+  /** @param {string | Uint8Array} body */
   send(body) {
     this.#request = http.request(this.#url, { method: this.#method, headers: this.#headers }, (response) => {
-      this.status = response.statusCode;
-      this.statusText = response.statusMessage;
+      this.status = response.statusCode ?? 0;
+      this.statusText = response.statusMessage ?? "";
       this.#responseHeaders = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
       this.#become(2);
       response.setEncoding("latin1");
@@ -68,6 +76,7 @@ export class XmlHttpRequest {
     this.#become(4);
   }
 
+  /** @param {number} state */
   #become(state) {
     this.readyState = state;
     this.onreadystatechange?.call(this, { type: "readystatechange" });

@@ -1,15 +1,34 @@
 // Records the requests of clients and the answers they got. Each event has its own moment, a number from one counter.
 // The checkers of tests/sim judge the recording; tests/sim/src/backend/recorded.rs reads it.
 
+/** @import { EnvelopeMeta } from "../messages.js" */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
+/** @typedef {ReturnType<typeof plainMeta>} Meta */
+/** @typedef {[topic: string, after: bigint][]} Positions */
+/** @typedef {{ invoked: number, returned?: number, metas?: Meta[] }} Attempt */
+/** @typedef {{ keys: string[][], attempts: Attempt[] }} Publish The same bytes, sent once for each attempt. */
+/**
+ * A query that was answered.
+ * @typedef {{ invoked: number, returned: number, positions: Positions, limit: number, metas: Meta[], hasMore: boolean }} Query
+ */
+/**
+ * One connection of a stream.
+ * @typedef {{ positions: Positions, targets: bigint[], frames: { moment: number, metas: Meta[] }[] }} Stream
+ */
+/** @typedef {{ invoked: number, returned: number, boundary?: bigint, lastAllocated: bigint }} Status */
+
 const SIM = fileURLToPath(new URL("../../../target/debug/conclave-sim", import.meta.url));
 
+/** @param {Uint8Array} bytes */
 const hex = (bytes) => Buffer.from(bytes).toString("hex");
 
-/** Extracts the fields of an EnvelopeMeta that checkers need. */
+/**
+ * Extracts the fields of an EnvelopeMeta that checkers need.
+ * @param {EnvelopeMeta} meta
+ */
 export function plainMeta(meta) {
   return {
     id: meta.cursor.sequenceId,
@@ -21,34 +40,41 @@ export function plainMeta(meta) {
   };
 }
 
-/** Returns an envelope's identity: its topic and hash. */
+/**
+ * Returns an envelope's identity: its topic and hash.
+ * @param {{ topic: string, hash: string }} envelope
+ */
 export function keyOf({ topic, hash }) {
   return [topic, hash];
 }
 
 export class History {
   #moment = 0;
+  /** @type {{ at: number, ring: () => void }[]} */
   #alarms = [];
 
-  /** `{ keys, attempts: [{ invoked, returned?, metas? }] }`: the same bytes, sent as often as there are attempts. */
+  /** @type {Publish[]} */
   publishes = [];
-  /** `{ invoked, returned, positions: [[topic, after]], limit, metas, hasMore }`, those that were answered. */
+  /** @type {Query[]} */
   queries = [];
-  /** `{ positions: [[topic, after]], targets, frames: [{ moment, metas }] }`, one a connection. */
+  /** @type {Stream[]} */
   streams = [];
-  /** `{ invoked, returned, boundary?, lastAllocated }` */
+  /** @type {Status[]} */
   statuses = [];
-  /** The final log of each topic. */
+  /** @type {Map<string, Meta[]>} The final log of each topic. */
   logs = new Map();
 
   /** The next moment. */
   tick() {
     this.#moment += 1;
-    while (this.#alarms[0]?.at <= this.#moment) this.#alarms.shift().ring();
+    while (this.#alarms[0]?.at <= this.#moment) this.#alarms.shift()?.ring();
     return this.#moment;
   }
 
-  /** Resolves `events` events from now. */
+  /**
+   * Resolves `events` events from now.
+   * @param {number} events @returns {Promise<void>}
+   */
   after(events) {
     return new Promise((ring) => {
       this.#alarms.push({ at: this.#moment + events, ring });
@@ -57,7 +83,10 @@ export class History {
   }
 }
 
-/** Runs every checker. Returns the violations, each as "checker: what it found". */
+/**
+ * Runs every checker. Returns the violations, each as "checker: what it found".
+ * @param {History} history
+ */
 export function check({ publishes, queries, streams, statuses, logs }) {
   const input = JSON.stringify(
     {

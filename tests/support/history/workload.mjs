@@ -2,11 +2,16 @@
 // duplicates, and reads pages, newest ids, boundaries and streams. Clients retry the same bytes until they get an
 // answer (API-224, API-284).
 
+/** @import { Envelope } from "../messages.js" */
+/** @import { Attempt, History, Meta, Publish, Stream } from "./history.mjs" */
 import { Code, ConnectError } from "@connectrpc/connect";
 import { connect } from "../clients.mjs";
 import * as envelopes from "../envelopes.mjs";
 import { SOON_MS, until } from "../until.mjs";
 import { keyOf, plainMeta } from "./history.mjs";
+
+/** @typedef {{ topic: Uint8Array, envelope: Envelope }} Content */
+/** @typedef {Publish & { request: { envelopes: Envelope[] } }} Sent */
 
 /** How long one attempt may take. */
 const ATTEMPT_MS = 10_000;
@@ -15,9 +20,13 @@ const ATTEMPT_MS = 10_000;
 const REFUSALS = [Code.InvalidArgument, Code.Unimplemented, Code.FailedPrecondition, Code.OutOfRange, Code.DataLoss];
 
 const MESSAGES_MAX = 6;
+/** @param {Uint8Array} bytes */
 const hex = (bytes) => Buffer.from(bytes).toString("hex");
 
-/** Returns a seeded generator of numbers in [0, 1). */
+/**
+ * Returns a seeded generator of numbers in [0, 1).
+ * @param {number} seed
+ */
 export function randomFrom(seed) {
   let state = seed >>> 0;
   return () => {
@@ -28,7 +37,10 @@ export function randomFrom(seed) {
   };
 }
 
-/** Throws if the error is a permanent rejection. Any other error is retried. */
+/**
+ * Throws if the error is a permanent rejection. Any other error is retried.
+ * @param {unknown} error
+ */
 function unlessRefused(error) {
   const failure = ConnectError.from(error);
   if (REFUSALS.includes(failure.code)) throw failure;
@@ -40,12 +52,15 @@ export class Workload {
   #clients;
   #number = 0;
   #isOver = false;
+  /** @type {unknown} */
   #failure;
   #groups;
   #keys;
   #topics;
+  /** @type {Content[][]} */
   #sent = [];
 
+  /** @param {string} url @param {History} history @param {number} seed */
   constructor(url, history, seed) {
     this.#history = history;
     this.#random = randomFrom(seed);
@@ -58,14 +73,17 @@ export class Workload {
     ];
   }
 
+  /** @param {number} count */
   #below(count) {
     return Math.floor(this.#random() * count);
   }
 
+  /** @template T @param {T[]} list */
   #one(list) {
     return list[this.#below(list.length)];
   }
 
+  /** @template T @param {T[]} list @param {number} most */
   #some(list, most) {
     return Array.from({ length: 1 + this.#below(most) }, () => this.#one(list));
   }
@@ -95,6 +113,7 @@ export class Workload {
     return { topic: envelopes.groupTopic(group).topic, envelope: envelopes.commit(group, this.#text()) };
   }
 
+  /** @returns {Content[]} */
   #contents() {
     const kind = this.#random();
     if (kind < 0.45) return [this.#message()];
@@ -116,8 +135,12 @@ export class Workload {
     return publish;
   }
 
-  /** Makes one attempt and returns whether it succeeded. */
+  /**
+   * Makes one attempt and returns whether it succeeded.
+   * @param {Sent} publish
+   */
   async #attempt(publish) {
+    /** @type {Attempt} */
     const attempt = { invoked: this.#history.tick() };
     publish.attempts.push(attempt);
     try {
@@ -131,11 +154,15 @@ export class Workload {
     }
   }
 
+  /** @param {Sent} publish */
   #settle(publish) {
     return this.#again("a publish to be answered", () => this.#attempt(publish));
   }
 
-  /** Retries until the call succeeds or is permanently rejected. */
+  /**
+   * Retries until the call succeeds or is permanently rejected.
+   * @param {string} what @param {() => Promise<boolean>} probe
+   */
   async #again(what, probe) {
     let refusal;
     await until(
@@ -153,6 +180,7 @@ export class Workload {
     if (refusal) throw refusal;
   }
 
+  /** @param {[Uint8Array, bigint][]} positions @param {number} limit */
   #query(positions, limit) {
     const queries = positions.map(([topic, sequenceId]) => ({ topic: { topic }, cursor: { sequenceId } }));
     return this.#again("a page", async () => {
@@ -217,18 +245,22 @@ export class Workload {
     }
   }
 
-  /** Streams topics, resuming after each failure, until every stored envelope has been delivered. */
+  /**
+   * Streams topics, resuming after each failure, until every stored envelope has been delivered.
+   * @param {Uint8Array[]} topics
+   */
   async #reader(topics) {
     const cursors = new Map(topics.map((topic) => [hex(topic), 0n]));
     const isDone = () => this.#isOver && [...cursors].every(([topic, cursor]) => cursor === this.#heads?.get(topic));
     while (!isDone() && !this.#failure) {
+      /** @type {Stream} */
       const stream = { positions: [...cursors], targets: [], frames: [] };
       this.#history.streams.push(stream);
       const leaving = new AbortController();
       const stop = () => isDone() && leaving.abort();
       this.#whenOver.push(stop);
       const request = {
-        topics: topics.map((topic) => ({ topic: { topic }, cursor: { sequenceId: cursors.get(hex(topic)) } })),
+        topics: topics.map((topic) => ({ topic: { topic }, cursor: { sequenceId: cursors.get(hex(topic)) ?? 0n } })),
       };
       try {
         for await (const { response } of this.#client().subscription.subscribeStatic(request, {
@@ -248,11 +280,17 @@ export class Workload {
     }
   }
 
+  /** @type {(() => void)[]} */
   #whenOver = [];
+  /** @type {Map<string, bigint> | undefined} */
   #heads;
 
-  /** Runs until `disturbances` resolves, then until everything is answered, read and delivered. */
+  /**
+   * Runs until `disturbances` resolves, then until everything is answered, read and delivered.
+   * @param {Promise<void>} disturbances
+   */
   async run(disturbances) {
+    /** @param {Promise<void>} work */
     const guard = (work) =>
       work.catch((error) => {
         this.#failure ??= error;
@@ -269,7 +307,7 @@ export class Workload {
     if (!this.#failure) {
       await this.#readLogs();
       this.#heads = new Map(
-        this.#topics.map((topic) => [hex(topic), this.#history.logs.get(hex(topic)).at(-1)?.id ?? 0n]),
+        this.#topics.map((topic) => [hex(topic), this.#history.logs.get(hex(topic))?.at(-1)?.id ?? 0n]),
       );
       for (const stop of this.#whenOver) stop();
       let isDelivered = false;
@@ -284,10 +322,11 @@ export class Workload {
   /** Reads each topic from its beginning to its end. */
   async #readLogs() {
     for (const topic of this.#topics) {
+      /** @type {Meta[]} */
       const log = [];
       for (let hasMore = true; hasMore; ) {
         await this.#query([[topic, log.at(-1)?.id ?? 0n]], 1000);
-        const page = this.#history.queries.at(-1);
+        const [page] = this.#history.queries.slice(-1);
         log.push(...page.metas);
         ({ hasMore } = page);
       }

@@ -1,0 +1,33 @@
+// Globals that TypeScript does not know: a new function of JSON, and what the helpers put into a page's window.
+
+import type Axe from "axe-core";
+import type { Endpoint, EndpointEvent, Standing } from "/client/index.js";
+
+/** What an `EndpointPage` records about one agent. */
+export type RecordedAgent = {
+  endpoint: Endpoint;
+  taken: { postId: string; isAcknowledged: boolean }[];
+  standings: Standing[];
+  events: EndpointEvent[];
+  /** For each send: "under way", "sent" or the code of its error. */
+  sent: string[];
+  /** "closed" or the code of a failure. */
+  ended: string | undefined;
+};
+
+declare global {
+  interface JSON {
+    rawJSON(text: string): unknown;
+  }
+
+  interface Window {
+    axe: typeof Axe;
+
+    // endpoints.mjs, by the name of an agent.
+    agents: Record<string, RecordedAgent>;
+    commits: Record<string, number>;
+    stops: Record<string, number>;
+    waiting: Record<string, ((conversations: []) => void)[]>;
+    isLeft?: boolean;
+  }
+}
