@@ -75,7 +75,7 @@ describe("the site's content", () => {
   });
 
   test("the README's three commands are those of the quick start", () => {
-    const commandsOf = (file) => /^```sh.*\n([^`]+)/m.exec(read(file))[1];
+    const commandsOf = (file) => /^```sh.*\n(npx [^`]+)/m.exec(read(file))[1];
     assert.equal(commandsOf("README.md"), commandsOf("docs/quick-start.md"));
   });
 

@@ -18,7 +18,7 @@ export function buildHome(site) {
   write(site, "/home/picture.css", styles);
   return buildPage(site, "home", "/", {
     picture: before + after,
-    start: section("Start"),
+    start: section("Your own app, without Rust"),
     example: section("Example"),
     fit: section("Is it for you?"),
     weak: section("Where it is weak"),

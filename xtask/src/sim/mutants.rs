@@ -15,7 +15,7 @@ use crate::{children, progress, workspace::Workspace};
 
 /// Has one folder of patches for each simulation.
 const FOLDER: &str = "tests/sim/mutants";
-/// How many mutants of each simulation `cargo xtask test` runs.
+/// How many mutants of each simulation `cargo xtask test --all` runs.
 const SAMPLE: usize = 2;
 
 /// The exit code of the simulation when a seed fails.
