@@ -49,7 +49,8 @@ export function startEmulator({ variables, state, bindings, testBuild = false, i
       ...Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, toBinding(value)])),
     },
   };
-  return new Miniflare({ resourcePersistencePath: state, inspectorPort, workers: [{ config }] });
+  // Without `cf: false`, each start asks Cloudflare for sample data and caches it in node_modules.
+  return new Miniflare({ cf: false, resourcePersistencePath: state, inspectorPort, workers: [{ config }] });
 }
 
 /**
