@@ -55,6 +55,11 @@ fn run_file(
     let output = fs::File::create(&log)?.into_file();
 
     let mut node = ready.node()?;
+    // The tests start hundreds of Node processes. With this cache, wrangler and Playwright load a third faster.
+    node.env(
+        "NODE_COMPILE_CACHE",
+        workspace.target().join("node-compile-cache"),
+    );
     node.args(["--test", &format!("--test-timeout={TEST_TIMEOUT_MS}")])
         .args(["--test-reporter=spec", "--test-reporter-destination=stdout"])
         .arg("--test-reporter=tap")
