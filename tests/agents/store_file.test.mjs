@@ -1,4 +1,4 @@
-// The store in a SQLite file: the shared store suite, the browser's recorded store, and files and disks that fail.
+// The store in a SQLite file: the shared store suite, migrations, and files and disks that fail.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -11,6 +11,7 @@ import { decodeKey, encodeKey } from "../../target/client-package/dist/node/keys
 import * as suite from "../../target/store-suite/index.js";
 import { launch } from "../support/browser.mjs";
 import { Machine, send, take, texts } from "../support/machine.mjs";
+import { importNextRelease } from "../support/next_release.mjs";
 import { recordedStore } from "../support/stores.mjs";
 
 suite.initSync({ module: fs.readFileSync(new URL("../../target/store-suite/index_bg.wasm", import.meta.url)) });
@@ -20,9 +21,9 @@ before(() => machine.start());
 afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
-const openOffline = (store) => Endpoint.open({ url: "http://127.0.0.1:1", name: "alice", store });
+const openOffline = (store, release = Endpoint) => release.open({ url: "http://127.0.0.1:1", name: "alice", store });
 
-/** Writes the rows that a browser recorded to a file, and returns its path. */
+/** Writes the recorded store to a file, and returns its path. */
 function recordedFile(name, change = () => undefined) {
   const { version, stores } = recordedStore();
   change(stores);
@@ -83,33 +84,42 @@ test("encoded keys keep their order, and malformed ones are corrupt", () => {
     assert.throws(() => decodeKey(stored), { code: "corrupt" });
 });
 
-// CONV-G14
-test("the rows of a browser's store are migrated and verified in a file", async () => {
-  const store = recordedFile("recorded.db");
-  assert.equal(await Endpoint.inspect({ store }), "migrate");
-  const endpoint = await openOffline(store);
-  assert.deepEqual(await texts(endpoint, "agent:bob").finally(endpoint.close), ["one", "two", "three", "four"]);
-  assert.equal(await Endpoint.inspect({ store }), "reopen");
-  await assert.rejects(Endpoint.restore({ store }), { code: "store-rolled-back" });
-  await Endpoint.reset({ store });
-  assert.equal(await Endpoint.inspect({ store }), "create");
-  assert.deepEqual(
-    fs.readdirSync(machine.file("")).filter((name) => name.startsWith("recorded")),
-    ["recorded.db.lock"],
-  );
-});
-
-// CONV-G14
-test("a store with a forged post is refused, and restored to its old layout", async () => {
-  const store = recordedFile("forged.db", (stores) => {
-    for (const row of Object.values(stores).flat()) row[1] = row[1].replace("three", "THREE");
+describe("an invented next release", () => {
+  let Next;
+  before(async () => {
+    Next = (await importNextRelease(machine.file("next-release"))).Endpoint;
   });
-  await assert.rejects(
-    openOffline(store),
-    (error) => error.code === "migration-failed" && error.cause.code === "corrupt",
-  );
-  await Endpoint.restore({ store });
-  assert.equal(await Endpoint.inspect({ store }), "migrate");
+
+  // CONV-G14
+  test("the recorded store is migrated and verified in a file", async () => {
+    const store = recordedFile("recorded.db");
+    assert.equal(await Endpoint.inspect({ store }), "reopen");
+    assert.equal(await Next.inspect({ store }), "migrate");
+    const endpoint = await openOffline(store, Next);
+    assert.deepEqual(await texts(endpoint, "agent:bob").finally(endpoint.close), ["one", "two", "three", "four"]);
+    assert.equal(await Next.inspect({ store }), "reopen");
+    assert.equal(await Endpoint.inspect({ store }), "newer-schema");
+    await assert.rejects(Next.restore({ store }), { code: "store-rolled-back" });
+    await Next.reset({ store });
+    assert.equal(await Next.inspect({ store }), "create");
+    assert.deepEqual(
+      fs.readdirSync(machine.file("")).filter((name) => name.startsWith("recorded")),
+      ["recorded.db.lock"],
+    );
+  });
+
+  // CONV-G14
+  test("a store with a forged post is refused, and restored to its old layout", async () => {
+    const store = recordedFile("forged.db", (stores) => {
+      for (const row of Object.values(stores).flat()) row[1] = row[1].replace("three", "THREE");
+    });
+    await assert.rejects(
+      openOffline(store, Next),
+      (error) => error.code === "migration-failed" && error.cause.code === "corrupt",
+    );
+    await Next.restore({ store });
+    assert.equal(await Next.inspect({ store }), "migrate");
+  });
 });
 
 for (const [what, code, damage] of [

@@ -76,7 +76,7 @@ describe("the deployment of a store", () => {
   });
 
   // CONV-G01
-  test("a store that an older release named after the address is refused as pre-reset until it is reset", async (t) => {
+  test("a store of an older layout that is named after the address is refused as pre-reset until it is reset", async (t) => {
     const context = await suite.browser.newContext();
     t.after(() => context.close());
     const page = await tab(context);

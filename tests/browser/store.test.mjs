@@ -1,281 +1,65 @@
-// Tests the store in a real browser: opening, rejecting without changes, migrations, lost data and full disks.
+// Tests the store in a real browser: opening, rejecting without changes, and lost data.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { recordedStore, storesInPage } from "../support/stores.mjs";
+import {
+  NOWHERE,
+  STORE,
+  STORE_AND_KEY,
+  browserStore,
+  close,
+  databases,
+  dump,
+  inspect,
+  open,
+  storePage,
+  texts,
+  withStore,
+} from "../support/store_page.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { until } from "../support/until.mjs";
-
-/** An unreachable address, for opening a store offline. */
-const NOWHERE = "http://127.0.0.1:1";
-const STORE = "a store";
 
 describe("the store in a browser", () => {
   const suite = inBrowser();
 
-  /** A page of a fresh profile, or of `context`, prepared by `prepare` before any script runs. */
-  const page = async (prepare, context) => {
-    const within = context ?? (await suite.browser.newContext());
-    if (!context) await within.addInitScript(storesInPage);
-    const opened = await within.newPage();
-    if (prepare) await opened.addInitScript(prepare);
-    await opened.goto(`${suite.deployment.url}/favicon.svg`);
-    return opened;
-  };
-
-  /** A page with a store that holds `content`. */
-  const withStore = async (content, prepare) => {
-    const opened = await page(prepare);
-    await opened.evaluate(([name, rows]) => window.stores.load(name, rows), [STORE, content]);
-    return opened;
-  };
-
-  const dump = (opened, name = STORE) => opened.evaluate((store) => window.stores.dump(store), name);
-  const inspect = (opened) =>
-    opened.evaluate(async (storageName) => (await import("/client/index.js")).Endpoint.inspect({ storageName }), STORE);
-
-  /** Returns the error of an operation in the page, including its cause. */
-  const failure = async (operation) => {
-    const { code, message, retryable, cause } = await operation;
-    return { code, message, retryable, cause };
-  };
-
-  /** Opens the store as `window.endpoint`, offline by default. Returns the error, if there is one. */
-  const open = (opened, { url = NOWHERE, name = "alice", storageName = STORE } = {}) =>
-    failure(
-      opened.evaluate(
-        async (options) => {
-          const { Endpoint, StoreError } = await import("/client/index.js");
-          window.phases = [];
-          const plain = (error) =>
-            error && {
-              code: error.code,
-              message: error.message,
-              retryable: error.retryable,
-              isStoreError: error instanceof StoreError,
-              cause: plain(error.cause),
-            };
-          try {
-            window.endpoint = await Endpoint.open({
-              ...options,
-              worker: false,
-              onOpening: (progress) => window.phases.push(progress),
-            });
-            return {};
-          } catch (error) {
-            return plain(error);
-          }
-        },
-        { url, name, storageName },
-      ),
-    );
-  const close = (opened) => opened.evaluate(() => window.endpoint.close());
-  const texts = (opened) =>
-    opened.evaluate(async () => {
-      const found = [];
-      for await (const { content } of window.endpoint.history("agent:bob")) found.push(content[0].text);
-      return found;
-    });
-  const restore = (opened) =>
-    opened.evaluate(async (storageName) => {
-      const { Endpoint } = await import("/client/index.js");
-      return Endpoint.restore({ storageName }).then(
-        () => "restored",
-        (error) => error.code,
-      );
-    }, STORE);
-
-  let migrated;
-  /** The recorded store in the current layout. It keeps its bare seed, so that it opens in any profile. */
-  const currentStore = async () => {
-    if (migrated === undefined) {
-      const opened = await withStore(recordedStore());
-      await open(opened);
-      await close(opened);
-      migrated = await dump(opened);
-      migrated.stores.local = recordedStore().stores.local;
-    }
-    return structuredClone(migrated);
-  };
-
-  // CONV-G14, CONV-G02
-  test("a store of the previous layout is copied, migrated, verified and goes on; there is no way back then", async () => {
-    const before = recordedStore();
-    const opened = await withStore(before);
-    assert.equal(await inspect(opened), "migrate");
-    assert.deepEqual(await dump(opened), before);
-    assert.deepEqual(await opened.evaluate(() => window.stores.names()), [STORE]);
-
-    assert.deepEqual((await open(opened)).code, undefined);
-    const phases = await opened.evaluate(() => window.phases);
-    assert.deepEqual(
-      [...new Set(phases.map(({ phase }) => phase))],
-      ["waiting-for-store", "migrating", "verifying", "connecting"],
-    );
+  test("the recorded store opens as it is, with its history and its unfinished post", async () => {
+    const opened = await withStore(suite, browserStore());
+    assert.equal(await inspect(opened), "reopen");
+    assert.equal((await open(opened)).code, undefined);
     assert.deepEqual(await texts(opened), ["one", "two", "three", "four"]);
     const unfinished = await opened.evaluate(() => window.endpoint.state.posts.map(({ content }) => content[0].text));
     assert.deepEqual(unfinished, ["unfinished"]);
-    await close(opened);
-    assert.equal(await inspect(opened), "reopen");
-    assert.equal((await open(opened)).code, undefined);
-    await close(opened);
-
-    assert.equal(await restore(opened), "store-rolled-back");
-    const backup = await dump(opened, `${STORE} backup`);
-    assert.deepEqual(Object.values(backup.stores).flat(), [[["backup"], "superseded by layout 4"]]);
-    // Restore the old rows manually.
-    await opened.evaluate(
-      async ([name, rows]) => {
-        await window.stores.change(name, Object.keys(rows.stores), (store, { bytes }) => {
-          for (const [of, content] of Object.entries(rows.stores)) {
-            store(of).clear();
-            for (const [key, value] of content) store(of).put(bytes(value), key);
-          }
-        });
-      },
-      [STORE, before],
-    );
-    assert.equal(await inspect(opened), "store-rolled-back");
-    const refused = await open(opened);
-    assert.equal(refused.code, "store-rolled-back");
-    assert.match(refused.message, /new name/);
-  });
-
-  test("a bare seed is gone from the store and from its backup after the first start, and the agent opens again", async () => {
-    const { seed } = JSON.parse(recordedStore().stores.local[0][1]);
-    for (const content of [await currentStore(), recordedStore()]) {
-      const opened = await withStore(content);
-      const hasSeed = async () =>
-        JSON.stringify([await dump(opened), await dump(opened, `${STORE} backup`)]).includes(seed);
-      assert.equal(await hasSeed(), true);
-      for (const start of ["first", "second"]) {
-        assert.equal((await open(opened)).code, undefined, start);
-        await close(opened);
-        assert.equal(await hasSeed(), false, start);
-      }
-    }
-  });
-
-  // CONV-G14
-  test("a migrated store that does not verify is put back row for row", async () => {
-    const before = recordedStore();
-    const evidence = before.stores.protocol_evidence[3];
-    evidence[1] = evidence[1].replace(/"evidence_key":"agt_./, (text) => `${text.slice(0, -1)}0`);
-    evidence[0][3] = JSON.parse(evidence[1]).evidence_key;
-    const opened = await withStore(before);
-    const { stores } = await dump(opened);
-    const refused = await open(opened);
-    assert.equal(refused.code, "migration-failed");
-    assert.match(refused.message, /Endpoint\.restore/);
-    assert.equal(refused.cause.code, "corrupt");
-    assert.match(refused.cause.message, /protocol_evidence/);
-    assert.equal((await open(opened)).code, "migration-failed");
-    assert.equal(await restore(opened), "restored");
-    assert.deepEqual((await dump(opened)).stores, stores);
-    assert.equal(await restore(opened), "no-backup");
-    assert.equal(await inspect(opened), "migrate");
-  });
-
-  // CONV-G14, CONV-G15
-  test("what waits to be sent is judged before anything is copied", async () => {
-    const before = recordedStore();
-    for (const row of before.stores.outbound_messages) {
-      row[1] = row[1].replace(/"wire_version":"[^"]*"/, '"wire_version":"2020.101.1"');
-    }
-    const opened = await withStore(before);
-    const refused = await open(opened);
-    assert.equal(refused.code, "corrupt");
-    assert.match(refused.message, /outbound_messages/);
-    assert.deepEqual(await dump(opened), before);
-    assert.deepEqual(await opened.evaluate(() => window.stores.names()), [STORE]);
-  });
-
-  // CONV-G14, CONV-N03
-  test("a migration whose transaction fails leaves the store as it was", async () => {
-    const before = recordedStore();
-    const opened = await withStore(before, () => {
-      const { put } = IDBObjectStore.prototype;
-      IDBObjectStore.prototype.put = function (...row) {
-        if (window.failing && this.transaction.mode === "versionchange") {
-          throw new DOMException("full", window.failing);
-        }
-        return put.apply(this, row);
-      };
-    });
-    const fail = (name) =>
-      opened.evaluate((exception) => {
-        window.failing = exception;
-      }, name);
-    await fail("QuotaExceededError");
-    const full = await open(opened);
-    assert.deepEqual([full.code, full.retryable], ["quota-exceeded", true]);
-    assert.deepEqual(await dump(opened), before);
-    await fail("UnknownError");
-    const broken = await open(opened);
-    assert.equal(broken.code, "migration-failed");
-    assert.match(broken.message, /Nothing was changed/);
-    assert.deepEqual(await dump(opened), before);
-    assert.equal(await restore(opened), "no-backup");
-    await fail(undefined);
-    assert.equal((await open(opened)).code, undefined);
-    await close(opened);
-  });
-
-  test("an upgrade that another page holds up is told so after a while, and made when that page is gone", async () => {
-    const before = recordedStore();
-    const opened = await withStore(before);
-    const holder = await page(undefined, opened.context());
-    await holder.evaluate(async (name) => {
-      window.held = await window.stores.open(name);
-    }, STORE);
-    await opened.clock.install();
-    const opening = open(opened);
-    await until(
-      "the copy to be made",
-      async () => (await dump(holder, `${STORE} backup`))?.stores.backup?.length === 1,
-    );
-    await until("the wait to end", async () => {
-      await opened.clock.runFor(1000);
-      return Promise.race([opening, Promise.resolve(undefined)]);
-    });
-    const refused = await opening;
-    assert.deepEqual([refused.code, refused.retryable], ["upgrade-blocked", true]);
-    await holder.evaluate(() => window.held.close());
-    await opened.clock.resume();
-    assert.deepEqual(await dump(holder), before);
-    assert.equal((await open(opened)).code, undefined);
     await close(opened);
   });
 
   // CONV-G01, CONV-G02
   test("a store of no or another release is refused for one of three reasons and left byte for byte", async () => {
-    const none = await page();
+    const none = await storePage(suite);
     assert.equal(await inspect(none), "create");
-    assert.deepEqual(await none.evaluate(() => window.stores.names()), []);
+    assert.deepEqual(await databases(none), []);
 
     const meta = (row) => [[[1], JSON.stringify(row)]];
-    const newer = recordedStore();
+    const newer = browserStore();
     newer.stores.schema_meta = meta({ singleton: 1, version: 99, baseline: 7, more: true });
     newer.stores.a_table_of_the_future = [[["a"], "b"]];
-    const older = recordedStore();
-    older.stores.schema_meta = meta({ singleton: 1, version: 2, baseline: 1, store_id: "an id", migrated_from: null });
+    const older = browserStore();
+    older.stores.schema_meta = meta({ singleton: 1, version: 3, baseline: 3, store_id: "an id", migrated_from: null });
     const foreign = { version: 3, stores: { shopping: [[[1], "milk"]] } };
     for (const [content, code] of [
       [newer, "newer-schema"],
       [older, "pre-reset"],
       [foreign, "incompatible"],
     ]) {
-      const opened = await withStore(content);
+      const opened = await withStore(suite, content);
       assert.equal(await inspect(opened), code);
       assert.equal((await open(opened)).code, code);
       assert.deepEqual(await dump(opened), content);
-      assert.deepEqual(await opened.evaluate(() => window.stores.names()), [STORE]);
+      assert.deepEqual(await databases(opened), STORE_AND_KEY);
     }
   });
 
   // CONV-G11, CONV-G12
   test("a corrupt row refuses the start and an owner's read, and is named", async () => {
-    const opened = await withStore(await currentStore());
+    const opened = await withStore(suite, browserStore());
     assert.equal((await open(opened)).code, undefined);
     const key = await opened.evaluate(async (name) => {
       let changed;
@@ -303,15 +87,21 @@ describe("the store in a browser", () => {
         SubtleCrypto.prototype.verify = () => Promise.resolve(false);
       },
       "it knows no Ed25519": () => {
-        SubtleCrypto.prototype.importKey = () => Promise.reject(new DOMException("no", "NotSupportedError"));
+        const { importKey } = SubtleCrypto.prototype;
+        SubtleCrypto.prototype.importKey = async function (...call) {
+          if (call.includes("Ed25519")) throw new DOMException("no", "NotSupportedError");
+          return importKey.apply(this, call);
+        };
       },
-      "there is none": () => {
-        Object.defineProperty(Crypto.prototype, "subtle", { get: () => undefined });
+      // Without Web Crypto the seed could not be decrypted, so only the function is missing.
+      "it cannot verify at all": () => {
+        delete SubtleCrypto.prototype.verify;
       },
     };
     const count = () => {
       window.vouched = [];
       const { verify } = SubtleCrypto.prototype;
+      if (!verify) return;
       SubtleCrypto.prototype.verify = async function (...call) {
         const holds = await verify.apply(this, call);
         window.vouched.push(holds);
@@ -319,7 +109,7 @@ describe("the store in a browser", () => {
       };
     };
     for (const [platform, prepare] of Object.entries(platforms)) {
-      const opened = await withStore(await currentStore(), prepare);
+      const opened = await withStore(suite, browserStore(), prepare);
       await opened.evaluate(count);
       assert.equal((await open(opened)).code, undefined, platform);
       const vouched = await opened.evaluate(() => window.vouched);
@@ -352,7 +142,7 @@ describe("the store in a browser", () => {
 
   test("a long verification lets the page go on between its slices, and can be given up", async () => {
     // Every clock reading advances the time by more than a slice.
-    const opened = await withStore(await currentStore(), () => {
+    const opened = await withStore(suite, browserStore(), () => {
       const { now } = Date;
       let late = 0;
       Date.now = () => now() + (late += 100);
@@ -415,7 +205,7 @@ describe("the store in a browser", () => {
         }),
       "the tables are another store's": (names) =>
         window.stores.change(names.store, ["schema_meta"], (store, { bytes }) => {
-          const row = { singleton: 1, version: 4, baseline: 3, store_id: "another", migrated_from: null };
+          const row = { singleton: 1, version: 4, baseline: 4, store_id: "another", migrated_from: null };
           store("schema_meta").put(bytes(JSON.stringify(row)), [1]);
         }),
       "all but the version is emptied": (names) =>
@@ -431,10 +221,10 @@ describe("the store in a browser", () => {
       },
     };
     for (const [what, lose] of Object.entries(losses)) {
-      const opened = await withStore(await currentStore());
+      const opened = await withStore(suite, browserStore());
       assert.equal((await open(opened)).code, undefined);
       await close(opened);
-      const tables = Object.keys(recordedStore().stores).filter((table) => table !== "local");
+      const tables = Object.keys(browserStore().stores).filter((table) => table !== "local");
       await opened.evaluate(lose, { store: STORE, tables });
       const lost = await dump(opened);
       const requests = [];
@@ -454,13 +244,13 @@ describe("the store in a browser", () => {
         STORE,
       );
       assert.equal(await inspect(opened), "create", what);
-      assert.deepEqual(await opened.evaluate(() => window.stores.names()), []);
+      assert.deepEqual(await databases(opened), []);
     }
   });
 
   // CONV-N04
   test("an origin whose storage the browser evicted begins anew: the old name stays with the key that is gone", async () => {
-    const opened = await page();
+    const opened = await storePage(suite);
     assert.equal((await open(opened, { url: suite.deployment.url, name: "evicted" })).code, undefined);
     await close(opened);
     const session = await opened.context().newCDPSession(opened);

@@ -2,9 +2,9 @@
 
 import fs from "node:fs";
 
-/** A store of layout 3: alice, four certified posts with bob, one post that was still on its way. */
+/** Alice's store: four certified posts with bob, and one post that was still on its way. Its seed is not encrypted. */
 export const recordedStore = () =>
-  JSON.parse(fs.readFileSync(new URL("../fixtures/store_v3.json", import.meta.url), "utf8"));
+  JSON.parse(fs.readFileSync(new URL("../fixtures/store_v4.json", import.meta.url), "utf8"));
 
 /** Runs in every page of a context before its own scripts: `window.stores`. */
 export function storesInPage() {

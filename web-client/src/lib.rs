@@ -30,6 +30,6 @@ pub use exports::{inspect, open, restore};
 pub use failure::Failure;
 pub use observer::Observer;
 #[cfg(feature = "store-suite")]
-pub use store::suite::{run_store_suite_case, store_suite_cases};
+pub use store::suite::{act_as_next_release, run_store_suite_case, store_suite_cases};
 pub use transport::Transport;
 pub use verifier::Verifier;

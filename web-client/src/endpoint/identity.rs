@@ -30,7 +30,7 @@ const OWN_CARD: &str = "own-card";
 #[serde(deny_unknown_fields)]
 struct AgentRow {
     agent_name: AgentName,
-    /// The seed as the [`SeedVault`] wrapped it. Older releases stored its 32 bytes bare, as base64url.
+    /// The seed as the [`SeedVault`] wrapped it.
     seed: String,
     operation_id: OperationId,
 }
@@ -125,18 +125,6 @@ impl Applicant {
     }
 }
 
-/// Wraps the stored seed, if an older release left it bare.
-pub(super) async fn wrap_bare_seed(store: &HostStore, vault: &SeedVault) -> Result<(), Failure> {
-    let Some(row) = read_row(store).await?.filter(|row| key_of(&row.seed).is_ok()) else {
-        return Ok(());
-    };
-    let seed = vault.wrap_seed(&row.seed).await?;
-    if seed != row.seed {
-        write_row(store, &AgentRow { seed, ..row }).await?;
-    }
-    Ok(())
-}
-
 async fn generate(store: &HostStore, vault: &SeedVault, name: &AgentName) -> Result<AgentRow, Failure> {
     let seed = base64url::encode(&random_array::<32>(&mut BrowserRandomness));
     let row = AgentRow {
@@ -144,7 +132,8 @@ async fn generate(store: &HostStore, vault: &SeedVault, name: &AgentName) -> Res
         seed: vault.wrap_seed(&seed).await?,
         operation_id: OperationId::from_bytes(random_array(&mut BrowserRandomness)),
     };
-    write_row(store, &row).await?;
+    let bytes = serde_json::to_vec(&row).map_err(|error| corrupt(error.to_string()))?;
+    store.put_local(Key::new([AGENT]), bytes).await?;
     Ok(row)
 }
 
@@ -155,11 +144,6 @@ async fn read_row(store: &HostStore) -> Result<Option<AgentRow>, Failure> {
         .map(|bytes| canonical_json::read_object(&bytes));
     row.transpose()
         .map_err(|error| corrupt(format!("the stored agent: {error}")))
-}
-
-async fn write_row(store: &HostStore, row: &AgentRow) -> Result<(), Failure> {
-    let bytes = serde_json::to_vec(row).map_err(|error| corrupt(error.to_string()))?;
-    Ok(store.put_local(Key::new([AGENT]), bytes).await?)
 }
 
 fn key_of(seed: &str) -> Result<AgentKey, Failure> {

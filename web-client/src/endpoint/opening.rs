@@ -14,7 +14,7 @@ use super::attendance::ATTENDANCE;
 use super::deployment_check::DeploymentCheck;
 use super::driver::{Driver, Inbox, Message};
 use super::handle::Handle;
-use super::identity::{Applicant, wrap_bare_seed};
+use super::identity::Applicant;
 use super::pending::{Pending, key_used_elsewhere};
 use super::progress::ProgressTracker;
 use super::proofs::Prover;
@@ -129,9 +129,6 @@ pub(crate) async fn open(
     driver.commit().await?;
     driver.report_requests();
     driver.store.mark_started().await?;
-    // Not earlier: until now, a failed migration could give the store back to a release that needs the bare seed.
-    // A failure leaves the seed as it was, and the next opening tries again.
-    let _ = wrap_bare_seed(&driver.store, &vault).await;
     driver.observer.report_opening(Phase::Connecting);
 
     driver.scope.spawn(async move {

@@ -24,7 +24,7 @@ impl SeedVault {
         text(self.start_wrap(seed)).await
     }
 
-    /// Returns the seed as base64url. A seed that was never wrapped is returned unchanged.
+    /// Returns the seed as base64url.
     pub(super) async fn unwrap_seed(&self, stored: &str) -> Result<String, StoreFailure> {
         text(self.start_unwrap(stored)).await
     }

@@ -22,8 +22,6 @@ use super::{AGENT, LOCAL, change, store_names};
 use crate::observer::{Observer, Phase};
 use crate::platform::BrowserRandomness;
 
-const LAYOUTS: Layouts = Layouts::RELEASED;
-
 /// The local value with the id of the store that the agent's key belongs to.
 const STORE_ID: &str = "store";
 /// The local value that marks that an endpoint has started on the store's current layout.
@@ -36,6 +34,15 @@ const BACKUP: &str = "backup";
 const COMPLETE: &[u8] = b"complete";
 /// Backup state: emptied, because the migrated store has started. The new layout's number follows this text.
 const SUPERSEDED: &str = "superseded by layout ";
+
+/// The layouts that this module opens.
+fn layouts() -> Layouts {
+    #[cfg(feature = "store-suite")]
+    if super::suite::IS_NEXT_RELEASE.get() {
+        return conclave_conversation::test_support::NEXT_LAYOUTS;
+    }
+    Layouts::RELEASED
+}
 
 pub(super) struct Opened {
     pub(super) watched: Watched,
@@ -116,10 +123,10 @@ impl Inspection {
 
     /// Decides how to open the store. Looks for a backup only if a migration is due.
     async fn judge(&mut self, name: &str) -> Result<Result<Opening, OpeningRefusal>, StoreFailure> {
-        let judged = judge(&self.found(), LAYOUTS);
+        let judged = judge(&self.found(), layouts());
         if let Ok(Opening::Migrate { .. }) = judged {
             self.backup = backup_of(name).await?.1;
-            return Ok(judge(&self.found(), LAYOUTS));
+            return Ok(judge(&self.found(), layouts()));
         }
         Ok(judged)
     }
@@ -150,7 +157,7 @@ pub(super) async fn open(name: &str, observer: &Observer) -> Result<Opened, Stor
         (_, watched) => {
             let version = watched.map_or(1, |(connection, _)| connection.next_version());
             let store_id = new_store_id();
-            let row = SchemaRow::fresh(LAYOUTS, &store_id);
+            let row = SchemaRow::fresh(layouts(), &store_id);
             let changes = vec![
                 Change::Put(Table::SchemaMeta.name(), row.key(), row.encode()),
                 Change::Put(LOCAL, Key::new([STORE_ID]), store_id.into_bytes()),
@@ -185,7 +192,7 @@ async fn upgrade(name: &str, from: u32, (connection, _): Watched) -> Result<Watc
     let snapshot = snapshot_of(rows.clone());
     admit_outbox(&snapshot, &WireVersions::live()).map_err(|error| StoreFailure::from(&error))?;
     back_up(name, rows).await?;
-    let writes = LAYOUTS
+    let writes = layouts()
         .migrate(&snapshot, from)
         .map_err(|error| migration_failed(&error.to_string()))?;
     let mut changes: Vec<_> = writes.into_iter().map(change).collect();
@@ -248,7 +255,7 @@ pub(super) async fn supersede_backup(name: &str) -> Result<(), StoreFailure> {
     let (Some((connection, _)), Some(_)) = backup_of(name).await? else {
         return Ok(());
     };
-    let text = format!("{SUPERSEDED}{}", LAYOUTS.current());
+    let text = format!("{SUPERSEDED}{}", layouts().current());
     let note = Change::Put(BACKUP, Key::new([BACKUP]), text.into_bytes());
     replace(&connection, &backup_stores(), vec![note]).await
 }
@@ -259,7 +266,7 @@ pub(crate) async fn restore(name: &str) -> Result<(), StoreFailure> {
     let mut inspection = Inspection::at(name).await?;
     let (backup, state) = backup_of(name).await?;
     inspection.backup = state;
-    judge_restore(&inspection.found(), LAYOUTS)?;
+    judge_restore(&inspection.found(), layouts())?;
     let (Some((connection, _)), Some((backup, _))) = (inspection.watched, backup) else {
         return Ok(());
     };

@@ -1,5 +1,5 @@
-//! Runs the `store_suite` cases against a host's databases. Built only with the feature `store-suite`, never for the
-//! package.
+//! Runs the `store_suite` cases against a host's databases, and lets tests add a migration. Built only with the feature
+//! `store-suite`, never for the package.
 //!
 //! A failing case panics, which ends this instance of the module. The message goes to the page's console.
 
@@ -25,6 +25,14 @@ extern "C" {
 thread_local! {
     /// Counts the stores that this page has created, to give each a unique name.
     static MADE: Cell<u32> = const { Cell::new(0) };
+    /// Whether a test has called [`act_as_next_release`].
+    pub(super) static IS_NEXT_RELEASE: Cell<bool> = const { Cell::new(false) };
+}
+
+/// From now on, this module migrates the stores of this release to an invented next layout.
+#[wasm_bindgen(js_name = actAsNextRelease)]
+pub fn act_as_next_release() {
+    IS_NEXT_RELEASE.set(true);
 }
 
 /// The name of every case.

@@ -42,7 +42,7 @@ export const browser: Host = {
     for (const store of (await databasesOf(name)) ?? [byAddress]) {
       if (store.endsWith(` ${name}`) && (await browser.recallIdentifier(store)) === identifier) return store;
     }
-    // A first store whose identifier was never remembered, or an older release's. Ignoring it would create a second agent.
+    // A first store whose identifier was never remembered. Ignoring it would create a second agent.
     const isUnclaimed =
       !(await exists(current)) &&
       (await exists(byAddress)) &&

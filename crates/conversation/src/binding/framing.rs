@@ -56,8 +56,8 @@ pub enum FramingError {
     /// The nonce is not the one derived from the content.
     #[error("the nonce does not match the content")]
     Nonce,
-    /// The plaintext starts like a packed message, but is malformed or stands for too long a text.
-    #[error("the packed message is malformed or too long")]
+    /// The plaintext is an outer message that is not packed, or a packed one that is malformed or too long.
+    #[error("the message is not packed, or its packed form is malformed or too long")]
     Packing,
     /// The content is of an unknown kind, or is a malformed signature, invitation or notice.
     #[error("the content is malformed or of an unknown kind")]
@@ -83,8 +83,7 @@ impl TopicKeys {
         }
     }
 
-    /// Returns the content of a group message's `data`. Verifies no signature. Also reads a message that is not packed,
-    /// as release 0.1 wrote it.
+    /// Returns the content of a group message's `data`. Verifies no signature.
     ///
     /// # Errors
     /// [`FramingError`] for any other frame. The sender is at fault: ignore the envelope and process the next.
@@ -199,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_opens_packed_or_plain_and_the_two_have_different_nonces() {
+    fn an_outer_message_opens_only_in_its_packed_form() {
         let keys = keys(&"07".repeat(32));
         let message = crate::binding::packing::tests::message(&[7; 2_000]);
         let (packed, plain) = (
@@ -207,9 +206,8 @@ mod tests {
             keys.seal_with(&keys.nonce_for(&message), &message),
         );
         assert!(2 * packed.len() < plain.len());
-        assert_ne!(keys.nonce_of(&packed), keys.nonce_of(&plain));
         assert_eq!(keys.open(&packed).unwrap(), message);
-        assert_eq!(keys.open(&plain).unwrap(), message);
+        assert_eq!(keys.open(&plain), Err(FramingError::Packing));
     }
 
     #[test]

@@ -40,12 +40,14 @@ pub(super) fn pack(content: &[u8]) -> Option<Vec<u8>> {
     Some(packed)
 }
 
-/// Reverses [`pack`]. Returns content that is not packed as it is.
+/// Reverses [`pack`]. Returns content that cannot be packed as it is.
 pub(super) fn unpack(plaintext: Vec<u8>) -> Result<Vec<u8>, FramingError> {
     match plaintext.strip_prefix(&[PACKED]) {
         Some(packed) => rebuild(packed, &LAYERS)
             .filter(|text| text.starts_with(LAYERS[0]))
             .ok_or(FramingError::Packing),
+        // Otherwise a message would have two valid frames.
+        None if pack(&plaintext).is_some() => Err(FramingError::Packing),
         None => Ok(plaintext),
     }
 }

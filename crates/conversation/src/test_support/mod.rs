@@ -14,6 +14,8 @@ use sha2::{Digest, Sha256};
 use crate::binding::TopicKeys;
 use crate::certificates::{SignerMap, Subject, VerifiedEvidence};
 use crate::membership::Membership;
+use crate::store::migration::Layouts;
+use crate::store::{Corruption, Snapshot, Table, Write};
 use crate::values::*;
 use crate::verification::{
     VerifiedAction, VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedCompletedReanchor,
@@ -26,6 +28,18 @@ pub const SECOND_VERSION: WireVersion = WireVersion::new(2026, 1101, 1);
 /// The versions that tests accept as history: this build's and [`SECOND_VERSION`].
 pub fn history() -> WireVersions {
     WireVersions::of(&[WIRE_VERSION, SECOND_VERSION])
+}
+
+/// The layouts of an invented next release, to test migrations, backups and restores. Its migration deletes the cursors.
+pub const NEXT_LAYOUTS: Layouts = Layouts {
+    baseline: Layouts::RELEASED.current(),
+    migrations: &[delete_cursors],
+};
+
+fn delete_cursors(rows: &Snapshot) -> Result<Vec<Write>, Corruption> {
+    let table = Table::TransportCursors;
+    let keys = rows.keys(table).cloned();
+    Ok(keys.map(|key| Write::Delete { table, key }).collect())
 }
 
 /// The Registry's key.

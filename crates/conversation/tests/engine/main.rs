@@ -17,7 +17,6 @@ mod fencing;
 mod flooding;
 mod heads;
 mod judging;
-mod migrating;
 mod pacing;
 mod post_ids;
 mod reading;

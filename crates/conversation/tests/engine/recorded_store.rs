@@ -1,20 +1,18 @@
-//! Opens a recorded store of layout 3. Do not record it again: a change that breaks it needs a migration.
+//! Opens a store that release 0.2 recorded. Do not record it again: a change that breaks it needs a migration.
 
 use conclave_conversation::engine::{Context, Engine, Local, OpenError, Startup, admit_outbox, history};
 use conclave_conversation::store::migration::Layouts;
 use conclave_conversation::store::rows::{
-    CertifiedRecordRow, OutboundRow, Sequence, SequenceRow, StagedRecordRow,
+    CertifiedRecordRow, OutboundRow, Sequence, SequenceRow, StagedRecordRow, TransportCursorRow,
 };
 use conclave_conversation::store::{Key, KeyPart, Row, SchemaRow, Snapshot, Table};
-use conclave_conversation::test_support::SECOND_VERSION;
+use conclave_conversation::test_support::{NEXT_LAYOUTS, SECOND_VERSION};
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{AgentId, AgentKey, EncodedAgentCard, PublicJwk, WireVersions, base64url};
 use serde_json::Value;
 
-use crate::migrating::migrated;
-
-/// A dump of IndexedDB: `[key, row]` for every row of every object store.
-const STORE: &str = include_str!("../../../../tests/fixtures/store_v3.json");
+/// `[key, row]` for every row of every table.
+const STORE: &str = include_str!("../../../../tests/fixtures/store_v4.json");
 
 /// The engine's rows, and the shell's own values by name.
 fn recorded() -> (Snapshot, Vec<(String, String)>) {
@@ -66,7 +64,7 @@ fn open(rows: &Snapshot) -> Result<usize, OpenError> {
 // CONV-G09
 #[test]
 fn the_recorded_store_verifies_with_all_its_posts() {
-    let rows = migrated(&recorded().0);
+    let rows = recorded().0;
     let schema: SchemaRow = rows.row(&SchemaRow::singleton_key()).unwrap().unwrap();
     assert_eq!(schema.version, Layouts::RELEASED.current());
     assert_eq!(open(&rows), Ok(4));
@@ -88,6 +86,19 @@ fn the_recorded_store_verifies_with_all_its_posts() {
         })
         .collect();
     assert_eq!(texts, ["one", "two", "three", "four"]);
+}
+
+// CONV-G14
+#[test]
+fn the_recorded_store_verifies_after_a_migration_that_changes_its_rows() {
+    let (mut rows, _) = recorded();
+    let from = Layouts::RELEASED.current();
+    assert_ne!(rows.rows::<TransportCursorRow>().unwrap(), []);
+    rows.apply(&NEXT_LAYOUTS.migrate(&rows, from).unwrap());
+    assert_eq!(rows.rows::<TransportCursorRow>().unwrap(), []);
+    let schema: SchemaRow = rows.row(&SchemaRow::singleton_key()).unwrap().unwrap();
+    assert_eq!((schema.version, schema.migrated_from), (from + 1, Some(from)));
+    assert_eq!(open(&rows), Ok(4));
 }
 
 // CONV-G14, CONV-G15
@@ -118,7 +129,7 @@ fn an_outbox_of_a_retired_version_is_not_admitted_to_a_migration() {
 
 #[test]
 fn a_verification_goes_a_record_at_a_time_and_says_how_far_it_is() {
-    let rows = migrated(&recorded().0);
+    let rows = recorded().0;
     let mut startup = Startup::begin(alice(), &rows).unwrap();
     let mut seen = vec![startup.progress()];
     while !startup.advance().unwrap() {
@@ -157,7 +168,7 @@ fn a_verification_goes_a_record_at_a_time_and_says_how_far_it_is() {
 
 #[test]
 fn a_store_that_lost_a_post_or_a_delivery_it_counted_is_refused() {
-    let rows = migrated(&recorded().0);
+    let rows = recorded().0;
     assert_eq!(open(&rows), Ok(4));
     for sequence in [Sequence::Intent, Sequence::Delivery] {
         let mut row: SequenceRow = rows.row(&sequence.key()).unwrap().unwrap();

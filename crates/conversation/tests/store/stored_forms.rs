@@ -53,18 +53,14 @@ fn every_kind_of_row_keeps_its_key_and_its_text() {
 }
 
 #[test]
-fn every_row_that_a_browser_stored_is_written_back_unchanged() {
-    let store: Value = include_str!("../../../../tests/fixtures/store_v3.json")
+fn every_row_of_the_recorded_store_is_written_back_unchanged() {
+    let store: Value = include_str!("../../../../tests/fixtures/store_v4.json")
         .parse()
         .unwrap();
     for table in Table::ALL {
         for row in store["stores"][table.name()].as_array().unwrap() {
             let text = row[1].as_str().unwrap();
-            // Layout 4 stores no invitations with a message.
-            assert_eq!(
-                rewritten(table, &row[0], text),
-                text.replace(r#""invitations":[],"#, "")
-            );
+            assert_eq!(rewritten(table, &row[0], text), text);
         }
     }
 }

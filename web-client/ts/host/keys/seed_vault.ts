@@ -10,14 +10,12 @@ import { singleRow } from "../rows.js";
 export interface SeedVault {
   /** Returns the form to store. Everything that `unwrap` needs is durable by then. */
   wrap(seed: string): Promise<string>;
-  /** Returns the seed, or `undefined` if its wrapping key is gone. A seed that was never wrapped is returned unchanged. */
+  /** Returns the seed, or `undefined` if its wrapping key is gone. */
   unwrap(stored: string): Promise<string | undefined>;
   /** Deletes the wrapping key. */
   destroy(): Promise<void>;
 }
 
-/** The length of 32 bytes as base64url. Older releases stored the seed like this. */
-const BARE_LENGTH = 43;
 const NONCE_BYTES = 12;
 /** The name of the only table, and the key of its only row. */
 const KEY = "key";
@@ -43,7 +41,6 @@ export function seedVault(host: Host, store: string): SeedVault {
       return toBase64url(Uint8Array.of(...iv, ...new Uint8Array(sealed)));
     },
     async unwrap(stored) {
-      if (stored.length === BARE_LENGTH) return stored;
       const key = await readKey();
       if (!key) return undefined;
       const bytes = fromBase64url(stored);

@@ -263,7 +263,6 @@ impl<'a> Startup<'a> {
             waiting: VecDeque::new(),
             unresumed,
         };
-        engine.complete_migrated(&mut builder);
         engine.review(&mut builder);
         Ok((engine, builder.step))
     }

@@ -4,13 +4,12 @@ use conclave_crypto::base64url;
 use litemap::LiteMap;
 
 use crate::binding::TopicContent;
+use crate::engine::Local;
 use crate::engine::conversation::Conversation;
 use crate::engine::error::Corruption;
-use crate::engine::step_builder::StepBuilder;
 use crate::engine::stored::{Trust, corrupt, load_membership, require};
 use crate::engine::watched::Watched;
-use crate::engine::{Engine, Local};
-use crate::store::rows::{Consent, WatchedConversationRow};
+use crate::store::rows::WatchedConversationRow;
 use crate::values::ConversationId;
 
 /// Verifies one entry. `conversations` are all stored conversations.
@@ -46,23 +45,4 @@ pub(super) fn load_watched(
         require(&watched.row, is_valid, "a topic signature does not verify")?;
     }
     Ok(watched)
-}
-
-impl Engine {
-    /// Completes the entries that the migration from layout 3 wrote, which has neither a clock nor verified cards.
-    pub(super) fn complete_migrated(&mut self, builder: &mut StepBuilder<'_>) {
-        self.count_shares();
-        for id in self.shared.watched.keys().copied().collect::<Vec<_>>() {
-            let watched = self.shared.watched.get_mut(&id);
-            let Some(watched) = watched.filter(|watched| watched.row.created_ms == 0) else {
-                continue;
-            };
-            watched.row.created_ms = builder.now_ms;
-            if watched.row.consent == Consent::Accepted {
-                let membership = watched.membership.clone();
-                self.accept(&membership, builder);
-            }
-            self.save(&id, builder);
-        }
-    }
 }

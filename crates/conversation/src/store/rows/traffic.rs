@@ -46,7 +46,7 @@ pub enum Disposition {
 ///
 /// The row is deleted once the Router accepts the envelope, because the Router then stores the message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-// Unknown fields are skipped: layout 3 had one more, and the outbox is checked before a migration.
+#[serde(deny_unknown_fields)]
 pub struct OutboundRow {
     /// Sequence number in the order in which envelopes were stored, from 0.
     pub outbound_sequence: u64,
@@ -137,7 +137,7 @@ pub struct WatchedConversationRow {
     pub beginner_agent_id: AgentId,
     /// Sequence number in the order in which the rows were created, from 0.
     pub watch_sequence: u64,
-    /// When the row was created, in milliseconds on the engine's clock; 0 after a migration, until the engine opens.
+    /// When the row was created, in milliseconds on the engine's clock.
     pub created_ms: u64,
     /// The membership's descriptor; none once the conversation is stored and has a membership row.
     pub canonical_membership: Option<String>,

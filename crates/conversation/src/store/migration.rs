@@ -4,9 +4,7 @@
 //! checks its outbox ([`admit_outbox`](crate::engine::admit_outbox)) and makes a backup. Then it commits all migrations in
 //! one transaction, and verifies the result before anything is signed.
 //!
-//! To add a migration, write it in a file like `v3_to_v4.rs` and append it to [`Layouts::RELEASED`].
-
-mod v3_to_v4;
+//! To add a migration, write it in a file like `migration/v4_to_v5.rs` and append it to [`Layouts::RELEASED`].
 
 use super::{Corruption, Row as _, SchemaRow, Snapshot, Write};
 
@@ -33,10 +31,10 @@ pub struct MigrationError {
 }
 
 impl Layouts {
-    /// The layouts of this release. Layouts 1 and 2 hold signatures in an older wire format, which no migration can redo.
+    /// The layouts of this release. Layout 4 is the first that a release writes, so there is no migration yet.
     pub const RELEASED: Layouts = Layouts {
-        baseline: 3,
-        migrations: &[v3_to_v4::migrate],
+        baseline: 4,
+        migrations: &[],
     };
 
     /// The layout of new and migrated stores.
@@ -125,7 +123,7 @@ mod tests {
     fn a_failed_migration_names_its_layout_and_its_row() {
         let failed = migrated(&[append, append, append], 7).unwrap_err();
         assert_eq!((failed.from, failed.source.table), (9, Table::Anchors));
-        let failed = Layouts::RELEASED.migrate(&Snapshot::new(), 3).unwrap_err();
-        assert_eq!((failed.from, failed.source.table), (3, Table::SchemaMeta));
+        let failed = Layouts::RELEASED.migrate(&Snapshot::new(), 4).unwrap_err();
+        assert_eq!((failed.from, failed.source.table), (4, Table::SchemaMeta));
     }
 }

@@ -1,0 +1,177 @@
+// Tests migrations, their backups and `Endpoint.restore` in a real browser, with an invented next release.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { loadNextRelease } from "../support/next_release.mjs";
+import {
+  STORE,
+  STORE_AND_KEY,
+  browserStore,
+  close,
+  databases,
+  dump,
+  inspect,
+  open,
+  storePage,
+  texts,
+  withStore,
+} from "../support/store_page.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { until } from "../support/until.mjs";
+
+const restore = (opened) =>
+  opened.evaluate(async (storageName) => {
+    const { Endpoint } = await import("/client/index.js");
+    return Endpoint.restore({ storageName }).then(
+      () => "restored",
+      (error) => error.code,
+    );
+  }, STORE);
+
+describe("a store's migration in a browser", () => {
+  const suite = inBrowser();
+
+  /** A page that runs the next release, with a store that has `content`. */
+  const inNextRelease = async (content, prepare) => {
+    const opened = await withStore(suite, content, prepare);
+    await loadNextRelease(opened);
+    return opened;
+  };
+
+  // CONV-G14, CONV-G02
+  test("a store of the previous layout is copied, migrated, verified and goes on; there is no way back then", async () => {
+    const before = browserStore();
+    const opened = await inNextRelease(before);
+    assert.equal(await inspect(opened), "migrate");
+    assert.deepEqual(await dump(opened), before);
+    assert.deepEqual(await databases(opened), STORE_AND_KEY);
+
+    assert.deepEqual((await open(opened)).code, undefined);
+    const phases = await opened.evaluate(() => window.phases);
+    assert.deepEqual(
+      [...new Set(phases.map(({ phase }) => phase))],
+      ["waiting-for-store", "migrating", "verifying", "connecting"],
+    );
+    assert.deepEqual(await texts(opened), ["one", "two", "three", "four"]);
+    const unfinished = await opened.evaluate(() => window.endpoint.state.posts.map(({ content }) => content[0].text));
+    assert.deepEqual(unfinished, ["unfinished"]);
+    await close(opened);
+    assert.notDeepEqual(before.stores.transport_cursors, []);
+    assert.deepEqual((await dump(opened)).stores.transport_cursors, [], "the invented migration deletes them");
+    assert.equal(await inspect(await storePage(suite, { context: opened.context() })), "newer-schema");
+    assert.equal(await inspect(opened), "reopen");
+    assert.equal((await open(opened)).code, undefined);
+    await close(opened);
+
+    assert.equal(await restore(opened), "store-rolled-back");
+    const backup = await dump(opened, `${STORE} backup`);
+    assert.deepEqual(Object.values(backup.stores).flat(), [[["backup"], "superseded by layout 5"]]);
+    // Restore the old rows manually.
+    await opened.evaluate(
+      async ([name, rows]) => {
+        await window.stores.change(name, Object.keys(rows.stores), (store, { bytes }) => {
+          for (const [of, content] of Object.entries(rows.stores)) {
+            store(of).clear();
+            for (const [key, value] of content) store(of).put(bytes(value), key);
+          }
+        });
+      },
+      [STORE, before],
+    );
+    assert.equal(await inspect(opened), "store-rolled-back");
+    const refused = await open(opened);
+    assert.equal(refused.code, "store-rolled-back");
+    assert.match(refused.message, /new name/);
+  });
+
+  // CONV-G14
+  test("a migrated store that does not verify is put back row for row", async () => {
+    const before = browserStore();
+    const evidence = before.stores.protocol_evidence[3];
+    evidence[1] = evidence[1].replace(/"evidence_key":"agt_./, (text) => `${text.slice(0, -1)}0`);
+    evidence[0][3] = JSON.parse(evidence[1]).evidence_key;
+    const opened = await inNextRelease(before);
+    const { stores } = await dump(opened);
+    const refused = await open(opened);
+    assert.equal(refused.code, "migration-failed");
+    assert.match(refused.message, /Endpoint\.restore/);
+    assert.equal(refused.cause.code, "corrupt");
+    assert.match(refused.cause.message, /protocol_evidence/);
+    assert.equal((await open(opened)).code, "migration-failed");
+    assert.equal(await restore(opened), "restored");
+    assert.deepEqual((await dump(opened)).stores, stores);
+    assert.equal(await restore(opened), "no-backup");
+    assert.equal(await inspect(opened), "migrate");
+  });
+
+  // CONV-G14, CONV-G15
+  test("what waits to be sent is judged before anything is copied", async () => {
+    const before = browserStore();
+    for (const row of before.stores.outbound_messages) {
+      row[1] = row[1].replace(/"wire_version":"[^"]*"/, '"wire_version":"2020.101.1"');
+    }
+    const opened = await inNextRelease(before);
+    const refused = await open(opened);
+    assert.equal(refused.code, "corrupt");
+    assert.match(refused.message, /outbound_messages/);
+    assert.deepEqual(await dump(opened), before);
+    assert.deepEqual(await databases(opened), STORE_AND_KEY);
+  });
+
+  // CONV-G14, CONV-N03
+  test("a migration whose transaction fails leaves the store as it was", async () => {
+    const before = browserStore();
+    const opened = await inNextRelease(before, () => {
+      const { put } = IDBObjectStore.prototype;
+      IDBObjectStore.prototype.put = function (...row) {
+        if (window.failing && this.transaction.mode === "versionchange") {
+          throw new DOMException("full", window.failing);
+        }
+        return put.apply(this, row);
+      };
+    });
+    const fail = (name) =>
+      opened.evaluate((exception) => {
+        window.failing = exception;
+      }, name);
+    await fail("QuotaExceededError");
+    const full = await open(opened);
+    assert.deepEqual([full.code, full.retryable], ["quota-exceeded", true]);
+    assert.deepEqual(await dump(opened), before);
+    await fail("UnknownError");
+    const broken = await open(opened);
+    assert.equal(broken.code, "migration-failed");
+    assert.match(broken.message, /Nothing was changed/);
+    assert.deepEqual(await dump(opened), before);
+    assert.equal(await restore(opened), "no-backup");
+    await fail(undefined);
+    assert.equal((await open(opened)).code, undefined);
+    await close(opened);
+  });
+
+  test("an upgrade that another page holds up is told so after a while, and made when that page is gone", async () => {
+    const before = browserStore();
+    const opened = await inNextRelease(before);
+    const holder = await storePage(suite, { context: opened.context() });
+    await holder.evaluate(async (name) => {
+      window.held = await window.stores.open(name);
+    }, STORE);
+    await opened.clock.install();
+    const opening = open(opened);
+    await until(
+      "the copy to be made",
+      async () => (await dump(holder, `${STORE} backup`))?.stores.backup?.length === 1,
+    );
+    await until("the wait to end", async () => {
+      await opened.clock.runFor(1000);
+      return Promise.race([opening, Promise.resolve(undefined)]);
+    });
+    const refused = await opening;
+    assert.deepEqual([refused.code, refused.retryable], ["upgrade-blocked", true]);
+    await holder.evaluate(() => window.held.close());
+    await opened.clock.resume();
+    assert.deepEqual(await dump(holder), before);
+    assert.equal((await open(opened)).code, undefined);
+    await close(opened);
+  });
+});

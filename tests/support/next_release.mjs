@@ -1,0 +1,41 @@
+// The client of an invented next release, which migrates the stores of this one. `cargo xtask build store-suite` builds
+// its wasm module. Everything else is the package.
+
+import fs from "node:fs";
+import path from "node:path";
+import { pathToFileURL } from "node:url";
+
+const TARGET = path.resolve(import.meta.dirname, "../../target");
+const GLUE = "conclave_web_client.js";
+const MODULE = "conclave_web_client_bg.wasm";
+/** The package's files that the next release replaces. */
+const REPLACED = {
+  [GLUE]: path.join(TARGET, "store-suite/index.js"),
+  [MODULE]: path.join(TARGET, "store-suite/index_bg.wasm"),
+};
+
+/** Makes `/client/index.js` the next release in a page that has not imported it yet. */
+export async function loadNextRelease(page) {
+  for (const [name, file] of Object.entries(REPLACED)) {
+    await page.route(`**/client/${name}`, (route) => route.fulfill({ path: file }));
+  }
+  await page.evaluate(
+    async ([glue, module]) => {
+      const core = await import(`/client/${glue}`);
+      await core.default({ module_or_path: `/client/${module}` });
+      core.actAsNextRelease();
+    },
+    [GLUE, MODULE],
+  );
+}
+
+/** Writes the next release to `folder`, and imports its entry for Node. */
+export async function importNextRelease(folder) {
+  fs.cpSync(path.join(TARGET, "client-package"), folder, { recursive: true });
+  const inDist = (name) => path.join(folder, "dist", name);
+  for (const [name, file] of Object.entries(REPLACED)) fs.copyFileSync(file, inDist(name));
+  const core = await import(pathToFileURL(inDist(GLUE)).href);
+  core.initSync({ module: fs.readFileSync(inDist(MODULE)) });
+  core.actAsNextRelease();
+  return import(pathToFileURL(inDist("node/index.js")).href);
+}
