@@ -50,7 +50,7 @@ async function measure(file, title, deployment) {
     for (const end = performance.now() + WARM_UP_MS; performance.now() < end; ) await publish();
     const usual = median(await latencies(publish, USUAL_MS));
 
-    const processes = [deployment.pid, deployment.runtimes()[0].pid];
+    const processes = [deployment.gatewayPid, deployment.runtimes()[0].pid];
     const [cpuBefore, start, finished] = [processes.map(cpuMs), performance.now(), reply()];
     attacker.send("start");
     const times = await latencies(publish, ATTACK_MS);

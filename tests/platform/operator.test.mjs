@@ -137,7 +137,7 @@ describe("the operator's commands", () => {
 });
 
 test("xtask starts the command line, whose help and docs list every command", () => {
-  const xtask = process.env.CONCLAVE_XTASK ?? path.join(root, "target/debug/xtask");
+  const xtask = path.join(root, "target/debug/xtask");
   const help = execFileSync(xtask, ["operate", "--help"], { encoding: "utf8" });
   const docs = fs.readFileSync(path.join(root, "docs/operator-commands.md"), "utf8");
   for (const name of Object.keys(COMMANDS))

@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
-import { GATEWAY_PACKAGE, isServing } from "../../apps/cli/dev/runtime.mjs";
+import { isServing } from "../../apps/cli/dev/health.mjs";
+import { GATEWAY_PACKAGE } from "../../apps/cli/shared/programs.mjs";
 import { connect } from "../support/clients.mjs";
 import { OLDEST_NODE } from "../support/project.mjs";
 import { UserMachine, finished, ready } from "../support/release.mjs";
@@ -21,7 +22,7 @@ describe("conclave bundle", () => {
 
   test("serves from another folder without the packages, with its variables, its secret and the app", async () => {
     const [prefix, state] = ["opt", "data"].map((name) => path.join(user.env.TMPDIR, name));
-    const [identifier, token] = ['a"),\\n$&@VARIABLE@', "t".repeat(32)];
+    const [identifier, token] = ['a"),\\n$&', "t".repeat(32)];
     user.write("app/index.html", "mine");
     user.write("app/.env", "private");
     user.env.CONCLAVE_OPERATOR_TOKEN = token;

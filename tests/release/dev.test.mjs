@@ -5,11 +5,12 @@ import fs from "node:fs";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
-import { GATEWAY_PACKAGE } from "../../apps/cli/dev/runtime.mjs";
+import { GATEWAY_PACKAGE } from "../../apps/cli/shared/programs.mjs";
 import { connect } from "../support/clients.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { OLDEST_NODE } from "../support/project.mjs";
 import { UserMachine, finished, pressCtrlC, ready } from "../support/release.mjs";
+import { until } from "../support/until.mjs";
 import { Health } from "../support/wire.mjs";
 
 describe("conclave dev", () => {
@@ -53,9 +54,10 @@ describe("conclave dev", () => {
     });
   }
 
-  test("refuses a port or a state that is in use, and ends when its runtime dies", async () => {
+  test("refuses a port or a state that is in use, and starts its runtime again when it dies", async () => {
     const dev = user.start(["dev"]);
-    const { port } = new URL(await ready(dev));
+    const url = await ready(dev);
+    const { port } = new URL(url);
     assert.match(await user.run(1, "dev", "--port", port), /^error: port \d+ is in use: .*--port.*\n$/);
     assert.match(await user.run(1, "dev"), /uses the data in \.conclave\/state/);
     process.kill(
@@ -65,7 +67,8 @@ describe("conclave dev", () => {
         .find((pid) => pid !== dev.process.pid),
       "SIGKILL",
     );
-    assert.match(await finished(dev, 1), /workerd, has ended/);
+    await until("the restart", () => dev.stderr.includes("the runtime died (SIGKILL)"));
+    assert.match(await identifierAt(url), /^local-/);
   });
 
   test("reads variables from .dev.vars and --var, and names an invalid one", async () => {

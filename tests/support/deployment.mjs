@@ -1,4 +1,4 @@
-// Starts and stops a test deployment: the built Worker on workerd, behind the gateway.
+// Starts and stops a test deployment: the built Worker on the server of `conclave dev`.
 
 import { spawn, execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -9,7 +9,8 @@ import { fileURLToPath } from "node:url";
 import { SOON_MS, until } from "./until.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
-const xtask = process.env.CONCLAVE_XTASK ?? path.join(root, "target/debug/xtask");
+const SERVER = "apps/cli/tools/serve.mjs";
+const GATEWAY = "target/debug/conclave-gateway";
 
 /** Variables for a test that intercepts or counts an endpoint's publishes or lookups. They would travel on its WebSocket. */
 export const CALLS_OVER_HTTP = { CONCLAVE_SOCKET_CALLS: "0" };
@@ -21,7 +22,7 @@ export function temporaryFolder() {
 }
 
 /** The processes that `pid` started, by id. */
-function childrenOf(pid) {
+export function childrenOf(pid) {
   const listing = execFileSync("ps", ["-o", "pid=,ppid=,comm=", "-A"], { encoding: "utf8" });
   return listing
     .split("\n")
@@ -46,17 +47,19 @@ export class Deployment {
    */
   static async start({ shards = 16, state, port = 0, variables = {}, testBuild = false, direct = false } = {}) {
     const deployment = new Deployment();
-    const where = state ? ["--state", state] : ["--fresh"];
-    const flags = ["--port", String(port), "--shards", String(shards), "--no-build", ...where];
-    for (const [name, value] of Object.entries(variables)) flags.push("--var", `${name}=${value}`);
-    if (testBuild) flags.push("--test-build");
-    if (direct) flags.push("--direct");
+    const flags = ["--port", String(port), "--worker", testBuild ? "target/worker-test" : "target/worker"];
+    for (const [name, value] of Object.entries({ ...variables, CONCLAVE_SHARDS: shards }))
+      flags.push("--var", `${name}=${value}`);
+    if (state) flags.push("--state", state);
+    if (!direct) flags.push("--gateway", GATEWAY);
     await deployment.#start(flags);
     return deployment;
   }
 
   async #start(flags) {
-    this.#process = spawn(xtask, ["dev", ...flags], { cwd: root, stdio: ["ignore", "pipe", "pipe"] });
+    this.#process = spawn(process.execPath, [SERVER, ...flags], { cwd: root });
+    // The line says that the build is there. The input stays open: the server ends when this process closes it.
+    this.#process.stdin.on("error", () => {}).write("\n");
     this.#process.stderr.on("data", (chunk) => this.#log.push(chunk));
     const lines = createInterface({ input: this.#process.stdout });
     let ready;
@@ -78,9 +81,9 @@ export class Deployment {
     return Buffer.concat(this.#log).toString();
   }
 
-  /** The id of the process that runs the gateway. */
-  get pid() {
-    return this.#process.pid;
+  /** The gateway's process id. */
+  get gatewayPid() {
+    return childrenOf(this.#process.pid).find(({ command }) => command.includes("conclave-gate")).pid;
   }
 
   /** The process ids of the runtime behind the port. */

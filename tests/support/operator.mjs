@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-const script = fileURLToPath(new URL("../../apps/cli/operate.mjs", import.meta.url));
+const script = fileURLToPath(new URL("../../apps/cli/conclave.mjs", import.meta.url));
 
 /** The variable that enables the operator's commands. */
 export const OPERATOR = { CONCLAVE_OPERATOR_TOKEN: "an-operators-token-of-32-bytes-and-more" };
@@ -13,7 +13,7 @@ export const OPERATOR = { CONCLAVE_OPERATOR_TOKEN: "an-operators-token-of-32-byt
 export function runOperator(url, words, variables = {}) {
   const env = { ...process.env, ...OPERATOR, CONCLAVE_URL: url, ...variables };
   return new Promise((resolve) => {
-    execFile(process.execPath, [script, ...words], { env }, (error, stdout, stderr) =>
+    execFile(process.execPath, [script, "operate", ...words], { env }, (error, stdout, stderr) =>
       resolve({ code: error ? error.code : 0, stdout, stderr }),
     );
   });

@@ -1,13 +1,11 @@
 //! Starts child processes and kills them when xtask exits: normally, on an error, on Ctrl-C or on SIGTERM.
 //!
-//! Each child has its own process group, and the whole group is killed. Use [`bound_to_this_process`] for a child that
-//! must die even if `xtask` gets SIGKILL.
+//! Each child has its own process group, and the whole group is killed.
 
 use std::{
-    collections::BTreeSet,
+    collections::BTreeMap,
     io,
     os::unix::process::CommandExt as _,
-    path::{Path, PathBuf},
     process::{Child, Command, ExitStatus},
     sync::{Mutex, MutexGuard, PoisonError},
     thread,
@@ -15,14 +13,11 @@ use std::{
 };
 
 use anyhow::Context as _;
-use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::process::{Pid, Signal, WaitOptions, kill_process, kill_process_group, waitpid};
 use signal_hook::{
     consts::{SIGHUP, SIGINT, SIGTERM},
     iterator::Signals,
 };
-
-/// The hidden subcommand that executes a program so that it dies with its parent.
-pub(crate) const EXEC_COMMAND: &str = "internal-exec";
 
 /// The interval for polling a child's exit status.
 const POLL: Duration = Duration::from_millis(20);
@@ -30,20 +25,20 @@ const POLL: Duration = Duration::from_millis(20);
 /// The interval between progress lines for a long command.
 const STILL_RUNNING: Duration = Duration::from_secs(20);
 
-#[derive(Default)]
-struct Running {
-    ending: bool,
-    groups: BTreeSet<i32>,
-    folders: BTreeSet<PathBuf>,
+/// How long a child of [`start_tidy`] may take to clean up.
+const TIDY_WITHIN: Duration = Duration::from_secs(5);
+
+/// How a child is ended.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum Ending {
+    AtOnce,
+    AfterTidying,
 }
 
-static RUNNING: Mutex<Running> = Mutex::new(Running {
-    ending: false,
-    groups: BTreeSet::new(),
-    folders: BTreeSet::new(),
-});
+/// The running children, by the ids of their process groups.
+static RUNNING: Mutex<BTreeMap<i32, Ending>> = Mutex::new(BTreeMap::new());
 
-fn running() -> MutexGuard<'static, Running> {
+fn running() -> MutexGuard<'static, BTreeMap<i32, Ending>> {
     RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -59,38 +54,30 @@ pub(crate) fn end_with_signals() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Kills all child process groups and removes the temporary folders. No child can start afterwards.
+/// Kills all child process groups. The caller must then exit the process.
 pub(crate) fn end_all() {
-    let mut running = running();
-    running.ending = true;
-    for group in std::mem::take(&mut running.groups) {
-        kill_group(group);
+    let running = running();
+    for (group, ending) in running.iter() {
+        end_group(*group, *ending);
     }
-    for folder in std::mem::take(&mut running.folders) {
-        remove_folder(&folder);
-    }
+    // The lock is never released. So no other thread starts a child, or reports a killed one as a failure.
+    std::mem::forget(running);
 }
 
-/// Removes `folder` when this process exits, except on SIGKILL.
-pub(crate) fn remove_at_end(folder: &Path) {
-    running().folders.insert(folder.to_owned());
-}
-
-fn kill_group(group: i32) {
-    if let Some(group) = Pid::from_raw(group) {
-        // The group may already have exited.
-        let _ = kill_process_group(group, Signal::KILL);
-    }
-}
-
-fn remove_folder(folder: &Path) {
-    // Retry, because a process that was just killed may still be using its files.
-    for _ in 0..50 {
-        match std::fs::remove_dir_all(folder) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => thread::sleep(POLL),
-            _ => return,
+fn end_group(group: i32, ending: Ending) {
+    let Some(leader) = Pid::from_raw(group) else {
+        return;
+    };
+    let is_running = || matches!(waitpid(Some(leader), WaitOptions::NOHANG), Ok(None));
+    if ending == Ending::AfterTidying && is_running() {
+        let asked = Instant::now();
+        let _ = kill_process(leader, Signal::TERM);
+        while is_running() && asked.elapsed() < TIDY_WITHIN {
+            thread::sleep(POLL);
         }
     }
+    // The group may already have exited.
+    let _ = kill_process_group(leader, Signal::KILL);
 }
 
 /// A child that is killed, with its group, when it is dropped.
@@ -113,29 +100,34 @@ impl Guarded {
 
 impl Drop for Guarded {
     fn drop(&mut self) {
-        running().groups.remove(&self.group);
-        kill_group(self.group);
+        let mut running = running();
+        if let Some(ending) = running.remove(&self.group) {
+            end_group(self.group, ending);
+        }
+        drop(running);
         let _ = self.child.wait();
     }
 }
 
 /// Starts `command` in a new process group. Fails if the program cannot start.
 pub(crate) fn start(command: &mut Command) -> anyhow::Result<Guarded> {
+    start_with(command, Ending::AtOnce)
+}
+
+/// As [`start`], for a child that cleans up after itself: it gets SIGTERM and some seconds before its group is killed.
+pub(crate) fn start_tidy(command: &mut Command) -> anyhow::Result<Guarded> {
+    start_with(command, Ending::AfterTidying)
+}
+
+fn start_with(command: &mut Command, ending: Ending) -> anyhow::Result<Guarded> {
     let mut running = running();
-    if running.ending {
-        drop(running);
-        // Another thread is cleaning up and will exit the process, so start nothing new.
-        loop {
-            thread::park();
-        }
-    }
     let name = command.get_program().to_string_lossy().into_owned();
     let child = command
         .process_group(0)
         .spawn()
         .with_context(|| format!("cannot start `{name}`"))?;
     let group = child.id().cast_signed();
-    running.groups.insert(group);
+    running.insert(group, ending);
     Ok(Guarded { child, group })
 }
 
@@ -185,40 +177,4 @@ fn line(command: &Command) -> String {
         .map(|word| word.to_string_lossy())
         .collect::<Vec<_>>()
         .join(" ")
-}
-
-/// Returns a command for `program` that the kernel kills when the starting thread ends for any reason. This works only
-/// on Linux; elsewhere the child outlives a killed parent.
-///
-/// # Errors
-/// Fails if xtask's own path is unknown.
-pub(crate) fn bound_to_this_process(program: &Path) -> anyhow::Result<Command> {
-    let this = std::env::current_exe().context("finding this program")?;
-    let mut command = Command::new(this);
-    command
-        .arg(EXEC_COMMAND)
-        .arg(std::process::id().to_string())
-        .arg(program);
-    Ok(command)
-}
-
-/// The child's side of [`bound_to_this_process`]: requests the parent-death signal, then executes the program.
-pub(crate) fn become_program(parent: u32, words: &[std::ffi::OsString]) -> anyhow::Error {
-    #[cfg(target_os = "linux")]
-    if let Err(error) = rustix::process::set_parent_process_death_signal(Some(Signal::KILL)) {
-        return anyhow::Error::new(error).context("setting the parent-death signal");
-    }
-    // If the parent died before the signal was requested, no signal will come.
-    if rustix::process::getppid()
-        .map(Pid::as_raw_nonzero)
-        .map(|pid| pid.get().cast_unsigned())
-        != Some(parent)
-    {
-        return anyhow::anyhow!("the parent process has exited");
-    }
-    let Some((program, arguments)) = words.split_first() else {
-        return anyhow::anyhow!("no program is named");
-    };
-    let error = Command::new(program).args(arguments).exec();
-    anyhow::Error::new(error).context(format!("cannot start `{}`", program.to_string_lossy()))
 }

@@ -5,7 +5,8 @@ use std::{ffi::OsString, fmt, os::unix::process::CommandExt as _, path::PathBuf,
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use crate::{
-    bench, children, dev, docs, doctor, fuzz, parts, release, sim, test, tools::Tools, workspace::Workspace,
+    bench, children, dev, docs, doctor, fuzz, gateway_build, parts, release, sim, test, tools::Tools,
+    workspace::Workspace,
 };
 
 /// Builds, runs and tests Conclave. Start with `cargo xtask dev`.
@@ -22,7 +23,7 @@ use crate::{
         cargo xtask bench publish        measure the cost of a publish\n  \
         cargo xtask sim backend          simulate the backend with injected faults (also: sim conversation)\n  \
         cargo xtask fuzz                 search for inputs that break a decoder\n  \
-        cargo xtask doctor               check the tools and the configuration\n\n\
+        cargo xtask doctor               check the installed tools\n\n\
         Missing tools (the wasm target, Node, npm packages) are installed automatically, from package registries only.\n\
         Downloads are stored in node_modules/ and target/. Progress goes to standard error."
 )]
@@ -54,20 +55,17 @@ pub(crate) enum Command {
     Bench(BenchArguments),
     /// Fuzz the decoders.
     Fuzz(FuzzArguments),
-    /// Check the installed tools, the configuration and a running deployment.
-    Doctor(DoctorArguments),
+    /// List the installed tools, and how to get a missing one.
+    Doctor,
     /// Inspect, repair, back up and restore a running deployment. `--help` lists its commands.
     Operate(OperateArguments),
-    /// Execute a program that dies with its parent.
-    #[command(name = children::EXEC_COMMAND, hide = true)]
-    Exec(ExecArguments),
 }
 
 /// `cargo xtask operate`
 #[derive(Args, Debug)]
 #[command(disable_help_flag = true)]
 pub(crate) struct OperateArguments {
-    /// Passed on to apps/cli/operate.mjs.
+    /// Passed on to `conclave operate`.
     #[arg(allow_hyphen_values = true)]
     words: Vec<OsString>,
 }
@@ -317,43 +315,25 @@ pub(crate) struct FuzzArguments {
     pub(crate) keep: bool,
 }
 
-/// `cargo xtask doctor`
-#[derive(Args, Debug)]
-#[command(after_help = "Examples:\n  \
-    cargo xtask doctor                                  check the tools, and the local deployment if it is running\n  \
-    cargo xtask doctor --url http://127.0.0.1:9000      check another deployment\n\n\
-    If the deployment requires a credential, set CONCLAVE_CREDENTIAL.")]
-pub(crate) struct DoctorArguments {
-    /// The deployment to ask for its instance, shards and boundary.
-    #[arg(long, default_value = "http://127.0.0.1:8787")]
-    pub(crate) url: String,
-}
-
-/// The hidden command behind [`children::bound_to_this_process`].
-#[derive(Args, Debug)]
-pub(crate) struct ExecArguments {
-    /// The parent's process id.
-    parent: u32,
-    /// The program and its arguments.
-    #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-    words: Vec<OsString>,
-}
-
 /// Runs one command. Error messages tell the user how to fix the problem.
 pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
     let workspace = Workspace::here();
-    if let Command::Exec(arguments) = &command {
-        return Err(children::become_program(arguments.parent, &arguments.words));
-    }
     children::end_with_signals()?;
     match command {
-        Command::Dev(arguments) => dev::run(&workspace, &arguments)?,
+        Command::Dev(arguments) => {
+            if !dev::run(&workspace, arguments)? {
+                return Ok(ExitCode::FAILURE);
+            }
+        }
         Command::Build(arguments) => {
             let options = parts::Options {
                 test_build: arguments.test_build,
                 debug: arguments.debug,
             };
             parts::build(&workspace, &Tools::ready(&workspace)?, &arguments.parts, options)?;
+            if arguments.parts.is_empty() {
+                gateway_build::for_dev(&workspace)?;
+            }
         }
         Command::Test(arguments) => {
             if !test::run(&workspace, &arguments)? {
@@ -386,16 +366,15 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
                 return Ok(ExitCode::FAILURE);
             }
         }
-        Command::Doctor(arguments) => doctor::run(&workspace, &arguments)?,
+        Command::Doctor => doctor::run(&workspace),
         Command::Operate(arguments) => {
             // Node replaces this process, so that it owns the terminal for its questions and for Ctrl-C.
             let mut node = Tools::ready(&workspace)?.node();
             node.current_dir(std::env::current_dir()?)
-                .arg(workspace.path("apps/cli/operate.mjs"));
+                .arg(workspace.path("apps/cli/conclave.mjs"))
+                .arg("operate");
             return Err(node.args(arguments.words).exec().into());
         }
-        // Handled above.
-        Command::Exec(_) => {}
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -452,11 +431,7 @@ mod tests {
                     .next()
                     .unwrap_or_default()
             );
-            let is_doctors = name == crate::doctor::CREDENTIAL_VARIABLE;
-            assert!(
-                is_doctors || list.contains(&name),
-                "{name} is not in docs/configuration.md"
-            );
+            assert!(list.contains(&name), "{name} is not in docs/configuration.md");
         }
         Ok(())
     }

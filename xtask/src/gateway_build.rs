@@ -22,6 +22,19 @@ pub(crate) fn optimised(workspace: &Workspace, target: Option<&str>) -> anyhow::
     Ok(folder.join(PROFILE).join(GATEWAY))
 }
 
+/// The program that [`for_dev`] and [`for_tests`] build.
+pub(crate) fn unoptimised(workspace: &Workspace) -> PathBuf {
+    workspace.target().join("debug").join(GATEWAY)
+}
+
+/// Builds the gateway without optimisation and without TLS, which the local server does not use.
+pub(crate) fn for_dev(workspace: &Workspace) -> anyhow::Result<()> {
+    let what = "building the gateway";
+    progress::step(what);
+    let arguments = ["build", "--quiet", "--package", GATEWAY, "--no-default-features"];
+    children::run(what, workspace.cargo().args(arguments))
+}
+
 /// Builds the gateway without optimisation. Returns the program's path.
 pub(crate) fn for_tests(workspace: &Workspace) -> anyhow::Result<PathBuf> {
     let what = "building the gateway for the tests";
@@ -36,5 +49,5 @@ pub(crate) fn for_tests(workspace: &Workspace) -> anyhow::Result<PathBuf> {
         "--test=translation",
     ];
     children::run(what, workspace.cargo().args(arguments))?;
-    Ok(workspace.target().join("debug").join(GATEWAY))
+    Ok(unoptimised(workspace))
 }

@@ -6,10 +6,10 @@
 mod agent_build;
 mod bench;
 mod build;
-mod call;
 mod children;
 mod cli;
 mod client_build;
+mod descriptors;
 mod dev;
 mod docs;
 mod doctor;

@@ -9,12 +9,9 @@ use std::{
 use anyhow::Context as _;
 
 use crate::{
-    agent_build, build, cli::Part, client_build, progress, reference_build, site_build, stamp::Stamp,
-    store_suite_build, tools::Tools, workspace::Workspace,
+    agent_build, build, cli::Part, client_build, descriptors, progress, reference_build, site_build,
+    stamp::Stamp, store_suite_build, tools::Tools, workspace::Workspace,
 };
-
-/// The descriptor set of the wire types, in the target folder. The tests' clients make their types from it.
-const DESCRIPTORS: &str = "descriptors.binpb";
 
 /// The sources of the WebAssembly modules.
 const MODULE_SOURCES: &[&str] = &[
@@ -60,10 +57,6 @@ pub(crate) fn build(
     options: Options,
 ) -> anyhow::Result<()> {
     let _turn = take_turn(workspace)?;
-    fs_err::write(
-        workspace.target().join(DESCRIPTORS),
-        conclave_proto::FILE_DESCRIPTOR_SET,
-    )?;
     // Linking and `wasm-opt` take minutes on one core each, so the Worker is built beside the other parts.
     thread::scope(|scope| {
         let name = if options.test_build {
@@ -83,6 +76,7 @@ pub(crate) fn build(
         }
         others
     })?;
+    descriptors::copy(workspace)?;
     progress::step("built");
     Ok(())
 }

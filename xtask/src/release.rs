@@ -8,7 +8,7 @@ use clap::Args;
 use crate::{
     children,
     cli::Part,
-    dev, gateway_build,
+    gateway_build,
     parts::{self, Options},
     progress,
     tools::Tools,
@@ -57,24 +57,17 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Resul
         gateways.push((platform, gateway_build::optimised(workspace, target)?));
     }
     parts::build(workspace, &tools, SHIPPED, Options::default())?;
-    pack(workspace, &tools, FOLDER, &gateways, arguments.for_npm)
+    pack(&tools, FOLDER, &gateways, arguments.for_npm)
 }
 
 /// Builds the release that tests and benchmarks install.
 pub(crate) fn for_tests(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
     parts::build(workspace, tools, SHIPPED, options)?;
     let gateway = (host_platform()?, gateway_build::for_tests(workspace)?);
-    pack(workspace, tools, TEST_FOLDER, &[gateway], false)
+    pack(tools, TEST_FOLDER, &[gateway], false)
 }
 
-fn pack(
-    workspace: &Workspace,
-    tools: &Tools,
-    folder: &str,
-    gateways: &[(String, PathBuf)],
-    for_npm: bool,
-) -> anyhow::Result<()> {
-    dev::packaged::write(workspace, &workspace.target().join("packaged-runtime"))?;
+fn pack(tools: &Tools, folder: &str, gateways: &[(String, PathBuf)], for_npm: bool) -> anyhow::Result<()> {
     progress::step("packing");
     let mut node = tools.node();
     node.args(["apps/cli/tools/pack.mjs", folder])

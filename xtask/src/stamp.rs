@@ -14,7 +14,7 @@ use crate::workspace::Workspace;
 const SKIPPED_FOLDERS: &[&str] = &["target", "node_modules", ".git", ".wrangler", "dist", "pkg"];
 
 /// The file name of a stamp stored [inside](Stamp::inside) its output folder.
-pub(crate) const FILE_INSIDE: &str = ".stamp";
+const FILE_INSIDE: &str = ".stamp";
 
 /// The hash of a step's inputs, and the file that stores it.
 #[derive(Clone, Debug)]

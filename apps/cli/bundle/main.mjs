@@ -2,18 +2,17 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { SECRET_NAME } from "../deploy/questions.mjs";
-import { isOn } from "../deploy/settings.mjs";
-import { GATEWAY_PACKAGE, findGateway, findWorkerd } from "../dev/runtime.mjs";
 import { assignments, defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { copy } from "../shared/files.mjs";
-import { GATEWAY_PROGRAM, built, copySite } from "../shared/package.mjs";
+import { GATEWAY_PROGRAM, built, copySite, workerConfig } from "../shared/package.mjs";
+import { GATEWAY_PACKAGE, findGateway, findWorkerd } from "../shared/programs.mjs";
 import { writeRuntime } from "../shared/runtime_config.mjs";
 import { checkVariables } from "../shared/variable_check.mjs";
+import { SECRET_NAME, servesPublicAddress } from "../shared/variables.mjs";
 
 /** The names in a bundle. A folder with any other name may hold the user's files or data. */
-const PART = /^(bin|site|systemd|config\.capnp|assets\.js|worker-[0-9a-f]+)$/;
+const PART = /^(bin|site|systemd|config\.capnp|assets\.js|worker)$/;
 
 export const main = defineCommand(
   {
@@ -68,7 +67,7 @@ export const main = defineCommand(
         `warning: ${name} is not one of the usual secrets; if it is misspelt, the backend will refuse every call`,
       );
     }
-    if (!isOn(variables.CONCLAVE_OPEN) && !isOn(variables.CONCLAVE_AUTH_ENABLED)) {
+    if (!servesPublicAddress(variables)) {
       console.error(
         "warning: the backend will refuse calls to a public address; set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN to true",
       );
@@ -76,7 +75,12 @@ export const main = defineCommand(
 
     empty(folder);
     writeUnits(path.join(folder, "systemd"), prefix, state);
-    writeRuntime(folder, { variables, secrets, site: path.join(prefix, "site"), state: path.join(state, "objects") });
+    writeRuntime(folder, workerConfig(), {
+      variables,
+      secrets,
+      site: path.join(prefix, "site"),
+      state: path.join(state, "objects"),
+    });
     copySite(path.join(folder, "site"));
     copy(fs.realpathSync(workerd), path.join(folder, "bin/workerd"));
     copy(gateway, path.join(folder, GATEWAY_PROGRAM));

@@ -8,10 +8,11 @@ import { scratchFolder, writeJson } from "../shared/files.mjs";
 import { APP } from "../shared/package.mjs";
 import { keepSecrets, secretsFile } from "../shared/secrets.mjs";
 import { checkVariables } from "../shared/variable_check.mjs";
+import { servesPublicAddress } from "../shared/variables.mjs";
 import { checkSameDeployment, chooseAccount, deployedBindings } from "./account.mjs";
 import { prepareSecrets } from "./new_secrets.mjs";
 import { JURISDICTIONS, LOCATIONS, checkAgainst, newSettings } from "./questions.mjs";
-import { SETTINGS_FILE, createSettings, isOn, readSettings } from "./settings.mjs";
+import { SETTINGS_FILE, createSettings, readSettings } from "./settings.mjs";
 import { Wrangler } from "./wrangler.mjs";
 
 export const main = defineCommand(
@@ -79,7 +80,7 @@ export const main = defineCommand(
       );
     }
     const settings = saved ?? (await newSettings(options, mayAsk));
-    if (!isOn(settings.vars.CONCLAVE_OPEN) && !isOn(settings.vars.CONCLAVE_AUTH_ENABLED)) {
+    if (!servesPublicAddress(settings.vars)) {
       throw new Failure(
         `the deployment would refuse every call; set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN to "true" in ${SETTINGS_FILE}`,
       );

@@ -3,7 +3,7 @@
 /** @import { Binding } from "./account.mjs" */
 /** @import { Settings } from "./settings.mjs" */
 import { keepSecrets, newSecret, readSecrets } from "../shared/secrets.mjs";
-import { isOn } from "./settings.mjs";
+import { isOn } from "../shared/variables.mjs";
 
 /** The variables and secrets that let a caller in while credentials are on. */
 const CREDENTIAL = /^CONCLAVE_AUTH_(API_KEY_.*|JWKS_URL|KEYS|AGENTS)$/;

@@ -6,15 +6,15 @@ import path from "node:path";
 import { assignments, wholeNumber } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { ask } from "../shared/terminal.mjs";
+import { SECRET_NAME } from "../shared/variables.mjs";
 import { SETTINGS_FILE, WORKER_NAME } from "./settings.mjs";
 
 /** @typedef {Partial<Record<keyof typeof RULES | "account" | "shards", string>> & { var?: string[] }} Answers */
 /** @typedef {{ accepts: (text: string) => boolean, wanted: string }} Rule */
 
-// A test compares these three with docs/configuration.md.
+// A test compares these two with docs/configuration.md.
 export const LOCATIONS = ["wnam", "enam", "sam", "weur", "eeur", "apac", "apac-ne", "apac-se", "oc", "afr", "me"];
 export const JURISDICTIONS = ["eu", "us", "fedramp", "fedramp-high"];
-export const SECRET_NAME = /^CONCLAVE_(AUTH_API_KEY_.*|.*_(TOKEN|SEED|RPC_URL))$/;
 
 /** @type {(choices: string[]) => Rule} */
 export const oneOf = (choices) => ({

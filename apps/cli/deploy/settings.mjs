@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import { parse, stringify } from "smol-toml";
 import { Failure, messageOf } from "../shared/failure.mjs";
-import { built, workerConfig } from "../shared/package.mjs";
+import { workerConfig } from "../shared/package.mjs";
 
 /** @typedef {{ name: string, account_id?: string, vars: Record<string, unknown>, r2_buckets?: { binding: string, bucket_name?: string }[] }} Settings */
 
@@ -49,12 +49,9 @@ export function createSettings(/** @type {Settings} */ settings) {
   fs.writeFileSync(SETTINGS_FILE, HEADER + stringify(settings), { flag: "wx" });
 }
 
-/** Whether a boolean variable is set. It can be written with or without quotes. */
-export const isOn = (/** @type {unknown} */ value) => String(value) === "true";
-
 /** The whole configuration for wrangler. `site` is the folder of the static files. */
 export function wranglerConfig(/** @type {Settings} */ settings, /** @type {string} */ site) {
   const release = workerConfig();
   const own = Object.fromEntries(Object.entries(settings).filter(([key]) => !RELEASE_KEYS.includes(key)));
-  return { ...release, ...own, main: built(release.main), assets: { ...release.assets, directory: site } };
+  return { ...release, ...own, assets: { ...release.assets, directory: site } };
 }

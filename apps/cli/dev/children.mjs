@@ -1,55 +1,74 @@
-// Runs the server's processes together: when one ends or the user stops the command, all of them end.
+// Starts the server's processes, and makes sure that none of them outlives this one.
 
+/** @import { ChildProcess, StdioOptions } from "node:child_process" */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { createInterface } from "node:readline";
-import { Failure } from "../shared/failure.mjs";
 
-/** How long starting may take, in milliseconds. */
-const START_DEADLINE_MS = 60_000;
+/**
+ * Node cannot ask the system to kill a child with its parent. So a shell reads the children's ids, one line after each
+ * change. Its input ends when this process ends, even by SIGKILL, and it then kills those of the last line.
+ */
+const WATCHDOG = 'while read -r line; do ids=$line; done; [ -z "$ids" ] || kill -9 $ids 2>/dev/null';
 
 export class Children {
-  /** Aborted with a `Failure`, or with the name of the signal that stopped the command. */
+  /** Aborted with an error, or with a text that says why the server ends as it should. */
   #stop = new AbortController();
-  /** @type {Promise<unknown>[]} */
-  #endings = [];
+  /** @type {Map<ChildProcess, Promise<string>>} */
+  #running = new Map();
+  // Opening `process.stderr` makes a pipe non-blocking for all who share it. Passing it to a child undoes that.
+  #watchdog =
+    process.platform === "win32"
+      ? undefined
+      : spawn("/bin/sh", ["-c", WATCHDOG], { stdio: ["pipe", "ignore", process.stderr] });
 
-  /** Runs `start`, then waits for Ctrl-C. Fails if `start` fails or a process ends by itself. Leaves no process running. */
+  /** Runs `start`, then waits for Ctrl-C or `stop`. Fails if `start` fails. Leaves no process running. */
   static async supervise(/** @type {(children: Children) => Promise<void>} */ start) {
     const children = new Children();
-    const stop = children.#stop;
-    for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => stop.abort(name));
-    process.once("exit", () => stop.abort());
-    const late = setTimeout(
-      () => stop.abort(new Failure("the backend did not start within a minute")),
-      START_DEADLINE_MS,
-    ).unref();
-    start(children).then(
-      () => clearTimeout(late),
-      (error) => stop.abort(error),
-    );
-    await once(stop.signal, "abort");
-    await Promise.all(children.#endings);
-    if (stop.signal.reason instanceof Error) throw stop.signal.reason;
+    const stopped = once(children.signal, "abort");
+    for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => children.stop(name));
+    // The server works without the watchdog, which Ctrl-C also ends.
+    for (const part of [children.#watchdog, children.#watchdog?.stdin]) part?.on("error", () => {});
+    start(children).catch((error) => children.stop(error));
+    await stopped;
+    // After SIGTERM, workerd waits for open streams for ever. Killing it is safe: every confirmed write is on disk.
+    for (const child of children.#running.keys()) child.kill("SIGKILL");
+    await Promise.all(children.#running.values());
+    children.#watchdog?.stdin.end();
+    if (children.signal.reason instanceof Error) throw children.signal.reason;
+  }
+
+  /** Aborted when the server begins to end. */
+  get signal() {
+    return this.#stop.signal;
+  }
+
+  /** Ends the server. Only the first reason counts, and an error makes `supervise` fail. */
+  stop(/** @type {unknown} */ reason) {
+    this.#stop.abort(reason);
   }
 
   /**
-   * Starts a program. `firstLine` is the first line that it writes to the descriptor `reportsOn`. Its other output goes to
-   * standard error.
-   * @param {string} program @param {string[]} args
-   * @param {{ reportsOn: 1 | 3, env: NodeJS.ProcessEnv, whenEnded: string }} options
+   * Starts a program, unless the server is ending. `ended` resolves with a text such as `exit code 1`.
+   * @param {string} program @param {string[]} args @param {{ stdio: StdioOptions, env?: NodeJS.ProcessEnv }} options
    */
-  start(program, args, { reportsOn, env, whenEnded }) {
-    /** @type {import("node:child_process").StdioOptions} */
-    const stdio = ["ignore", 2, 2];
-    stdio[reportsOn] = "pipe";
-    // After SIGTERM, workerd waits for open streams for ever. Killing it is safe: every confirmed write is on disk.
-    const child = spawn(program, args, { stdio, env, signal: this.#stop.signal, killSignal: "SIGKILL" });
-    const fail = (/** @type {unknown} */ how) => this.#stop.abort(new Failure(`${whenEnded} (${how})`));
-    child.on("error", (error) => fail(error.message));
-    child.on("exit", (code, signal) => fail(signal ?? `exit code ${code}`));
-    this.#endings.push(new Promise((resolve) => child.on("close", resolve)));
-    const lines = createInterface({ input: /** @type {NodeJS.ReadableStream} */ (child.stdio[reportsOn]) });
-    return { pid: child.pid, firstLine: once(lines, "line").then(([line]) => String(line)) };
+  start(program, args, options) {
+    this.signal.throwIfAborted();
+    const child = spawn(program, args, options);
+    const ended = once(child, "exit")
+      .then(
+        ([code, signal]) => String(signal ?? `exit code ${code}`),
+        (error) => String(error.message),
+      )
+      .finally(() => {
+        this.#running.delete(child);
+        this.#tellWatchdog();
+      });
+    this.#running.set(child, ended);
+    this.#tellWatchdog();
+    return { child, ended };
+  }
+
+  #tellWatchdog() {
+    this.#watchdog?.stdin.write(`${[...this.#running.keys()].map(({ pid }) => pid).join(" ")}\n`);
   }
 }

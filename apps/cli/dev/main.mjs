@@ -1,20 +1,16 @@
 // `conclave dev`: serves the packaged Worker on workerd, behind the gateway if that is installed.
 
-import { once } from "node:events";
+import { randomBytes } from "node:crypto";
 import fs from "node:fs";
-import net from "node:net";
-import { parseEnv } from "node:util";
+import path from "node:path";
 import { assignments, defineCommand, wholeNumber } from "../shared/command_line.mjs";
-import { Failure, UsageFailure } from "../shared/failure.mjs";
-import { privateFolder, scratchFolder } from "../shared/files.mjs";
-import { APP, workerConfig } from "../shared/package.mjs";
+import { UsageFailure } from "../shared/failure.mjs";
+import { copy, privateFolder, scratchFolder } from "../shared/files.mjs";
+import { APP, built, workerConfig } from "../shared/package.mjs";
+import { GATEWAY_PACKAGE, HOST, findGateway } from "../shared/programs.mjs";
 import { keepSecrets, newSecret, secretsFile } from "../shared/secrets.mjs";
 import { table } from "../shared/terminal.mjs";
-import { Children } from "./children.mjs";
-import { GATEWAY_PACKAGE, HOST, findGateway, isServing, startGateway, startWorkerd } from "./runtime.mjs";
-import { State } from "./state.mjs";
-
-const VARIABLES_FILE = ".dev.vars";
+import { Server, VARIABLES_FILE, variablesOfFile } from "./server.mjs";
 
 export const main = defineCommand(
   {
@@ -40,32 +36,20 @@ export const main = defineCommand(
   async (options) => {
     if (options.fresh && options.state) throw new UsageFailure("use either --fresh or --state");
     const port = wholeNumber("--port", options.port ?? process.env.CONCLAVE_PORT ?? "8787", 65_535, 0);
-    const own = {
-      ...(fs.existsSync(VARIABLES_FILE) && parseEnv(fs.readFileSync(VARIABLES_FILE, "utf8"))),
-      ...assignments(options.var),
-    };
-    const { vars } = workerConfig();
-    await checkPort(port);
+    const own = { ...variablesOfFile(), ...assignments(options.var) };
+    const config = workerConfig();
+    const state = options.fresh ? scratchFolder() : (options.state ?? privateFolder("state"));
+    const gateway = options.direct ? undefined : findGateway();
 
-    await Children.supervise(async (children) => {
-      const state = new State(options.fresh ? scratchFolder() : (options.state ?? privateFolder("state")));
+    await Server.run({ port, state, gateway }, async (server) => {
+      const identifier = server.state.identifier(own.CONCLAVE_IDENTIFIER ?? `local-${randomBytes(6).toString("hex")}`);
       const variables = {
-        ...vars,
-        CONCLAVE_IDENTIFIER: state.identifier(own.CONCLAVE_IDENTIFIER) ?? vars.CONCLAVE_IDENTIFIER,
-        CONCLAVE_REQUEST_LOGGER: "false",
+        ...(identifier && { CONCLAVE_IDENTIFIER: identifier }),
         CONCLAVE_OPERATOR_TOKEN: newSecret(),
         ...own,
       };
-      const gateway = options.direct ? undefined : findGateway();
-      const inner = await startWorkerd(children, state, variables, gateway ? 0 : port);
-      const origin = gateway ? await startGateway(children, gateway, inner, port) : inner;
-      if (!(await isServing(origin))) {
-        const problem = "the backend started but does not serve; its log above gives the reason";
-        // Damaged storage and an interrupted restore can only be repaired while the Worker runs.
-        if (!own.CONCLAVE_OPERATOR_TOKEN)
-          throw new Failure(`${problem}\nTo keep it running for a restore, set CONCLAVE_OPERATOR_TOKEN with --var.`);
-        console.error(`warning: ${problem}`);
-      }
+      const keepsRunning = Boolean(own.CONCLAVE_OPERATOR_TOKEN);
+      const origin = await server.start({ config, site: siteWithApp(), variables }, { keepsRunning });
       shareToken(origin, variables.CONCLAVE_OPERATOR_TOKEN);
 
       const rows = [
@@ -77,7 +61,7 @@ export const main = defineCommand(
           "Native gRPC",
           gateway ? "on the same port" : `off${options.direct ? "" : `; it needs the package ${GATEWAY_PACKAGE}`}`,
         ],
-        ["", "Data", options.fresh ? "removed at the end" : `kept in ${state.folder}`],
+        ["", "Data", options.fresh ? "removed at the end" : `kept in ${state}`],
       ];
       console.error(`\n${table(rows, 3)}\n\nPress Ctrl-C to stop.`);
       console.log(`ready ${origin}`);
@@ -93,13 +77,11 @@ function shareToken(/** @type {string} */ origin, /** @type {string} */ token) {
   process.once("exit", () => fs.rmSync(secretsFile(name), { force: true }));
 }
 
-/** workerd reports a port in use with a stack trace, so try the port first. */
-async function checkPort(/** @type {number} */ port) {
-  const server = net.createServer((socket) => socket.destroy()).listen(port, HOST);
-  await once(server, "listening").catch(({ code }) => {
-    const problem =
-      code === "EADDRINUSE" ? "is in use: stop the program that uses it, or" : `cannot be opened (${code}):`;
-    throw new Failure(`port ${port} ${problem} choose another with --port (0 picks a free one)`);
-  });
-  await once(server.close(), "close");
+/** Returns a folder with the packaged site and the user's app. */
+function siteWithApp() {
+  const site = scratchFolder();
+  copy(built("site"), site);
+  // With a link, a reload shows the user's latest edit. On Windows, only a junction needs no special rights.
+  if (fs.existsSync(APP)) fs.symlinkSync(path.resolve(APP), path.join(site, APP), "junction");
+  return site;
 }

@@ -1,85 +1,108 @@
-// Starts workerd and the gateway.
+// Keeps one workerd running on a socket and a state: starts it again when it dies, or when there is a new build.
 
+/** @import { ChildProcess } from "node:child_process" */
+/** @import { WorkerConfig } from "../shared/runtime_config.mjs" */
 /** @import { Children } from "./children.mjs" */
+/** @import { Socket } from "./port.mjs" */
 /** @import { State } from "./state.mjs" */
 import fs from "node:fs";
-import { createRequire } from "node:module";
 import path from "node:path";
-import { Failure, exchange, messageOf } from "../shared/failure.mjs";
-import { copy, scratchFolder } from "../shared/files.mjs";
-import { APP, GATEWAY_PREFIX, GATEWAY_PROGRAM, built } from "../shared/package.mjs";
+import { setTimeout } from "node:timers/promises";
+import { Failure } from "../shared/failure.mjs";
+import { scratchFolder } from "../shared/files.mjs";
+import { HOST, findWorkerd } from "../shared/programs.mjs";
 import { writeRuntime } from "../shared/runtime_config.mjs";
-
-const require = createRequire(import.meta.url);
-
-export const HOST = "127.0.0.1";
-export const GATEWAY_PACKAGE = `${GATEWAY_PREFIX}${process.platform}-${process.arch}`;
-
-/** The gRPC-Web frames of an empty health check, and of the answer SERVING. */
-const CHECK = Buffer.of(0, 0, 0, 0, 0);
-const SERVING = Buffer.of(0, 0, 0, 0, 2, 8, 1);
+import { whyNotServing } from "./health.mjs";
+import { patiently } from "./patience.mjs";
 
 /**
- * Starts workerd and returns its origin. The variables travel in its environment, so no secret is written to a file.
- * @param {Children} children @param {State} state @param {NodeJS.ProcessEnv} variables @param {number} port
+ * @typedef {object} Backend What workerd serves.
+ * @property {WorkerConfig} config
+ * @property {string} site The folder of the static files. workerd reads them at each request.
+ * @property {NodeJS.ProcessEnv} variables They replace those of `config`. No file contains them, as some are secrets.
  */
-export async function startWorkerd(children, state, variables, port) {
-  const folder = scratchFolder();
-  const site = path.join(folder, "site");
-  const config = writeRuntime(folder, { secrets: Object.keys(variables), site, state: state.objects });
-  copy(built("site"), site);
-  // With a link, a reload shows the user's latest edit. On Windows, only a junction needs no special rights.
-  if (fs.existsSync(APP)) fs.symlinkSync(path.resolve(APP), path.join(site, APP), "junction");
 
-  const { pid, firstLine } = children.start(
-    findWorkerd(),
-    ["serve", config, `--socket-addr=http=${HOST}:${port}`, "--control-fd=3"],
-    {
-      reportsOn: 3,
-      env: { ...process.env, ...variables },
-      whenEnded: "the runtime, workerd, has ended",
-    },
-  );
-  if (pid !== undefined) state.shareWith(pid);
-  return `http://${HOST}:${JSON.parse(await firstLine).port}`;
-}
+/** A death after this many milliseconds is no longer a failure to start. */
+const SETTLED_MS = 5_000;
 
-/** @returns {string} workerd's program. */
-export function findWorkerd() {
-  try {
-    return require("workerd").default;
-  } catch (error) {
-    throw new Failure(`the runtime, workerd, is not installed for this machine:\n${messageOf(error)}`);
+/** The longest pause before a restart, in milliseconds. */
+const PAUSE_MS_MAX = 2_000;
+
+/** After this many deaths before its first answer, the Worker or its configuration must be broken. */
+const DEATHS_BEFORE_ANSWER_MAX = 3;
+
+/** The pause before a restart, in milliseconds. The first restart is immediate. */
+export const pauseMsAfter = (/** @type {number} */ deathsInARow) =>
+  deathsInARow < 2 ? 0 : Math.min(50 * 2 ** deathsInARow, PAUSE_MS_MAX);
+
+export class Runtime {
+  #children;
+  #state;
+  #socket;
+  #scratch = scratchFolder();
+  #hasAnswered = false;
+  /** @type {{ file: string, env: NodeJS.ProcessEnv } | undefined} The configuration that workerd should run. */
+  #wanted;
+  /** @type {ChildProcess | undefined} */
+  #child;
+
+  /** @param {Children} children @param {State} state @param {Socket} socket */
+  constructor(children, state, socket) {
+    this.#children = children;
+    this.#state = state;
+    this.#socket = socket;
+    this.origin = `http://${HOST}:${socket.port}`;
   }
-}
 
-/** The gateway's program, if its optional package is installed. */
-export function findGateway() {
-  try {
-    return require.resolve(`${GATEWAY_PACKAGE}/${GATEWAY_PROGRAM}`);
-  } catch {
-    return undefined;
+  /** Starts workerd, or replaces the one that runs. After a failure, that one still runs. */
+  async load(/** @type {Backend} */ { config, site, variables }) {
+    // workerd gets its own copy of the Worker, so that a restart during a build finds a complete one.
+    const folder = fs.mkdtempSync(path.join(this.#scratch, "build-"));
+    const options = { variables: config.vars, secrets: Object.keys(variables), site, state: this.#state.objects };
+    const file = await patiently(() => writeRuntime(folder, config, options));
+    const earlier = this.#wanted;
+    this.#wanted = { file, env: { ...process.env, ...variables } };
+    if (earlier) {
+      this.#child?.kill("SIGKILL");
+      fs.rmSync(path.dirname(earlier.file), { recursive: true, force: true });
+    } else {
+      this.#keepRunning().catch((error) => this.#children.stop(error));
+    }
   }
-}
 
-/**
- * Starts the gateway and returns its origin.
- * @param {Children} children @param {string} program @param {string} upstream @param {number} port
- */
-export async function startGateway(children, program, upstream, port) {
-  const { firstLine } = children.start(program, ["--listen", `${HOST}:${port}`, "--upstream", upstream], {
-    reportsOn: 1,
-    env: process.env,
-    whenEnded: "the gateway has ended; --direct serves without it",
-  });
-  return (await firstLine).replace("ready ", "");
-}
+  /** Waits for the Worker's first answers. Returns nothing if it serves, and otherwise its reason. */
+  async whyNotServing() {
+    const reason = await whyNotServing(this.origin, this.#children.signal);
+    this.#hasAnswered = true;
+    return reason;
+  }
 
-/** Whether the backend passes a health check. It does not with an invalid variable, for example. */
-export async function isServing(/** @type {string} */ origin) {
-  const headers = { "content-type": "application/grpc-web+proto" };
-  const { body } = await exchange(
-    new Request(`${origin}/grpc.health.v1.Health/Check`, { method: "POST", headers, body: CHECK }),
-  );
-  return body.subarray(0, SERVING.length).equals(SERVING);
+  async #keepRunning() {
+    const { signal } = this.#children;
+    let deathsInARow = 0;
+    while (this.#wanted) {
+      const [running, began] = [this.#wanted, Date.now()];
+      const how = await this.#run(running.file, running.env);
+      signal.throwIfAborted();
+      if (running !== this.#wanted) continue;
+      deathsInARow = Date.now() - began < SETTLED_MS ? deathsInARow + 1 : 1;
+      if (!this.#hasAnswered && deathsInARow >= DEATHS_BEFORE_ANSWER_MAX) {
+        throw new Failure(`the runtime died ${deathsInARow} times before it answered (${how}); see its output above`);
+      }
+      console.error(`the runtime died (${how}); starting it again on the same state`);
+      await setTimeout(pauseMsAfter(deathsInARow), undefined, { signal });
+    }
+  }
+
+  /** Runs one workerd, and returns how it ended. */
+  async #run(/** @type {string} */ file, /** @type {NodeJS.ProcessEnv} */ env) {
+    const { port, descriptor } = this.#socket;
+    const socket = descriptor === undefined ? `--socket-addr=http=${HOST}:${port}` : "--socket-fd=http=3";
+    const { child, ended } = this.#children.start(findWorkerd(), ["serve", file, socket], {
+      stdio: ["ignore", 2, 2, descriptor ?? "ignore"],
+      env,
+    });
+    this.#child = child;
+    return child.pid === undefined ? ended : ended.finally(this.#state.shareWith(child.pid));
+  }
 }

@@ -1,5 +1,6 @@
 // What the installed package contains. `tools/pack.mjs` puts it there.
 
+/** @import { WorkerConfig } from "./runtime_config.mjs" */
 import fs from "node:fs";
 import path from "node:path";
 import { Failure } from "./failure.mjs";
@@ -33,5 +34,8 @@ export function copySite(/** @type {string} */ site) {
   if (fs.existsSync(APP)) fs.cpSync(APP, path.join(site, APP), { recursive: true, dereference: true, filter });
 }
 
-/** @returns {{ main: string, assets: object, vars: Record<string, string> }} The repository's wrangler.toml. */
-export const workerConfig = () => readJson(built("wrangler.json"));
+/** @returns {WorkerConfig} The repository's wrangler.toml, with the packaged Worker as its `main`. */
+export function workerConfig() {
+  const config = readJson(built("wrangler.json"));
+  return { ...config, main: built(config.main) };
+}

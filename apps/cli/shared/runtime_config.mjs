@@ -1,33 +1,125 @@
-// Writes the Worker and workerd's configuration into a folder. `xtask/src/dev/packaged.rs` made the template from wrangler.toml.
+// Writes the Worker and workerd's configuration into a folder, from the settings in wrangler.toml.
 
 import fs from "node:fs";
 import path from "node:path";
-import { copy } from "./files.mjs";
-import { built } from "./package.mjs";
+import { Failure } from "./failure.mjs";
 
 /**
- * Returns the path of the configuration. workerd reads the `secrets` from its environment. `site` and `state` are folders.
- * @param {string} folder
- * @param {{ variables?: Record<string, unknown>, secrets?: string[], site: string, state: string }} options
+ * @typedef {object} WorkerConfig The keys of wrangler.toml that workerd needs.
+ * @property {string} name
+ * @property {string} main The absolute path of the entry point. The other modules are beside it.
+ * @property {string} compatibility_date
+ * @property {string[]} [compatibility_flags]
+ * @property {Record<string, unknown>} [vars]
+ * @property {{ bindings: { name: string, class_name: string }[] }} [durable_objects]
+ * @property {{ new_sqlite_classes?: string[] }[]} [migrations]
+ * @property {{ directory: string, binding: string }} [assets]
+ *
+ * @typedef {object} RuntimeOptions
+ * @property {Record<string, unknown>} [variables] Their values are written to the file.
+ * @property {string[]} [secrets] The variables that workerd reads from its environment. They replace `variables`.
+ * @property {string} site The folder of the static files.
+ * @property {string} state The folder where the objects keep their storage.
  */
-export function writeRuntime(folder, { variables = {}, secrets = [], site, state }) {
-  const bindings = [
-    ...Object.entries(variables).map(([name, value]) =>
-      typeof value === "string" ? [name, "text", value] : [name, "json", JSON.stringify(value)],
-    ),
-    ...secrets.map((name) => [name, "fromEnvironment", name]),
-  ];
-  copy(built("runtime"), folder);
-  const config = path.join(folder, "config.capnp");
-  const text = fs
-    .readFileSync(config, "utf8")
-    .replace(/path = "(site|state)"/g, (_, name) => `path = ${quoted(name === "site" ? site : state)}`)
-    .replace(/^.*@VARIABLE@.*$/m, () =>
-      bindings.map(([name, kind, value]) => `    (name = ${quoted(name)}, ${kind} = ${quoted(value)}),`).join("\n"),
-    );
-  fs.writeFileSync(config, text);
-  return config;
+
+/** workerd's word for a module, by the file's extension. */
+const MODULE_KINDS = new Map([
+  [".js", "esModule"],
+  [".mjs", "esModule"],
+  [".wasm", "wasm"],
+]);
+
+/** The compatibility date of `assets.js`. */
+const ASSETS_DATE = "2026-11-01";
+
+/**
+ * Returns the path of the configuration. Its socket is called `http`.
+ * @param {string} folder @param {WorkerConfig} config @param {RuntimeOptions} options
+ */
+export function writeRuntime(folder, config, options) {
+  const modules = copyWorker(config.main, path.join(folder, "worker"));
+  fs.copyFileSync(new URL("assets.js", import.meta.url), path.join(folder, "assets.js"));
+  const file = path.join(folder, "config.capnp");
+  fs.writeFileSync(file, render(config, modules, options));
+  return file;
 }
+
+/** Identifies the build that has the entry point `main`. In a checkout, a new build replaces the whole folder. */
+export function buildOf(/** @type {string} */ main) {
+  const file = fs.statSync(main, { throwIfNoEntry: false });
+  if (!file) throw new Failure(`${main} is missing; in a checkout, run \`cargo xtask build worker\``);
+  return `${file.ino} ${file.mtimeMs}`;
+}
+
+/** Copies the entry point `main` and the modules beside it. Returns their names, the entry point first. */
+export function copyWorker(/** @type {string} */ main, /** @type {string} */ folder) {
+  const [build, source, entry] = [buildOf(main), path.dirname(main), path.basename(main)];
+  const others = fs.readdirSync(source).filter((name) => name !== entry && MODULE_KINDS.has(path.extname(name)));
+  const names = [entry, ...others.sort()];
+  fs.mkdirSync(folder, { recursive: true });
+  for (const name of names) fs.copyFileSync(path.join(source, name), path.join(folder, name));
+  if (buildOf(main) !== build) throw new Failure(`a build replaced ${source} while it was copied`);
+  return names;
+}
+
+/** @param {WorkerConfig} config @param {string[]} modules @param {RuntimeOptions} options */
+function render(config, modules, { variables = {}, secrets = [], site, state }) {
+  const objects = config.durable_objects?.bindings ?? [];
+  const withSql = (config.migrations ?? []).flatMap((migration) => migration.new_sqlite_classes ?? []);
+  const services = [
+    `name = "worker", worker = .worker`,
+    `name = "state", disk = (path = ${quoted(state)}, writable = true)`,
+    // Unlike on Cloudflare, local and private addresses are allowed, because a chain's node may run there.
+    `name = "internet", network = (allow = ["public", "private", "local"], tlsOptions = (trustBrowserCas = true))`,
+    ...(config.assets ? [`name = "site", disk = (path = ${quoted(site)})`, `name = "assets", worker = .assets`] : []),
+  ];
+  const embedded = modules.map(
+    (name) => `name = ${quoted(name)}, ${MODULE_KINDS.get(path.extname(name))} = embed ${quoted(`worker/${name}`)}`,
+  );
+  const namespaces = objects.map(({ class_name: name }) => {
+    // wrangler uses the same key. It is the name of the class's storage folder.
+    const key = `${config.name}-${name}`;
+    return `className = ${quoted(name)}, uniqueKey = ${quoted(key)}, enableSql = ${withSql.includes(name)}`;
+  });
+  const bindings = [
+    ...objects.map(({ name, class_name }) => binding(name, "durableObjectNamespace", class_name)),
+    ...Object.entries(variables)
+      .filter(([name]) => !secrets.includes(name))
+      .map(([name, value]) =>
+        typeof value === "string" ? binding(name, "text", value) : binding(name, "json", JSON.stringify(value)),
+      ),
+    ...secrets.map((name) => binding(name, "fromEnvironment", name)),
+    ...(config.assets ? [binding(config.assets.binding, "service", "assets")] : []),
+  ];
+  return `using Workerd = import "/workerd/workerd.capnp";
+
+const config :Workerd.Config = (
+  services = ${list(services)},
+  sockets = [(name = "http", http = (), service = "worker")],
+);
+
+const worker :Workerd.Worker = (
+  modules = ${list(embedded)},
+  compatibilityDate = ${quoted(config.compatibility_date)},
+  compatibilityFlags = [${(config.compatibility_flags ?? []).map(quoted).join(", ")}],
+  durableObjectStorage = (localDisk = "state"),
+  durableObjectNamespaces = ${list(namespaces)},
+  bindings = ${list(bindings)},
+);
+
+const assets :Workerd.Worker = (
+  modules = [(name = "assets.js", esModule = embed "assets.js")],
+  compatibilityDate = ${quoted(ASSETS_DATE)},
+  bindings = [(name = "SITE", service = "site")],
+);
+`;
+}
+
+/** @type {(name: string, kind: string, value: string) => string} */
+const binding = (name, kind, value) => `name = ${quoted(name)}, ${kind} = ${quoted(value)}`;
+
+/** Formats a list of structures, one on each line, so that an operator can edit them. */
+const list = (/** @type {string[]} */ items) => `[\n${items.map((item) => `    (${item}),\n`).join("")}  ]`;
 
 /** Formats a Cap'n Proto string literal. JSON's format does not fit, because Cap'n Proto has no `\u`. */
 function quoted(/** @type {string} */ text) {

@@ -4,9 +4,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { HOST, findWorkerd } from "../dev/runtime.mjs";
 import { Failure, exchange, messageOf } from "./failure.mjs";
 import { scratchFolder } from "./files.mjs";
+import { workerConfig } from "./package.mjs";
+import { HOST, findWorkerd } from "./programs.mjs";
 import { writeRuntime } from "./runtime_config.mjs";
 
 /** How long the Worker may take to start and answer, in milliseconds. */
@@ -39,7 +40,11 @@ function standIns(/** @type {Record<string, unknown>} */ variables) {
 }
 
 async function logOfFirstRequest(/** @type {Record<string, unknown>} */ variables) {
-  const config = writeRuntime(scratchFolder(), { variables, site: scratchFolder(), state: scratchFolder() });
+  const config = writeRuntime(scratchFolder(), workerConfig(), {
+    variables,
+    site: scratchFolder(),
+    state: scratchFolder(),
+  });
   const workerd = spawn(findWorkerd(), ["serve", config, `--socket-addr=http=${HOST}:0`, "--control-fd=3"], {
     stdio: ["ignore", "ignore", "pipe", "pipe"],
     signal: AbortSignal.timeout(DEADLINE_MS),

@@ -7,13 +7,14 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
-import { parse } from "smol-toml";
 import { archiveName, writeChecksums } from "../init/release_folder.mjs";
 import { copy, readJson, scratchFolder, writeJson } from "../shared/files.mjs";
 import { GATEWAY_PREFIX, GATEWAY_PROGRAM, manifest } from "../shared/package.mjs";
+import { copyWorker } from "../shared/runtime_config.mjs";
+import { readWranglerFile } from "./wrangler_file.mjs";
 
 /** Names in `apps/cli` that only the repository needs. */
-const NOT_SHIPPED = ["tools", "tsconfig.json", "operate.mjs", "node_modules"];
+const NOT_SHIPPED = ["tools", "tsconfig.json", "node_modules"];
 
 const { version, license } = manifest;
 const {
@@ -70,13 +71,12 @@ function packCommand(/** @type {string[]} */ gateways) {
   for (const name of fs.readdirSync("apps/cli"))
     if (!NOT_SHIPPED.includes(name)) copy(path.join("apps/cli", name), path.join(folder, name));
   copy("target/client-package", path.join(folder, "node_modules/@conclave/client"));
-  copy("target/packaged-runtime", path.join(folder, "dist/runtime"));
   copy("target/site", path.join(folder, "dist/site"));
   copy("apps/gateway/systemd", path.join(folder, "dist/systemd"));
 
-  const { build, main, ...worker } = parse(fs.readFileSync("wrangler.toml", "utf8"));
-  const [entry] = fs.globSync(`runtime/*/${path.basename(String(main))}`, { cwd: path.join(folder, "dist") });
-  writeJson(path.join(folder, "dist/wrangler.json"), { ...worker, main: entry });
+  const { build, main, ...worker } = readWranglerFile();
+  const [entry] = copyWorker(main, path.join(folder, "dist/runtime"));
+  writeJson(path.join(folder, "dist/wrangler.json"), { ...worker, main: `runtime/${entry}` });
 
   // An unpublished package must not make npm look up its gateways: those names could belong to somebody else.
   const optionalDependencies = Object.fromEntries(gateways.map((name) => [name, version]));

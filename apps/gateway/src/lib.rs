@@ -39,7 +39,7 @@ mod tunnel;
 mod upload;
 mod upstream;
 
-use std::{error::Error, io, net::TcpListener};
+use std::error::Error;
 
 use bytes::Bytes;
 use http_body_util::combinators::UnsyncBoxBody;
@@ -51,20 +51,6 @@ pub use server::serve_tls;
 pub use settings::Settings;
 #[cfg(feature = "tls")]
 pub use tls::{Certificate, TlsError};
-
-/// Serves `listener` without TLS on a new multi-threaded runtime. Blocks until `drain` has begun and the running calls
-/// have ended.
-///
-/// # Errors
-/// Fails if the runtime cannot start or cannot use the listener.
-pub fn serve_blocking(listener: TcpListener, settings: Settings, drain: Drain) -> io::Result<()> {
-    listener.set_nonblocking(true)?;
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
-    runtime.block_on(async {
-        serve(tokio::net::TcpListener::from_std(listener)?, settings, drain).await;
-        Ok(())
-    })
-}
 
 /// The boxed error type that hyper uses.
 pub(crate) type BoxError = Box<dyn Error + Send + Sync>;

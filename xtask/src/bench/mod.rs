@@ -24,6 +24,7 @@ use crate::{
     build::WasmCrate,
     children,
     cli::{BenchArguments, Family, Part},
+    gateway_build,
     parts::{self, Options},
     progress, release,
     tools::{
@@ -90,6 +91,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
     for family in &arguments.families {
         if !family.parts().is_empty() {
             parts::build(workspace, &tools, family.parts(), Options::default())?;
+            gateway_build::for_dev(workspace)?;
         }
         if *family == Family::Start {
             release::for_tests(workspace, &tools, Options::default())?;
@@ -131,7 +133,7 @@ fn measure(workspace: &Workspace, tools: &Tools, family: Family, quick: bool) ->
         command.args(["bench", "--quiet", "--package", "conclave-conversation"]);
         command.args(["--bench", name, "--"]);
     } else {
-        command = tools.node_with_xtask()?;
+        command = tools.node();
         command.arg(workspace.path(format!("tests/bench/{name}.mjs")));
     }
     if matches!(family, Family::Verification | Family::Browser | Family::Strangers) {

@@ -1,44 +1,24 @@
-//! `cargo xtask dev`: serves the worker, client and site on workerd behind the gateway. Rebuilds on source changes and
-//! restarts workerd if it crashes. Start at `run`.
+//! `cargo xtask dev`: builds the worker, the client and the site, and builds them again when a source changes.
 //!
-//! - [`deployment`]: parses wrangler.toml; [`runtime_config`]: converts it for workerd;
-//! - [`bundle`]: copies the built worker;
-//! - [`state`]: the objects' storage folder;
-//! - [`port`]: the listening port and the gateway;
-//! - [`runtime`]: supervises workerd;
-//! - [`packaged`]: prepares the same setup for the npm package `conclave`;
-//! - [`watch`]: detects source changes.
+//! The server is the one of `conclave dev`. The header of `apps/cli/tools/serve.mjs` says how xtask talks to it.
 
-mod bundle;
-mod deployment;
-pub(crate) mod packaged;
-mod port;
-mod runtime;
-mod runtime_config;
-mod state;
 mod watch;
 
 use std::{
-    hash::{DefaultHasher, Hash as _, Hasher as _},
     io::Write as _,
-    path::{Path, PathBuf},
+    path::{self, PathBuf},
+    process::{Command, Stdio},
     sync::mpsc::{self, RecvTimeoutError, Sender},
     thread,
     time::Duration,
 };
 
 use anyhow::Context as _;
-use fs_err as fs;
 
-use self::{
-    deployment::{Deployment, Variable},
-    runtime::Runtime,
-    runtime_config::{ASSETS_WORKER, Module, RuntimeConfig},
-    state::State,
-};
 use crate::{
     children,
     cli::DevArguments,
+    gateway_build,
     parts::{self, Options},
     progress, site_build,
     tools::Tools,
@@ -57,264 +37,148 @@ const SOURCES: &[&str] = &[
     "wrangler.toml",
 ];
 
-/// The paths to watch for changes.
-fn watched() -> Vec<&'static str> {
-    [SOURCES, site_build::SOURCES].concat()
-}
+/// How often to check that the server runs, or that another process has finished its build.
+const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// The file that describes the deployment.
-const DEPLOYMENT_FILE: &str = "wrangler.toml";
-
-/// The variable that sets the shard count of a new deployment.
-const SHARDS_VARIABLE: &str = "CONCLAVE_SHARDS";
-
-/// The variable that enables request logging.
-const REQUEST_LOGGER_VARIABLE: &str = "CONCLAVE_REQUEST_LOGGER";
-
-/// Local variables and secrets, one `NAME=VALUE` per line. `wrangler dev` reads the same file.
-const LOCAL_VARIABLES_FILE: &str = ".dev.vars";
-
-/// How often to check that the runtime is alive.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
-
-/// Serves until a signal stops the process.
+/// Serves until a signal stops the process. Returns `false` if the server fails; it prints the reason itself.
 ///
 /// # Errors
-/// The first build fails, the port or the state is in use, or the runtime does not start.
-pub(crate) fn run(workspace: &Workspace, arguments: &DevArguments) -> anyhow::Result<()> {
-    let port = port::listen(arguments.port)?;
-    let state = match (&arguments.state, arguments.fresh) {
-        (_, true) => State::fresh()?,
-        (Some(folder), false) => State::open(folder)?,
-        (None, false) => State::open(&workspace.target().join("state"))?,
-    };
+/// A tool is missing, or the first build fails.
+pub(crate) fn run(workspace: &Workspace, arguments: DevArguments) -> anyhow::Result<bool> {
     if !arguments.no_build {
         progress::step("building the backend, the client and the site: about 4 minutes the first time");
     }
-    let tools = Tools::ready(workspace)?;
-    let options = Options {
-        test_build: arguments.test_build,
-        debug: arguments.debug,
-    };
-    let sources_seen = watch::look(workspace, &watched());
-    if !arguments.no_build {
-        parts::build(workspace, &tools, &[], options)?;
-    }
-
-    let setting = Setting {
+    let session = Session {
         workspace: workspace.clone(),
-        state,
-        variables: local_variables(workspace, arguments)?,
-        options,
+        tools: Tools::ready(workspace)?,
+        arguments,
     };
-    let folder = workspace
-        .target()
-        .join("dev")
-        .join(std::process::id().to_string());
-    children::remove_at_end(&folder);
-    let mut served = setting.write_config(&folder)?;
-
-    let origin = port::origin_of(&port)?;
-    // This process owns both sockets, so neither refuses connections while the runtime restarts.
-    let (inner, outer) = if arguments.direct {
-        (port, None)
-    } else {
-        (port::listen(0)?, Some(port))
-    };
-    let mut runtime = Runtime::new(tools.workerd()?, &folder.join(CONFIG_FILE), inner)?;
-    if let Some(outer) = outer {
-        port::serve(outer, runtime.origin())?;
-    }
-    progress::step("starting the runtime");
-    runtime.start()?;
-    let has_operator = setting
-        .variables
-        .iter()
-        .any(|(name, _)| name == "CONCLAVE_OPERATOR_TOKEN");
-    match runtime.wait_until_ready() {
-        // Damaged storage and an interrupted restore can only be repaired while the worker runs.
-        Err(error) if has_operator && error.is::<crate::call::Refused>() => {
-            progress::failure(&error);
-            progress::step("it keeps running, so that `cargo xtask operate` can inspect and restore it");
-        }
-        result => result?,
-    }
-    progress::step(format_args!(
-        "objects keep their storage in {}",
-        setting.state.folder().display()
-    ));
-    let mut output = std::io::stdout();
-    writeln!(output, "ready {origin}")?;
-    output.flush()?;
-
-    let (changed, changes) = mpsc::channel();
-    if !arguments.no_build {
-        let (workspace, options) = (workspace.clone(), options);
-        thread::Builder::new()
-            .name("rebuild".to_owned())
-            .spawn(move || rebuild_for_ever(&workspace, &tools, options, sources_seen, &changed))?;
-        progress::step("watching the sources; press Ctrl-C to stop");
-    }
+    // The server starts before the build, so that a port or a state in use is reported at once.
+    let mut server = children::start_tidy(session.server()?.stdin(Stdio::piped()))?;
+    let mut input = server.child().stdin.take().context("the server has no input")?;
+    let (finished, builds) = mpsc::channel();
+    thread::Builder::new()
+        .name("build".to_owned())
+        .spawn(move || session.build_and_watch(&finished))?;
     loop {
-        match changes.recv_timeout(LOOK_EVERY) {
-            Ok(()) => match setting.write_config(&folder) {
-                // Site files are read on each request, so they need no restart.
-                Ok(built) if built == served => {
-                    progress::step("serving the new site; the worker is unchanged")
-                }
-                Ok(built) => {
-                    served = built;
-                    runtime.start()?;
-                    progress::step("serving the new build");
-                }
-                Err(error) => progress::failure(&error.context("the old build is still served")),
-            },
+        match builds.recv_timeout(LOOK_EVERY) {
+            Ok(build) => {
+                build?;
+                // This fails only if the server has ended, which the next check finds.
+                let _ = input.write_all(b"\n");
+            }
             Err(RecvTimeoutError::Timeout) => {}
-            // No watcher is running, so only supervise the runtime.
             Err(RecvTimeoutError::Disconnected) => thread::sleep(LOOK_EVERY),
         }
-        runtime.keep_alive()?;
-    }
-}
-
-/// Rebuilds whenever the sources change, and signals `changed` after each successful build.
-fn rebuild_for_ever(workspace: &Workspace, tools: &Tools, options: Options, seen: u64, changed: &Sender<()>) {
-    let mut seen = seen;
-    loop {
-        seen = watch::wait_for_change(workspace, &watched(), seen);
-        progress::step("the sources changed");
-        match parts::build(workspace, tools, &[], options) {
-            Ok(()) => {
-                if changed.send(()).is_err() {
-                    return;
-                }
-            }
-            Err(error) => progress::failure(&error.context("the old build is still served")),
+        if let Some(status) = server.try_wait()? {
+            return Ok(status.success());
         }
     }
 }
 
-/// The file name of the workerd configuration.
-const CONFIG_FILE: &str = "config.capnp";
-
-/// The inputs of the workerd configuration, which is rewritten after each build.
-struct Setting {
+/// One run of `cargo xtask dev`.
+struct Session {
     workspace: Workspace,
-    state: State,
-    variables: Vec<(String, String)>,
-    options: Options,
+    tools: Tools,
+    arguments: DevArguments,
 }
 
-impl Setting {
-    /// Writes the configuration to `folder` and returns its hash. The runtime must restart if the hash changes.
-    fn write_config(&self, folder: &Path) -> anyhow::Result<u64> {
-        let mut deployment = Deployment::load(&self.workspace.path(DEPLOYMENT_FILE))?;
-        for (name, value) in &self.variables {
-            deployment.set(name, Variable::Text(value.clone()));
+impl Session {
+    /// The command that starts the server.
+    fn server(&self) -> anyhow::Result<Command> {
+        let arguments = &self.arguments;
+        let mut node = self.tools.node();
+        node.arg("apps/cli/tools/serve.mjs");
+        node.args(["--port", &arguments.port.to_string()]);
+        node.arg("--worker").arg(self.worker());
+        if !arguments.direct {
+            node.arg("--gateway")
+                .arg(gateway_build::unoptimised(&self.workspace));
         }
-        let modules = bundle::copy(&self.workspace, &self.main(&deployment)?, folder)?;
-        let site = deployment
-            .assets
-            .as_ref()
-            .map_or_else(PathBuf::new, |assets| self.workspace.path(&assets.directory));
-        let places = Places {
-            site: &site,
-            state: self.state.folder(),
+        if !arguments.fresh {
+            let usual = self.workspace.target().join("state");
+            node.arg("--state")
+                .arg(path::absolute(arguments.state.as_ref().unwrap_or(&usual))?);
+        }
+        for variable in &arguments.variables {
+            let (name, value) = variable
+                .split_once('=')
+                .context("--var must have the form NAME=VALUE")?;
+            node.arg(format!(
+                "--var={}={}",
+                name.trim(),
+                value.trim().trim_matches('"')
+            ));
+        }
+        node.args(
+            arguments
+                .shards
+                .map(|count| format!("--var=CONCLAVE_SHARDS={count}")),
+        );
+        Ok(node)
+    }
+
+    /// The folder of the built worker.
+    fn worker(&self) -> PathBuf {
+        let name = if self.arguments.test_build {
+            "worker-test"
+        } else {
+            "worker"
         };
-        let text = write_config(&deployment, &modules, &places, folder)?;
-        let mut hasher = DefaultHasher::new();
-        text.hash(&mut hasher);
-        Ok(hasher.finish())
+        self.workspace.target().join(name)
     }
 
-    /// Returns the worker's entry point. The test build is in a separate folder.
-    fn main(&self, deployment: &Deployment) -> anyhow::Result<PathBuf> {
-        let main = self.workspace.path(&deployment.main);
-        if !self.options.test_build {
-            return Ok(main);
+    /// Reports the result of the first build to `finished`, and then each later build that succeeds.
+    fn build_and_watch(&self, finished: &Sender<anyhow::Result<()>>) {
+        let sources = [SOURCES, site_build::SOURCES].concat();
+        if self.arguments.no_build {
+            let _ = finished.send(self.find_build());
+            return;
         }
-        let name = main.file_name().context("`main` names no file")?;
-        let mut folder = main
-            .parent()
-            .context("`main` names no file")?
-            .as_os_str()
-            .to_owned();
-        folder.push("-test");
-        Ok(Path::new(&folder).join(name))
+        let mut seen = watch::look(&self.workspace, &sources);
+        let first = self.build().and_then(|()| self.build_gateway());
+        if first.is_ok() {
+            progress::step("watching the sources; press Ctrl-C to stop");
+        }
+        // Sending fails only while xtask exits.
+        let _ = finished.send(first);
+        loop {
+            seen = watch::wait_for_change(&self.workspace, &sources, seen);
+            progress::step("the sources changed");
+            match self.build() {
+                Ok(()) => drop(finished.send(Ok(()))),
+                Err(error) => progress::failure(&error.context("the old build is still served")),
+            }
+        }
     }
-}
 
-/// The folders that the runtime uses.
-struct Places<'a> {
-    /// The static files.
-    site: &'a Path,
-    /// The objects' storage.
-    state: &'a Path,
-}
-
-/// Writes the configuration to `folder`, which contains `modules`, and returns its text.
-fn write_config(
-    deployment: &Deployment,
-    modules: &[Module],
-    places: &Places<'_>,
-    folder: &Path,
-) -> anyhow::Result<String> {
-    fs::create_dir_all(folder)?;
-    let config = RuntimeConfig {
-        deployment,
-        modules,
-        site: places.site,
-        state: places.state,
-        folder,
-    };
-    let text = config.render();
-    fs::write(folder.join("assets.js"), ASSETS_WORKER)?;
-    fs::write(folder.join(CONFIG_FILE), &text)?;
-    Ok(text)
-}
-
-/// Returns the overrides for wrangler.toml: first from `.dev.vars`, then from the command line. Request logging is off
-/// by default here, because it would hide the output that developers need.
-fn local_variables(workspace: &Workspace, arguments: &DevArguments) -> anyhow::Result<Vec<(String, String)>> {
-    let mut variables = vec![(REQUEST_LOGGER_VARIABLE.to_owned(), "false".to_owned())];
-    variables.extend(local_file(workspace)?);
-    for line in &arguments.variables {
-        variables.push(assignment(line)?);
+    fn build(&self) -> anyhow::Result<()> {
+        let options = Options {
+            test_build: self.arguments.test_build,
+            debug: self.arguments.debug,
+        };
+        parts::build(&self.workspace, &self.tools, &[], options)
     }
-    if let Some(shards) = arguments.shards {
-        variables.push((SHARDS_VARIABLE.to_owned(), shards.to_string()));
+
+    fn build_gateway(&self) -> anyhow::Result<()> {
+        if self.arguments.direct {
+            return Ok(());
+        }
+        gateway_build::for_dev(&self.workspace)
     }
-    Ok(variables)
-}
 
-/// Reads `.dev.vars`, if it exists.
-///
-/// # Errors
-/// Fails on a malformed line. The error does not quote the line, which may contain a secret.
-fn local_file(workspace: &Workspace) -> anyhow::Result<Vec<(String, String)>> {
-    let text = fs::read_to_string(workspace.path(LOCAL_VARIABLES_FILE)).unwrap_or_default();
-    let lines = text
-        .lines()
-        .enumerate()
-        .map(|(index, line)| (index + 1, line.trim()));
-    lines
-        .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
-        .map(|(number, line)| {
-            assignment(line).with_context(|| format!("line {number} of {LOCAL_VARIABLES_FILE}"))
-        })
-        .collect()
-}
-
-fn assignment(line: &str) -> anyhow::Result<(String, String)> {
-    let (name, value) = line.split_once('=').context("it is not of the form NAME=VALUE")?;
-    Ok((name.trim().to_owned(), value.trim().trim_matches('"').to_owned()))
-}
-
-/// Returns the variables of wrangler.toml overridden by `.dev.vars`, as in `wrangler dev`. Fails on an invalid file.
-pub(crate) fn variables(workspace: &Workspace) -> anyhow::Result<Vec<(String, Variable)>> {
-    let mut deployment = Deployment::load(&workspace.path(DEPLOYMENT_FILE))?;
-    for (name, value) in local_file(workspace)? {
-        deployment.set(&name, Variable::Text(value));
+    /// For `--no-build`: waits if another process is making the first build. Builds the gateway only if there is none.
+    fn find_build(&self) -> anyhow::Result<()> {
+        let must_wait = || anyhow::Ok(!self.worker().exists() && parts::is_building(&self.workspace)?);
+        if must_wait()? {
+            progress::step("waiting for the build of the worker");
+        }
+        while must_wait()? {
+            thread::sleep(LOOK_EVERY);
+        }
+        if gateway_build::unoptimised(&self.workspace).exists() {
+            return Ok(());
+        }
+        self.build_gateway()
     }
-    Ok(deployment.variables)
 }

@@ -98,10 +98,10 @@ impl Ready {
     }
 
     /// A command that runs Node with the variables that the tests read.
-    pub(super) fn node(&self) -> anyhow::Result<Command> {
-        let mut node = self.tools.node_with_xtask()?;
+    pub(super) fn node(&self) -> Command {
+        let mut node = self.tools.node();
         node.envs(self.variables.iter().cloned());
-        Ok(node)
+        node
     }
 }
 

@@ -54,7 +54,7 @@ fn run_file(
     fs::write(&report, "")?;
     let output = fs::File::create(&log)?.into_file();
 
-    let mut node = ready.node()?;
+    let mut node = ready.node();
     // The tests start hundreds of Node processes. With this cache, wrangler and Playwright load a third faster.
     node.env(
         "NODE_COMPILE_CACHE",

@@ -86,13 +86,6 @@ impl Tools {
         command
     }
 
-    /// As [`Self::node`], for tests and benchmarks. They start deployments with the program in `CONCLAVE_XTASK`.
-    pub(crate) fn node_with_xtask(&self) -> std::io::Result<Command> {
-        let mut command = self.node();
-        command.env("CONCLAVE_XTASK", std::env::current_exe()?);
-        Ok(command)
-    }
-
     /// A command that runs a program of an npm package with this Node. `script` is relative to the root.
     ///
     /// # Errors
@@ -108,11 +101,6 @@ impl Tools {
         let mut command = Command::new(script);
         command.current_dir(&self.root).env("PATH", &self.node.path);
         Ok(command)
-    }
-
-    /// Returns the path of workerd. Fails if npm installed no binary for this platform.
-    pub(crate) fn workerd(&self) -> anyhow::Result<PathBuf> {
-        npm::platform_binary(&self.root, "@cloudflare/workerd", "64", "bin/workerd")
     }
 
     /// The native esbuild, run in the root of the checkout.

@@ -1,7 +1,11 @@
 // Serves static files from a local folder, like Cloudflare's assets: the content type comes from the extension, a
-// folder maps to `index.html`, and `name` to `name.html`. Other requests go to the WORKER binding if there is one, or
-// get the status 404 with the page `404.html`.
+// folder maps to `index.html`, and `name` to `name.html`. Other requests get the status 404 with the page `404.html`.
+//
+// This is a Worker of its own, which `runtime_config.mjs` gives to workerd.
 
+/** @typedef {{ fetch: typeof fetch }} Site workerd's service for the folder. */
+
+/** @type {Record<string, string>} */
 const TYPES = {
   css: "text/css; charset=utf-8",
   gif: "image/gif",
@@ -25,10 +29,11 @@ const TYPES = {
   xml: "application/xml",
 };
 
-const typeOf = (path) => TYPES[path.slice(path.lastIndexOf(".") + 1).toLowerCase()] ?? "application/octet-stream";
+const typeOf = (/** @type {string} */ path) =>
+  TYPES[path.slice(path.lastIndexOf(".") + 1).toLowerCase()] ?? "application/octet-stream";
 
 /** Finds the file for a path, or null. Skips folders, for which the disk service returns a JSON listing. */
-async function find(site, path) {
+async function find(/** @type {Site} */ site, /** @type {string} */ path) {
   const candidates = path.endsWith("/") ? [`${path}index.html`] : [path, `${path}.html`, `${path}/index.html`];
   for (const candidate of candidates) {
     const response = await site.fetch(`http://site${candidate}`);
@@ -41,7 +46,7 @@ async function find(site, path) {
 const HEADERS_FILE = "/_headers";
 
 /** Reads the headers for all files: the indented lines below `/*` in the site's `_headers`. */
-async function siteHeaders(site) {
+async function siteHeaders(/** @type {Site} */ site) {
   const text = await (await site.fetch(`http://site${HEADERS_FILE}`)).text();
   const rule = /^\/\*((?:\r?\n[ \t].*)+)/m.exec(text)?.[1] ?? "";
   return Object.fromEntries(
@@ -50,11 +55,10 @@ async function siteHeaders(site) {
 }
 
 export default {
-  async fetch(request, env) {
+  async fetch(/** @type {Request} */ request, /** @type {{ SITE: Site }} */ env) {
     const { pathname: path, search } = new URL(request.url);
     const reads = request.method === "GET" || request.method === "HEAD";
     const found = reads && path !== HEADERS_FILE ? await find(env.SITE, path) : null;
-    if (!found && env.WORKER) return env.WORKER.fetch(request);
     if (found?.candidate === `${path}/index.html`) {
       // A page's relative links need the final slash. The location is relative, so that no path can name another host.
       await found.response.body?.cancel();

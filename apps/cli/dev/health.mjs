@@ -1,0 +1,53 @@
+// Asks a Worker that has just started whether it serves.
+
+import { once } from "node:events";
+import { setTimeout } from "node:timers/promises";
+
+// `fetch`, and an `import` of this module, load a second HTTP client. That would slow down every start.
+const http = process.getBuiltinModule("node:http");
+
+const CHECK = "/grpc.health.v1.Health/Check";
+const GET_INSTANCE = "/conclave.router.v1.RouterService/GetInstance";
+
+/** The gRPC-Web frames of an empty request, and of the answer SERVING. */
+const EMPTY = Buffer.of(0, 0, 0, 0, 0);
+const SERVING = Buffer.of(0, 0, 0, 0, 2, 8, 1);
+
+/** How long a Worker may answer that it does not serve, in milliseconds. It may still be fetching keys, for example. */
+const REFUSES_MS_MAX = 5_000;
+
+const PAUSE_MS = 50;
+
+/** Whether the backend passes a health check. Fails if it does not answer. */
+export async function isServing(/** @type {string} */ origin, /** @type {AbortSignal=} */ signal) {
+  const { body } = await call(origin + CHECK, signal);
+  return body.subarray(0, SERVING.length).equals(SERVING);
+}
+
+/** Returns nothing as soon as the backend serves, or its reason if it keeps refusing. Only `signal` limits the wait. */
+export async function whyNotServing(/** @type {string} */ origin, /** @type {AbortSignal} */ signal) {
+  let givesUpAt = Infinity;
+  while (Date.now() < givesUpAt) {
+    const answer = await isServing(origin, signal).catch(() => undefined);
+    if (answer) return undefined;
+    givesUpAt = answer === undefined ? Infinity : Math.min(givesUpAt, Date.now() + REFUSES_MS_MAX);
+    await setTimeout(PAUSE_MS, undefined, { signal });
+  }
+  // A health response has no field for the reason, but a call to the objects fails with it.
+  const { message } = await call(origin + GET_INSTANCE, signal);
+  return message ?? "its health check fails";
+}
+
+/** Makes a call with an empty request. `message` is the text of an error status. */
+async function call(/** @type {string} */ url, /** @type {AbortSignal=} */ signal) {
+  const headers = { "content-type": "application/grpc-web+proto" };
+  const request = http.request(url, { method: "POST", headers, agent: false, signal }).end(EMPTY);
+  // An error after the response has begun also ends the response, and is reported there.
+  const [response] = await once(
+    request.on("error", () => {}),
+    "response",
+  );
+  const body = Buffer.concat(await response.toArray());
+  const encoded = response.headers["grpc-message"] ?? /grpc-message: ?(.*)/.exec(body.toString("latin1"))?.[1];
+  return { body, message: encoded ? decodeURIComponent(encoded) : undefined };
+}

@@ -1,0 +1,22 @@
+// Waits a moment for another process: a killed server that still has the port or the state, or a build.
+
+import { setTimeout } from "node:timers/promises";
+
+/** How long a start waits before it reports that something is in use, in milliseconds. */
+const PATIENCE_MS = 1_500;
+
+const PAUSE_MS = 25;
+
+/**
+ * Runs `attempt` until it succeeds. Throws its last error when the patience is over.
+ * @type {<T>(attempt: () => T | Promise<T>) => Promise<T>}
+ */
+export async function patiently(attempt) {
+  for (const end = Date.now() + PATIENCE_MS; ; await setTimeout(PAUSE_MS)) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (Date.now() > end) throw error;
+    }
+  }
+}

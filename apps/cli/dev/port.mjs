@@ -1,0 +1,49 @@
+// Opens workerd's listening socket. This process keeps it open, so connections wait in it while workerd restarts.
+
+import { once } from "node:events";
+import net from "node:net";
+import { Worker } from "node:worker_threads";
+import { Failure } from "../shared/failure.mjs";
+import { HOST } from "../shared/programs.mjs";
+import { patiently } from "./patience.mjs";
+
+/** @typedef {{ port: number, descriptor?: number }} Socket Without a descriptor, workerd must open the port itself. */
+
+/** How many connections may wait for workerd. */
+const BACKLOG = 4_096;
+
+/** Node accepts connections on every socket on which it listens. So a thread listens, and then blocks for ever. */
+const HOLDER = `
+  const { parentPort, workerData } = require("node:worker_threads");
+  const server = require("node:net").createServer().listen(workerData, () => {
+    parentPort.postMessage({ port: server.address().port, descriptor: server._handle.fd });
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+  });`;
+
+/** Fails with advice unless the port is free. Returns its number; 0 picks one. */
+export function checkPort(/** @type {number} */ port) {
+  return patiently(async () => {
+    const server = net.createServer((socket) => socket.destroy()).listen(port, HOST);
+    await once(server, "listening").catch((error) => Promise.reject(unusable(port, error)));
+    const address = /** @type {net.AddressInfo} */ (server.address());
+    await once(server.close(), "close");
+    return address.port;
+  });
+}
+
+/** @returns {Promise<Socket>} A socket that listens until this process ends. Port 0 picks a free one. */
+export async function holdPort(/** @type {number} */ port) {
+  // Windows cannot pass a socket to a child.
+  if (process.platform === "win32") return { port: await checkPort(port) };
+  const workerData = { host: HOST, port, backlog: BACKLOG };
+  const holder = new Worker(HOLDER, { eval: true, workerData });
+  const [socket] = await once(holder, "message").catch((error) => Promise.reject(unusable(port, error)));
+  holder.unref();
+  return socket;
+}
+
+function unusable(/** @type {number} */ port, /** @type {NodeJS.ErrnoException} */ { code }) {
+  const problem =
+    code === "EADDRINUSE" ? "is in use: stop the program that uses it, or" : `cannot be opened (${code}):`;
+  return new Failure(`port ${port} ${problem} choose another with --port (0 picks a free one)`);
+}

@@ -1,0 +1,96 @@
+// The local server: workerd, behind the gateway if there is one. Start at `Server.run`.
+//
+// `conclave dev` runs it with the packaged Worker. `tools/serve.mjs` runs it for `cargo xtask dev` and for the tests.
+
+/** @import { Backend } from "./runtime.mjs" */
+import { once } from "node:events";
+import fs from "node:fs";
+import { parseEnv } from "node:util";
+import { Failure } from "../shared/failure.mjs";
+import { HOST } from "../shared/programs.mjs";
+import { Children } from "./children.mjs";
+import { checkPort, holdPort } from "./port.mjs";
+import { Runtime } from "./runtime.mjs";
+import { State } from "./state.mjs";
+
+/** The user's variables and secrets, as lines of `NAME=VALUE`. `wrangler dev` reads the same file. */
+export const VARIABLES_FILE = ".dev.vars";
+
+/** How long the Worker may take to start, in milliseconds. */
+const START_DEADLINE_MS = 60_000;
+
+/** The variables of `.dev.vars`, if it exists. */
+export const variablesOfFile = () =>
+  fs.existsSync(VARIABLES_FILE) ? parseEnv(fs.readFileSync(VARIABLES_FILE, "utf8")) : {};
+
+export class Server {
+  #children;
+  #port;
+  #gateway;
+  #runtime;
+
+  /**
+   * Checks the port, locks the state and calls `start`. Then waits for Ctrl-C or `stop`, and leaves no process running.
+   * Fails if `start` fails or the gateway dies. `state` is a folder, and `gateway` a program.
+   * @param {{ port: number, state: string, gateway: string | undefined }} options
+   * @param {(server: Server) => Promise<void>} start
+   */
+  static run({ port, state: folder, gateway }, start) {
+    return Children.supervise(async (children) => {
+      await checkPort(port);
+      const state = await State.open(folder);
+      const runtime = new Runtime(children, state, await holdPort(gateway ? 0 : port));
+      await start(new Server(children, state, runtime, port, gateway));
+    });
+  }
+
+  /** @param {Children} children @param {State} state @param {Runtime} runtime @param {number} port @param {string=} gateway */
+  constructor(children, state, runtime, port, gateway) {
+    this.#children = children;
+    this.state = state;
+    this.#runtime = runtime;
+    this.#port = port;
+    this.#gateway = gateway;
+  }
+
+  /**
+   * Starts the programs, and returns the origin when the backend serves. Fails if it refuses to, unless `keepsRunning`:
+   * the operator can only repair damaged storage or an interrupted restore while the Worker runs.
+   * @param {Backend} backend @param {{ keepsRunning: boolean }} options
+   */
+  async start(backend, { keepsRunning }) {
+    const tooLate = () => this.#children.stop(new Failure("the backend did not start within a minute"));
+    const deadline = setTimeout(tooLate, START_DEADLINE_MS).unref();
+    await this.load(backend);
+    const [origin, reason] = await Promise.all([
+      this.#gateway ? this.#startGateway(this.#gateway) : this.#runtime.origin,
+      this.#runtime.whyNotServing(),
+    ]);
+    clearTimeout(deadline);
+    if (reason === undefined) return origin;
+    const problem = `the backend started but does not serve: ${reason}; see its log above`;
+    if (!keepsRunning)
+      throw new Failure(`${problem}\nTo keep it running for a restore, set CONCLAVE_OPERATOR_TOKEN with --var.`);
+    console.error(`warning: ${problem}`);
+    return origin;
+  }
+
+  /** Serves another build on the same port and state. After a failure, the earlier build is still served. */
+  load(/** @type {Backend} */ backend) {
+    // The line for each request would hide the output that a developer needs.
+    return this.#runtime.load({ ...backend, variables: { CONCLAVE_REQUEST_LOGGER: "false", ...backend.variables } });
+  }
+
+  /** Ends the server, as Ctrl-C does. */
+  stop() {
+    this.#children.stop("stopped");
+  }
+
+  async #startGateway(/** @type {string} */ program) {
+    const args = ["--listen", `${HOST}:${this.#port}`, "--upstream", this.#runtime.origin];
+    const { child, ended } = this.#children.start(program, args, { stdio: ["ignore", "pipe", 2] });
+    ended.then((how) => this.#children.stop(new Failure(`the gateway has ended (${how}); --direct serves without it`)));
+    const [line] = await once(/** @type {NodeJS.ReadableStream} */ (child.stdout), "data");
+    return String(line).trim().replace("ready ", "");
+  }
+}

@@ -1,0 +1,71 @@
+// Runs the local server on a checkout's build. `cargo xtask dev` and the tests run this from the repository's root:
+//
+//   node apps/cli/tools/serve.mjs --port N --worker FOLDER [--gateway PROGRAM] [--state FOLDER] [--var NAME=VALUE]...
+//
+// Each line on standard input says that a build has finished. Until the first line, this only checks the port and locks
+// the state. The end of the input stops the server, so that it never outlives the process that started it.
+
+/** @import { Backend } from "../dev/runtime.mjs" */
+import path from "node:path";
+import { createInterface } from "node:readline";
+import { parseArgs } from "node:util";
+import { Server, variablesOfFile } from "../dev/server.mjs";
+import { EXIT, assignments, reportFailures } from "../shared/command_line.mjs";
+import { messageOf } from "../shared/failure.mjs";
+import { scratchFolder } from "../shared/files.mjs";
+import { buildOf } from "../shared/runtime_config.mjs";
+import { readWranglerFile } from "./wrangler_file.mjs";
+
+const { values: options } = parseArgs({
+  options: {
+    port: { type: "string", default: "0" },
+    worker: { type: "string", default: "target/worker" },
+    gateway: { type: "string" },
+    state: { type: "string" },
+    var: { type: "string", multiple: true },
+  },
+});
+
+process.exitCode = await reportFailures("cargo xtask dev", [], async () => {
+  const variables = { ...variablesOfFile(), ...assignments(options.var) };
+  const place = { port: Number(options.port), state: options.state ?? scratchFolder(), gateway: options.gateway };
+  await Server.run(place, (server) => serveEachBuild(server, variables)).finally(() => process.stdin.destroy());
+  return EXIT.done;
+});
+
+/** @param {Server} server @param {Backend["variables"]} variables */
+async function serveEachBuild(server, variables) {
+  const builds = createInterface({ input: process.stdin })
+    .on("close", () => server.stop())
+    [Symbol.asyncIterator]();
+  if ((await builds.next()).done) return;
+  const first = readBackend(variables);
+  let served = fingerprintOf(first);
+  const origin = await server.start(first, { keepsRunning: "CONCLAVE_OPERATOR_TOKEN" in variables });
+  console.error(`objects keep their storage in ${server.state.objects}`);
+  console.log(`ready ${origin}`);
+
+  while (!(await builds.next()).done) {
+    try {
+      const backend = readBackend(variables);
+      const built = fingerprintOf(backend);
+      if (built !== served) await server.load(backend);
+      console.error(built === served ? "serving the new site; the worker is unchanged" : "serving the new build");
+      served = built;
+    } catch (error) {
+      console.error(`error: the old build is still served: ${messageOf(error)}`);
+    }
+  }
+}
+
+/** @returns {Backend} */
+function readBackend(/** @type {Backend["variables"]} */ variables) {
+  const config = readWranglerFile();
+  const main = path.resolve(options.worker, path.basename(config.main));
+  return { config: { ...config, main }, site: path.resolve(config.assets?.directory ?? ""), variables };
+}
+
+/** Changes when workerd must restart. A new site needs no restart. */
+function fingerprintOf(/** @type {Backend} */ { config }) {
+  return JSON.stringify([config, buildOf(config.main)]);
+}

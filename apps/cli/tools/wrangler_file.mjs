@@ -1,0 +1,62 @@
+// Reads the checkout's wrangler.toml for workerd.
+//
+// Cloudflare, `wrangler dev` and the local server share this file. An unknown key is an error, because ignoring it could
+// make the local Worker behave differently.
+
+/** @import { WorkerConfig } from "../shared/runtime_config.mjs" */
+import fs from "node:fs";
+import path from "node:path";
+import { parse } from "smol-toml";
+import { Failure, messageOf } from "../shared/failure.mjs";
+
+const REQUIRED = ["name", "main", "compatibility_date"];
+const OPTIONAL = ["compatibility_flags", "vars", "durable_objects", "migrations", "assets"];
+
+/** Keys for building, deploying or monitoring. workerd has no R2: without a bucket, old bodies go to archive objects. */
+const IGNORED =
+  `$schema account_id base_dir build dev env find_additional_modules keep_vars limits logpush minify no_bundle
+  observability placement preserve_file_names preview_urls r2_buckets ratelimits route routes rules send_metrics
+  tail_consumers upload_source_maps workers_dev`.split(/\s+/);
+
+/** Migrations that move or remove storage. */
+const NOT_MIGRATED = ["renamed_classes", "transferred_classes", "deleted_classes"];
+
+/**
+ * Returns all keys of the file, with an absolute `main`. The error names a key that is missing or not supported.
+ * @returns {WorkerConfig & { build?: object }}
+ */
+export function readWranglerFile(file = "wrangler.toml") {
+  try {
+    const config = /** @type {WorkerConfig} */ (/** @type {unknown} */ (parse(fs.readFileSync(file, "utf8"))));
+    check(config);
+    return { ...config, main: path.resolve(path.dirname(file), config.main) };
+  } catch (error) {
+    throw new Failure(`${file}: ${messageOf(error)}`);
+  }
+}
+
+function check(/** @type {WorkerConfig} */ config) {
+  const missing =
+    REQUIRED.find((key) => !(key in config)) ?? (config.assets && !config.assets.binding && "assets.binding");
+  if (missing) throw new Error(`\`${missing}\` is missing`);
+  const [unsupported] = [
+    ...keysBesides([...REQUIRED, ...OPTIONAL, ...IGNORED], config),
+    ...(config.durable_objects?.bindings ?? []).flatMap((binding) => keysBesides(["name", "class_name"], binding)),
+    ...(config.migrations ?? []).flatMap((migration) => NOT_MIGRATED.filter((key) => key in migration)),
+  ];
+  if (unsupported) {
+    throw new Error(
+      `the local server does not support \`${unsupported}\`: remove it, or add it to apps/cli/shared/runtime_config.mjs`,
+    );
+  }
+  // JSON has no dates.
+  const dated = Object.entries(config.vars ?? {}).find(([, value]) => hasDate(value));
+  if (dated) throw new Error(`write the date in vars.${dated[0]} as a string`);
+}
+
+/** @type {(known: string[], table: object) => string[]} */
+const keysBesides = (known, table) => Object.keys(table).filter((key) => !known.includes(key));
+
+/** @type {(value: unknown) => boolean} */
+const hasDate = (value) =>
+  value instanceof Date || (typeof value === "object" && Object.values(value ?? {}).some(hasDate));

@@ -1,0 +1,192 @@
+// Tests the local server as a checkout runs it, and `cargo xtask dev` around it. tests/release tests it as users run it.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { afterEach, beforeEach, describe, test } from "node:test";
+import { createClient } from "@connectrpc/connect";
+import { createGrpcTransport } from "@connectrpc/connect-node";
+import { isServing } from "../../apps/cli/dev/health.mjs";
+import { pauseMsAfter } from "../../apps/cli/dev/runtime.mjs";
+import { writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
+import { readWranglerFile } from "../../apps/cli/tools/wrangler_file.mjs";
+import { connect } from "../support/clients.mjs";
+import { Deployment, childrenOf, temporaryFolder } from "../support/deployment.mjs";
+import { Child } from "../support/machine.mjs";
+import { root } from "../support/project.mjs";
+import { finished, ready } from "../support/release.mjs";
+import { until } from "../support/until.mjs";
+import { Health } from "../support/wire.mjs";
+
+let folder;
+const file = (name) => path.join(folder.path, name);
+
+beforeEach(() => {
+  folder = temporaryFolder();
+});
+
+describe("the local server", () => {
+  const children = [];
+
+  afterEach(async () => {
+    await Promise.all(children.splice(0).map((child) => child.kill("SIGTERM")));
+    folder.remove();
+  });
+
+  function start(command) {
+    fs.mkdirSync(file("tmp"), { recursive: true });
+    children.push(new Child(command, { cwd: root, env: { ...process.env, TMPDIR: file("tmp") } }));
+    return children.at(-1);
+  }
+  const xtaskDev = (...words) => start([path.join(root, "target/debug/xtask"), "dev", "--no-build", ...words]);
+  const reportBuild = (server) => server.process.stdin.write("\n");
+  function serve(...words) {
+    const server = start([process.execPath, "apps/cli/tools/serve.mjs", ...words]);
+    reportBuild(server);
+    return server;
+  }
+  const instanceAt = async (url) => (await connect(url).router.getInstance({})).routerInstanceId;
+  const runtimeOf = (server) => childrenOf(server.process.pid).find(({ command }) => command.includes("workerd")).pid;
+
+  // Every process of the server shares its standard error, so `kill` resolves only when all of them have ended.
+  test("xtask serves native gRPC after one line of output, and SIGTERM leaves nothing behind", async () => {
+    const dev = xtaskDev("--fresh", "--port=0");
+    const baseUrl = await ready(dev);
+    const SERVING = 1;
+    assert.equal((await createClient(Health, createGrpcTransport({ baseUrl })).check({})).status, SERVING);
+    assert.equal(await dev.kill("SIGTERM"), 128 + 15, dev.stderr);
+    assert.deepEqual(dev.lines, [`ready ${baseUrl}`]);
+    assert.deepEqual(fs.globSync("conclave-*", { cwd: file("tmp") }), []);
+  });
+
+  for (const [name, startWith] of [
+    ["xtask", xtaskDev],
+    ["the server", serve],
+  ]) {
+    test(`no process outlives ${name} after SIGKILL, and the next start gets the port and the state`, async () => {
+      const first = startWith("--port=0", `--state=${file("state")}`);
+      const url = await ready(first);
+      const instance = await instanceAt(url);
+      const killed = first.kill("SIGKILL");
+      assert.equal(await ready(startWith(`--port=${new URL(url).port}`, `--state=${file("state")}`)), url);
+      await killed;
+      assert.equal(await instanceAt(url), instance);
+    });
+  }
+
+  test("xtask fails with advice when the port or the state is in use", async () => {
+    const { port } = new URL(await ready(serve(`--state=${file("state")}`)));
+    const [onPort, onState] = [xtaskDev("--fresh", `--port=${port}`), xtaskDev(`--state=${file("state")}`, "--port=0")];
+    assert.match(await finished(onPort, 1), /is in use: .*--port/);
+    assert.match(await finished(onState, 1), /uses the data in .*--fresh/);
+  });
+
+  test("a killed server's record does not lock the state when another process has its id", {
+    skip: process.platform !== "linux",
+  }, async () => {
+    fs.mkdirSync(file("state/processes"), { recursive: true });
+    fs.writeFileSync(file(`state/processes/${process.pid}`), "1");
+    await ready(serve(`--state=${file("state")}`));
+  });
+
+  test("a connection waits while there is no runtime", async (context) => {
+    const deployment = await Deployment.start({ shards: 1, direct: true });
+    context.after(() => deployment.stop());
+    // The second death in a row is followed by a pause, in which only the server holds the socket.
+    await deployment.killRuntime();
+    process.kill(deployment.runtimes()[0].pid, "SIGKILL");
+    await until("the second death", () => deployment.log.match(/the runtime died/g).length === 2);
+    assert.ok(await isServing(deployment.url));
+  });
+
+  test("only a new build of the Worker replaces the runtime, and a missing one is reported", async () => {
+    const build = () => fs.cpSync(path.join(root, "target/worker"), file("worker"), { recursive: true });
+    build();
+    const server = serve(`--worker=${file("worker")}`);
+    const [url, runtime] = [await ready(server), runtimeOf(server)];
+    async function afterBuild(message) {
+      reportBuild(server);
+      await until(message, () => server.stderr.includes(message));
+    }
+    await afterBuild("the worker is unchanged");
+    fs.rmSync(file("worker"), { recursive: true });
+    await afterBuild("the old build is still served");
+    assert.equal(runtimeOf(server), runtime);
+
+    build();
+    fs.appendFileSync(file("worker/entry.js"), '\nconsole.log("the second build runs");');
+    await afterBuild("the second build runs");
+    assert.ok(await isServing(url));
+    assert.doesNotMatch(server.stderr, /died/);
+  });
+
+  test("a Worker that cannot start ends the server", async () => {
+    fs.mkdirSync(file("worker"));
+    fs.writeFileSync(file("worker/entry.js"), "not JavaScript");
+    assert.match(await finished(serve(`--worker=${file("worker")}`), 1), /died 3 times before it answered/);
+  });
+
+  test("the first restart is immediate, and the pause after many deaths is bounded", () => {
+    assert.deepEqual([1, 2, 3, 50, 5_000].map(pauseMsAfter), [0, 200, 400, 2_000, 2_000]);
+  });
+});
+
+describe("workerd's configuration", () => {
+  const WRANGLER_FILE = `
+    name = "conclave"
+    main = "built/entry.js"
+    compatibility_date = "2026-11-01"
+    compatibility_flags = ["one", "two"]
+    workers_dev = true
+    assets = { directory = "site", binding = "ASSETS" }
+    durable_objects.bindings = [{ name = "SHARD", class_name = "Shard" }, { name = "OLD", class_name = "Old" }]
+    migrations = [{ tag = "v1", new_sqlite_classes = ["Shard"], new_classes = ["Old"] }]
+    [vars]
+    NOTE = "say \\"x\\\\y\\"\\n\\u0001"
+    LIMITS = { page = 1 }
+    SECRET = "replaced"
+  `;
+
+  afterEach(() => folder.remove());
+
+  function read(text) {
+    fs.writeFileSync(file("wrangler.toml"), text);
+    return readWranglerFile(file("wrangler.toml"));
+  }
+
+  test("has the modules, objects, variables and assets of wrangler.toml, with its values escaped", () => {
+    fs.mkdirSync(file("built"));
+    for (const name of ["a.wasm", "entry.js", "notes.txt"]) fs.writeFileSync(file(`built/${name}`), name);
+    const config = read(WRANGLER_FILE);
+    const options = { variables: config.vars, secrets: ["SECRET"], site: "/a/site", state: "/b/state" };
+    const text = fs.readFileSync(writeRuntime(file("runtime"), config, options), "utf8");
+    for (const part of [
+      '[\n    (name = "entry.js", esModule = embed "worker/entry.js"),\n    (name = "a.wasm", wasm = embed "worker/a.wasm"),\n  ]',
+      '(className = "Shard", uniqueKey = "conclave-Shard", enableSql = true)',
+      '(className = "Old", uniqueKey = "conclave-Old", enableSql = false)',
+      '(name = "SHARD", durableObjectNamespace = "Shard")',
+      '(name = "ASSETS", service = "assets")',
+      '(name = "state", disk = (path = "/b/state", writable = true))',
+      'compatibilityFlags = ["one", "two"]',
+      String.raw`(name = "NOTE", text = "say \"x\\y\"\x0a\x01")`,
+      String.raw`(name = "LIMITS", json = "{\"page\":1}")`,
+      '(name = "SECRET", fromEnvironment = "SECRET")',
+    ]) {
+      assert.ok(text.includes(part), `${part}\nis not in\n${text}`);
+    }
+    assert.ok(!text.includes("replaced"), text);
+  });
+
+  test("is refused, by the key's name, if the Worker would behave differently on Cloudflare", () => {
+    for (const [part, replacement, key] of [
+      ["workers_dev = true", "kv_namespaces = []", /`kv_namespaces`/],
+      ['compatibility_date = "2026-11-01"', "", /`compatibility_date` is missing/],
+      [', binding = "ASSETS"', "", /`assets.binding` is missing/],
+      ["new_classes", "deleted_classes", /`deleted_classes`/],
+      ['name = "OLD"', 'name = "OLD", script_name = "other"', /`script_name`/],
+      ["page = 1", "days = [2026-11-01]", /the date in vars.LIMITS/],
+    ]) {
+      assert.throws(() => read(WRANGLER_FILE.replace(part, replacement)), key);
+    }
+  });
+});
