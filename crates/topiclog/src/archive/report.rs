@@ -1,4 +1,4 @@
-//! Tells the operator how full a shard and its archive are. `status`, `doctor` and `/metrics` all show this report.
+//! Tells the operator how full a shard and its archive are. `status` and `/metrics` both show this report.
 
 use conclave_sql::{Sql, SqlError};
 use serde_json::{Value, json};
