@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
+import { buildClient } from "./client.mjs";
 import { buildDemo } from "./demo.mjs";
 import { buildDocs } from "./docs.mjs";
 import { inCheckout } from "./files.mjs";
@@ -13,20 +14,18 @@ import { buildVerify } from "./verify.mjs";
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { out: { type: "string" } } });
 const site = path.resolve(values.out ?? inCheckout("target/site"));
-/** @param {string} from @param {string} to */
-const copy = (from, to) => fs.cpSync(inCheckout(from), path.join(site, to), { recursive: true });
 
 /** @type {Record<string, () => Promise<void> | void>} */
 const PARTS = {
   home: () => buildHome(site),
   docs: () => buildDocs(site),
   reference: () => buildReference(site),
-  client: () => copy("target/client-package/dist", "client"),
+  client: () => buildClient(site),
   demo: () => buildDemo(site),
   verify: () => buildVerify(site),
 };
 
-for (const file of ["_headers", "favicon.svg"]) copy(`www/${file}`, file);
+for (const file of ["_headers", "favicon.svg"]) fs.cpSync(inCheckout(`www/${file}`), path.join(site, file));
 for (const name of positionals.length > 0 ? positionals : Object.keys(PARTS)) {
   if (!Object.hasOwn(PARTS, name))
     throw new Error(`the site has no part "${name}"; choose from ${Object.keys(PARTS).join(", ")}`);

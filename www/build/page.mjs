@@ -6,7 +6,7 @@ import { inCheckout, read, write } from "./files.mjs";
 import { frame } from "./frame.mjs";
 
 /**
- * Bundles files of `www/<folder>` into `/<folder>/`. The client is not bundled: pages load it from `/client/`.
+ * Bundles files of `www/<folder>` into `/<folder>/`. The client stays outside: pages load it from `/client/`.
  * @param {string} site @param {string} folder
  */
 export function bundle(site, folder, entries = ["main.ts", "style.css"]) {

@@ -1,0 +1,54 @@
+// Publishes the client at `/client/`: the package's files, with each entry point replaced by a bundle.
+//
+// Without bundles a page asks for about 60 scripts, and the worker of each endpoint asks for most of them again.
+
+import fs from "node:fs";
+import path from "node:path";
+import { build } from "esbuild";
+import { inCheckout } from "./files.mjs";
+
+const DIST = inCheckout("target/client-package/dist");
+
+/** A page may import several of these. They share chunks, so that it has one wasm module and one set of error classes. */
+const ENTRY_POINTS = ["index.js", "backend/index.js", "report.js", "verify.js", "worker.js"];
+
+/** The script that the client starts in a worker. No other script runs there, so it needs no chunks. */
+const WORKER_SCRIPT = "conclave_worker.js";
+
+/**
+ * Leaves wasm-bindgen's script in its own file. It fits only one wasm module, and tests replace the two together.
+ *
+ * @type {import("esbuild").Plugin}
+ */
+const separateGlue = {
+  name: "separate-glue",
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /\/conclave_web_client\.js$/ }, () => ({
+      path: "/client/conclave_web_client.js",
+      external: true,
+    })),
+};
+
+/**
+ * Writes `/client/` of the site in the folder `site`.
+ * @param {string} site
+ */
+export async function buildClient(site) {
+  const outdir = path.join(site, "client");
+  fs.cpSync(DIST, outdir, { recursive: true });
+  for (const entries of [ENTRY_POINTS, [WORKER_SCRIPT]]) {
+    await build({
+      entryPoints: entries.map((entry) => path.join(DIST, entry)),
+      outbase: DIST,
+      // Chunks must lie beside the wasm module and the worker's script, which they find by `import.meta.url`.
+      outdir,
+      bundle: true,
+      splitting: true,
+      // Names stay, because a browser's console shows the class of an error.
+      minifyWhitespace: true,
+      format: "esm",
+      target: "es2022",
+      plugins: [separateGlue],
+    });
+  }
+}
