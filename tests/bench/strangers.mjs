@@ -7,7 +7,7 @@ import * as fillRequests from "../support/attacks/fill_requests.mjs";
 import * as findConversations from "../support/attacks/find_conversations.mjs";
 import * as forgeInvitations from "../support/attacks/forge_invitations.mjs";
 import * as writeJunk from "../support/attacks/write_junk.mjs";
-import { launch } from "../support/browser.mjs";
+import { launchOrdinary } from "../support/browser.mjs";
 import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
 import { lookUp } from "../support/private_topics.mjs";
@@ -32,7 +32,7 @@ const FLOOD = isQuick ? 200 : 2_000;
 
 const deployment = await Deployment.start({ variables: { ...CALLS_OVER_HTTP, CONCLAVE_LIMITS_FACTOR: "1000" } });
 const { url } = deployment;
-const browser = await launch();
+const browser = await launchOrdinary();
 
 function reportTime(what, floor, backend) {
   report({ what, floor, backend, ratio: backend / floor, goal: null, unit: "ms", digits: 0 });

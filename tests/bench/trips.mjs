@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { build } from "esbuild";
-import { launch } from "../support/browser.mjs";
+import { launchOrdinary } from "../support/browser.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { inOrder, lookUp } from "../support/private_topics.mjs";
@@ -240,7 +240,7 @@ try {
     testBuild: true,
     variables: { ...OPERATOR, CONCLAVE_LIMITS_FACTOR: "10" },
   });
-  [relay, site, browser] = [await Relay.start(deployment.url), await serveApp(), await launch()];
+  [relay, site, browser] = [await Relay.start(deployment.url), await serveApp(), await launchOrdinary()];
   for (const size of [2, 4, 10]) await laterPosts(size);
   reportTrips("the first post to somebody new, 2 members", 5, await repeat(() => firstPost(2, 0)));
   reportTrips(

@@ -22,9 +22,8 @@ describe("endpoints whose proof is their only credential", () => {
     polling: "when they poll",
   };
   for (const [place, description] of Object.entries(places)) {
-    test(`certify a post and outlast the limit ${description}`, async (t) => {
+    test(`certify a post and outlast the limit ${description}`, async () => {
       const page = await suite.browser.newPage();
-      t.after(() => page.close());
       await page.goto(`${suite.deployment.url}/favicon.svg`);
       const text = await page.evaluate(async (where) => {
         const { Backend } = await import("/client/backend/index.js");

@@ -1,7 +1,7 @@
 // Agents talk through the demo in real windows, across reloads and restarts.
 
 import assert from "node:assert/strict";
-import { after, afterEach, beforeEach, describe, test } from "node:test";
+import { after, describe, test } from "node:test";
 import { AgentWindow } from "../support/browser.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -14,19 +14,10 @@ const named = (name) => `${name}-${(sequence += 1)}`;
 describe("the demo", () => {
   const state = temporaryFolder();
   const suite = inBrowser({ state: state.path });
-  let contexts;
   after(() => state.remove());
-  beforeEach(() => {
-    contexts = [];
-  });
-  afterEach(() => Promise.all(contexts.map((context) => context.close())));
 
   /** Creates a separate browser profile, as for another user. */
-  const profile = async () => {
-    const context = await suite.browser.newContext();
-    contexts.push(context);
-    return context;
-  };
+  const profile = () => suite.browser.newContext();
   const agent = async (name) => AgentWindow.open(await profile(), suite.deployment.url, named(name));
 
   /** Opens two agents that share one certified post. */
@@ -116,7 +107,7 @@ describe("the demo", () => {
       (await alice.posts()).map(({ stage }) => stage === "certified"),
       [true, false],
     );
-    const again = new AgentWindow(await contexts[1].newPage(), bob.name);
+    const again = new AgentWindow(await bob.page.context().newPage(), bob.name);
     await again.page.goto(url);
     await again.isOpen();
     await alice.holds(["first", "are you there?"]);

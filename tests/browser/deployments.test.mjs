@@ -1,7 +1,7 @@
 // Tests that a store belongs to one deployment, at any address. Another deployment is rejected with advice.
 
 import assert from "node:assert/strict";
-import { afterEach, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { Deployment } from "../support/deployment.mjs";
 import { recordedStore, storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -13,8 +13,7 @@ const CALLS = /Service\//;
 
 describe("the deployment of a store", () => {
   const suite = inBrowser();
-  const { end, tab, open, tabs, peer, send, history } = tabsOf(suite);
-  afterEach(end);
+  const { tab, open, tabs, peer, send, history } = tabsOf(suite);
 
   const close = (page) => page.evaluate(() => window.endpoint.close());
   const statically = (page, method, name) =>
@@ -67,19 +66,15 @@ describe("the deployment of a store", () => {
     assert.equal(await statically(page, "inspect", "kept"), "reopen");
   });
 
-  test("inspecting a store by its address creates no database", async (t) => {
-    const context = await suite.browser.newContext();
-    t.after(() => context.close());
-    const page = await tab(context);
+  test("inspecting a store by its address creates no database", async () => {
+    const page = await tab(await suite.browser.newContext());
     assert.equal(await statically(page, "inspect", "nobody"), "create");
     assert.deepEqual(await page.evaluate(() => indexedDB.databases()), []);
   });
 
   // CONV-G01
-  test("a store of an older layout that is named after the address is refused as pre-reset until it is reset", async (t) => {
-    const context = await suite.browser.newContext();
-    t.after(() => context.close());
-    const page = await tab(context);
+  test("a store of an older layout that is named after the address is refused as pre-reset until it is reset", async () => {
+    const page = await tab(await suite.browser.newContext());
     const older = recordedStore();
     older.stores.schema_meta = [
       [[1], JSON.stringify({ singleton: 1, version: 2, baseline: 1, store_id: "an id", migrated_from: null })],

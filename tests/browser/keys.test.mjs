@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { afterEach, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { AgentWindow } from "../support/browser.mjs";
 import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
 import { storesInPage } from "../support/stores.mjs";
@@ -15,14 +15,9 @@ const variables = { ...CALLS_OVER_HTTP, CONCLAVE_REGISTRY_SEED: Buffer.alloc(32,
 
 describe("the keys of agents", () => {
   const suite = inBrowser({ variables });
-  const { end, tab, open, tabs, peer, send, listen, holds, history, beginSends, crash } = tabsOf(suite);
-  afterEach(end);
+  const { tab, open, tabs, peer, send, listen, holds, history, beginSends, crash } = tabsOf(suite);
 
-  const emptyProfile = async (t) => {
-    const context = await suite.browser.newContext();
-    t.after(() => context.close());
-    return tab(context);
-  };
+  const emptyProfile = async () => tab(await suite.browser.newContext());
 
   /** Calls a method of `Endpoint` or of the page's endpoint. Files are passed as base64, and a failure gives its name and code. */
   const call = (page, method, ...args) =>
@@ -114,7 +109,7 @@ describe("the keys of agents", () => {
     assert.equal(await open(page, "wrapped", { storageName: "copy" }), "StoreError key-lost");
   });
 
-  test("a move ends every tab, and history, unread messages and unsent posts continue elsewhere; the agent can move back", async (t) => {
+  test("a move ends every tab, and history, unread messages and unsent posts continue elsewhere; the agent can move back", async () => {
     const bob = await peer("stays");
     const [first, second] = await tabs(2, "moves");
     await send(bob, "agent:moves", "unread");
@@ -128,7 +123,7 @@ describe("the keys of agents", () => {
     assert.equal(await open(first, "moves"), "StoreError moved");
     assert.equal(await call(first, "arrive", file, PASSPHRASE), "MoveError store-exists");
 
-    const there = await emptyProfile(t);
+    const there = await emptyProfile();
     assert.equal(await open(there, "moves"), "OpenError name-taken", "this attempt must not block the arrival");
     assert.equal(await call(there, "arrive", file, PASSPHRASE), "open");
     assert.equal(await call(there, "arrive", file, PASSPHRASE), "MoveError already-arrived");
@@ -144,7 +139,7 @@ describe("the keys of agents", () => {
     assert.deepEqual(await history(first, "agent:stays"), ["unread", "unsent", "there", "back"]);
   });
 
-  test("a crash during a move and a full disk during the arrival lose nothing", async (t) => {
+  test("a crash during a move and a full disk during the arrival lose nothing", async () => {
     const store = { storageName: "crashes" };
     const [page] = await tabs(1, "crashes", { ...store, worker: false });
     await page.evaluate(
@@ -167,7 +162,7 @@ describe("the keys of agents", () => {
     );
     const file = await call(again, "moveFile", store, "another caf\u00e9 passphrase");
 
-    const there = await emptyProfile(t);
+    const there = await emptyProfile();
     await there.evaluate(() => {
       const { put } = IDBObjectStore.prototype;
       let puts = 0;
@@ -190,7 +185,7 @@ describe("the keys of agents", () => {
     );
   });
 
-  test("a refused move or arrival has a typed error and changes nothing", async (t) => {
+  test("a refused move or arrival has a typed error and changes nothing", async () => {
     const store = { storageName: "one store" };
     const [page] = await tabs(1, "refused", store);
     assert.equal(await call(page, "move", "short"), "MoveError invalid-options");
@@ -201,7 +196,7 @@ describe("the keys of agents", () => {
     const bytes = Buffer.from(file, "base64");
     assert.equal(bytes.includes("refused"), false);
 
-    const there = await emptyProfile(t);
+    const there = await emptyProfile();
     assert.equal(await call(there, "arrive", file, "another passphrase"), "MoveError wrong-passphrase");
     assert.equal(await call(there, "arrive", file, PASSPHRASE, { credential: "secret" }), "OpenError invalid-options");
     const flipped = (at) => Buffer.from(bytes).fill(bytes[at] ^ 0x80, at, at + 1);

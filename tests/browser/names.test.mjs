@@ -1,7 +1,7 @@
 // Tests the Registry's policies and its key rotation, as an app sees them.
 
 import assert from "node:assert/strict";
-import { after, afterEach, before, describe, test } from "node:test";
+import { after, before, describe, test } from "node:test";
 import { KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -9,9 +9,8 @@ import { tabsOf } from "../support/tabs.mjs";
 
 describe("an open Registry", () => {
   const suite = inBrowser({ shards: 1, variables: OPERATOR });
-  const { end, open, tabs, peer, send, history } = tabsOf(suite);
+  const { open, tabs, peer, send, history } = tabsOf(suite);
   const command = (...words) => operate(suite.deployment.url, ...words);
-  afterEach(end);
 
   test("a reserved name needs its token, and a suspended name must be resumed", async () => {
     const [page] = await tabs(1, "first");
@@ -83,8 +82,7 @@ describe("a Registry that takes names from tokens", () => {
     variables.CONCLAVE_AUTH_JWKS_URL = issuer.url;
   });
   after(() => issuer?.stop());
-  const { end, open, tabs } = tabsOf(inBrowser({ shards: 1, variables }));
-  afterEach(end);
+  const { open, tabs } = tabsOf(inBrowser({ shards: 1, variables }));
 
   test("a user registers only the name in their token, and only at their own rate", async () => {
     const credential = await sign(pair, { sub: "bob", username: "alice", exp: now() + 600 });

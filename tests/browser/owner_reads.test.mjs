@@ -20,7 +20,6 @@ describe("owner reads", () => {
   /** Opens a tab with the agent in `window.endpoint`. The first tab of a context owns the store. */
   const tab = async (context, name) => {
     const page = await context.newPage();
-    await page.goto(`${suite.deployment.url}/favicon.svg`);
     await page.goto(`${suite.deployment.url}/docs/`);
     await page.evaluate(async (agent) => {
       const { Endpoint } = await import("/client/index.js");

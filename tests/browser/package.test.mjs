@@ -13,7 +13,6 @@ describe("the package in a browser", () => {
     if (prepare) await context.addInitScript(prepare);
     const opened = await context.newPage();
     await opened.goto(`${suite.deployment.url}/favicon.svg`);
-    await opened.goto(`${suite.deployment.url}/docs/`);
     return opened;
   };
 

@@ -1,7 +1,7 @@
 // Tests requests, blocks and shares through the package's API, and the end of a store that was copied.
 
 import assert from "node:assert/strict";
-import { afterEach, beforeEach, describe, test } from "node:test";
+import { beforeEach, describe, test } from "node:test";
 import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
 import { countLookups, requestAt, standings } from "../support/requests.mjs";
@@ -14,7 +14,6 @@ describe("requests and blocks", () => {
   beforeEach(async () => {
     page = await EndpointPage.open(suite.browser, suite.deployment.url);
   });
-  afterEach(() => page.close());
 
   const stateOf = (name) => page.evaluate((of) => window.agents[of].endpoint.state, name);
   const contactsOf = async (name) =>

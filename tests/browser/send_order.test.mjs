@@ -1,7 +1,7 @@
 // Posts are certified and read in the order of the calls, whatever the calls had to wait for.
 
 import assert from "node:assert/strict";
-import { afterEach, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
@@ -12,8 +12,7 @@ const LOOKUP = "**/conclave.registry.v1.RegistryService/Lookup";
 
 describe("the order of posts", () => {
   const suite = inBrowser({ variables: CALLS_OVER_HTTP });
-  const { end, open, tabs, peer, listen, holds, send, history, beginSends, outcomes } = tabsOf(suite);
-  afterEach(end);
+  const { open, tabs, peer, listen, holds, send, history, beginSends, outcomes } = tabsOf(suite);
 
   /** Holds back the first lookup that `begin` causes, and returns its route. Later lookups pass. */
   async function holdLookup(page, begin) {

@@ -13,14 +13,13 @@ const DESK = { width: 1400, height: 900 };
 describe("the site", () => {
   const suite = inBrowser({ shards: 1 });
 
-  async function visit(context, address, options = {}) {
+  async function visit(address, options = {}) {
     const page = await suite.browser.newPage({
       baseURL: suite.deployment.url,
       viewport: DESK,
       reducedMotion: "reduce",
       ...options,
     });
-    context.after(() => page.close());
     await page.goto(address);
     return page;
   }
@@ -31,8 +30,8 @@ describe("the site", () => {
     ["light", PHONE],
     ["dark", DESK],
   ]) {
-    test(`is accessible and loads only its own files: ${colorScheme}, ${viewport.width} pixels`, async (context) => {
-      const page = await visit(context, "about:blank", { colorScheme, viewport });
+    test(`is accessible and loads only its own files: ${colorScheme}, ${viewport.width} pixels`, async () => {
+      const page = await visit("about:blank", { colorScheme, viewport });
       const faults = watch(page, "site");
       page.on(
         "request",
@@ -48,8 +47,8 @@ describe("the site", () => {
     });
   }
 
-  test("the picture moves, can be paused, and shows its last step under reduced motion", async (context) => {
-    const page = await visit(context, "/", { reducedMotion: "no-preference" });
+  test("the picture moves, can be paused, and shows its last step under reduced motion", async () => {
+    const page = await visit("/", { reducedMotion: "no-preference" });
     const states = () => page.evaluate(() => [...new Set(document.getAnimations().map(({ playState }) => playState))]);
     assert.deepEqual(await states(), ["running"]);
     await page.getByRole("button", { name: "Pause" }).click();
@@ -65,8 +64,8 @@ describe("the site", () => {
     }
   });
 
-  test("the search works by keyboard, and finds questions, codes, settings and mistyped words", async (context) => {
-    const page = await visit(context, "/docs/");
+  test("the search works by keyboard, and finds questions, codes, settings and mistyped words", async () => {
+    const page = await visit("/docs/");
     await page.keyboard.press("/");
     for (const [query, address] of [
       ["delivery-pending", "/docs/errors/#senderror"],
@@ -84,8 +83,8 @@ describe("the site", () => {
     await page.waitForURL(second);
   });
 
-  test("a search that could not load says so, and tries again", async (context) => {
-    const page = await visit(context, "/no/such/page");
+  test("a search that could not load says so, and tries again", async () => {
+    const page = await visit("/no/such/page");
     await page.route("**/search.json", (route) => route.abort(), { times: 1 });
     await page.getByRole("button", { name: "Search" }).click();
     await page.getByText("could not be loaded").waitFor();
@@ -93,8 +92,8 @@ describe("the site", () => {
     await page.getByText("Nothing found").waitFor();
   });
 
-  test("code is highlighted, and its button copies the plain text", async (context) => {
-    const page = await visit(context, "/docs/messages/", { permissions: ["clipboard-read", "clipboard-write"] });
+  test("code is highlighted, and its button copies the plain text", async () => {
+    const page = await visit("/docs/messages/", { permissions: ["clipboard-read", "clipboard-write"] });
     const block = page.locator("#start-a-group + .code");
     assert.equal(await block.locator(".hljs-keyword").textContent(), "await");
     await block.getByRole("button", { name: "Copy" }).click();
@@ -104,8 +103,8 @@ describe("the site", () => {
     );
   });
 
-  test("on a phone, the menu leads to a page and the table of contents to a section", async (context) => {
-    const page = await visit(context, "/docs/keys/", { viewport: PHONE });
+  test("on a phone, the menu leads to a page and the table of contents to a section", async () => {
+    const page = await visit("/docs/keys/", { viewport: PHONE });
     await page.getByRole("button", { name: "Menu" }).click();
     await page.locator("#docs-menu").getByText("Send and receive").click();
     await page.waitForURL("/docs/messages/");

@@ -1,7 +1,7 @@
 // Attacks endpoints from outside, as a stranger who knows the deployment's address and every card.
 
 import assert from "node:assert/strict";
-import { afterEach, beforeEach, describe, test } from "node:test";
+import { beforeEach, describe, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
 import * as fillRequests from "../support/attacks/fill_requests.mjs";
 import * as findConversations from "../support/attacks/find_conversations.mjs";
@@ -25,7 +25,6 @@ describe("private conversations", () => {
     ({ url } = suite.deployment);
     page = await EndpointPage.open(suite.browser, url);
   });
-  afterEach(() => page.close());
 
   /** Opens agents and returns their public data. */
   async function join(options, ...names) {

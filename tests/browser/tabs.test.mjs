@@ -1,7 +1,7 @@
 // Tests many tabs of one agent: one owns the store and serves the others, and another takes over when it is gone.
 
 import assert from "node:assert/strict";
-import { afterEach, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
@@ -9,8 +9,7 @@ import { until } from "../support/until.mjs";
 describe("many tabs", () => {
   const suite = inBrowser();
 
-  const { end, tab, open, tabs, peer, listen, holds, send, history, beginSends, allCertified, crash } = tabsOf(suite);
-  afterEach(() => end());
+  const { tab, open, tabs, peer, listen, holds, send, history, beginSends, allCertified, crash } = tabsOf(suite);
 
   // CONV-G18
   test("a second tab works through the first: it sends, reads, listens and fails as the owner does", async () => {

@@ -29,7 +29,7 @@ async function pageOf(browser, url, { blocked = false } = {}) {
       socket.close({ code: 1001 });
     });
   }
-  await page.goto(`${url}/docs/`);
+  await page.goto(`${url}/favicon.svg`);
   return { page, sockets, statics };
 }
 
@@ -104,7 +104,6 @@ describe("the connection of an endpoint", () => {
     await send(peer, `agent:${name}`, "there");
     await send(window, `agent:${name}-peer`, "and back");
     assert.deepEqual([await next(window), await next(peer)], ["there", "and back"]);
-    for (const { page } of [window, peer]) await page.context().close();
   };
 
   test("posts are certified behind a proxy that refuses WebSockets and buffers responses", async (t) => {
@@ -142,7 +141,7 @@ describe("the connection of an endpoint", () => {
   test("an endpoint outlasts failed lookups and publishes, and ends with the reason when its credential is refused", async (t) => {
     const deployment = await Deployment.start({ shards: 1, variables: CALLS_OVER_HTTP });
     const [a, b] = [await pageOf(suite.browser, deployment.url), await pageOf(suite.browser, deployment.url)];
-    t.after(() => Promise.all([deployment.stop(), b.page.context().close()]));
+    t.after(() => deployment.stop());
     await Promise.all([open(a, "six-a"), open(b, "six-b")]);
     const status = (code) => (route) =>
       route.fulfill({ headers: { "grpc-status": code, "grpc-message": "the reason" } });

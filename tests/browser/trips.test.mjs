@@ -9,12 +9,12 @@ import { until } from "../support/until.mjs";
 
 describe("the calls of an endpoint on another origin", () => {
   const suite = inBrowser({ shards: 1 });
-  const { end, tab, open, tabs, peer, send } = tabsOf(suite);
+  const { tab, open, tabs, peer, send } = tabsOf(suite);
   let relay;
   beforeEach(async () => {
     relay = await Relay.start(suite.deployment.url);
   });
-  afterEach(() => end().then(() => relay.stop()));
+  afterEach(() => relay.stop());
 
   test("a new agent makes all its HTTP calls before the first answer, and then posts on its WebSocket", async () => {
     const other = await peer("eager-peer");

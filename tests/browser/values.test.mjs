@@ -15,13 +15,9 @@ describe("values between an app and the package", () => {
 
   const inPage = async (work, argument) => {
     const page = await suite.browser.newPage();
-    try {
-      await page.route("**/vue.js", (route) => route.fulfill({ contentType: "text/javascript", body: VUE }));
-      await page.goto(`${suite.deployment.url}/favicon.svg`);
-      return await page.evaluate(work, argument);
-    } finally {
-      await page.close();
-    }
+    await page.route("**/vue.js", (route) => route.fulfill({ contentType: "text/javascript", body: VUE }));
+    await page.goto(`${suite.deployment.url}/favicon.svg`);
+    return page.evaluate(work, argument);
   };
 
   // CONV-B07

@@ -29,15 +29,14 @@ describe("the page that checks a history", () => {
   const folder = temporaryFolder();
   after(() => folder.remove());
 
-  async function open(t, options, url = `${suite.deployment.url}/verify/`) {
+  async function open(options, url = `${suite.deployment.url}/verify/`) {
     const page = await suite.browser.newPage(options);
-    t.after(() => page.close());
     await page.goto(url);
     return page;
   }
 
-  test("a saved copy checks the samples offline and by keyboard, without a request", async (t) => {
-    const online = await open(t);
+  test("a saved copy checks the samples offline and by keyboard, without a request", async () => {
+    const online = await open();
     assert.equal(
       await online.evaluate(() =>
         fetch("/favicon.svg").then(
@@ -54,7 +53,7 @@ describe("the page that checks a history", () => {
     const saved = path.join(folder.path, download.suggestedFilename());
     await download.saveAs(saved);
 
-    const page = await open(t, { offline: true }, pathToFileURL(saved).href);
+    const page = await open({ offline: true }, pathToFileURL(saved).href);
     const problems = watch(page, "saved");
     page.on("request", (request) => problems.push(request.url()));
     await press(page, "Original");
@@ -73,8 +72,8 @@ describe("the page that checks a history", () => {
     assert.deepEqual(problems, []);
   });
 
-  test("nothing is green until the fingerprint matches, and the verdict leads to that step", async (t) => {
-    const page = await open(t, { viewport: { width: 360, height: 740 } });
+  test("nothing is green until the fingerprint matches, and the verdict leads to that step", async () => {
+    const page = await open({ viewport: { width: 360, height: 740 } });
     await press(page, "Original");
     await verdict(page, "intact");
     assert.equal(await page.locator(".full").count(), 0);
@@ -87,8 +86,8 @@ describe("the page that checks a history", () => {
     await verdict(page, "failed", "Ask the sender for the original file");
   });
 
-  test("a dropped file is verified only with the right fingerprint, and an old file asks for its key", async (t) => {
-    const page = await open(t);
+  test("a dropped file is verified only with the right fingerprint, and an old file asks for its key", async () => {
+    const page = await open();
     await page.evaluate((text) => {
       const dataTransfer = new DataTransfer();
       dataTransfer.items.add(new File([text], "dropped.jsonl"));
@@ -111,8 +110,8 @@ describe("the page that checks a history", () => {
     await verdict(page, "verified", "messages may be missing");
   });
 
-  test("another page hands a file over, and a slow check can be cancelled", async (t) => {
-    const other = await open(t, {}, `${suite.deployment.url}/favicon.svg`);
+  test("another page hands a file over, and a slow check can be cancelled", async () => {
+    const other = await open({}, `${suite.deployment.url}/favicon.svg`);
     const handOver = (text) =>
       void window.open(`/verify/#${URL.createObjectURL(new Blob([text]))}`, "_blank", "noopener");
     const [page] = await Promise.all([other.context().waitForEvent("page"), other.evaluate(handOver, sample)]);
@@ -137,7 +136,7 @@ describe("the page that checks a history", () => {
     ]);
     for (let post = 0; post < 100; post += 1) await writer.send(reader.address, "more");
 
-    const page = await open(t, { viewport: { width: 360, height: 740 }, colorScheme: "dark" });
+    const page = await open({ viewport: { width: 360, height: 740 }, colorScheme: "dark" });
     await choose(page, await (await writer.export(reader.address)).text(), markup);
     await verdict(page, "intact");
     assert.equal(await page.locator("blockquote p").first().textContent(), `${markup}⟨U+202E⟩001`);

@@ -1,8 +1,8 @@
 // Tests endpoints in a dedicated worker, a shared worker and a cross-origin frame.
 
 import assert from "node:assert/strict";
-import { afterEach, describe, test } from "node:test";
-import { launch } from "../support/browser.mjs";
+import { describe, test } from "node:test";
+import { launch, launchOrdinary } from "../support/browser.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
@@ -10,8 +10,7 @@ import { until } from "../support/until.mjs";
 describe("workers and frames", () => {
   const suite = inBrowser();
 
-  const { end, tab, open, tabs, peer, send, history, beginSends, allCertified } = tabsOf(suite);
-  afterEach(() => end());
+  const { tab, open, tabs, peer, send, history, beginSends, allCertified } = tabsOf(suite);
 
   for (const worker of ["dedicated", "shared"]) {
     test(`a ${worker} worker runs the endpoint, and the page's own thread never loads the module`, async () => {
@@ -263,7 +262,7 @@ describe("workers and frames", () => {
     await page.evaluate(() => window.endpoint.close());
   });
 
-  test("in an iframe of another origin it works where storage is granted, and is a typed error where not", async () => {
+  test("in an iframe of another origin it works where storage is granted, and is a typed error where not", async (t) => {
     await peer("host-of-frames");
     const elsewhere = suite.deployment.url.replace("127.0.0.1", "localhost");
     /** Opens a page with a cross-origin frame. */
@@ -293,7 +292,9 @@ describe("workers and frames", () => {
       return page.frames().at(-1);
     };
     const leave = (frame) => frame.page().context().unrouteAll({ behavior: "ignoreErrors" });
-    const denied = await framed(suite.browser);
+    const strict = await launchOrdinary();
+    t.after(() => strict.close());
+    const denied = await framed(strict);
     assert.equal(await open(denied, "third-party"), "StoreError locks-unavailable");
     const lenient = await launch("--disable-features=TrackingProtection3pcd");
     try {

@@ -1,5 +1,6 @@
 // Starts Chromium and drives the demo's agents in its windows.
 
+import fs from "node:fs";
 import { chromium } from "playwright-core";
 import { SOON_MS, until } from "./until.mjs";
 
@@ -13,15 +14,32 @@ const FLAGS = [
   "--disable-sync",
 ];
 
+/** Playwright's options for the ordinary browser, the one that users have. */
 export const LAUNCH = {
   executablePath: process.env.CONCLAVE_CHROMIUM ?? "/usr/bin/chromium",
   headless: true,
   args: FLAGS,
 };
 
-/** Starts the browser. Each context is a separate profile with its own storage. */
-export function launch(...more) {
-  return chromium.launch({ ...LAUNCH, args: [...FLAGS, ...more] });
+/**
+ * The same engine without the browser's own interface, from Debian's package `chromium-headless-shell`. The ordinary
+ * browser builds a window with a toolbar for each profile, also when headless. That triples the cost of a profile.
+ */
+const HEADLESS_SHELL = `${LAUNCH.executablePath}-headless-shell`;
+
+/**
+ * Starts the headless shell if it is installed, and otherwise the ordinary browser. Each context is a separate profile
+ * with its own storage.
+ * @param {string[]} flags
+ */
+export function launch(...flags) {
+  const executablePath = fs.existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : LAUNCH.executablePath;
+  return chromium.launch({ ...LAUNCH, executablePath, args: [...FLAGS, ...flags] });
+}
+
+/** Starts the ordinary browser: for benchmarks, and for tests of privacy settings, which the headless shell lacks. */
+export function launchOrdinary() {
+  return chromium.launch(LAUNCH);
 }
 
 /** Collects a page's errors, for the message of a failing test. */

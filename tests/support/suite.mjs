@@ -1,18 +1,34 @@
 // Shared setup and teardown for browser suites.
 
-import { after, before } from "node:test";
+import { after, afterEach, before, beforeEach } from "node:test";
 import { launch } from "./browser.mjs";
 import { Deployment } from "./deployment.mjs";
+
+/** @typedef {{ deployment: Deployment, browser: import("playwright-core").Browser }} Suite */
 
 /**
  * Starts a deployment with `options` and a browser before the calling suite, and stops both after it. They appear in
  * the returned object. If a test replaces the deployment there, the replacement is stopped.
+ *
+ * The profiles that a test opens are closed after it, so that their endpoints do not work on during later tests. Open
+ * a profile in `before` to share it.
+ *
+ * @param {Parameters<typeof Deployment.start>[0]} [options]
  */
 export function inBrowser(options) {
-  const suite = { deployment: undefined, browser: undefined };
+  const suite = /** @type {Suite} */ ({});
+  /** @type {import("playwright-core").BrowserContext[]} */
+  let shared = [];
   before(async () => {
     suite.deployment = await Deployment.start(options);
     suite.browser = await launch();
+  });
+  beforeEach(() => {
+    shared = suite.browser.contexts();
+  });
+  afterEach(async () => {
+    const ofTest = suite.browser.contexts().filter((context) => !shared.includes(context));
+    await Promise.all(ofTest.map((context) => context.close()));
   });
   after(async () => {
     await suite.browser?.close();

@@ -6,11 +6,6 @@ import { until } from "./until.mjs";
 
 /** Returns the helpers for multi-tab tests in a suite from `inBrowser`. */
 export function tabsOf(suite) {
-  const contexts = [];
-
-  /** Closes all tabs. */
-  const end = () => Promise.all(contexts.splice(0).map((context) => context.close()));
-
   /** A page of `context`, at an address that runs no script of its own. */
   const tab = async (context) => {
     const page = await context.newPage();
@@ -37,7 +32,6 @@ export function tabsOf(suite) {
   /** Opens the agent in `count` tabs. The first is the owner. */
   const tabs = async (count, name, options) => {
     const context = await suite.browser.newContext();
-    contexts.push(context);
     const pages = [];
     for (let at = 0; at < count; at += 1) {
       pages.push(await tab(context));
@@ -135,5 +129,5 @@ export function tabsOf(suite) {
     await crashed;
   };
 
-  return { end, tab, open, tabs, peer, listen, holds, send, history, beginSends, outcomes, allCertified, crash };
+  return { tab, open, tabs, peer, listen, holds, send, history, beginSends, outcomes, allCertified, crash };
 }
