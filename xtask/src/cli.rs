@@ -101,9 +101,12 @@ pub(crate) struct DevArguments {
     /// Build the worker with its test-only features, such as a panic on purpose.
     #[arg(long)]
     pub(crate) test_build: bool,
-    /// Build unoptimised: quicker to build, larger and slower to run.
+    /// Serve release builds: minutes to build after each change in Rust, but smaller and faster.
     #[arg(long)]
-    pub(crate) debug: bool,
+    pub(crate) release: bool,
+    /// Serve quick builds, unless release builds of the same sources exist. This is the default.
+    #[arg(long, conflicts_with = "release")]
+    debug: bool,
     /// Serve workerd without the gateway: HTTP/1.1 and gRPC-Web only, no native gRPC.
     #[arg(long)]
     pub(crate) direct: bool,

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::{children, progress, workspace::Workspace};
+use crate::{build::test_program, children, progress, workspace::Workspace};
 
 /// The name of the gateway's package and binary.
 const GATEWAY: &str = "conclave-gateway";
@@ -35,19 +35,7 @@ pub(crate) fn for_dev(workspace: &Workspace) -> anyhow::Result<()> {
     children::run(what, workspace.cargo().args(arguments))
 }
 
-/// Builds the gateway without optimisation. Returns the program's path.
-pub(crate) fn for_tests(workspace: &Workspace) -> anyhow::Result<PathBuf> {
-    let what = "building the gateway for the tests";
-    progress::step(what);
-    // With the whole workspace and a test target, Cargo picks the unit layer's features and reuses that build.
-    let arguments = [
-        "build",
-        "--quiet",
-        "--workspace",
-        "--bin",
-        GATEWAY,
-        "--test=translation",
-    ];
-    children::run(what, workspace.cargo().args(arguments))?;
-    Ok(unoptimised(workspace))
+/// Builds the gateway without optimisation, as its own tests do.
+pub(crate) fn for_tests(workspace: &Workspace) -> anyhow::Result<()> {
+    test_program::build(workspace, GATEWAY)
 }

@@ -63,7 +63,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Resul
 /// Builds the release that tests and benchmarks install.
 pub(crate) fn for_tests(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
     parts::build(workspace, tools, SHIPPED, options)?;
-    let gateway = (host_platform()?, gateway_build::for_tests(workspace)?);
+    gateway_build::for_tests(workspace)?;
+    let gateway = (host_platform()?, gateway_build::unoptimised(workspace));
     pack(tools, TEST_FOLDER, &[gateway], false)
 }
 

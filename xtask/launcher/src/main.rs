@@ -11,8 +11,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-const ANNOUNCEMENT: &str = "Compiling xtask, the build tool of this project: 1 to 2 minutes on two cores.\n\
-    The first `cargo xtask dev` then builds the backend, the client and the site: about 4 more minutes.\n\
+const ANNOUNCEMENT: &str = "Compiling xtask, the build tool of this project: about a minute on two cores.\n\
+    The first `cargo xtask dev` then builds the backend, the client and the site: 3 to 5 more minutes.\n\
     Later starts take seconds.";
 
 /// How long cargo may take to find that xtask is up to date, before the wait is reported.

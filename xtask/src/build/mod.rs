@@ -9,6 +9,7 @@
 //! 5. [`worker`] adds the JavaScript entry point and bundles the scripts.
 
 mod glue;
+pub(crate) mod test_program;
 mod wasm;
 mod worker;
 

@@ -46,7 +46,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// A tool is missing, or the first build fails.
 pub(crate) fn run(workspace: &Workspace, arguments: DevArguments) -> anyhow::Result<bool> {
     if !arguments.no_build {
-        progress::step("building the backend, the client and the site: about 4 minutes the first time");
+        progress::step("building the backend, the client and the site: a few minutes the first time");
     }
     let session = Session {
         workspace: workspace.clone(),
@@ -155,7 +155,7 @@ impl Session {
     fn build(&self) -> anyhow::Result<()> {
         let options = Options {
             test_build: self.arguments.test_build,
-            debug: self.arguments.debug,
+            debug: !self.arguments.release,
         };
         parts::build(&self.workspace, &self.tools, &[], options)
     }

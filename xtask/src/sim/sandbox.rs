@@ -13,7 +13,7 @@ use std::{
 };
 
 use super::PROGRAM;
-use crate::{children, workspace::Workspace};
+use crate::{build::test_program::AS_FOR_UNIT_TESTS, children, workspace::Workspace};
 
 const VERSION: &str = "\nversion.workspace = true";
 const MUTANT_VERSION: &str = "\nversion = \"0.0.0-mutant\"";
@@ -70,9 +70,11 @@ impl<'a> Sandbox<'a> {
 
     /// Builds the simulation and returns the program's path.
     pub(super) fn build_simulation(&self) -> anyhow::Result<PathBuf> {
-        // With `--workspace` and any test, cargo picks the same features as for the unit tests and reuses their build.
-        let targets = ["--workspace", "--bin", PROGRAM, "--test", "command_line"];
-        children::run("the build", self.cargo("build").args(targets))?;
+        let mut cargo = self.cargo("build");
+        children::run(
+            "the build",
+            cargo.args(["--bin", PROGRAM]).args(AS_FOR_UNIT_TESTS),
+        )?;
         Ok(self.root.join("target/debug").join(PROGRAM))
     }
 }

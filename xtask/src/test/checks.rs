@@ -17,6 +17,7 @@ const TYPED_PROJECTS: &[&str] = &[
     "web-client/tsconfig.types.json",
     "apps/cli/tsconfig.json",
     "edge/tsconfig.json",
+    "tests/support/tsconfig.json",
     "web-client/tools/tsconfig.json",
     "www/build/tsconfig.json",
     "xtask/scripts/tsconfig.json",

@@ -1,11 +1,12 @@
 //! Builds and installs what the chosen layers need, and nothing else.
 
-use std::{path::PathBuf, process::Command};
+use std::{collections::BTreeSet, path::PathBuf, process::Command};
 
 use super::{plan::Plan, summary::Summary};
 use crate::{
-    children,
+    build::test_program,
     cli::{Layer, Part},
+    gateway_build,
     parts::{self, Options},
     release,
     tools::{
@@ -21,6 +22,7 @@ use crate::{
 enum Need {
     Chromium,
     Python,
+    Gateway,
     Agent,
     StoreSuite,
     TestWorker,
@@ -34,11 +36,11 @@ fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
     use Need::*;
     match layer {
         Layer::Unit => (&[], &[]),
-        Layer::Platform => (&[], &[TestWorker, HistoryChecker]),
-        Layer::Clients => (&[], &[TestWorker, Python, TonicClient]),
-        Layer::Browser => (&[Chromium], &[TestWorker, StoreSuite]),
-        Layer::Agents => (&[Agent], &[Chromium, Python, StoreSuite]),
-        Layer::Release => (&[], &[Chromium, Release]),
+        Layer::Platform => (&[Gateway], &[TestWorker, HistoryChecker]),
+        Layer::Clients => (&[Gateway], &[TestWorker, Python, TonicClient]),
+        Layer::Browser => (&[Gateway, Chromium], &[TestWorker, StoreSuite]),
+        Layer::Agents => (&[Gateway, Agent], &[Chromium, Python, StoreSuite]),
+        Layer::Release => (&[], &[Gateway, Chromium, Release]),
     }
 }
 
@@ -47,6 +49,7 @@ impl Need {
         match self {
             Self::Chromium => "finding Chromium",
             Self::Python => "installing Python packages",
+            Self::Gateway => "building the gateway",
             Self::Agent => "building the agent",
             Self::StoreSuite => "building the store suite",
             Self::TestWorker => "building the Worker that fails on request",
@@ -67,11 +70,12 @@ impl Need {
         match self {
             Self::Chromium => return Ok(Some((CHROMIUM_VARIABLE, chromium::find_or_install()?))),
             Self::Python => python::install(workspace)?,
+            Self::Gateway => gateway_build::for_tests(workspace)?,
             Self::Agent => build(Part::Agent, options)?,
             Self::StoreSuite => build(Part::StoreSuite, options)?,
             Self::TestWorker => build(Part::Worker, Options::QUICK_TEST_BUILD)?,
-            Self::HistoryChecker => build_program(workspace, "conclave-sim")?,
-            Self::TonicClient => build_program(workspace, "conclave-tonic-caller")?,
+            Self::HistoryChecker => test_program::build(workspace, "conclave-sim")?,
+            Self::TonicClient => test_program::build(workspace, "conclave-tonic-caller")?,
             Self::Release => release::for_tests(workspace, tools, options)?,
         }
         Ok(None)
@@ -134,7 +138,7 @@ pub(super) fn prepare(workspace: &Workspace, plan: &Plan, summary: &Summary) -> 
         (main, further) if plan.has_thorough_tests() => [main, further].concat(),
         (main, _) => main.to_vec(),
     };
-    let needs: std::collections::BTreeSet<_> = layers.iter().copied().flat_map(needs_here).collect();
+    let needs: BTreeSet<_> = layers.iter().copied().flat_map(needs_here).collect();
     let mut variables = Vec::new();
     for need in needs {
         match summary.prepare(need.name(), || need.meet(workspace, &tools, options)) {
@@ -147,10 +151,4 @@ pub(super) fn prepare(workspace: &Workspace, plan: &Plan, summary: &Summary) -> 
         variables,
         layers,
     })
-}
-
-fn build_program(workspace: &Workspace, name: &str) -> anyhow::Result<()> {
-    // With the whole workspace and a test target, cargo picks the features of the unit layer and reuses that build.
-    let arguments = ["build", "--quiet", "--workspace", "--test=launch", "--bin", name];
-    children::run(&format!("building {name}"), workspace.cargo().args(arguments))
 }
