@@ -1,5 +1,6 @@
 // Starts Chromium and drives the demo's agents in its windows.
 
+/** @import { BrowserContext, Page, Request } from "playwright-core" */
 import fs from "node:fs";
 import { chromium } from "playwright-core";
 import { SOON_MS, until } from "./until.mjs";
@@ -42,8 +43,12 @@ export function launchOrdinary() {
   return chromium.launch(LAUNCH);
 }
 
-/** Collects a page's errors, for the message of a failing test. */
+/**
+ * Collects a page's errors, for the message of a failing test.
+ * @param {Page} page @param {string} name
+ */
 export function watch(page, name) {
+  /** @type {string[]} */
   const said = [];
   page.on("pageerror", (error) => said.push(`${name}: uncaught ${error.stack ?? error}`));
   page.on("console", (line) => {
@@ -52,10 +57,12 @@ export function watch(page, name) {
   return said;
 }
 
+/** @param {Page} page @param {string} id */
 const byId = (page, id) => page.getByTestId(id);
 
 /** One agent of the demo, in one window. */
 export class AgentWindow {
+  /** @param {Page} page @param {string} name */
   constructor(page, name) {
     this.page = page;
     this.name = name;
@@ -63,7 +70,10 @@ export class AgentWindow {
     this.said = watch(page, name);
   }
 
-  /** Opens the demo in a new window of `context` and names the agent there. */
+  /**
+   * Opens the demo in a new window of `context` and names the agent there.
+   * @param {BrowserContext} context @param {string} url @param {string} name
+   */
   static async open(context, url, name) {
     const window = new AgentWindow(await context.newPage(), name);
     await window.page.goto(`${url}/demo/`);
@@ -76,17 +86,20 @@ export class AgentWindow {
   /**
    * Reloads the page while the deployment is down, and waits until the agent is open and connected. If one of the
    * page's files failed to load, reloads again after `back`, as a user would.
+   * @param {Promise<unknown>} back
    */
   async reloadWhile(back) {
     const { page } = this;
     const files = ["document", "script", "stylesheet"];
+    /** @param {Request} request */
     const isFile = (request) => files.includes(request.resourceType()) || request.url().endsWith(".wasm");
     let isCut = false;
     const cut = new Promise((resolve) => {
+      /** @param {Request} request */
       const note = (request) => {
         if (!isFile(request)) return;
         isCut = true;
-        resolve();
+        resolve(undefined);
       };
       page.on("requestfailed", note);
       page.on("response", (response) => response.status() >= 500 && note(response.request()));
@@ -111,19 +124,28 @@ export class AgentWindow {
     await this.page.locator('[data-testid="connection"][data-state="online"]').waitFor();
   }
 
-  /** Shows the conversation with these agents, starting it if necessary. */
+  /**
+   * Shows the conversation with these agents, starting it if necessary.
+   * @param {...string} names
+   */
   async talkTo(...names) {
     await this.submitMembers(names.join(", "));
     await until(`${names} to be accepted`, async () => (await byId(this.page, "members-input").inputValue()) === "");
   }
 
-  /** Submits a text in the field "Talk to". */
+  /**
+   * Submits a text in the field "Talk to".
+   * @param {string} text
+   */
   async submitMembers(text) {
     await byId(this.page, "members-input").fill(text);
     await byId(this.page, "members-submit").click();
   }
 
-  /** Shows a conversation that another agent began. */
+  /**
+   * Shows a conversation that another agent began.
+   * @param {string} address
+   */
   async join(address) {
     const item = this.page.locator(`[data-testid="conversation-item"][data-address="${address}"]`);
     await item.waitFor();
@@ -131,7 +153,10 @@ export class AgentWindow {
     await byId(this.page, "conversation").waitFor();
   }
 
-  /** Submits a post without waiting for certification. */
+  /**
+   * Submits a post without waiting for certification.
+   * @param {string} text
+   */
   async say(text) {
     await byId(this.page, "post-input").fill(text);
     await byId(this.page, "post-submit").click();
@@ -141,13 +166,16 @@ export class AgentWindow {
   posts() {
     return byId(this.page, "post").evaluateAll((posts) =>
       posts.map((post) => ({
-        text: post.querySelector('[data-testid="post-text"]').textContent,
+        text: post.querySelector('[data-testid="post-text"]')?.textContent,
         stage: post.dataset.stage,
       })),
     );
   }
 
-  /** Resolves when the page shows exactly these texts, all certified, in this order. */
+  /**
+   * Resolves when the page shows exactly these texts, all certified, in this order.
+   * @param {string[]} texts
+   */
   async holds(texts) {
     let last;
     try {
@@ -163,11 +191,16 @@ export class AgentWindow {
         2 * SOON_MS,
       );
     } catch (error) {
-      throw new Error(`${error.message}; it holds ${JSON.stringify(last)}; it said ${this.said.join("\n")}`);
+      throw new Error(
+        `${/** @type {Error} */ (error).message}; it holds ${JSON.stringify(last)}; it said ${this.said.join("\n")}`,
+      );
     }
   }
 
-  /** Resolves when a post with this text is on the page, certified or not. */
+  /**
+   * Resolves when a post with this text is on the page, certified or not.
+   * @param {string} text
+   */
   sees(text) {
     return byId(this.page, "post-text").filter({ hasText: text }).first().waitFor();
   }

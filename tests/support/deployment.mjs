@@ -8,6 +8,16 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { SOON_MS, until } from "./until.mjs";
 
+/**
+ * @typedef {object} Options
+ * @property {number} [shards] The number of topic shards. Tests default to several, which runs more of the code.
+ * @property {string} [state] A folder that outlives the deployment. By default the state is fresh.
+ * @property {number} [port] 0 picks a free port.
+ * @property {Record<string, string | number | boolean>} [variables] The Worker's variables.
+ * @property {boolean} [testBuild] Enables the Worker's test-only features.
+ * @property {boolean} [direct] Omits the gateway, to measure the Worker alone.
+ */
+
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const SERVER = "apps/cli/tools/serve.mjs";
 const GATEWAY = "target/debug/conclave-gateway";
@@ -21,7 +31,10 @@ export function temporaryFolder() {
   return { path: folder, remove: () => fs.rmSync(folder, { recursive: true, force: true }) };
 }
 
-/** The processes that `pid` started, by id. */
+/**
+ * The processes that `pid` started, by id.
+ * @param {number | undefined} pid
+ */
 export function childrenOf(pid) {
   const listing = execFileSync("ps", ["-o", "pid=,ppid=,comm=", "-A"], { encoding: "utf8" });
   return listing
@@ -33,47 +46,45 @@ export function childrenOf(pid) {
 
 export class Deployment {
   #process;
+  url = "";
+  /** @type {Buffer[]} */
   #log = [];
 
   /**
    * Starts a deployment and waits until it answers.
-   *
-   * - `shards`: the number of topic shards. Tests default to several, which runs more of the code.
-   * - `state`: a folder that outlives the deployment. By default the state is fresh.
-   * - `port`: 0 picks a free port.
-   * - `variables`: the Worker's variables.
-   * - `testBuild`: enables the Worker's test-only features.
-   * - `direct`: omits the gateway, to measure the Worker alone.
+   * @param {Options} [options]
    */
   static async start({ shards = 16, state, port = 0, variables = {}, testBuild = false, direct = false } = {}) {
-    const deployment = new Deployment();
     const flags = ["--port", String(port), "--worker", testBuild ? "target/worker-test" : "target/worker"];
     for (const [name, value] of Object.entries({ ...variables, CONCLAVE_SHARDS: shards }))
       flags.push("--var", `${name}=${value}`);
     if (state) flags.push("--state", state);
     if (!direct) flags.push("--gateway", GATEWAY);
-    await deployment.#start(flags);
+    const deployment = new Deployment(flags);
+    await deployment.#waitUntilReady();
     return deployment;
   }
 
-  async #start(flags) {
+  /** @param {string[]} flags */
+  constructor(flags) {
     this.#process = spawn(process.execPath, [SERVER, ...flags], { cwd: root });
     // The line says that the build is there. The input stays open: the server ends when this process closes it.
     this.#process.stdin.on("error", () => {}).write("\n");
     this.#process.stderr.on("data", (chunk) => this.#log.push(chunk));
+  }
+
+  async #waitUntilReady() {
     const lines = createInterface({ input: this.#process.stdout });
-    let ready;
     lines.on("line", (line) => {
       const match = /^ready (http:\/\/127\.0\.0\.1:\d+)$/.exec(line);
-      if (match) ready = match[1];
+      if (match) this.url = match[1];
     });
     const hasEnded = () => this.#process.exitCode !== null || this.#process.signalCode !== null;
-    await until("the deployment to be ready", () => ready ?? hasEnded(), 2 * SOON_MS).catch((error) => {
+    await until("the deployment to be ready", () => this.url !== "" || hasEnded(), 2 * SOON_MS).catch((error) => {
       this.#process.kill("SIGTERM");
       throw new Error(`${error.message}\n${this.log}`);
     });
-    if (ready === undefined) throw new Error(`the deployment ended before it was ready\n${this.log}`);
-    this.url = ready;
+    if (this.url === "") throw new Error(`the deployment ended before it was ready\n${this.log}`);
   }
 
   /** Everything the deployment has written to its log. */
@@ -83,7 +94,7 @@ export class Deployment {
 
   /** The gateway's process id. */
   get gatewayPid() {
-    return childrenOf(this.#process.pid).find(({ command }) => command.includes("conclave-gate")).pid;
+    return childrenOf(this.#process.pid).find(({ command }) => command.includes("conclave-gate"))?.pid;
   }
 
   /** The process ids of the runtime behind the port. */

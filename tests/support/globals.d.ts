@@ -1,7 +1,8 @@
 // Globals that TypeScript does not know: a new function of JSON, and what the helpers put into a page's window.
 
 import type Axe from "axe-core";
-import type { Endpoint, EndpointEvent, Standing } from "/client/index.js";
+import type { Endpoint, EndpointEvent, OpeningProgress, Standing } from "/client/index.js";
+import type { storesInPage } from "./stores.mjs";
 
 /** What an `EndpointPage` records about one agent. */
 export type RecordedAgent = {
@@ -29,5 +30,12 @@ declare global {
     stops: Record<string, number>;
     waiting: Record<string, ((conversations: []) => void)[]>;
     isLeft?: boolean;
+
+    // tabs.mjs and store_page.mjs
+    endpoint: Endpoint;
+    texts: string[];
+    outcomes: Promise<string[]>;
+    phases: OpeningProgress[];
+    stores: ReturnType<typeof storesInPage>;
   }
 }

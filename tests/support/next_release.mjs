@@ -1,6 +1,7 @@
 // The client of an invented next release, which migrates the stores of this one. `cargo xtask build store-suite` builds
 // its wasm module. Everything else is the package.
 
+/** @import { Page } from "playwright-core" */
 import fs from "node:fs";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
@@ -14,7 +15,10 @@ const REPLACED = {
   [MODULE]: path.join(TARGET, "store-suite/index_bg.wasm"),
 };
 
-/** Makes `/client/index.js` the next release in a page that has not imported it yet. */
+/**
+ * Makes `/client/index.js` the next release in a page that has not imported it yet.
+ * @param {Page} page
+ */
 export async function loadNextRelease(page) {
   for (const [name, file] of Object.entries(REPLACED)) {
     await page.route(`**/client/${name}`, (route) => route.fulfill({ path: file }));
@@ -29,9 +33,13 @@ export async function loadNextRelease(page) {
   );
 }
 
-/** Writes the next release to `folder`, and imports its entry for Node. */
+/**
+ * Writes the next release to `folder`, and imports its entry for Node.
+ * @param {string} folder
+ */
 export async function importNextRelease(folder) {
   fs.cpSync(path.join(TARGET, "client-package"), folder, { recursive: true });
+  /** @param {string} name */
   const inDist = (name) => path.join(folder, "dist", name);
   for (const [name, file] of Object.entries(REPLACED)) fs.copyFileSync(file, inDist(name));
   const core = await import(pathToFileURL(inDist(GLUE)).href);

@@ -9,7 +9,10 @@ const script = fileURLToPath(new URL("../../apps/cli/conclave.mjs", import.meta.
 /** The variable that enables the operator's commands. */
 export const OPERATOR = { CONCLAVE_OPERATOR_TOKEN: "an-operators-token-of-32-bytes-and-more" };
 
-/** Runs the command line, and resolves to its exit code and output. */
+/**
+ * Runs the command line, and resolves to its exit code and output.
+ * @param {string} url @param {string[]} words @returns {Promise<{ code: unknown, stdout: string, stderr: string }>}
+ */
 export function runOperator(url, words, variables = {}) {
   const env = { ...process.env, ...OPERATOR, CONCLAVE_URL: url, ...variables };
   return new Promise((resolve) => {
@@ -19,16 +22,23 @@ export function runOperator(url, words, variables = {}) {
   });
 }
 
-/** Runs a command that must succeed, and returns its result. */
+/**
+ * Runs a command that must succeed, and returns its result.
+ * @param {string} url @param {...string} words
+ */
 export async function operate(url, ...words) {
   const { code, stdout, stderr } = await runOperator(url, [...words, "--json", "--yes"]);
   assert.equal(code, 0, stdout + stderr);
   return JSON.parse(stdout);
 }
 
-/** Returns the entry of shard 0 in `status`. Starts no process, so it suits polling. */
+/**
+ * Returns the entry of shard 0 in `status`. Starts no process, so it suits polling.
+ * @param {string} url
+ */
 export async function shardReport(url) {
   const headers = { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` };
+  /** @type {{ objects: { name: string }[] }} */
   const { objects } = await (await fetch(`${url}/operator/status`, { method: "POST", headers })).json();
   return objects.find(({ name }) => name === "shard-0");
 }

@@ -1,5 +1,10 @@
 // Opens, inspects and restores one store in a browser's page. Start at `storePage` and `withStore`.
 
+/** @import { BrowserContext, Page } from "playwright-core" */
+/** @import { ConclaveError } from "/client/index.js" */
+/** @import { Content } from "./stores.mjs" */
+/** @import { Suite } from "./suite.mjs" */
+import assert from "node:assert/strict";
 import { createCipheriv } from "node:crypto";
 import { recordedStore, storesInPage } from "./stores.mjs";
 
@@ -15,7 +20,8 @@ const WRAPPING_KEY = Buffer.alloc(32, 1);
 /** The recorded store as a browser keeps it: with its seed encrypted. */
 export function browserStore() {
   const content = recordedStore();
-  const row = content.stores.local.find(([[name]]) => name === "agent");
+  const row = content.stores.local.find(([key]) => String(key) === "agent");
+  assert.ok(row, "the recorded store has an agent");
   const agent = JSON.parse(row[1]);
   const nonce = Buffer.alloc(12);
   const cipher = createCipheriv("aes-256-gcm", WRAPPING_KEY, nonce);
@@ -24,7 +30,10 @@ export function browserStore() {
   return content;
 }
 
-/** A page of a fresh profile, or of `context`. `prepare` runs in it before any other script. */
+/**
+ * A page of a fresh profile, or of `context`. `prepare` runs in it before any other script.
+ * @param {Suite} suite @param {{ prepare?: () => void, context?: BrowserContext }} [options]
+ */
 export async function storePage(suite, { prepare, context } = {}) {
   const within = context ?? (await suite.browser.newContext());
   if (!context) await within.addInitScript(storesInPage);
@@ -34,7 +43,10 @@ export async function storePage(suite, { prepare, context } = {}) {
   return page;
 }
 
-/** A page of a fresh profile whose store has `content`. */
+/**
+ * A page of a fresh profile whose store has `content`.
+ * @param {Suite} suite @param {Content} content @param {() => void} [prepare]
+ */
 export async function withStore(suite, content, prepare) {
   const page = await storePage(suite, { prepare });
   await page.evaluate(
@@ -43,29 +55,42 @@ export async function withStore(suite, content, prepare) {
       const key = await crypto.subtle.importKey("raw", Uint8Array.from(bytes), "AES-GCM", false, ["decrypt"]);
       (await window.stores.open(`${name} key`, 1, (made) => made.createObjectStore("key").put(key, ["key"]))).close();
     },
-    [STORE, content, [...WRAPPING_KEY]],
+    /** @type {const} */ ([STORE, content, [...WRAPPING_KEY]]),
   );
   return page;
 }
 
+/** @param {Page} page */
 export const dump = (page, name = STORE) => page.evaluate((store) => window.stores.dump(store), name);
 
+/** @param {Page} page */
 export const databases = (page) => page.evaluate(() => window.stores.names());
 
+/** @param {Page} page */
 export const inspect = (page) =>
   page.evaluate(async (storageName) => (await import("/client/index.js")).Endpoint.inspect({ storageName }), STORE);
 
-/** Opens the store as `window.endpoint`, offline by default. Returns the error with its cause, or an empty object. */
+/**
+ * Opens the store as `window.endpoint`, offline by default. Returns the error with its cause, or an empty object.
+ * @param {Page} page @param {{ url?: string, name?: string }} [options]
+ */
 export const open = (page, { url = NOWHERE, name = "alice" } = {}) =>
   page.evaluate(
     async (options) => {
       const { Endpoint } = await import("/client/index.js");
       window.phases = [];
-      const plain = (error) =>
-        error && { code: error.code, message: error.message, retryable: error.retryable, cause: plain(error.cause) };
+      /** @param {unknown} error @returns {object | undefined} */
+      const plain = (error) => {
+        if (!error) return undefined;
+        const { code, message, retryable, cause } = /** @type {ConclaveError} */ (error);
+        return { code, message, retryable, cause: plain(cause) };
+      };
       try {
-        const onOpening = (progress) => window.phases.push(progress);
-        window.endpoint = await Endpoint.open({ ...options, worker: false, onOpening });
+        window.endpoint = await Endpoint.open({
+          ...options,
+          worker: false,
+          onOpening: (progress) => window.phases.push(progress),
+        });
         return {};
       } catch (error) {
         return plain(error);
@@ -74,8 +99,17 @@ export const open = (page, { url = NOWHERE, name = "alice" } = {}) =>
     { url, name, storageName: STORE },
   );
 
+/** @param {Page} page */
 export const close = (page) => page.evaluate(() => window.endpoint.close());
 
-/** The texts of the open endpoint's history with bob. */
+/**
+ * The texts of the open endpoint's history with bob.
+ * @param {Page} page
+ */
 export const texts = (page) =>
-  page.evaluate(() => Array.fromAsync(window.endpoint.history("agent:bob"), ({ content }) => content[0].text));
+  page.evaluate(() =>
+    Array.fromAsync(
+      window.endpoint.history("agent:bob"),
+      ({ content }) => /** @type {{ text: string }} */ (content[0]).text,
+    ),
+  );

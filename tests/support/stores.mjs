@@ -2,32 +2,47 @@
 
 import fs from "node:fs";
 
-/** Alice's store: four certified posts with bob, and one post that was still on its way. Its seed is not encrypted. */
+/** @typedef {{ version: number, stores: Record<string, [key: (string | number)[], json: string][]> }} Content A whole database. */
+
+/**
+ * Alice's store: four certified posts with bob, and one post that was still on its way. Its seed is not encrypted.
+ * @returns {Content}
+ */
 export const recordedStore = () =>
   JSON.parse(fs.readFileSync(new URL("../fixtures/store_v4.json", import.meta.url), "utf8"));
 
 /** Runs in every page of a context before its own scripts: `window.stores`. */
 export function storesInPage() {
+  /** @template T @param {IDBRequest<T>} request @returns {Promise<T>} */
   const answered = (request) =>
     new Promise((resolve, reject) => {
       request.onsuccess = () => resolve(request.result);
       request.onerror = () => reject(request.error);
     });
+  /** @param {IDBTransaction} transaction @returns {Promise<void>} */
   const ended = (transaction) =>
     new Promise((resolve, reject) => {
       transaction.oncomplete = () => resolve();
       transaction.onabort = () => reject(transaction.error);
     });
+  /** @param {string} text */
   const bytes = (text) => new TextEncoder().encode(text);
+  /** @param {Uint8Array} value */
   const text = (value) => new TextDecoder().decode(value);
-  window.stores = {
-    /** Opens a database, calling `upgrade` if its version is raised. */
+  const helpers = {
+    /**
+     * Opens a database, calling `upgrade` if its version is raised.
+     * @param {string} name @param {number} [version] @param {(database: IDBDatabase) => void} [upgrade]
+     */
     async open(name, version, upgrade) {
       const request = indexedDB.open(name, version);
       request.onupgradeneeded = () => upgrade?.(request.result);
       return answered(request);
     },
-    /** Creates a database with exactly these contents. */
+    /**
+     * Creates a database with exactly these contents.
+     * @param {string} name @param {Content} content
+     */
     async load(name, { version, stores }) {
       const database = await this.open(name, version, (made) => {
         for (const store of Object.keys(stores)) made.createObjectStore(store);
@@ -39,21 +54,29 @@ export function storesInPage() {
       await ended(transaction);
       database.close();
     },
-    /** Returns a database's contents, or `undefined` if it does not exist. */
+    /**
+     * Returns a database's contents, or `undefined` if it does not exist.
+     * @param {string} name @returns {Promise<Content | undefined>}
+     */
     async dump(name) {
       if (!(await indexedDB.databases()).some((database) => database.name === name)) return undefined;
       const database = await this.open(name);
+      /** @type {Content["stores"]} */
       const stores = {};
       for (const store of database.objectStoreNames) {
         const of = database.transaction(store).objectStore(store);
         const [keys, values] = await Promise.all([answered(of.getAllKeys()), answered(of.getAll())]);
-        stores[store] = keys.map((key, at) => [key, text(values[at])]);
+        stores[store] = keys.map((key, at) => [/** @type {(string | number)[]} */ (key), text(values[at])]);
       }
       const { version } = database;
       database.close();
       return { version, stores };
     },
-    /** Changes a database's rows in one transaction. */
+    /**
+     * Changes a database's rows in one transaction.
+     * @param {string} name @param {string[]} stores
+     * @param {(store: (name: string) => IDBObjectStore, tools: object) => unknown} change
+     */
     async change(name, stores, change) {
       const database = await this.open(name);
       const transaction = database.transaction(stores, "readwrite");
@@ -64,4 +87,6 @@ export function storesInPage() {
     /** Returns the sorted names of all databases. */
     names: async () => (await indexedDB.databases()).map((database) => database.name).sort(),
   };
+  Object.assign(window, { stores: helpers });
+  return helpers;
 }

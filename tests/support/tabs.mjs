@@ -1,20 +1,32 @@
 // Tabs of one agent: pages of one browser context, each with the agent open.
 
+/** @import { BrowserContext, Page } from "playwright-core" */
+/** @import { Address, ConclaveError, EndpointOptions } from "/client/index.js" */
+/** @import { Suite } from "./suite.mjs" */
 import assert from "node:assert/strict";
 import { watch } from "./browser.mjs";
 import { until } from "./until.mjs";
 
-/** Returns the helpers for multi-tab tests in a suite from `inBrowser`. */
+/**
+ * Returns the helpers for multi-tab tests in a suite from `inBrowser`.
+ * @param {Suite} suite
+ */
 export function tabsOf(suite) {
-  /** A page of `context`, at an address that runs no script of its own. */
+  /**
+   * A page of `context`, at an address that runs no script of its own.
+   * @param {BrowserContext} context
+   */
   const tab = async (context) => {
     const page = await context.newPage();
-    page.said = watch(page, "tab");
+    const said = watch(page, "tab");
     await page.goto(`${suite.deployment.url}/favicon.svg`);
-    return page;
+    return Object.assign(page, { said });
   };
 
-  /** Opens the agent as `window.endpoint`. Returns the error's name and code if that fails. */
+  /**
+   * Opens the agent as `window.endpoint`. Returns the error's name and code if that fails.
+   * @param {Page} page @param {string} name @param {Partial<EndpointOptions>} [options]
+   */
   const open = (page, name, options = {}) =>
     page.evaluate(
       async ([agent, more]) => {
@@ -26,10 +38,13 @@ export function tabsOf(suite) {
           return error instanceof ConclaveError ? `${error.name} ${error.code}` : String(error);
         }
       },
-      [name, options],
+      /** @type {const} */ ([name, options]),
     );
 
-  /** Opens the agent in `count` tabs. The first is the owner. */
+  /**
+   * Opens the agent in `count` tabs. The first is the owner.
+   * @param {number} count @param {string} name @param {Partial<EndpointOptions>} [options]
+   */
   const tabs = async (count, name, options) => {
     const context = await suite.browser.newContext();
     const pages = [];
@@ -40,7 +55,10 @@ export function tabsOf(suite) {
     return pages;
   };
 
-  /** Opens an agent in a separate profile. It acknowledges every delivery. */
+  /**
+   * Opens an agent in a separate profile. It acknowledges every delivery.
+   * @param {string} name
+   */
   const peer = async (name) => {
     const [page] = await tabs(1, name);
     await page.evaluate(() => {
@@ -51,23 +69,31 @@ export function tabsOf(suite) {
     return page;
   };
 
-  /** Collects delivered texts in `window.texts`, and acknowledges one delivery in `every`. */
+  /**
+   * Collects delivered texts in `window.texts`, and acknowledges one delivery in `every`.
+   * @param {Page} page
+   */
   const listen = (page, every = 1) =>
     page.evaluate((step) => {
       window.texts = [];
       void (async () => {
         for await (const { message, acknowledge } of window.endpoint.messages()) {
-          window.texts.push(message.content[0].text);
+          window.texts.push(/** @type {{ text: string }} */ (message.content[0]).text);
           if (window.texts.length % step === 0) await acknowledge();
         }
       })().catch((error) => window.texts.push(String(error)));
     }, every);
 
+  /** @param {Page} page */
   const texts = (page) => page.evaluate(() => window.texts);
 
-  /** Waits until the page has received exactly these texts. */
+  /**
+   * Waits until the page has received exactly these texts.
+   * @param {Page & { said: string[] }} page @param {string[]} expected
+   */
   const holds = async (page, expected) => {
-    let last;
+    /** @type {string[]} */
+    let last = [];
     await until(`the tab to hold ${expected.length} texts`, async () => {
       last = await texts(page);
       return last.length >= expected.length;
@@ -77,38 +103,53 @@ export function tabsOf(suite) {
     assert.deepEqual(await texts(page), expected);
   };
 
+  /** @param {Page} page @param {Address} to @param {...string} bodies */
   const send = (page, to, ...bodies) =>
     page.evaluate(
       async ([address, all]) => {
         for (const text of all) await window.endpoint.send(address, text);
       },
-      [to, bodies],
+      /** @type {const} */ ([to, bodies]),
     );
 
-  /** The texts of the posts at an address, as the page reads them. */
+  /**
+   * The texts of the posts at an address, as the page reads them.
+   * @param {Page} page @param {Address} address
+   */
   const history = (page, address) =>
     page.evaluate(
-      async (at) => (await window.endpoint.history(at)).entries.map((entry) => entry.content[0].text),
+      async (at) =>
+        (await window.endpoint.history(at)).entries.map(
+          (entry) => /** @type {{ text: string }} */ (entry.content[0]).text,
+        ),
       address,
     );
 
-  /** Starts sends without waiting. `outcomes` returns their results. */
+  /**
+   * Starts sends without waiting. `outcomes` returns their results.
+   * @param {Page} page @param {Address} to @param {string[]} bodies
+   */
   const beginSends = (page, to, bodies) =>
     page.evaluate(
       ([address, all]) => {
         // On a busy machine the engine stops waiting after 10 s. Only that `delivery-pending` names its post, which still goes out.
+        /** @param {ConclaveError} error */
         const failed = ({ name, code, message }) =>
           (code === "delivery-pending" && message.match(/pst_[\w-]+/)?.[0]) || `${name} ${code}`;
         window.outcomes = Promise.all(
           all.map((text) => window.endpoint.send(address, text).then(({ postId }) => postId, failed)),
         );
       },
-      [to, bodies],
+      /** @type {const} */ ([to, bodies]),
     );
 
+  /** @param {Page} page */
   const outcomes = (page) => page.evaluate(() => window.outcomes);
 
-  /** Waits until every post of `beginSends` is in the page's history. Fails if a send has failed. */
+  /**
+   * Waits until every post of `beginSends` is in the page's history. Fails if a send has failed.
+   * @param {Page} page @param {Address} address
+   */
   const allCertified = async (page, address) => {
     const ids = await outcomes(page);
     for (const id of ids) assert.match(id, /^pst_/);
@@ -121,7 +162,10 @@ export function tabsOf(suite) {
     });
   };
 
-  /** Crashes a page's process. */
+  /**
+   * Crashes a page's process.
+   * @param {Page} page
+   */
   const crash = async (page) => {
     const session = await page.context().newCDPSession(page);
     const crashed = page.waitForEvent("crash");
