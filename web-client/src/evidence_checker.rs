@@ -22,6 +22,7 @@ impl EvidenceChecker {
 
     /// Decodes a batch and returns its signatures for `ts/owner/stored_evidence/signatures.ts`. Each entry is the key, the signature,
     /// the text's length (four bytes, little-endian) and the text.
+    #[wasm_bindgen(unchecked_return_type = "import('./owner/stored_evidence/signatures.js').Bytes")]
     pub fn begin(&mut self, batch: &[u8]) -> Vec<u8> {
         self.signatures = self.checker.begin(batch, &WireVersions::history());
         let mut packed = Vec::with_capacity(batch.len());

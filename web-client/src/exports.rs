@@ -1,4 +1,7 @@
-//! The functions that JavaScript calls. `ts/conclave_web_client.d.ts` declares them, with the methods of [`Handle`].
+//! The functions that JavaScript calls. An open endpoint has more, as methods of [`Handle`].
+//!
+//! wasm-bindgen writes their TypeScript declarations. Where Rust returns a plain `JsValue`, `unchecked_return_type` names the type.
+//! The path of such an `import` starts at `ts/`.
 
 use std::pin::pin;
 
@@ -29,7 +32,7 @@ pub async fn open(
 }
 
 /// What opening this store would do: `create`, `reopen`, `migrate`, or the code of the refusal. Writes nothing.
-#[wasm_bindgen]
+#[wasm_bindgen(unchecked_return_type = "import('./api/store.js').StoreInspection")]
 pub async fn inspect(storage_name: String) -> Result<String, Failure> {
     Ok(store::inspect(&storage_name).await?.to_owned())
 }

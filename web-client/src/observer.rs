@@ -8,7 +8,8 @@ use crate::platform::to_js;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `Observer` in `ts/conclave_web_client.d.ts`.
+    /// `EventHub` in `ts/owner/event_hub.ts`.
+    #[wasm_bindgen(typescript_type = "import('./owner/event_hub.js').EventHub")]
     pub type Observer;
 
     #[wasm_bindgen(method)]

@@ -87,12 +87,6 @@ pub(crate) fn client(workspace: &Workspace, tools: &Tools, options: Options) -> 
     if !options.debug {
         minify(workspace, tools, &dist)?;
     }
-    // tsc does not copy hand-written declaration files to its output.
-    let declaration = format!("{GLUE}.d.ts");
-    let declared = workspace.path("web-client/ts").join(&declaration);
-    if declared.exists() {
-        fs::copy(&declared, dist.join(&declaration))?;
-    }
     fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
     for name in ["package.json", "README.md", "CHANGELOG.md"] {
         fs::copy(workspace.path("web-client").join(name), package.join(name))?;
@@ -141,20 +135,20 @@ fn kind(options: Options) -> &'static str {
     if options.debug { "debug" } else { "release" }
 }
 
-/// The glue and the module.
-fn module_files() -> [String; 2] {
-    [format!("{GLUE}.js"), format!("{GLUE}_bg.wasm")]
+/// The glue, its declarations and the module.
+fn module_files() -> [String; 3] {
+    [".js", ".d.ts", "_bg.wasm"].map(|ending| format!("{GLUE}{ending}"))
 }
 
 /// Compiles the library, and regenerates the glue and optimised module if the output changed. Returns their folder.
 fn module(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<PathBuf> {
     let compiled = WasmCrate::CLIENT.compile(workspace, options)?;
     let folder = workspace.target().join(MODULE_FOLDER);
-    let [script, module] = module_files().map(|name| folder.join(name));
+    let [script, declarations, module] = module_files().map(|name| folder.join(name));
     let compiled_name = compiled.to_string_lossy();
     let inputs: Vec<&str> = MODULE_INPUTS.iter().copied().chain([&*compiled_name]).collect();
     let stamp = Stamp::new(workspace, "client-module", &inputs, &[kind(options)])?;
-    if stamp.holds(&[&script, &module]) {
+    if stamp.holds(&[&script, &declarations, &module]) {
         return Ok(folder);
     }
     stamp.forget()?;

@@ -108,7 +108,10 @@ fn build_client_parts(
     options: Options,
 ) -> anyhow::Result<()> {
     let wanted = |part| is_wanted(parts, part);
-    if wanted(Part::Client) || wanted(Part::Site) || wanted(Part::Agent) {
+    if [Part::Client, Part::Site, Part::Agent, Part::Reference]
+        .into_iter()
+        .any(wanted)
+    {
         keeping_release(workspace, "client", options, |mut options| {
             // Only a quick build shares its command with the Worker's. A release build never has the store suite.
             options.test_build &= options.debug;

@@ -16,7 +16,7 @@ const INPUTS: &[&str] = &[
     "package-lock.json",
 ];
 
-/// Generates the reference unless its inputs are unchanged.
+/// Generates the reference unless its inputs are unchanged. Build the client first: TypeDoc reads its module's declarations.
 ///
 /// # Errors
 /// Fails if TypeDoc is missing, or reports an undocumented item or a broken link.

@@ -16,6 +16,7 @@ use crate::platform::{now_ms, to_js};
 impl Handle {
     /// Returns the `SignedHeads` of `ts/api/ending.ts`, with the answers to requests since `since_ms`. Also asks the members
     /// whose bits are set in `places`.
+    #[wasm_bindgen(unchecked_return_type = "import('./api/ending.js').SignedHeads")]
     pub async fn sign_head(
         &self,
         conversation_id: String,

@@ -31,7 +31,8 @@ use crate::transport::{Feeds, Transport};
 
 #[wasm_bindgen]
 extern "C" {
-    /// `EndpointSettings` in `ts/owner/local_endpoint.ts`, with the store's vault.
+    /// The checked options of an endpoint, with the store's vault.
+    #[wasm_bindgen(typescript_type = "import('./owner/local_endpoint.js').CoreOptions")]
     pub type OpenOptions;
 
     #[wasm_bindgen(method, getter)]

@@ -70,6 +70,7 @@ pub(super) type Request = (ConversationId, Value);
 #[wasm_bindgen]
 impl Handle {
     /// Lists the requests.
+    #[wasm_bindgen(unchecked_return_type = "import('./api/requests.js').RawRequest[]")]
     pub async fn requests(&self) -> Result<JsValue, Failure> {
         self.with_driver(|driver| {
             // A group that has begun outlasts a block of its beginner, but the owner has decided.
@@ -87,6 +88,7 @@ impl Handle {
     }
 
     /// Lists the known and the blocked agents.
+    #[wasm_bindgen(unchecked_return_type = "import('./api/requests.js').Contact[]")]
     pub async fn contacts(&self) -> Result<JsValue, Failure> {
         self.with_driver(|driver| {
             let contacts = driver.engine.contacts().map(|view| {
@@ -101,6 +103,7 @@ impl Handle {
     }
 
     /// Fetches the content that the beginner of the request at this canonical address has proposed, or `null`.
+    #[wasm_bindgen(unchecked_return_type = "import('./types.js').Content | null")]
     pub async fn preview(&self, address: String) -> Result<JsValue, Failure> {
         let request = self.with_driver(move |driver| {
             let view = driver.request_at(&address)?;

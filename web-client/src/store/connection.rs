@@ -15,6 +15,7 @@ use super::requests::{Change, Lookup, Rows, rows_from_js};
 extern "C" {
     /// `Databases` in `ts/host/host.ts`.
     #[derive(Clone)]
+    #[wasm_bindgen(typescript_type = "import('./host/host.js').Databases")]
     pub type Databases;
 
     #[wasm_bindgen(method)]

@@ -15,6 +15,7 @@ use super::feed::{JsEvent, JsFeed};
 extern "C" {
     /// `CoreTransport` in `ts/owner/core_transport.ts`. Each method copies the bytes it is given before it returns.
     #[derive(Clone)]
+    #[wasm_bindgen(typescript_type = "import('./owner/core_transport.js').CoreTransport")]
     pub type Transport;
 
     #[wasm_bindgen(method)]

@@ -1,12 +1,10 @@
 /** Exports a history with the lines that say where it ends and when it existed. Start at `exportConversation`. */
 import { abortable } from "../util/abort.js";
-import { callOnce } from "../backend/calls.js";
-import { fromBase64url, toBase64url } from "../util/base64url.js";
+import { toBase64url } from "../util/base64url.js";
 import { addressOf, type HeadLine, type Members, readDescriptor, type TimestampLine } from "./certified.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { HistoryError } from "../errors.js";
 import { exportHistory, readLines, type SnapshotEnd } from "./history.js";
-import type { Connection } from "../transport/connection.js";
 import type { Address, AgentAddress } from "../types.js";
 
 /** How to export a conversation. */
@@ -48,15 +46,10 @@ const POLL_MS = { min: 20, max: 1_000 };
 /** A member answers once a second at most. */
 const ASK_MS = { min: 1_200, max: 30_000 };
 
-const TIMESTAMP = {
-  path: "/conclave.registry.v1.RegistryService/Timestamp",
-  request: { fields: { sha256: [1, "bytes"] } },
-  response: { fields: { time: [1, "string"], signature: [2, "bytes"], rotations: [3, "bytes"] } },
-} as const;
-
 const parseHead = (line: string): HeadLine => JSON.parse(line) as HeadLine;
 const bounded = (value: number, { min, max }: typeof POLL_MS): number => Math.min(Math.max(value, min), max);
 
+/** @internal */
 export async function exportConversation(
   client: EndpointClient,
   own: AgentAddress,
@@ -158,24 +151,4 @@ async function gatherHeads(
       signal,
     );
   }
-}
-
-/** Asks the Registry for the timestamp of a hash in base64url. Returns the export's last line, if `isTrusted` accepts it. */
-export async function fetchTimestamp(
-  connection: Connection,
-  sha256: string,
-  isTrusted: (line: string) => boolean,
-  signal: AbortSignal | undefined,
-): Promise<string> {
-  const answer = await callOnce(connection, TIMESTAMP, { sha256: fromBase64url(sha256) }, { signal });
-  const { time, signature, rotations } = answer as { time: string; signature: Uint8Array; rotations: Uint8Array };
-  const line = JSON.stringify({
-    kind: "export_timestamp",
-    rotations: toBase64url(rotations),
-    sha256,
-    signature: toBase64url(signature),
-    time,
-  });
-  if (!isTrusted(line)) throw new Error("its answer is not signed with the trusted key");
-  return line;
 }

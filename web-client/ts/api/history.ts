@@ -71,7 +71,11 @@ interface Snapshot extends SnapshotEnd {
   readonly address: Address;
 }
 
-/** Requests a page of lines from the store's owner, which verifies them as at start-up. */
+/**
+ * Requests a page of lines from the store's owner, which verifies them as at start-up.
+ *
+ * @internal
+ */
 export async function readLines(
   client: EndpointClient,
   address: Address,
@@ -173,7 +177,11 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
   readonly #options: HistoryOptions;
   #first: Promise<HistoryPage> | undefined;
 
-  /** Use `Endpoint.history` instead. */
+  /**
+   * Use `Endpoint.history` instead.
+   *
+   * @internal
+   */
   constructor(client: EndpointClient, snapshots: Snapshots, address: Address, options: HistoryOptions) {
     bindMembers(this);
     this.#client = client;
@@ -256,7 +264,11 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
 /** The number of items that an export requests at a time. The store's owner may return fewer. */
 const EXPORT_PAGE = 200;
 
-/** Exports a bare history, by default all of it. Builds the file from blobs, which the browser may keep out of memory. */
+/**
+ * Exports a bare history, by default all of it. Builds the file from blobs, which the browser may keep out of memory.
+ *
+ * @internal
+ */
 export async function exportHistory(
   client: EndpointClient,
   address: Address,

@@ -14,7 +14,11 @@ export interface InboxOptions {
   readonly signal?: AbortSignal;
 }
 
-/** See `Endpoint.inbox`. */
+/**
+ * See `Endpoint.inbox`.
+ *
+ * @internal
+ */
 export async function* readInbox(
   client: EndpointClient,
   { from = 0, follow = false, signal }: InboxOptions,

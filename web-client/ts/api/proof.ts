@@ -68,6 +68,7 @@ export interface ProofOptions {
   readonly signal?: AbortSignal;
 }
 
+/** @internal */
 export async function readProof(
   client: EndpointClient,
   address: Address,

@@ -93,6 +93,7 @@ export function parsePolicy({ accept = "all", known = [], shareBytes }: RequestO
   return { admitsAll: accept === "all", knownBytes, strangerBytes, allStrangersBytes };
 }
 
+/** @internal */
 export function requestOf(
   client: EndpointClient,
   { address, from, members, isWaiting }: RawRequest,
@@ -100,7 +101,11 @@ export function requestOf(
   return { address, from, members: [...members], isWaiting, preview: () => client.request("preview", [address]) };
 }
 
-/** Applies the options `known` and `accept` until the endpoint ends. */
+/**
+ * Applies the options `known` and `accept` until the endpoint ends.
+ *
+ * @internal
+ */
 export function applyRequestOptions(client: EndpointClient, { accept, known = [] }: RequestOptions): void {
   if (known.length > 0) introduce(client, known);
   if (typeof accept === "function") decideBy(client, (request) => known.includes(request.from) || accept(request));

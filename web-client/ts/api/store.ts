@@ -50,7 +50,7 @@ export async function nameOf(options: StoreOptions, identifierOf = identify): Pr
 export async function inspectStore(options: StoreOptions): Promise<StoreInspection> {
   const name = await nameOf(options);
   const module = await loadStoreCore(options.wasm);
-  return (await module.inspect(name).catch(throwFromCore)) as StoreInspection;
+  return module.inspect(name).catch(throwFromCore);
 }
 
 /** See `Endpoint.restore`. */

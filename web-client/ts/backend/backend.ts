@@ -77,7 +77,7 @@ export class Backend {
   readonly url: string;
   /** The deployment's configuration, as read by `connect`. */
   readonly configuration: Configuration;
-  /** @internal */
+  /** @hidden */
   readonly [CONNECTION]: Connection;
 
   readonly #timeoutMs: number;

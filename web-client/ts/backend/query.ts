@@ -38,7 +38,7 @@ export class Query implements AsyncIterable<StoredEnvelope> {
   readonly #options: QueryOptions;
   readonly #ask: AskPage;
 
-  /** @internal */
+  /** @hidden */
   constructor(cursors: ReadonlyMap<Topic, bigint>, limits: Limits, options: QueryOptions, ask: AskPage) {
     bindMembers(this);
     this.#cursors = cursors;

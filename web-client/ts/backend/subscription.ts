@@ -59,7 +59,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
   #onRoom: (() => void) | undefined;
   #caughtUp: (() => void)[] = [];
 
-  /** @internal */
+  /** @hidden */
   constructor(
     connection: Connection,
     limits: Limits,

@@ -1,26 +1,24 @@
-/** Runs an endpoint in this page or worker: opens the wasm module, passes requests to it and publishes its events. */
-import { abortable, whenAborted } from "../util/abort.js";
-import { Broadcast } from "../util/broadcast.js";
-import type { Handle, Observer } from "../conclave_web_client.js";
-import { CoreTransport } from "./core_transport.js";
-import { Deferred } from "../util/deferred.js";
-import { listAgents } from "./directory.js";
-import { fetchTimestamp } from "../api/ending.js";
-import type { Operation, RawDelivery, ResultOf, Watcher } from "../tabs/endpoint_client.js";
-import { ConclaveError, fromCore, OpenError, throwFromCore } from "../errors.js";
-import type { ConnectionEvent, EndpointEvent } from "../events.js";
-import { hostOf } from "../host/select.js";
-import { KnownKeys } from "../host/keys/known_keys.js";
-import { BEGIN, LiveState } from "../tabs/live_state.js";
-import { nextTask } from "../util/pause.js";
+/**
+ * Runs an endpoint in this page or worker: opens the wasm module and passes the tabs' requests to it. Start at `OPERATIONS`.
+ */
 import type { Policy } from "../api/requests.js";
-import { StorageUse } from "./storage_use.js";
 import { loadStoreCore } from "../api/store.js";
-import { localCheck } from "./stored_evidence/checker.js";
-import { EvidencePool, type StartThreads } from "./stored_evidence/pool.js";
+import type { Handle } from "../conclave_web_client.js";
+import { ConclaveError, fromCore, OpenError, throwFromCore } from "../errors.js";
+import type { SeedVault } from "../host/keys/seed_vault.js";
+import { hostOf } from "../host/select.js";
+import type { RawDelivery, Watcher } from "../tabs/endpoint_client.js";
+import { BEGIN } from "../tabs/live_state.js";
 import type { TabOptions } from "../tabs/tab_client.js";
 import type { Connection } from "../transport/connection.js";
-import type { AgentAddress, OpenOptions } from "../types.js";
+import type { OpenOptions } from "../types.js";
+import { abortable, whenAborted } from "../util/abort.js";
+import { CoreTransport } from "./core_transport.js";
+import { listAgents } from "./directory.js";
+import { EventHub } from "./event_hub.js";
+import { localCheck } from "./stored_evidence/checker.js";
+import { EvidencePool, type StartThreads } from "./stored_evidence/pool.js";
+import { fetchTimestamp } from "./timestamp.js";
 
 /** How often a closing endpoint looks whether its outbox is empty. */
 const DRAIN_POLL_MS = 10;
@@ -39,6 +37,77 @@ export interface EndpointSettings {
   readonly policy: Policy;
   readonly wasm: OpenOptions["wasm"];
 }
+
+/** The options that the wasm module reads. */
+export interface CoreOptions extends EndpointSettings {
+  readonly vault: SeedVault;
+}
+
+/** What an operation can use. */
+interface Context {
+  readonly handle: Handle;
+  readonly events: EventHub;
+  readonly connection: Connection;
+  /** Aborts when the caller gives up. */
+  readonly signal: AbortSignal | undefined;
+}
+
+/**
+ * Defines an operation. `checks` has one function for each argument, which converts any value to the argument's type. Arguments
+ * may come from another tab, and the module's glue does not check their types.
+ */
+function operation<Args extends unknown[], Result>(
+  checks: { [Index in keyof Args]: (value: unknown) => Args[Index] },
+  run: (context: Context, ...args: Args) => Result,
+): (context: Context, args: Args) => Result {
+  return (context, args) => run(context, ...(checks.map((check, index) => check(args[index])) as Args));
+}
+
+const flag = (value: unknown): boolean => value === true;
+/** The module refuses any other text. */
+const choice = String as (value: unknown) => "accept" | "admit" | "know" | "block" | "unblock";
+
+/** Every request that a tab can make. A new method of `Endpoint` needs a line here, and usually a method of `Handle` in Rust. */
+const OPERATIONS = {
+  send: operation([String, String, String], ({ handle, signal }, to, contentJson, postId) =>
+    handle.send(to, contentJson, postId, signal),
+  ),
+  peek: operation([Number, flag], (context, from, waits) =>
+    waits ? awaitDelivery(context, from) : context.handle.peek(from),
+  ),
+  agents: operation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
+  drain: operation([], drain),
+  subscribe: operation([], ({ handle }) => handle.subscribe()),
+  next: operation([Number], ({ handle }, subscription) => handle.next_delivery(subscription)),
+  unsubscribe: operation([Number], ({ handle }, subscription) => handle.unsubscribe(subscription)),
+  acknowledge: operation([String], ({ handle }, token) => handle.acknowledge(token)),
+  history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
+  signHead: operation([String, Number, Number], ({ handle }, conversationId, placesToAsk, sinceMs) =>
+    handle.sign_head(conversationId, placesToAsk, sinceMs),
+  ),
+  timestamp: operation([String], ({ handle, connection, signal }, sha256) =>
+    fetchTimestamp(connection, sha256, (line) => handle.is_timestamp(line), signal),
+  ),
+  requests: operation([], ({ handle }) => handle.requests()),
+  contacts: operation([], ({ handle }) => handle.contacts()),
+  preview: operation([String], ({ handle }, address) => handle.preview(address)),
+  choose: operation([choice, String], ({ handle }, chosen, address) => handle.choose(chosen, address)),
+  conversations: operation([], ({ handle }) => handle.conversations()),
+  isRegistered: operation([String], ({ handle }, agent) => handle.is_registered(agent)),
+  registryKey: operation([], ({ handle }) => handle.registry_key()),
+  checkRegistryKey: operation([String], ({ handle }, keyJson) => handle.check_registry_key(keyJson)),
+  safetyNumber: operation([String, String], ({ handle, events }, own, other) =>
+    handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),
+  ),
+  retire: operation([String], ({ handle }, url) => handle.retire(url)),
+  statistics: operation([], ({ connection }) => connection.counters.get()),
+  clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
+  wake: operation([], ({ handle }) => handle.wake()),
+};
+
+export type Operation = keyof typeof OPERATIONS;
+export type ArgumentsOf<O extends Operation> = Parameters<(typeof OPERATIONS)[O]>[1];
+export type ResultOf<O extends Operation> = Awaited<ReturnType<(typeof OPERATIONS)[O]>>;
 
 /** The options of a tab that runs the endpoint itself whenever it owns the store. */
 export function tabOptions(
@@ -117,136 +186,34 @@ export class LocalEndpoint {
     await this.closed;
   }
 
-  /** Returns `undefined` if the signal aborts or the endpoint ends first. */
-  async #awaitDelivery(from: number, signal: AbortSignal | undefined): Promise<RawDelivery | undefined> {
-    for await (const _ of this.#events.deliveries.subscribe([true], signal)) {
-      const delivery = this.#handle.peek(from);
-      if (delivery !== undefined) return delivery;
+  async #dispatch(name: string, args: readonly unknown[], signal: AbortSignal | undefined): Promise<unknown> {
+    if (!Object.hasOwn(OPERATIONS, name)) {
+      throw new OpenError(
+        "incompatible-owner",
+        `the tab that owns this store runs a release without the operation ${name}`,
+      );
     }
-    return undefined;
-  }
-
-  /** Resolves when the outbox is empty, or cannot be sent. */
-  async #drain(signal: AbortSignal | undefined): Promise<void> {
-    while (
-      signal?.aborted !== true &&
-      this.#events.live.state().connection.state !== "offline" &&
-      (await this.#handle.unsent()) > 0
-    ) {
-      await new Promise((resolve) => setTimeout(resolve, DRAIN_POLL_MS));
-    }
-  }
-
-  async #dispatch(operation: string, args: readonly unknown[], signal: AbortSignal | undefined): Promise<unknown> {
-    const handle = this.#handle;
-    const { counters } = this.#connection;
-    // Arguments may come from another tab, and the module's glue does not check their types.
-    const text = (index: number): string => String(args[index]);
-    const handlers: { [O in Operation]: () => ResultOf<O> | Promise<ResultOf<O>> } = {
-      send: () => handle.send(text(0), text(1), text(2), signal),
-      peek: () => (args[1] === true ? this.#awaitDelivery(Number(args[0]), signal) : handle.peek(Number(args[0]))),
-      agents: () => listAgents(this.#connection, text(0), signal),
-      drain: () => this.#drain(signal),
-      subscribe: () => handle.subscribe(),
-      next: () => handle.next_delivery(Number(args[0])),
-      unsubscribe: () => handle.unsubscribe(Number(args[0])),
-      acknowledge: () => handle.acknowledge(text(0)),
-      history: () => handle.history(text(0), text(1)),
-      signHead: () => handle.sign_head(text(0), Number(args[1]), Number(args[2])),
-      timestamp: () => fetchTimestamp(this.#connection, text(0), (line) => handle.is_timestamp(line), signal),
-      requests: () => handle.requests(),
-      contacts: () => handle.contacts(),
-      preview: () => handle.preview(text(0)),
-      choose: () => handle.choose(text(0), text(1)),
-      conversations: () => handle.conversations(),
-      isRegistered: () => handle.is_registered(text(0)),
-      registryKey: () => handle.registry_key(),
-      checkRegistryKey: () => handle.check_registry_key(text(0)),
-      safetyNumber: () => handle.pin_key(text(1)).then(() => this.#events.keys.safetyNumber(text(0), text(1))),
-      retire: () => handle.retire(text(0)),
-      statistics: () => counters.get(),
-      clearStatistics: () => counters.clear(),
-      wake: () => handle.wake(),
-    };
-    if (Object.hasOwn(handlers, operation)) return handlers[operation as Operation]();
-    throw new OpenError(
-      "incompatible-owner",
-      `the tab that owns this store runs a release without the operation ${operation}`,
-    );
+    const run = OPERATIONS[name as Operation] as (context: Context, args: readonly unknown[]) => unknown;
+    return run({ handle: this.#handle, events: this.#events, connection: this.#connection, signal }, args);
   }
 }
 
-/** A change of the connection, as the module reports it. */
-interface ConnectionChange {
-  readonly state: ConnectionEvent["state"];
-  readonly detail?: string | null;
-  readonly retryInMs?: number;
+/** Returns `undefined` if the signal aborts or the endpoint ends first. */
+async function awaitDelivery({ handle, events, signal }: Context, from: number): Promise<RawDelivery | undefined> {
+  for await (const _ of events.deliveries.subscribe([true], signal)) {
+    const delivery = handle.peek(from);
+    if (delivery !== undefined) return delivery;
+  }
+  return undefined;
 }
 
-/** Receives the module's events, keeps the latest of each subject, and passes them to the watchers. */
-class EventHub implements Observer {
-  readonly watchers = new Set<Watcher>();
-  readonly ended = new Deferred<ConclaveError | undefined>();
-  readonly live = new LiveState();
-  readonly storage: StorageUse;
-  /** Wakes the requests that wait for a delivery. */
-  readonly deliveries = new Broadcast<true>();
-  readonly keys = new KnownKeys();
-  readonly nextTask = nextTask;
-  readonly checkEvidence: Observer["checkEvidence"];
-  readonly opening: Observer["opening"];
-
-  constructor(store: string, onOpening: OpenOptions["onOpening"], pool: EvidencePool) {
-    this.checkEvidence = (batch) => pool.check(batch);
-    this.storage = new StorageUse(store, (event) => this.#emit(event));
-    this.opening = (progress) => onOpening?.(progress);
-    this.#emitConnection({ state: "connecting" }, undefined);
-    void this.storage.refresh();
-  }
-
-  progress(event: EndpointEvent): void {
-    if (event.kind === "connection") this.#emitConnection(event, this.live.state().connection);
-    else this.#emit(event);
-    if (event.kind !== "post" || event.stage !== "certified") return;
-    for (const full of this.live.current()) {
-      if (full.kind === "member-full" && full.address === event.address) this.#emit({ ...full, isFull: false });
-    }
-  }
-
-  delivered(): void {
-    this.deliveries.publish(true);
-  }
-
-  stored(transitions: number): void {
-    this.storage.stored(transitions);
-  }
-
-  key(address: AgentAddress, thumbprint: string): void {
-    const change = this.keys.add(address, thumbprint);
-    if (change !== undefined) this.#emit(change);
-  }
-
-  closed(failure: unknown): void {
-    const error = fromCore(failure) as ConclaveError | undefined;
-    if (error !== undefined) this.storage.failed(error);
-    this.ended.resolve(error);
-    this.deliveries.end();
-  }
-
-  #emitConnection({ state, detail = null, retryInMs }: ConnectionChange, before: ConnectionEvent | undefined): void {
-    const now = Date.now();
-    const since = before?.state === state ? before.since : now;
-    this.#emit({
-      kind: "connection",
-      state,
-      since,
-      detail,
-      nextAttemptAt: retryInMs === undefined ? null : now + retryInMs,
-    });
-  }
-
-  #emit(event: EndpointEvent): void {
-    const events = this.live.take(event);
-    for (const watcher of this.watchers) watcher(events);
+/** Resolves when the outbox is empty, or cannot be sent. */
+async function drain({ handle, events, signal }: Context): Promise<void> {
+  while (
+    signal?.aborted !== true &&
+    events.live.state().connection.state !== "offline" &&
+    (await handle.unsent()) > 0
+  ) {
+    await new Promise((resolve) => setTimeout(resolve, DRAIN_POLL_MS));
   }
 }

@@ -2,48 +2,14 @@
  * The interface between `Endpoint` and the engine, which may run in another tab. Arguments, results and events are plain values
  * that `postMessage` can copy.
  */
-import type { AgentPage } from "../owner/directory.js";
-import type { SignedHeads } from "../api/ending.js";
+import type { Standing } from "../api/requests.js";
 import type { ConclaveError } from "../errors.js";
 import type { EndpointEvent } from "../events.js";
+import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.js";
 import type { BEGIN } from "./live_state.js";
-import type { Contact, RawRequest, Standing } from "../api/requests.js";
-import type { Statistics } from "../transport/statistics.js";
-import type { Content, Conversation, Ed25519Jwk } from "../types.js";
 
 /** A delivery as the store has it. Only the tab that reads the message parses it. */
 export type RawDelivery = readonly [token: string, messageJson: string, standing: Standing, sequence: string];
-
-/** Every request that a tab can make. `local_endpoint.ts` runs them. */
-export interface Operations {
-  send(to: string, contentJson: string, postId: string): void;
-  peek(from: number, waits: boolean): RawDelivery | undefined;
-  agents(after: string): AgentPage;
-  drain(): void;
-  subscribe(): number;
-  next(subscription: number): RawDelivery | undefined;
-  unsubscribe(subscription: number): void;
-  acknowledge(token: string): void;
-  history(address: string, queryJson: string): string;
-  signHead(conversationId: string, placesToAsk: number, sinceMs: number): SignedHeads;
-  timestamp(sha256: string): string;
-  requests(): RawRequest[];
-  contacts(): Contact[];
-  preview(address: string): Content | null;
-  choose(choice: "accept" | "admit" | "know" | "block" | "unblock", address: string): void;
-  conversations(): Conversation[];
-  isRegistered(agent: string): boolean;
-  registryKey(): Ed25519Jwk;
-  checkRegistryKey(keyJson: string): void;
-  safetyNumber(own: string, other: string): string;
-  retire(url: string): void;
-  statistics(): Statistics;
-  clearStatistics(): void;
-  wake(): void;
-}
-
-export type Operation = keyof Operations;
-export type ResultOf<O extends Operation> = ReturnType<Operations[O]>;
 
 /** Receives `BEGIN` and the current state, then every event. */
 export type Watcher = (events: readonly (EndpointEvent | typeof BEGIN)[]) => void;
@@ -52,12 +18,8 @@ export type Watcher = (events: readonly (EndpointEvent | typeof BEGIN)[]) => voi
 export interface EndpointClient {
   /** Resolves when the endpoint has ended, with the failure that ended it if there was one. */
   readonly closed: Promise<ConclaveError | undefined>;
-  /** Runs an operation. Rejects with the signal's reason when the signal aborts. */
-  request<O extends Operation>(
-    operation: O,
-    args: Parameters<Operations[O]>,
-    signal?: AbortSignal,
-  ): Promise<ResultOf<O>>;
+  /** Runs one of the `OPERATIONS` of `owner/local_endpoint.ts`. Rejects with the signal's reason when the signal aborts. */
+  request<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>>;
   /** Returns a function that stops watching. */
   watch(watcher: Watcher): () => void;
   /**

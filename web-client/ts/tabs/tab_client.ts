@@ -7,12 +7,12 @@
  */
 import { abortable, whenAborted } from "../util/abort.js";
 import { Deferred } from "../util/deferred.js";
-import type { EndpointClient, Operation, Operations, ResultOf, Subscription, Watcher } from "./endpoint_client.js";
+import type { EndpointClient, Subscription, Watcher } from "./endpoint_client.js";
 import { type ConclaveError, ListenError, OpenError } from "../errors.js";
 import type { RoleEvent } from "../events.js";
 import type { Channel, Peers } from "../host/host.js";
 import { hostOf } from "../host/select.js";
-import type { LocalEndpoint } from "../owner/local_endpoint.js";
+import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
 import { locked } from "./lock.js";
 import { type OwnerState, parse, withVersion, type TabMessage, TABS_MAX } from "./protocol.js";
 import { Ended } from "./request_errors.js";
@@ -108,11 +108,7 @@ export class TabClient implements EndpointClient {
     return client;
   }
 
-  async request<O extends Operation>(
-    operation: O,
-    args: Parameters<Operations[O]>,
-    signal?: AbortSignal,
-  ): Promise<ResultOf<O>> {
+  async request<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
     const result = await this.#requests.request(operation, args, signal);
     if (operation === "acknowledge") this.#subscription?.forget(String(args[0]));
     return result as ResultOf<O>;

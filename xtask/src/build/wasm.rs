@@ -91,7 +91,7 @@ impl WasmCrate {
 /// Options for wasm-bindgen.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bindings {
-    /// The glue's name: `NAME.js` and `NAME_bg.wasm`.
+    /// The glue's name: `NAME.js`, `NAME.d.ts` and `NAME_bg.wasm`.
     pub(crate) name: &'static str,
     /// Export `__wbg_reset_state`, which replaces the instance. Instances are numbered, so that objects from an old
     /// instance cannot access a new one.
@@ -110,7 +110,7 @@ impl Bindings {
             .input_path(module)
             .out_name(self.name)
             .web(true)?
-            .typescript(false)
+            .typescript(true)
             .reset_state_function(self.replaceable_instance)
             .generate(directory)
             .with_context(|| format!("the glue for {} cannot be written", module.display()))

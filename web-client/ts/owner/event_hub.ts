@@ -1,0 +1,88 @@
+/** Receives the wasm module's callbacks, which `src/observer.rs` declares, and passes its events to the tabs. */
+import { type ConclaveError, fromCore } from "../errors.js";
+import type { ConnectionEvent, EndpointEvent } from "../events.js";
+import { KnownKeys } from "../host/keys/known_keys.js";
+import type { Watcher } from "../tabs/endpoint_client.js";
+import { LiveState } from "../tabs/live_state.js";
+import type { AgentAddress, OpeningProgress, OpenOptions } from "../types.js";
+import { Broadcast } from "../util/broadcast.js";
+import { Deferred } from "../util/deferred.js";
+import { nextTask } from "../util/pause.js";
+import { StorageUse } from "./storage_use.js";
+import type { Check } from "./stored_evidence/checker.js";
+import type { EvidencePool } from "./stored_evidence/pool.js";
+
+/** A change of the connection, as the module reports it. */
+interface ConnectionChange {
+  readonly state: ConnectionEvent["state"];
+  readonly detail?: string | null;
+  readonly retryInMs?: number;
+}
+
+/** Keeps the latest event of each subject, and passes every event to the watchers. */
+export class EventHub {
+  readonly watchers = new Set<Watcher>();
+  readonly ended = new Deferred<ConclaveError | undefined>();
+  readonly live = new LiveState();
+  readonly storage: StorageUse;
+  /** Wakes the requests that wait for a delivery. */
+  readonly deliveries = new Broadcast<true>();
+  readonly keys = new KnownKeys();
+  readonly nextTask = nextTask;
+  readonly checkEvidence: Check;
+  readonly opening: (progress: OpeningProgress) => void;
+
+  constructor(store: string, onOpening: OpenOptions["onOpening"], pool: EvidencePool) {
+    this.checkEvidence = (batch) => pool.check(batch);
+    this.storage = new StorageUse(store, (event) => this.#emit(event));
+    this.opening = (progress) => onOpening?.(progress);
+    this.#emitConnection({ state: "connecting" }, undefined);
+    void this.storage.refresh();
+  }
+
+  progress(event: EndpointEvent): void {
+    if (event.kind === "connection") this.#emitConnection(event, this.live.state().connection);
+    else this.#emit(event);
+    if (event.kind !== "post" || event.stage !== "certified") return;
+    for (const full of this.live.current()) {
+      if (full.kind === "member-full" && full.address === event.address) this.#emit({ ...full, isFull: false });
+    }
+  }
+
+  delivered(): void {
+    this.deliveries.publish(true);
+  }
+
+  stored(transitions: number): void {
+    this.storage.stored(transitions);
+  }
+
+  key(address: AgentAddress, thumbprint: string): void {
+    const change = this.keys.add(address, thumbprint);
+    if (change !== undefined) this.#emit(change);
+  }
+
+  closed(failure: unknown): void {
+    const error = fromCore(failure) as ConclaveError | undefined;
+    if (error !== undefined) this.storage.failed(error);
+    this.ended.resolve(error);
+    this.deliveries.end();
+  }
+
+  #emitConnection({ state, detail = null, retryInMs }: ConnectionChange, before: ConnectionEvent | undefined): void {
+    const now = Date.now();
+    const since = before?.state === state ? before.since : now;
+    this.#emit({
+      kind: "connection",
+      state,
+      since,
+      detail,
+      nextAttemptAt: retryInMs === undefined ? null : now + retryInMs,
+    });
+  }
+
+  #emit(event: EndpointEvent): void {
+    const events = this.live.take(event);
+    for (const watcher of this.watchers) watcher(events);
+  }
+}
