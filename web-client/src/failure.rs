@@ -1,66 +1,49 @@
-//! The error type that is passed to JavaScript: an operation, a stable code, a message and a cause.
+//! The error type that is passed to JavaScript: a stable code, a message and a cause.
 //!
 //! `ts/errors.ts` converts it to a typed error.
 
-use serde::Serialize;
+use serde::ser::{Serialize, SerializeStruct as _, Serializer};
 use wasm_bindgen::JsValue;
 
+use crate::codes::{Code, HistoryCode, OpenCode, SendCode};
 use crate::platform::to_js;
 use crate::store::{StoreFailure, StoreFault};
 
-/// The operation that failed: one per error class of the package.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Operation {
-    /// `Endpoint.send`.
-    Send,
-    /// Iterating messages.
-    Listen,
-    /// `Delivery.acknowledge`.
-    Acknowledge,
-    /// `Endpoint.open`, apart from the store.
-    Open,
-    /// Opening the store, or the store while the endpoint is open.
-    Store,
-    /// `Endpoint.history` and `Endpoint.conversations`.
-    History,
-}
-
 /// An error of the package's public API.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct Failure {
-    pub(crate) operation: Operation,
-    /// The stable code.
-    pub(crate) code: &'static str,
+    pub(crate) code: Code,
     pub(crate) message: String,
     /// Whether the same call can succeed later.
-    #[serde(rename = "retryable")]
     pub(crate) is_retryable: bool,
-    #[serde(rename = "cause", skip_serializing_if = "Option::is_none")]
     pub(crate) source: Option<Box<Failure>>,
 }
 
 impl Failure {
     /// Creates a failure that is not retryable.
-    pub(crate) fn new(operation: Operation, code: &'static str, message: impl Into<String>) -> Self {
+    pub(crate) fn new(code: Code, message: impl ToString) -> Self {
         Failure {
-            operation,
             code,
-            message: message.into(),
+            message: message.to_string(),
             is_retryable: false,
             source: None,
         }
     }
 
     /// A final failure of `Endpoint.open`.
-    pub(crate) fn open(code: &'static str, message: impl ToString) -> Self {
-        Failure::new(Operation::Open, code, message.to_string())
+    pub(crate) fn open(code: OpenCode, message: impl ToString) -> Self {
+        Failure::new(Code::Open(code), message)
     }
 
     /// A final failure of `Endpoint.send`.
-    pub(crate) fn send(code: &'static str, message: impl ToString) -> Self {
-        Failure::new(Operation::Send, code, message.to_string())
+    pub(crate) fn send(code: SendCode, message: impl ToString) -> Self {
+        Failure::new(Code::Send(code), message)
+    }
+
+    /// A final failure of `Endpoint.history`.
+    pub(crate) fn history(code: HistoryCode, message: impl ToString) -> Self {
+        Failure::new(Code::History(code), message)
     }
 
     /// Marks the failure as retryable.
@@ -76,6 +59,22 @@ impl Failure {
     }
 }
 
+/// Writes the `CoreFailure` of `ts/errors.ts`.
+impl Serialize for Failure {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let (operation, code) = self.code.texts();
+        let mut fields = serializer.serialize_struct("Failure", 4 + usize::from(self.source.is_some()))?;
+        fields.serialize_field("operation", operation)?;
+        fields.serialize_field("code", code)?;
+        fields.serialize_field("message", &self.message)?;
+        fields.serialize_field("retryable", &self.is_retryable)?;
+        if let Some(cause) = &self.source {
+            fields.serialize_field("cause", cause)?;
+        }
+        fields.end()
+    }
+}
+
 impl From<Failure> for JsValue {
     fn from(failure: Failure) -> Self {
         to_js(&failure)
@@ -86,8 +85,7 @@ impl From<StoreFailure> for Failure {
     fn from(failure: StoreFailure) -> Self {
         let fault = failure.fault();
         Failure {
-            operation: Operation::Store,
-            code: fault.code(),
+            code: Code::Store(fault),
             message: failure.to_string(),
             is_retryable: fault.is_retryable(),
             source: None,
@@ -96,6 +94,6 @@ impl From<StoreFailure> for Failure {
 }
 
 /// Creates the failure for stored data that does not verify.
-pub(crate) fn corrupt(message: impl Into<String>) -> Failure {
-    Failure::new(Operation::Store, StoreFault::Corrupt.code(), message)
+pub(crate) fn corrupt(message: impl ToString) -> Failure {
+    Failure::new(Code::Store(StoreFault::Corrupt), message)
 }

@@ -8,18 +8,22 @@
 //! | `endpoint` | the loop between the engine, the store and the deployment |
 //! | `store` | one IndexedDB database per agent |
 //! | `transport` | typed calls, the feed, publishing |
-//! | `failure` | the errors passed to JavaScript |
-//! | `observer` | the events sent to JavaScript |
+//! | `failure`, `codes` | the errors passed to JavaScript |
+//! | `observer`, `events` | the events sent to JavaScript |
 //! | `platform` | the browser's clock, randomness and tasks |
 //!
 //! The rules of a conversation are in the engine. The wire protocol is in `ts/transport`.
 
+mod codes;
 mod endpoint;
+mod events;
 mod evidence_checker;
 mod exports;
 mod failure;
 mod observer;
 mod platform;
+#[cfg(test)]
+mod public_types_tests;
 mod store;
 mod transport;
 mod verifier;

@@ -4,6 +4,7 @@ use js_sys::Promise;
 use serde::Serialize;
 use wasm_bindgen::prelude::*;
 
+use crate::events::Event;
 use crate::platform::to_js;
 
 #[wasm_bindgen]
@@ -15,6 +16,14 @@ extern "C" {
     #[wasm_bindgen(method)]
     fn progress(this: &Observer, event: JsValue);
 
+    #[wasm_bindgen(method)]
+    pub(crate) fn online(this: &Observer);
+
+    /// Reports that the connection is lost, why, and when the next attempt begins.
+    #[wasm_bindgen(method)]
+    pub(crate) fn offline(this: &Observer, detail: &str, retry_in_ms: u32);
+
+    /// Reports how many transitions were just stored.
     #[wasm_bindgen(method)]
     pub(crate) fn stored(this: &Observer, transitions: u32);
 
@@ -36,6 +45,7 @@ extern "C" {
     #[wasm_bindgen(method, js_name = checkEvidence)]
     pub(crate) fn check_evidence(this: &Observer, batch: &[u8]) -> Promise;
 
+    /// Reports the end of the endpoint, with the failure that ended it if there was one. Called once.
     #[wasm_bindgen(method)]
     pub(crate) fn closed(this: &Observer, failure: JsValue);
 }
@@ -59,8 +69,7 @@ impl Observer {
         self.opening(to_js(&phase));
     }
 
-    /// Sends an `EndpointEvent` to JavaScript.
-    pub(crate) fn emit(&self, event: &impl Serialize) {
+    pub(crate) fn emit(&self, event: &Event) {
         self.progress(to_js(event));
     }
 }

@@ -25,17 +25,6 @@ pub enum AddressRefusal {
     UnknownAgent,
 }
 
-impl AddressRefusal {
-    /// The stable code a host sees.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::InvalidAddress => "invalid-address",
-            Self::MembershipInvalid => "membership-invalid",
-            Self::UnknownAgent => "unknown-agent",
-        }
-    }
-}
-
 /// What is wrong with an address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {

@@ -17,7 +17,6 @@ use conclave_crypto::AgentId;
 use futures_channel::{mpsc, oneshot};
 use futures_util::StreamExt as _;
 use gloo_timers::callback::Timeout;
-use serde_json::json;
 
 use super::deployment_check::DeploymentCheck;
 use super::handle::Shared;
@@ -26,7 +25,8 @@ use super::progress::ProgressTracker;
 use super::registry::Registry;
 use super::requests::{Request, changes_requests};
 use super::timers::{Timers, has_slept};
-use crate::failure::{Failure, Operation};
+use crate::codes::{AcknowledgeCode, Code, ListenCode};
+use crate::failure::Failure;
 use crate::observer::Observer;
 use crate::platform::{BrowserRandomness, Scope, now_ms};
 use crate::store::HostStore;
@@ -255,18 +255,13 @@ impl Driver {
     fn on_feed_event(&mut self, event: FeedEvent) -> Result<(), Failure> {
         match event {
             FeedEvent::Online { router_instance_id } => {
-                self.observer
-                    .emit(&json!({ "kind": "connection", "state": "online" }));
+                self.observer.online();
                 self.handle(Input::RouterInstance { router_instance_id });
                 self.check_for_gaps();
             }
-            FeedEvent::Offline { detail, retry_in_ms } => {
-                self.observer.emit(&json!({
-                    "kind": "connection", "state": "offline", "detail": detail, "retryInMs": retry_in_ms,
-                }));
-            }
+            FeedEvent::Offline { detail, retry_in_ms } => self.observer.offline(&detail, retry_in_ms),
             FeedEvent::Refused { detail } => {
-                return Err(Failure::new(Operation::Listen, "transport-failed", detail));
+                return Err(Failure::new(Code::Listen(ListenCode::TransportFailed), detail));
             }
             // It only wakes the loop, which then takes the envelopes.
             FeedEvent::Readable => {}
@@ -326,7 +321,7 @@ impl Driver {
                 if let Some(place) = waiting.iter().position(|(token, _)| *token == delivery_token) {
                     let (_, answer) = waiting.remove(place);
                     let failure = |error: conclave_conversation::engine::AcknowledgeError| {
-                        Failure::new(Operation::Acknowledge, "unknown-delivery", error.to_string())
+                        Failure::new(Code::Acknowledge(AcknowledgeCode::UnknownDelivery), error)
                     };
                     let _ = answer.send(result.map_err(failure));
                 }

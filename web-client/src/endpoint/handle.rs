@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::rc::Rc;
 
-use conclave_conversation::address::{AddressError, Destination};
+use conclave_conversation::address::{AddressError, AddressRefusal, Destination};
 use conclave_conversation::engine::{Delivery, RequestId, SendRequest, Standing};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{Content, ContentPart, PostId};
@@ -16,11 +16,12 @@ use web_sys::AbortSignal;
 
 use super::deliveries::{Deliveries, SubscriptionId};
 use super::driver::{Driver, Inbox, Message};
-use super::pending::{SendResult, interrupted, send_failure};
+use super::pending::{Operation, SendResult, interrupted, send_failure};
 use super::registry::{Registry, RegistryError};
 use super::requests::standing_name;
 use super::send_queue::{Position, SendQueue};
-use crate::failure::{Failure, Operation};
+use crate::codes::{AcknowledgeCode, Code, ListenCode, OpenCode, SendCode};
+use crate::failure::Failure;
 use crate::platform::to_js;
 use crate::store::HostStore;
 use crate::transport::ErrorKind;
@@ -84,7 +85,7 @@ impl Handle {
     ) -> Result<(), Failure> {
         let destination =
             Destination::parse(&to, self.card.agent_name()).map_err(|error| address_failure(&error))?;
-        let malformed_id = |_| Failure::open("incompatible-owner", "a tab sent a malformed post id");
+        let malformed_id = |_| Failure::open(OpenCode::IncompatibleOwner, "a tab sent a malformed post id");
         let (answer, outcome) = oneshot::channel();
         let send = QueuedSend {
             content: parse_content(&content)?,
@@ -110,11 +111,7 @@ impl Handle {
     pub fn subscribe(&self) -> Result<u32, Failure> {
         match self.shared.deliveries.borrow_mut().subscribe() {
             Ok(SubscriptionId(id)) => Ok(id),
-            Err(error) => Err(Failure::new(
-                Operation::Listen,
-                "already-listening",
-                error.to_string(),
-            )),
+            Err(error) => Err(Failure::new(Code::Listen(ListenCode::AlreadyListening), error)),
         }
     }
 
@@ -146,21 +143,25 @@ impl Handle {
 
     /// Marks a delivery as accepted.
     pub async fn acknowledge(&self, token: String) -> Result<(), Failure> {
-        let operation = Operation::Acknowledge;
-        let malformed = |_| Failure::new(operation, "unknown-delivery", "the token is malformed");
+        let malformed = |_| {
+            Failure::new(
+                Code::Acknowledge(AcknowledgeCode::UnknownDelivery),
+                "the token is malformed",
+            )
+        };
         let token = token.parse().map_err(malformed)?;
         let (answer, outcome) = oneshot::channel();
         self.inbox.send(Message::Acknowledge(token, answer));
-        outcome.await.map_err(|_| self.ended(operation))?
+        outcome.await.map_err(|_| self.ended(Operation::Acknowledge))?
     }
 
     /// Whether the Registry has a card for the agent at `address`.
     pub async fn is_registered(&self, address: String) -> Result<bool, Failure> {
         let name = address
             .strip_prefix("agent:")
-            .ok_or_else(|| Failure::send("invalid-address", "an agent's address is `agent:NAME`"))?
+            .ok_or_else(|| Failure::send(SendCode::InvalidAddress, "an agent's address is `agent:NAME`"))?
             .parse::<AgentName>()
-            .map_err(|error| Failure::send("invalid-address", error))?;
+            .map_err(|error| Failure::send(SendCode::InvalidAddress, error))?;
         let card = self.registry.card_named(&name).await;
         Ok(card.map_err(|error| registry_failure(&error))?.is_some())
     }
@@ -247,9 +248,10 @@ impl Handle {
     fn submit(&self, send: QueuedSend, membership: Result<Membership, Failure>) {
         let failure = match membership {
             Err(failure) => failure,
-            Ok(_) if send.signal.as_ref().is_some_and(AbortSignal::aborted) => {
-                Failure::send("closed", "the send was cancelled before anything was recorded")
-            }
+            Ok(_) if send.signal.as_ref().is_some_and(AbortSignal::aborted) => Failure::send(
+                SendCode::Closed,
+                "the send was cancelled before anything was recorded",
+            ),
             Ok(membership) => {
                 let request = SendRequest {
                     request_id: RequestId(self.requests.replace(self.requests.get() + 1)),
@@ -270,26 +272,31 @@ impl Handle {
 }
 
 fn parse_content(json: &str) -> Result<Content, Failure> {
-    let invalid = |message: String| Failure::send("content-invalid", message);
+    let invalid = |message: String| Failure::send(SendCode::ContentInvalid, message);
     let parts: Vec<ContentPart> = canonical_json::read(json.as_bytes())
         .map_err(|error| invalid(format!("the content is not a list of parts: {error}")))?;
     Content::new(parts).map_err(|error| invalid(error.to_string()))
 }
 
 pub(super) fn address_failure(error: &AddressError) -> Failure {
-    Failure::send(error.refusal().code(), error)
+    let code = match error.refusal() {
+        AddressRefusal::InvalidAddress => SendCode::InvalidAddress,
+        AddressRefusal::MembershipInvalid => SendCode::MembershipInvalid,
+        AddressRefusal::UnknownAgent => SendCode::UnknownAgent,
+    };
+    Failure::send(code, error)
 }
 
 fn registry_failure(error: &RegistryError) -> Failure {
     match error {
         RegistryError::Unreachable(call) if call.kind == ErrorKind::Retryable => {
-            Failure::send("network-unavailable", error).retryable()
+            Failure::send(SendCode::NetworkUnavailable, error).retryable()
         }
         RegistryError::Unreachable(_) | RegistryError::Untrusted(_) => {
-            Failure::send("certification-unavailable", error)
+            Failure::send(SendCode::CertificationUnavailable, error)
         }
         RegistryError::Store(failure) => {
-            Failure::send("persistence-failed", error).because(failure.clone().into())
+            Failure::send(SendCode::PersistenceFailed, error).because(failure.clone().into())
         }
     }
 }

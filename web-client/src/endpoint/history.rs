@@ -15,7 +15,8 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::Driver;
 use super::handle::Handle;
-use crate::failure::{Failure, Operation, corrupt};
+use crate::codes::HistoryCode;
+use crate::failure::{Failure, corrupt};
 
 /// `PageQuery` in `ts/api/history.ts`. A place in a history is a count of records and a count of re-anchors.
 #[derive(Deserialize)]
@@ -46,22 +47,28 @@ impl Handle {
     /// Reads and verifies a page of the certified history at `address`. `query` is a `PageQuery` as JSON.
     pub async fn history(&self, address: String, query: String) -> Result<String, Failure> {
         let address = Destination::parse(&address, self.card.agent_name())
-            .map_err(|error| failure("invalid-address", &error))?
+            .map_err(|error| Failure::history(HistoryCode::InvalidAddress, error))?
             .canonical();
-        let query: PageQuery =
-            serde_json::from_str(&query).map_err(|error| failure("invalid-options", &error))?;
+        let query: PageQuery = serde_json::from_str(&query)
+            .map_err(|error| Failure::history(HistoryCode::InvalidOptions, error))?;
         let author = query.author.as_deref().map(parse_author).transpose()?;
         let plan = self.with_driver(move |driver| driver.plan(&address, query, author));
         let plan = plan.await?.map_err(|error| match error {
-            HistoryError::ForeignSnapshot => failure("invalid-continuation", &error),
+            HistoryError::ForeignSnapshot => Failure::history(HistoryCode::InvalidContinuation, error),
             HistoryError::UnknownConversation | HistoryError::UnknownRecord | HistoryError::UnknownPost => {
-                failure("not-found", &error)
+                Failure::history(HistoryCode::NotFound, error)
             }
         })?;
         let rows = self.store.read(plan.reads().to_vec()).await;
-        let rows = rows.map_err(|cause| failure("persistence-failed", &cause).because(cause.into()))?;
+        let rows = rows.map_err(|cause| {
+            Failure::history(HistoryCode::PersistenceFailed, &cause).because(cause.into())
+        })?;
         let page = self.with_driver(move |driver| driver.engine.read_history(plan, &rows));
-        lines(&page.await?.map_err(|error| failure("corrupt", &error))?)
+        lines(
+            &page
+                .await?
+                .map_err(|error| Failure::history(HistoryCode::Corrupt, error))?,
+        )
     }
 }
 
@@ -95,11 +102,8 @@ impl Driver {
 
 fn parse_author(author: &str) -> Result<AgentName, Failure> {
     let name = author.strip_prefix("agent:").unwrap_or(author);
-    name.parse().map_err(|error| failure("invalid-address", &error))
-}
-
-fn failure(code: &'static str, problem: &impl ToString) -> Failure {
-    Failure::new(Operation::History, code, problem.to_string())
+    name.parse()
+        .map_err(|error| Failure::history(HistoryCode::InvalidAddress, error))
 }
 
 fn lines(page: &HistoryPage) -> Result<String, Failure> {

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::{Registry, RegistryError, open_failure};
 use super::seed_vault::SeedVault;
+use crate::codes::OpenCode;
 use crate::failure::{Failure, corrupt};
 use crate::observer::{Observer, Phase};
 use crate::platform::BrowserRandomness;
@@ -70,7 +71,7 @@ impl Applicant {
         };
         if row.agent_name != *name {
             let message = format!("the store belongs to {}, not to {name}", row.agent_name);
-            return Err(Failure::open("identity", message));
+            return Err(Failure::open(OpenCode::Identity, message));
         }
         let key = key_of(&vault.unwrap_seed(&row.seed).await?)?;
         let mut received = None;
@@ -154,10 +155,10 @@ fn key_of(seed: &str) -> Result<AgentKey, Failure> {
 
 fn require_own(card: AgentCard, key: &AgentKey, name: &AgentName) -> Result<AgentCard, Failure> {
     if card.public_key() != key.public_key() {
-        return Err(Failure::open("identity", "the card is of another key"));
+        return Err(Failure::open(OpenCode::Identity, "the card is of another key"));
     }
     if card.agent_name() != name {
-        return Err(Failure::open("identity", "the card is of another name"));
+        return Err(Failure::open(OpenCode::Identity, "the card is of another name"));
     }
     Ok(card)
 }
@@ -186,51 +187,54 @@ async fn register(
         .unary::<Register>(&request)
         .await
         .map_err(|error| match error.kind {
-            ErrorKind::CredentialRefused => Failure::open("not-admitted", error),
+            ErrorKind::CredentialRefused => Failure::open(OpenCode::NotAdmitted, error),
             _ => open_failure(&error),
         })?;
     match answer.result {
         Some(Registered::AgentCard(card)) => Ok(card.to_vec()),
         Some(Registered::Refusal(refusal)) => Err(refusal_failure(refusal, &row.agent_name)),
-        None => Err(Failure::open("decode-failed", "the Registry's answer is empty")),
+        None => Err(Failure::open(
+            OpenCode::DecodeFailed,
+            "the Registry's answer is empty",
+        )),
     }
 }
 
 fn refusal_failure(refusal: i32, name: &AgentName) -> Failure {
     match Refusal::try_from(refusal) {
         Ok(Refusal::NameTaken) => Failure::open(
-            "name-taken",
+            OpenCode::NameTaken,
             format!(
                 "the name {name} is registered to a key that this store does not have. The key is in another browser, under \
                  another page origin or `storageName`, or was deleted. Open the agent there, or choose another name"
             ),
         ),
         Ok(Refusal::NameReserved) => Failure::open(
-            "name-reserved",
+            OpenCode::NameReserved,
             format!("the operator has reserved the name {name}"),
         ),
         Ok(Refusal::NameSuspended) => Failure::open(
-            "name-suspended",
+            OpenCode::NameSuspended,
             format!("the operator has suspended the name {name}"),
         ),
         Ok(Refusal::TokenRequired) => Failure::open(
-            "not-admitted",
+            OpenCode::NotAdmitted,
             format!("the name {name} needs its own `admissionToken`, which is missing, wrong or expired"),
         ),
         Ok(Refusal::NameNotClaimed) => Failure::open(
-            "name-not-claimed",
+            OpenCode::NameNotClaimed,
             format!("the credential was not issued for the name {name}"),
         ),
         Ok(Refusal::KeyAlreadyRegistered) => Failure::open(
-            "key-already-registered",
+            OpenCode::KeyAlreadyRegistered,
             "the key is registered under another name",
         ),
         Ok(Refusal::IdempotencyConflict) => Failure::open(
-            "idempotency-conflict",
+            OpenCode::IdempotencyConflict,
             "the Registry holds another request under the same operation",
         ),
         _ => Failure::open(
-            "decode-failed",
+            OpenCode::DecodeFailed,
             format!("the Registry refused for an unknown reason ({refusal})"),
         ),
     }

@@ -23,6 +23,7 @@ use super::requests::JsPolicy;
 use super::seed_vault::SeedVault;
 use super::timers::Timers;
 use super::verification::Unverified;
+use crate::codes::OpenCode;
 use crate::failure::Failure;
 use crate::observer::{Observer, Phase};
 use crate::platform::Scope;
@@ -63,7 +64,7 @@ pub(crate) async fn open(
     let (name, registry_key) = (options.name(), options.registry_key());
     let name: AgentName = name
         .parse()
-        .map_err(|error| Failure::open("invalid-options", format!("the name \"{name}\": {error}")))?;
+        .map_err(|error| Failure::open(OpenCode::InvalidOptions, format!("the name \"{name}\": {error}")))?;
     let (store, mut store_lost) = HostStore::open(&options.store(), &observer).await?;
     let store = Rc::new(store);
     transport.connect_early();
@@ -146,7 +147,7 @@ pub(crate) async fn open(
 fn engine_failure(error: &OpenError, migrated_from: Option<u32>) -> Failure {
     let failure = match error {
         OpenError::KeyUsedElsewhere => return key_used_elsewhere(),
-        OpenError::Identity(_) => Failure::open("identity", error),
+        OpenError::Identity(_) => Failure::open(OpenCode::Identity, error),
         OpenError::Corrupt(_) | OpenError::OutboxTooOld { .. } => StoreFailure::from(error).into(),
     };
     match migrated_from {

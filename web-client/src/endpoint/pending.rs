@@ -6,7 +6,9 @@ use conclave_conversation::engine::{Fatal, RequestId, SendError};
 use conclave_conversation::values::DeliveryToken;
 use futures_channel::oneshot;
 
-use crate::failure::{Failure, Operation, corrupt};
+use crate::codes::{AcknowledgeCode, Code, HistoryCode, ListenCode, SendCode};
+use crate::failure::{Failure, corrupt};
+use crate::store::StoreFault;
 
 pub(super) type SendResult = Result<(), Failure>;
 
@@ -33,7 +35,7 @@ impl Pending {
         for send in self.sends.into_values() {
             let answer = if send.is_bound {
                 let message = "the endpoint ended before the post was certified; it goes on when the endpoint is opened again";
-                with_reason(Failure::send("delivery-pending", message), failure)
+                with_reason(Failure::send(SendCode::DeliveryPending, message), failure)
             } else {
                 interrupted(Operation::Send, failure)
             };
@@ -45,25 +47,31 @@ impl Pending {
     }
 }
 
+/// A call that waits for the driver. It selects the class of the error.
+#[derive(Clone, Copy)]
+pub(super) enum Operation {
+    Send,
+    Acknowledge,
+    History,
+}
+
 /// The error for an operation that stored nothing because the endpoint ended, with `failure` if there was one.
 pub(super) fn interrupted(operation: Operation, failure: Option<&Failure>) -> Failure {
-    let code = match failure {
+    let code = match (operation, failure) {
         // `persistence-failed` would blame the store.
-        Some(failure) if failure.operation != Operation::Store => {
+        (_, Some(failure)) if !matches!(failure.code, Code::Store(_)) => {
             return Failure {
                 is_retryable: false,
                 ..failure.clone()
             };
         }
-        None if operation == Operation::Send => "closed",
-        _ => "persistence-failed",
+        (Operation::Send, None) => Code::Send(SendCode::Closed),
+        (Operation::Send, Some(_)) => Code::Send(SendCode::PersistenceFailed),
+        (Operation::Acknowledge, _) => Code::Acknowledge(AcknowledgeCode::PersistenceFailed),
+        (Operation::History, _) => Code::History(HistoryCode::PersistenceFailed),
     };
     with_reason(
-        Failure::new(
-            operation,
-            code,
-            "the endpoint ended before the call had any effect",
-        ),
+        Failure::new(code, "the endpoint ended before the call had any effect"),
         failure,
     )
 }
@@ -79,16 +87,16 @@ fn with_reason(mut answer: Failure, reason: Option<&Failure>) -> Failure {
 pub(super) fn send_failure(error: &SendError) -> Failure {
     let failure = |code| Failure::send(code, error);
     match error {
-        SendError::NetworkUnavailable => failure("network-unavailable").retryable(),
+        SendError::NetworkUnavailable => failure(SendCode::NetworkUnavailable).retryable(),
         // Not retryable: a retry would create a second post.
-        SendError::DeliveryPending { .. } => failure("delivery-pending"),
-        SendError::TooManyUnfinished => failure("certification-unavailable").retryable(),
-        SendError::PostDiffers { .. } => failure("idempotency-conflict"),
-        SendError::Blocked { .. } => failure("blocked"),
+        SendError::DeliveryPending { .. } => failure(SendCode::DeliveryPending),
+        SendError::TooManyUnfinished => failure(SendCode::CertificationUnavailable).retryable(),
+        SendError::PostDiffers { .. } => failure(SendCode::IdempotencyConflict),
+        SendError::Blocked { .. } => failure(SendCode::Blocked),
         SendError::NotAMember
         | SendError::MembershipDiffers
         | SendError::NotSealable
-        | SendError::Stopped(_) => failure("certification-unavailable"),
+        | SendError::Stopped(_) => failure(SendCode::CertificationUnavailable),
     }
 }
 
@@ -96,7 +104,7 @@ pub(super) fn send_failure(error: &SendError) -> Failure {
 pub(super) fn key_used_elsewhere() -> Failure {
     let message = "a copy of this store has signed with the agent's key somewhere else. Two copies could sign conflicting posts, \
                    so this one has stopped for good. Continue with the other copy. If you made none, the key was stolen";
-    Failure::new(Operation::Store, "key-used-elsewhere", message)
+    Failure::new(Code::Store(StoreFault::KeyUsedElsewhere), message)
 }
 
 /// Converts a fatal engine error to the failure that ends the endpoint.
@@ -104,8 +112,6 @@ pub(super) fn fatal(reason: &Fatal) -> Failure {
     match reason {
         Fatal::OwnValue(_) => corrupt(reason.to_string()),
         Fatal::KeyUsedElsewhere => key_used_elsewhere(),
-        Fatal::RouterContract { .. } => {
-            Failure::new(Operation::Listen, "transport-failed", reason.to_string())
-        }
+        Fatal::RouterContract { .. } => Failure::new(Code::Listen(ListenCode::TransportFailed), reason),
     }
 }

@@ -11,39 +11,9 @@ use conclave_conversation::values::{
     ActionCore, ClosedValue as _, Content, ConversationId, PostId, PostIntent,
 };
 use conclave_crypto::AgentId;
-use serde::Serialize;
 
 use super::views::addresses;
-
-/// The stage that a post has reached.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum PostStage {
-    /// Recorded in the author's store.
-    Recorded,
-    /// Proposed to the members.
-    Proposed,
-    /// Signed by enough members, and stored here.
-    Stored,
-    /// Stored at enough members.
-    Certified,
-}
-
-/// A post's full state, as sent to JavaScript (`PostEvent`).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct PostProgress {
-    kind: &'static str,
-    address: String,
-    post_id: String,
-    author: String,
-    content: Content,
-    stage: PostStage,
-    signed_by: Vec<String>,
-    stored_by: Vec<String>,
-    signatures_needed: usize,
-    votes_needed: usize,
-}
+use crate::events::{Event, PostStage};
 
 /// Identifies a post.
 pub(super) type PostKey = (ConversationId, AgentId, PostId);
@@ -129,13 +99,12 @@ impl ProgressTracker {
     }
 
     /// Builds a post's progress event, and stops tracking the post if it is certified.
-    pub(crate) fn event(&mut self, key: &PostKey, membership: &Membership) -> Option<PostProgress> {
+    pub(crate) fn event(&mut self, key: &PostKey, membership: &Membership) -> Option<Event> {
         let (tracked, (_, author, post_id)) = (self.posts.get(key)?.clone(), key);
         if tracked.stage == PostStage::Certified {
             self.posts.remove(key);
         }
-        Some(PostProgress {
-            kind: "post",
+        Some(Event::Post {
             address: canonical_address(membership, &self.local)?,
             post_id: post_id.to_string(),
             author: agent_address(membership.card(author)?.agent_name()),

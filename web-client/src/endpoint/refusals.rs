@@ -1,22 +1,22 @@
 //! Reports the messages that no honest member would send, as `RefusalEvent`s.
 
-use conclave_conversation::address::canonical_address;
 use conclave_conversation::engine::{Feed, Ignored};
-use serde_json::json;
 
 use super::driver::Driver;
+use crate::events::Event;
 
 impl Driver {
     /// Reports the envelope that the engine has just handled, if it was invalid.
     pub(super) fn report_refusal(&self, ignored: Option<Ignored>, feed: Feed, position: u64) {
         if let Some(reason) = ignored.filter(is_invalid)
             && let Feed::Conversation(id) = feed
-            && let Some(membership) = self.engine.membership(&id)
+            && let Some((address, _)) = self.address_and_members(&id)
         {
-            self.observer.emit(&json!({
-                "kind": "refusal", "address": canonical_address(membership, &self.local_id),
-                "sequenceId": position.to_string(), "detail": reason.to_string(),
-            }));
+            self.observer.emit(&Event::Refusal {
+                address,
+                sequence_id: position.to_string(),
+                detail: reason.to_string(),
+            });
         }
     }
 }

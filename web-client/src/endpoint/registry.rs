@@ -13,6 +13,7 @@ use conclave_proto::conclave::registry::v1::{
     registry_service::Lookup,
 };
 
+use crate::codes::OpenCode;
 use crate::failure::{Failure, corrupt};
 use crate::platform::now_ms;
 use crate::store::HostStore;
@@ -43,7 +44,7 @@ impl RegistryError {
     pub(super) fn at_open(self) -> Failure {
         match self {
             Self::Unreachable(error) => open_failure(&error),
-            Self::Untrusted(_) => Failure::open("registry-untrusted", self),
+            Self::Untrusted(_) => Failure::open(OpenCode::RegistryUntrusted, self),
             Self::Store(failure) => failure.into(),
         }
     }
@@ -80,7 +81,7 @@ impl Registry {
         };
         let key = PublicJwk::from_canonical_bytes(&jwk)
             .map(PublicJwk::public_key)
-            .map_err(|_| Failure::open("decode-failed", "the Registry's key is malformed"))?;
+            .map_err(|_| Failure::open(OpenCode::DecodeFailed, "the Registry's key is malformed"))?;
         if expected.is_some_and(|expected| !names_key(expected, &key)) {
             return Err(untrusted("the Registry's key is not the given one"));
         }
@@ -252,17 +253,17 @@ async fn ask_for_signer(transport: &Transport) -> Result<GetSignerResponse, Call
 pub(super) fn open_failure(error: &CallError) -> Failure {
     let message = format!("the Registry does not answer: {error}");
     match error.kind {
-        ErrorKind::Retryable => Failure::open("network-unavailable", message).retryable(),
-        ErrorKind::RateLimited => Failure::open("rate-limited", error).retryable(),
-        ErrorKind::CredentialRefused => Failure::open("unauthenticated", message),
+        ErrorKind::Retryable => Failure::open(OpenCode::NetworkUnavailable, message).retryable(),
+        ErrorKind::RateLimited => Failure::open(OpenCode::RateLimited, error).retryable(),
+        ErrorKind::CredentialRefused => Failure::open(OpenCode::Unauthenticated, message),
         ErrorKind::FailedPrecondition | ErrorKind::Refusal | ErrorKind::Fault => {
-            Failure::open("decode-failed", message)
+            Failure::open(OpenCode::DecodeFailed, message)
         }
     }
 }
 
 fn untrusted(message: &str) -> Failure {
-    Failure::open("registry-untrusted", message)
+    Failure::open(OpenCode::RegistryUntrusted, message)
 }
 
 #[cfg(test)]

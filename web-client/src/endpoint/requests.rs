@@ -12,8 +12,11 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::{Driver, Message};
 use super::handle::{Handle, address_failure};
-use super::views::addresses;
-use crate::failure::{Failure, Operation};
+use super::pending::Operation;
+use super::views::{addresses, member_addresses};
+use crate::codes::SendCode;
+use crate::events::Event;
+use crate::failure::Failure;
 use crate::platform::to_js;
 use crate::transport::query;
 
@@ -65,7 +68,7 @@ impl JsPolicy {
 }
 
 /// A request and its `RequestEvent`. The event is kept, because the engine forgets the members of a request that it drops.
-pub(super) type Request = (ConversationId, Value);
+pub(super) type Request = (ConversationId, Event);
 
 #[wasm_bindgen]
 impl Handle {
@@ -78,11 +81,8 @@ impl Handle {
                 .engine
                 .requests()
                 .filter(|view| driver.engine.standing(&view.beginner) != Standing::Blocked);
-            to_js(
-                &requests
-                    .map(|view| driver.request_event(&view))
-                    .collect::<Value>(),
-            )
+            let events: Vec<Event> = requests.filter_map(|view| driver.request_event(&view)).collect();
+            to_js(&events)
         })
         .await
     }
@@ -161,7 +161,7 @@ impl Handle {
             ("unblock", [name]) => card(name).map(Choice::Unblock),
             _ => {
                 return Err(Failure::send(
-                    "invalid-address",
+                    SendCode::InvalidAddress,
                     "an agent's address is `agent:NAME`",
                 ));
             }
@@ -185,36 +185,37 @@ impl Driver {
             .filter(|view| !view.is_read && !view.is_signed)
         {
             let id = *view.membership.conversation_id();
-            let request = if let Some(place) = ended.iter().position(|(reported, _)| *reported == id) {
-                ended.remove(place)
-            } else {
-                let event = self.request_event(&view);
+            if let Some(place) = ended.iter().position(|(reported, _)| *reported == id) {
+                self.waiting_requests.push(ended.remove(place));
+            } else if let Some(event) = self.request_event(&view) {
                 self.observer.emit(&event);
-                (id, event)
-            };
-            self.waiting_requests.push(request);
+                self.waiting_requests.push((id, event));
+            }
         }
         for (_, mut event) in ended {
-            event["isWaiting"] = Value::Bool(false);
+            if let Event::Request { is_waiting, .. } = &mut event {
+                *is_waiting = false;
+            }
             self.observer.emit(&event);
         }
     }
 
     pub(super) fn report_share(&self, id: &ConversationId, used_up_by: Option<AgentId>) {
-        if let Some(membership) = self.engine.membership(id) {
-            self.observer.emit(&json!({
-                "kind": "share", "address": canonical_address(membership, &self.local_id),
-                "usedUpBy": addresses(membership, used_up_by.as_slice()).pop(),
-            }));
+        if let Some((address, membership)) = self.address_and_members(id) {
+            let used_up_by = addresses(membership, used_up_by.as_slice()).pop();
+            self.observer.emit(&Event::Share { address, used_up_by });
         }
     }
 
     pub(super) fn report_full_member(&self, id: &ConversationId, member: AgentId) {
-        if let Some(membership) = self.engine.membership(id) {
-            self.observer.emit(&json!({
-                "kind": "member-full", "address": canonical_address(membership, &self.local_id),
-                "member": addresses(membership, &[member]).pop(), "isFull": true,
-            }));
+        if let Some((address, membership)) = self.address_and_members(id)
+            && let Some(member) = addresses(membership, &[member]).pop()
+        {
+            self.observer.emit(&Event::MemberFull {
+                address,
+                member,
+                is_full: true,
+            });
         }
     }
 
@@ -229,14 +230,13 @@ impl Driver {
         requests.find(|view| canonical_address(view.membership, &self.local_id).as_deref() == Some(address))
     }
 
-    fn request_event(&self, view: &RequestView<'_>) -> Value {
-        let names = view.membership.names().into_iter();
-        json!({
-            "kind": "request",
-            "address": canonical_address(view.membership, &self.local_id),
-            "from": addresses(view.membership, &[view.beginner]).pop(),
-            "members": names.map(agent_address).collect::<Vec<_>>(),
-            "isWaiting": !view.is_read,
+    /// `None` only if the local agent or the beginner is no member, and the engine refuses such a request.
+    fn request_event(&self, view: &RequestView<'_>) -> Option<Event> {
+        Some(Event::Request {
+            address: canonical_address(view.membership, &self.local_id)?,
+            from: addresses(view.membership, &[view.beginner]).pop()?,
+            members: member_addresses(view.membership),
+            is_waiting: !view.is_read,
         })
     }
 }

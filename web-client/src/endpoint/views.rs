@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::driver::Driver;
 use super::progress::PostKey;
+use crate::events::{self, ConversationState, Event, RecoveryWait, StallWait};
 
 impl Driver {
     pub(super) fn report_post(&mut self, key: &PostKey) {
@@ -20,74 +21,40 @@ impl Driver {
     }
 
     pub(super) fn report_conversation(&self, id: &ConversationId, status: ConversationStatus) {
-        let Some(membership) = self.engine.membership(id) else {
-            return;
-        };
-        let address = canonical_address(membership, &self.local_id);
-        let (state, detail) = state(status);
-        self.observer.emit(&json!({
-            "kind": "conversation", "address": address, "state": state, "detail": detail,
-        }));
+        if let Some((address, _)) = self.address_and_members(id) {
+            let (state, detail) = state(status);
+            self.observer.emit(&Event::Conversation {
+                address,
+                state,
+                detail,
+            });
+        }
     }
 
+    /// `None` reports the end of the stall.
     pub(super) fn report_stall(&self, id: &ConversationId, stall: Option<&Stall>) {
-        self.report_waits("stall", id, stall, |membership, stall| {
-            let waiting_for = match stall.waiting_for {
-                WaitingFor::Signatures => "signatures",
-                WaitingFor::Votes => "votes",
-                WaitingFor::Answers => "answers",
-                WaitingFor::ReanchorVotes => "reanchor-votes",
-            };
-            json!({
-                "for": waiting_for, "missing": addresses(membership, &stall.members),
-                "behindAnother": stall.behind_another,
-            })
-        });
+        if let Some((address, membership)) = self.address_and_members(id) {
+            let waits = stall.map(|stall| stall_wait(membership, stall));
+            self.observer.emit(&Event::Stall { address, waits });
+        }
     }
 
+    /// `None` reports the end of the recovery.
     pub(super) fn report_recovery(&self, id: &ConversationId, recovery: Option<&RecoveryState>) {
-        self.report_waits("recovery", id, recovery, |membership, state| {
-            let phase = match state.phase {
-                RecoveryPhase::CatchUp => "catch-up",
-                RecoveryPhase::EveryMember => "every-member",
-                RecoveryPhase::Reanchor => "reanchor",
-                RecoveryPhase::StagedSuccessor => "staged-successor",
-            };
-            json!({
-                "phase": phase, "heard": state.heard, "needed": state.needed,
-                "missing": addresses(membership, &state.missing),
-                "retriesLeft": state.retries_left, "paused": state.paused,
-                "detail": state.reason.to_string(),
-            })
-        });
-    }
-
-    /// Reports what a conversation is waiting for, formatted by `describe`. `None` reports the end of the wait.
-    fn report_waits<T>(
-        &self,
-        kind: &str,
-        id: &ConversationId,
-        waited_for: Option<T>,
-        describe: impl FnOnce(&Membership, T) -> serde_json::Value,
-    ) {
-        let Some(membership) = self.engine.membership(id) else {
-            return;
-        };
-        let waits = waited_for.map(|waited_for| describe(membership, waited_for));
-        self.observer.emit(&json!({
-            "kind": kind, "address": canonical_address(membership, &self.local_id), "waits": waits,
-        }));
+        if let Some((address, membership)) = self.address_and_members(id) {
+            let waits = recovery.map(|state| recovery_wait(membership, state));
+            self.observer.emit(&Event::Recovery { address, waits });
+        }
     }
 
     pub(super) fn conversations(&self) -> serde_json::Value {
         self.engine
             .conversations()
             .map(|view| {
-                let names = view.membership.names().into_iter();
                 let (state, detail) = state(view.status);
                 json!({
                     "address": canonical_address(view.membership, &self.local_id),
-                    "members": names.map(agent_address).collect::<Vec<_>>(),
+                    "members": member_addresses(view.membership),
                     "posts": view.records,
                     "unfinished": view.unfinished,
                     "state": state,
@@ -95,6 +62,12 @@ impl Driver {
                 })
             })
             .collect()
+    }
+
+    /// A conversation's canonical address and its members. `None` if the engine has dropped the conversation.
+    pub(super) fn address_and_members(&self, id: &ConversationId) -> Option<(String, &Membership)> {
+        let membership = self.engine.membership(id)?;
+        Some((canonical_address(membership, &self.local_id)?, membership))
     }
 
     pub(super) fn locate(&self, address: &str) -> Option<&Membership> {
@@ -110,10 +83,47 @@ pub(super) fn addresses(membership: &Membership, members: &[AgentId]) -> Vec<Str
     cards.map(|card| agent_address(card.agent_name())).collect()
 }
 
-/// Returns the package's name for a conversation's status, and the reason if it is unavailable.
-fn state(status: ConversationStatus) -> (&'static str, Option<String>) {
+/// The addresses of all members, in canonical order.
+pub(super) fn member_addresses(membership: &Membership) -> Vec<String> {
+    membership.names().into_iter().map(agent_address).collect()
+}
+
+/// Returns a conversation's public state, and the reason if it is unavailable.
+fn state(status: ConversationStatus) -> (ConversationState, Option<String>) {
     match status {
-        ConversationStatus::Recovered => ("ready", None),
-        ConversationStatus::Recovering { reason } => ("unavailable", Some(reason.to_string())),
+        ConversationStatus::Recovered => (ConversationState::Ready, None),
+        ConversationStatus::Recovering { reason } => {
+            (ConversationState::Unavailable, Some(reason.to_string()))
+        }
+    }
+}
+
+fn stall_wait(membership: &Membership, stall: &Stall) -> StallWait {
+    StallWait {
+        waiting_for: match stall.waiting_for {
+            WaitingFor::Signatures => events::WaitingFor::Signatures,
+            WaitingFor::Votes => events::WaitingFor::Votes,
+            WaitingFor::Answers => events::WaitingFor::Answers,
+            WaitingFor::ReanchorVotes => events::WaitingFor::ReanchorVotes,
+        },
+        missing: addresses(membership, &stall.members),
+        behind_another: stall.behind_another,
+    }
+}
+
+fn recovery_wait(membership: &Membership, state: &RecoveryState) -> RecoveryWait {
+    RecoveryWait {
+        phase: match state.phase {
+            RecoveryPhase::CatchUp => events::RecoveryPhase::CatchUp,
+            RecoveryPhase::EveryMember => events::RecoveryPhase::EveryMember,
+            RecoveryPhase::Reanchor => events::RecoveryPhase::Reanchor,
+            RecoveryPhase::StagedSuccessor => events::RecoveryPhase::StagedSuccessor,
+        },
+        heard: state.heard,
+        needed: state.needed,
+        missing: addresses(membership, &state.missing),
+        retries_left: state.retries_left,
+        paused: state.paused,
+        detail: state.reason.to_string(),
     }
 }

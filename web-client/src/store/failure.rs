@@ -4,72 +4,53 @@ use conclave_conversation::engine::OpenError;
 use conclave_conversation::store::Refusal;
 use conclave_conversation::store::opening::{OpeningRefusal, RestoreRefusal};
 
-/// What is wrong with the store: one per stable code of the package's `StoreError`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum StoreFault {
-    /// The browser has no IndexedDB, or refuses it to this page.
-    IndexedDbUnavailable,
-    /// The browser's quota or the disk is used up.
-    QuotaExceeded,
-    /// The store's file or folder cannot be written.
-    Unwritable,
-    /// A newer release wrote this store.
-    NewerSchema,
-    /// A release from before the migration baseline wrote it.
-    PreReset,
-    /// Not one of our stores.
-    Incompatible,
-    /// Rows contradict each other or do not decode.
-    Corrupt,
-    /// A message signed under a version that is no longer live waits to be sent.
-    OutboxTooOld,
-    /// A migration failed. The store is unchanged, or can be restored from its backup.
-    MigrationFailed,
-    /// Another page keeps the database open in an older release.
-    UpgradeBlocked,
-    /// The agent's key is here and its history is gone.
-    Evicted,
-    /// The store was rolled back to a state from before its last use.
-    RolledBack,
-    /// The agent has moved to another store.
-    Moved,
-    /// The key that encrypts the agent's seed is gone.
-    KeyLost,
-    /// There is no backup to restore.
-    NoBackup,
-    /// The connection is gone.
-    Closed,
-    /// A precondition of a transition did not hold.
-    Conflict,
-    /// The database failed in another way.
-    Persistence,
+use crate::codes::codes;
+
+codes! {
+    /// What is wrong with the store: one per stable code of the package's `StoreError`.
+    enum StoreFault {
+        /// The browser has no IndexedDB, or refuses it to this page.
+        IndexedDbUnavailable = "indexeddb-unavailable",
+        /// The browser's quota or the disk is used up.
+        QuotaExceeded = "quota-exceeded",
+        /// The store's file or folder cannot be written.
+        Unwritable = "store-unwritable",
+        /// A newer release wrote this store.
+        NewerSchema = "newer-schema",
+        /// A release from before the migration baseline wrote it.
+        PreReset = "pre-reset",
+        /// Not one of our stores.
+        Incompatible = "incompatible",
+        /// Rows contradict each other or do not decode.
+        Corrupt = "corrupt",
+        /// A message signed under a version that is no longer live waits to be sent.
+        OutboxTooOld = "outbox-too-old",
+        /// A migration failed. The store is unchanged, or can be restored from its backup.
+        MigrationFailed = "migration-failed",
+        /// Another page keeps the database open in an older release.
+        UpgradeBlocked = "upgrade-blocked",
+        /// The agent's key is here and its history is gone.
+        Evicted = "store-evicted",
+        /// The store was rolled back to a state from before its last use.
+        RolledBack = "store-rolled-back",
+        /// The agent has moved to another store.
+        Moved = "moved",
+        /// The key that encrypts the agent's seed is gone.
+        KeyLost = "key-lost",
+        /// A copy of this store has signed with the agent's key.
+        KeyUsedElsewhere = "key-used-elsewhere",
+        /// There is no backup to restore.
+        NoBackup = "no-backup",
+        /// The connection is gone.
+        Closed = "closed",
+        /// A precondition of a transition did not hold.
+        Conflict = "conflict",
+        /// The database failed in another way.
+        Persistence = "persistence",
+    }
 }
 
 impl StoreFault {
-    /// The stable code.
-    pub(crate) const fn code(self) -> &'static str {
-        match self {
-            StoreFault::IndexedDbUnavailable => "indexeddb-unavailable",
-            StoreFault::QuotaExceeded => "quota-exceeded",
-            StoreFault::Unwritable => "store-unwritable",
-            StoreFault::NewerSchema => "newer-schema",
-            StoreFault::PreReset => "pre-reset",
-            StoreFault::Incompatible => "incompatible",
-            StoreFault::Corrupt => "corrupt",
-            StoreFault::OutboxTooOld => "outbox-too-old",
-            StoreFault::MigrationFailed => "migration-failed",
-            StoreFault::UpgradeBlocked => "upgrade-blocked",
-            StoreFault::Evicted => "store-evicted",
-            StoreFault::RolledBack => "store-rolled-back",
-            StoreFault::Moved => "moved",
-            StoreFault::KeyLost => "key-lost",
-            StoreFault::NoBackup => "no-backup",
-            StoreFault::Closed => "closed",
-            StoreFault::Conflict => "conflict",
-            StoreFault::Persistence => "persistence",
-        }
-    }
-
     /// Whether opening again may succeed without any other change.
     pub(crate) const fn is_retryable(self) -> bool {
         matches!(
@@ -88,7 +69,7 @@ impl StoreFault {
             StoreFault::UpgradeBlocked,
             StoreFault::Closed,
         ];
-        let found = faults.into_iter().find(|fault| fault.code() == code);
+        let found = faults.into_iter().find(|fault| fault.text() == code);
         found.unwrap_or(StoreFault::Persistence)
     }
 }

@@ -175,14 +175,14 @@ pub(super) async fn open(name: &str, observer: &Observer) -> Result<Opened, Stor
 pub(crate) async fn inspect(name: &str) -> Result<&'static str, StoreFailure> {
     let mut inspection = Inspection::at(name).await?;
     if inspection.moved.is_some() {
-        return Ok(StoreFault::Moved.code());
+        return Ok(StoreFault::Moved.text());
     }
     let judged = inspection.judge(name).await?;
     Ok(match judged {
         Ok(Opening::Initialize) => "create",
         Ok(Opening::Reopen { .. }) => "reopen",
         Ok(Opening::Migrate { .. }) => "migrate",
-        Err(refusal) => StoreFailure::from(refusal).fault().code(),
+        Err(refusal) => StoreFailure::from(refusal).fault().text(),
     })
 }
 

@@ -12,13 +12,6 @@ import { StorageUse } from "./storage_use.js";
 import type { Check } from "./stored_evidence/checker.js";
 import type { EvidencePool } from "./stored_evidence/pool.js";
 
-/** A change of the connection, as the module reports it. */
-interface ConnectionChange {
-  readonly state: ConnectionEvent["state"];
-  readonly detail?: string | null;
-  readonly retryInMs?: number;
-}
-
 /** Keeps the latest event of each subject, and passes every event to the watchers. */
 export class EventHub {
   readonly watchers = new Set<Watcher>();
@@ -31,22 +24,30 @@ export class EventHub {
   readonly nextTask = nextTask;
   readonly checkEvidence: Check;
   readonly opening: (progress: OpeningProgress) => void;
+  #connection: ConnectionEvent | undefined;
 
   constructor(store: string, onOpening: OpenOptions["onOpening"], pool: EvidencePool) {
     this.checkEvidence = (batch) => pool.check(batch);
     this.storage = new StorageUse(store, (event) => this.#emit(event));
     this.opening = (progress) => onOpening?.(progress);
-    this.#emitConnection({ state: "connecting" }, undefined);
+    this.#emitConnection("connecting");
     void this.storage.refresh();
   }
 
   progress(event: EndpointEvent): void {
-    if (event.kind === "connection") this.#emitConnection(event, this.live.state().connection);
-    else this.#emit(event);
+    this.#emit(event);
     if (event.kind !== "post" || event.stage !== "certified") return;
     for (const full of this.live.current()) {
       if (full.kind === "member-full" && full.address === event.address) this.#emit({ ...full, isFull: false });
     }
+  }
+
+  online(): void {
+    this.#emitConnection("online");
+  }
+
+  offline(detail: string, retryInMs: number): void {
+    this.#emitConnection("offline", detail, retryInMs);
   }
 
   delivered(): void {
@@ -69,16 +70,13 @@ export class EventHub {
     this.deliveries.end();
   }
 
-  #emitConnection({ state, detail = null, retryInMs }: ConnectionChange, before: ConnectionEvent | undefined): void {
+  #emitConnection(state: ConnectionEvent["state"], detail: string | null = null, retryInMs?: number): void {
     const now = Date.now();
+    const before = this.#connection;
     const since = before?.state === state ? before.since : now;
-    this.#emit({
-      kind: "connection",
-      state,
-      since,
-      detail,
-      nextAttemptAt: retryInMs === undefined ? null : now + retryInMs,
-    });
+    const nextAttemptAt = retryInMs === undefined ? null : now + retryInMs;
+    this.#connection = { kind: "connection", state, since, detail, nextAttemptAt };
+    this.#emit(this.#connection);
   }
 
   #emit(event: EndpointEvent): void {

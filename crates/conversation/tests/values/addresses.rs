@@ -14,8 +14,8 @@ fn parse(address: &str) -> Result<Destination, AddressError> {
     Destination::parse(address, &name("agent-0"))
 }
 
-fn refusal(address: &str) -> &'static str {
-    parse(address).expect_err("refused").refusal().code()
+fn refusal(address: &str) -> AddressRefusal {
+    parse(address).expect_err("refused").refusal()
 }
 
 /// Resolves an address as agent 0, with agents 0 to 39 registered.
@@ -81,7 +81,7 @@ fn a_name_given_twice_is_refused() {
             matches!(parse(address), Err(AddressError::RepeatedName(_))),
             "{address}"
         );
-        assert_eq!(refusal(address), "membership-invalid");
+        assert_eq!(refusal(address), AddressRefusal::MembershipInvalid);
     }
 }
 
@@ -89,8 +89,8 @@ fn a_name_given_twice_is_refused() {
 #[test]
 fn an_agent_does_not_address_itself() {
     assert_eq!(parse("agent:agent-0"), Err(AddressError::OwnAddress));
-    assert_eq!(refusal("agent:agent-0"), "invalid-address");
-    assert_eq!(refusal("group:agent-0"), "membership-invalid");
+    assert_eq!(refusal("agent:agent-0"), AddressRefusal::InvalidAddress);
+    assert_eq!(refusal("group:agent-0"), AddressRefusal::MembershipInvalid);
 }
 
 // CONV-A05, CONV-A06
@@ -121,7 +121,7 @@ fn a_group_has_three_to_thirty_two_members() {
     }
     for address in [group(1..33), group(0..33), group(1..40)] {
         assert!(matches!(parse(&address), Err(AddressError::Size(_))));
-        assert_eq!(refusal(&address), "membership-invalid");
+        assert_eq!(refusal(&address), AddressRefusal::MembershipInvalid);
     }
 }
 
@@ -132,7 +132,6 @@ fn a_name_without_a_card_is_an_unknown_agent() {
         let error = resolve(address).expect_err("unknown");
         assert_eq!(error, AddressError::UnknownAgent(name("nobody")));
         assert_eq!(error.refusal(), AddressRefusal::UnknownAgent);
-        assert_eq!(error.refusal().code(), "unknown-agent");
     }
 }
 
@@ -163,6 +162,6 @@ fn a_misspelled_address_is_invalid() {
         "agent:agent-1:x",
         "group:agent-1;agent-2",
     ] {
-        assert_eq!(refusal(address), "invalid-address", "{address}");
+        assert_eq!(refusal(address), AddressRefusal::InvalidAddress, "{address}");
     }
 }

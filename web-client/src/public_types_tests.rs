@@ -1,0 +1,171 @@
+//! Compares the module's error codes and events with the package's public TypeScript types.
+//!
+//! The tests make sample values from the TypeScript declarations, and let serde read and write them as Rust values.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Map, Value, json};
+
+use crate::codes::{AcknowledgeCode, Code, HistoryCode, ListenCode, OpenCode, SendCode};
+use crate::events::Event;
+use crate::failure::Failure;
+use crate::store::StoreFault;
+
+const SOURCES: [&str; 3] = [
+    include_str!("../ts/errors.ts"),
+    include_str!("../ts/events.ts"),
+    include_str!("../ts/types.ts"),
+];
+
+/// The events that TypeScript makes itself.
+const NOT_FROM_RUST: [&str; 4] = [
+    "ConnectionEvent",
+    "KeyChangeEvent",
+    "StorageUseEvent",
+    "RoleEvent",
+];
+
+/// Returns the text between `start` and the next `end`, without comments.
+fn declaration(start: &str, end: char) -> Option<String> {
+    let (_, rest) = SOURCES.iter().find_map(|source| source.split_once(start))?;
+    let code: String = rest
+        .split("*/")
+        .map(|piece| piece.split_once("/**").map_or(piece, |(code, _)| code))
+        .collect();
+    Some(code.split_once(end)?.0.to_owned())
+}
+
+fn alternatives(union: &str) -> impl Iterator<Item = &str> {
+    union.split('|').map(str::trim).filter(|name| !name.is_empty())
+}
+
+/// Returns values of a TypeScript type. Each alternative of each union in the type occurs in at least one of them.
+fn samples(union: &str) -> Vec<Value> {
+    alternatives(union)
+        .flat_map(|name| match name {
+            _ if NOT_FROM_RUST.contains(&name) => Vec::new(),
+            _ if name.starts_with('"') => vec![json!(name.trim_matches('"'))],
+            "null" => vec![Value::Null],
+            "boolean" => vec![json!(true)],
+            "number" => vec![json!(1)],
+            "string" | "Address" | "AgentAddress" => vec![json!("agent:bob")],
+            "readonly AgentAddress[]" => vec![json!(["agent:bob"])],
+            "Content" => vec![json!([{ "type": "text", "text": "hello" }])],
+            _ => match declaration(&format!("export interface {name} {{"), '}') {
+                Some(fields) => objects(&fields),
+                None => samples(&declaration(&format!("export type {name} ="), ';').expect(name)),
+            },
+        })
+        .collect()
+}
+
+/// Returns one object for each sample of each field. The other fields have their first sample.
+fn objects(fields: &str) -> Vec<Value> {
+    let fields: Vec<(String, Vec<Value>)> = fields
+        .split(';')
+        .filter_map(|field| field.split_once(':'))
+        .map(|(name, union)| (name.replace("readonly ", "").trim().to_owned(), samples(union)))
+        .collect();
+    let first: Map<_, _> = fields
+        .iter()
+        .map(|(name, values)| (name.clone(), values[0].clone()))
+        .collect();
+    let mut objects = Vec::new();
+    for (name, values) in fields {
+        for value in values {
+            let mut object = Value::Object(first.clone());
+            object[&name] = value;
+            objects.push(object);
+        }
+    }
+    objects
+}
+
+/// The JSON pointers of the fields of `value`, including those of inner objects.
+fn pointers(value: &Value) -> Vec<String> {
+    let mut all = Vec::new();
+    for (name, inner) in value.as_object().into_iter().flatten() {
+        all.push(format!("/{name}"));
+        all.extend(pointers(inner).iter().map(|rest| format!("/{name}{rest}")));
+    }
+    all
+}
+
+/// Reads `event` as a Rust value, after replacing one field.
+fn read_with(event: &Value, pointer: &str, value: Value) -> Result<Event, serde_json::Error> {
+    let mut event = event.clone();
+    *event.pointer_mut(pointer).expect("a field") = value;
+    serde_json::from_value(event)
+}
+
+#[test]
+fn every_code_of_the_module_is_a_public_code_of_its_class() {
+    for (class, texts) in [
+        ("SendErrorCode", SendCode::TEXTS),
+        ("ListenErrorCode", ListenCode::TEXTS),
+        ("AcknowledgeErrorCode", AcknowledgeCode::TEXTS),
+        ("OpenErrorCode", OpenCode::TEXTS),
+        ("StoreErrorCode", StoreFault::TEXTS),
+        ("HistoryErrorCode", HistoryCode::TEXTS),
+    ] {
+        let public = samples(class);
+        for text in texts {
+            assert!(public.contains(&json!(text)), "{class} lacks {text}");
+        }
+    }
+}
+
+#[test]
+fn a_failure_names_its_class_its_code_and_its_cause() {
+    let cause = Failure::new(Code::Store(StoreFault::QuotaExceeded), "full").retryable();
+    assert_eq!(
+        json!(Failure::send(SendCode::PersistenceFailed, "not stored").because(cause)),
+        json!({
+            "operation": "send", "code": "persistence-failed", "message": "not stored", "retryable": false,
+            "cause": { "operation": "store", "code": "quota-exceeded", "message": "full", "retryable": true },
+        })
+    );
+}
+
+#[test]
+fn every_public_event_has_the_same_fields_in_rust() {
+    for sample in samples("EndpointEvent") {
+        let event: Event =
+            serde_json::from_value(sample.clone()).unwrap_or_else(|error| panic!("{sample}: {error}"));
+        assert_eq!(json!(event), sample);
+    }
+}
+
+#[test]
+fn an_event_in_rust_has_no_variant_and_no_null_that_the_public_type_lacks() {
+    let events = samples("EndpointEvent");
+    assert!(!events.is_empty());
+    for event in &events {
+        for pointer in pointers(event) {
+            let public: Vec<&Value> = events
+                .iter()
+                .filter(|other| pointer == "/kind" || other["kind"] == event["kind"])
+                .filter_map(|other| other.pointer(&pointer))
+                .collect();
+            let is_nullable = read_with(event, &pointer, Value::Null).is_ok();
+            assert_eq!(
+                is_nullable,
+                public.contains(&&Value::Null),
+                "{pointer} of {event}"
+            );
+
+            // serde lists the variants of an enum when it refuses an unknown one.
+            let refusal = read_with(event, &pointer, json!("?"))
+                .err()
+                .map(|error| error.to_string());
+            if let Some(list) = refusal
+                .as_ref()
+                .and_then(|text| text.strip_prefix("unknown variant `?`"))
+            {
+                let variants: BTreeSet<&str> = list.split('`').skip(1).step_by(2).collect();
+                let literals: BTreeSet<&str> = public.iter().filter_map(|value| value.as_str()).collect();
+                assert_eq!(variants, literals, "{pointer} of {event}");
+            }
+        }
+    }
+}
