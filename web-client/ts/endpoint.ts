@@ -23,14 +23,7 @@ import { connectionOf, openEndpoint } from "./api/opening.js";
 import { type PostProof, type ProofOptions, readProof } from "./api/proof.js";
 import { bindMembers } from "./util/proxy.js";
 import { type Contact, type ConversationRequest, requestOf } from "./api/requests.js";
-import {
-  inspectStore,
-  nameOf,
-  resetStore,
-  restoreStore,
-  type StoreInspection,
-  type StoreOptions,
-} from "./api/store.js";
+import { SelectedStore, type StoreInspection, type StoreOptions } from "./api/store.js";
 import { type Statistics, summary } from "./transport/statistics.js";
 import type {
   Address,
@@ -149,8 +142,7 @@ export class Endpoint {
    * @throws {@link MoveError} or {@link StoreError}
    */
   static async moveFile(options: StoreOptions, passphrase: string): Promise<Blob> {
-    checkPassphrase(passphrase);
-    return packStore(await nameOf(options), passphrase);
+    return new SelectedStore(options).moveFile(passphrase);
   }
 
   /**
@@ -160,7 +152,7 @@ export class Endpoint {
    * @throws {@link StoreError}
    */
   static async inspect(options: StoreOptions): Promise<StoreInspection> {
-    return inspectStore(options);
+    return new SelectedStore(options).inspect();
   }
 
   /**
@@ -171,7 +163,7 @@ export class Endpoint {
    * @throws {@link StoreError}
    */
   static async restore(options: StoreOptions): Promise<void> {
-    return restoreStore(options);
+    return new SelectedStore(options).restore();
   }
 
   /**
@@ -181,7 +173,7 @@ export class Endpoint {
    * @throws {@link StoreError}, or {@link OpenError} if the store is selected by `url` and the deployment does not answer.
    */
   static async reset(options: StoreOptions): Promise<void> {
-    return resetStore(options);
+    return new SelectedStore(options).reset();
   }
 
   /**

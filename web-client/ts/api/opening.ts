@@ -11,7 +11,6 @@ import { type EndpointSettings, tabOptions } from "../owner/local_endpoint.js";
 import { unwrap } from "../util/proxy.js";
 import { keyJson, parseJwk } from "./registry_key.js";
 import { applyRequestOptions, parsePolicy } from "./requests.js";
-import { requestPersistence } from "./store.js";
 import { TabClient } from "../tabs/tab_client.js";
 import { Connection, CONNECTION } from "../transport/connection.js";
 import type { OpenOptions } from "../types.js";
@@ -99,6 +98,15 @@ export function connectionOf({ url, backend, credential, credentials, headers, f
     throw new OpenError("invalid-options", "`backend` is not what `Backend.connect` gave");
   }
   return connectTo(url ?? "", credential, { credentials, headers, fetch });
+}
+
+/** Asks the browser not to evict this origin's storage. The browser may decline, and workers cannot ask. */
+async function requestPersistence(): Promise<boolean> {
+  try {
+    return await navigator.storage.persist();
+  } catch {
+    return false;
+  }
 }
 
 /** Returns a thumbprint URI unchanged, and a key as canonical JSON. */

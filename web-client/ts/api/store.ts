@@ -1,9 +1,11 @@
-import { loadCore } from "../core.js";
-import { connectTo, fetchIdentifier, identify } from "./deployment.js";
+/** Works on a store without opening an endpoint. The static methods of `Endpoint` call {@link Store}, and document each step. */
 import { OpenError, throwFromCore } from "../errors.js";
-import { databases, hostOf, selectHost } from "../host/select.js";
+import { checkPassphrase, packStore } from "../host/keys/move.js";
+import { hostOf, selectHost } from "../host/select.js";
+import { loadStoreCore } from "../host/store_core.js";
 import type { HttpOptions } from "../transport/http_options.js";
 import type { EndpointOptions } from "../types.js";
+import { connectTo, fetchIdentifier, identify } from "./deployment.js";
 
 /** Selects a store, by deployment URL and agent name, by `storageName`, or by its file. */
 export type StoreOptions = Pick<EndpointOptions, "wasm"> &
@@ -29,54 +31,62 @@ export type StoreInspection =
   | "store-evicted"
   | "store-rolled-back";
 
-/** Loads the wasm module for a function that opens a store. */
-export async function loadStoreCore(wasm: EndpointOptions["wasm"]): ReturnType<typeof loadCore> {
-  const module = await loadCore(wasm);
-  module.use_databases(databases);
-  return module;
+/** One agent's store, which need not exist. */
+export interface Store {
+  /** Reports what opening would do. Writes nothing, and takes no lock. */
+  inspect(): Promise<StoreInspection>;
+  /** Puts back the backup from before a failed migration. */
+  restore(): Promise<void>;
+  /** Deletes the store, its backup and its key. */
+  reset(): Promise<void>;
+  /** Makes the file of an agent that has moved. */
+  moveFile(passphrase: string): Promise<Blob>;
 }
 
-/** The name of the selected store. */
-export async function nameOf(options: StoreOptions, identifierOf = identify): Promise<string> {
-  const [host, named] = selectHost(options);
-  if (named !== undefined) return named;
-  const { url, name, ...http } = options as HttpOptions & { url: string | URL; name: string };
-  if (typeof name !== "string") throw new OpenError("invalid-options", "there is neither a `storageName` nor a `name`");
-  const connection = connectTo(url, undefined, http);
-  return host.defaultStore(await identifierOf(host, connection), connection.url, name);
-}
+/** The store that a caller's options select. Each method finds it anew, which may need a call to the deployment. */
+export class SelectedStore implements Store {
+  readonly #options: StoreOptions;
 
-/** See `Endpoint.inspect`. */
-export async function inspectStore(options: StoreOptions): Promise<StoreInspection> {
-  const name = await nameOf(options);
-  const module = await loadStoreCore(options.wasm);
-  return module.inspect(name).catch(throwFromCore);
-}
+  constructor(options: StoreOptions) {
+    this.#options = options;
+  }
 
-/** See `Endpoint.restore`. */
-export async function restoreStore(options: StoreOptions): Promise<void> {
-  const name = await nameOf(options);
-  const module = await loadStoreCore(options.wasm);
-  await hostOf(name).withLock(name, () => module.restore(name).catch(throwFromCore));
-}
+  async inspect(): Promise<StoreInspection> {
+    const name = await this.#name(identify);
+    const module = await loadStoreCore(this.#options.wasm);
+    return module.inspect(name).catch(throwFromCore);
+  }
 
-/** See `Endpoint.reset`. */
-export async function resetStore(options: StoreOptions): Promise<void> {
-  // A remembered identifier may be that of an earlier deployment at this address, and deleting its key cannot be undone.
-  const name = await nameOf(options, (_, connection) => fetchIdentifier(connection));
-  const host = hostOf(name);
-  await host.withLock(name, async () => {
-    await host.remove(name);
-    await host.remove(`${name} backup`);
-    await host.vault(name).destroy();
-  });
-}
+  async restore(): Promise<void> {
+    const name = await this.#name(identify);
+    const module = await loadStoreCore(this.#options.wasm);
+    await hostOf(name).withLock(name, () => module.restore(name).catch(throwFromCore));
+  }
 
-/** Asks the browser not to evict this origin's storage. The browser may decline, and workers cannot ask. */
-export async function requestPersistence(): Promise<boolean> {
-  try {
-    return await navigator.storage.persist();
-  } catch {
-    return false;
+  async reset(): Promise<void> {
+    // A remembered identifier may be that of an earlier deployment at this address, and deleting its key cannot be undone.
+    const name = await this.#name((_, connection) => fetchIdentifier(connection));
+    const host = hostOf(name);
+    await host.withLock(name, async () => {
+      await host.remove(name);
+      await host.remove(`${name} backup`);
+      await host.vault(name).destroy();
+    });
+  }
+
+  async moveFile(passphrase: string): Promise<Blob> {
+    checkPassphrase(passphrase);
+    return packStore(await this.#name(identify), passphrase);
+  }
+
+  /** The store's name at its host. `identifierOf` is called only if the options select the store by `url`. */
+  async #name(identifierOf: typeof identify): Promise<string> {
+    const [host, named] = selectHost(this.#options);
+    if (named !== undefined) return named;
+    const { url, name, ...http } = this.#options as HttpOptions & { url: string | URL; name: string };
+    if (typeof name !== "string")
+      throw new OpenError("invalid-options", "there is neither a `storageName` nor a `name`");
+    const connection = connectTo(url, undefined, http);
+    return host.defaultStore(await identifierOf(host, connection), connection.url, name);
   }
 }
