@@ -194,8 +194,9 @@ export interface EndpointOptions extends RequestOptions {
   /** The agent's name. It is registered at first use and belongs to this store's key from then on. */
   readonly name: string;
   /**
-   * The Registry's expected key, or its thumbprint URI (`urn:ietf:params:oauth:jwk-thumbprint:sha-256:…`). Any other
-   * key is rejected. By default, the first key seen is pinned. This stays the Registry's first key after a rotation.
+   * The Registry's expected key, as an object or as JSON text, or its thumbprint URI
+   * (`urn:ietf:params:oauth:jwk-thumbprint:sha-256:…`). Any other key is rejected. By default, the first key seen is pinned.
+   * This stays the Registry's first key after a rotation.
    */
   readonly registryKey?: string | Ed25519Jwk;
   /** The one-time token for this name, or the deployment's shared admission token, if the operator requires one. */

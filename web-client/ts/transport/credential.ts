@@ -22,10 +22,11 @@ export function fieldsOf({ token, proof }: Caller): Record<string, string> {
   };
 }
 
-/** Refuses a token that cannot be a header. The error of `fetch` would quote it, and could end up in a log. */
-function checkToken(token: string | undefined): void {
+/** Returns a token that can be a header, and refuses any other. The error of `fetch` would quote it, and could end up in a log. */
+function checkToken(token: string): string {
   try {
     new Headers(fieldsOf({ token }));
+    return token;
   } catch {
     throw new CallFailure(
       localEnd(
@@ -36,7 +37,7 @@ function checkToken(token: string | undefined): void {
   }
 }
 
-/** Caches the latest token. Calls that are rejected at the same time share one renewal. */
+/** Caches the latest token, so each token is checked once. Calls that are rejected at the same time share one renewal. */
 export class CredentialSource {
   readonly #credential: Credential | undefined;
   #token: Promise<string> | undefined;
@@ -57,20 +58,17 @@ export class CredentialSource {
    */
   async token(refused?: string): Promise<string | undefined> {
     const credential = this.#credential;
-    if (typeof credential !== "function") {
-      checkToken(credential);
-      return credential;
-    }
+    if (credential === undefined) return undefined;
+    if (typeof credential === "string") return (this.#token ??= Promise.resolve(credential).then(checkToken));
     let isRenewed = false;
     for (;;) {
-      const asked = (this.#token ??= Promise.resolve().then(credential));
+      const asked = (this.#token ??= Promise.resolve().then(credential).then(checkToken));
       const forget = () => {
         if (this.#token === asked) this.#token = undefined;
       };
       let token: string;
       try {
         token = await asked;
-        checkToken(token);
       } catch (cause) {
         forget();
         throw new CallFailure(localEnd("unauthenticated", "the credential can not be obtained", cause));
