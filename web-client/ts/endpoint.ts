@@ -1,29 +1,25 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { abortable } from "./util/abort.js";
 import { ask, type AskOptions, type AskOutcome } from "./api/ask/ask.js";
-import type { AsyncReader } from "./util/async_reader.js";
-import { toBase64url } from "./util/base64url.js";
-import { Broadcast } from "./util/broadcast.js";
 import { encodeContent } from "./api/content.js";
 import { identify } from "./api/deployment.js";
-import type { AgentPage } from "./owner/directory.js";
 import { exportConversation, type ExportedHistory, type ExportOptions } from "./api/ending.js";
-import type { EndpointClient } from "./tabs/endpoint_client.js";
-import { type ConclaveError, OpenError, SendError, StoreError } from "./errors.js";
-import type { EndpointEvent, EndpointState } from "./events.js";
 import { History, type HistoryOptions, Snapshots } from "./api/history.js";
-import { browser } from "./host/browser.js";
-import { hostOf, selectHost } from "./host/select.js";
 import { type InboxOptions, readInbox } from "./api/inbox.js";
-import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "./host/keys/move.js";
-import { LiveState } from "./tabs/live_state.js";
-import type { EndpointSettings } from "./owner/local_endpoint.js";
 import { Messages } from "./api/messages.js";
 import { connectionOf, openEndpoint } from "./api/opening.js";
 import { type PostProof, type ProofOptions, readProof } from "./api/proof.js";
-import { bindMembers } from "./util/proxy.js";
 import { type Contact, type ConversationRequest, requestOf } from "./api/requests.js";
 import { SelectedStore, type StoreInspection, type StoreOptions } from "./api/store.js";
+import { watchForWaking } from "./api/waking.js";
+import { type ConclaveError, OpenError, SendError, StoreError } from "./errors.js";
+import type { EndpointEvent, EndpointState } from "./events.js";
+import { browser } from "./host/browser.js";
+import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "./host/keys/move.js";
+import { hostOf, selectHost } from "./host/select.js";
+import type { AgentPage } from "./owner/directory.js";
+import type { EndpointSettings } from "./owner/local_endpoint.js";
+import type { EndpointClient } from "./tabs/endpoint_client.js";
+import { LiveState } from "./tabs/live_state.js";
 import { type Statistics, summary } from "./transport/statistics.js";
 import type {
   Address,
@@ -38,7 +34,11 @@ import type {
   SendOptions,
   SentPost,
 } from "./types.js";
-import { watchForWaking } from "./api/waking.js";
+import { abortable } from "./util/abort.js";
+import type { AsyncReader } from "./util/async_reader.js";
+import { toBase64url } from "./util/base64url.js";
+import { Broadcast } from "./util/broadcast.js";
+import { bindMembers } from "./util/proxy.js";
 
 /** How long `close` waits for the outbox. */
 const DRAIN_MS = 3_000;

@@ -3,7 +3,6 @@
  *
  * @packageDocumentation
  */
-import { abortable } from "./util/abort.js";
 import {
   addressOf,
   type AnchorEntry,
@@ -18,11 +17,12 @@ import {
   readDescriptor,
   type TimestampLine,
 } from "./api/certified.js";
+import { keyJson } from "./api/registry_key.js";
 import { loadCore } from "./core.js";
 import { VerifyError } from "./errors.js";
-import { pause } from "./util/pause.js";
-import { keyJson } from "./api/registry_key.js";
 import type { AgentAddress, Ed25519Jwk, HistoryEntry, OpenOptions } from "./types.js";
+import { abortable } from "./util/abort.js";
+import { pause } from "./util/pause.js";
 
 export type { AnchorEntry, Member } from "./api/certified.js";
 export { ConclaveError, OpenError, VerifyError, type VerifyErrorCode } from "./errors.js";

@@ -2,8 +2,8 @@
  * Converts the canonical lines of a history to the package's public types. The wasm module has already verified every
  * line, so nothing is validated here.
  */
-import { fromBase64url } from "../util/base64url.js";
 import type { AgentAddress, Content, Ed25519Jwk, HistoryEntry, SignerEntry } from "../types.js";
+import { fromBase64url } from "../util/base64url.js";
 
 /** A General JWS with one signature: the format of cards and signed messages. */
 export interface GeneralJws {

@@ -2,7 +2,6 @@
  * Finds out which deployment answers at an address. Its identifier selects the store. Its Registry's key shows whether the store
  * really belongs to it. See `docs/decisions/0016-store-openings.md`.
  */
-import { abortable } from "../util/abort.js";
 import { callOnce } from "../backend/calls.js";
 import { GET_CONFIGURATION } from "../backend/rpcs.js";
 import { OpenError } from "../errors.js";
@@ -13,6 +12,7 @@ import type { Credential } from "../transport/credential.js";
 import type { HttpOptions } from "../transport/http_options.js";
 import { isCredentialRefused, isRetryable } from "../transport/retry.js";
 import { CallFailure } from "../transport/status.js";
+import { abortable } from "../util/abort.js";
 
 const GET_SIGNER = "/conclave.registry.v1.RegistryService/GetSigner";
 

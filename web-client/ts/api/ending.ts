@@ -1,11 +1,11 @@
 /** Exports a history with the lines that say where it ends and when it existed. Start at `exportConversation`. */
+import { HistoryError } from "../errors.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { Address, AgentAddress } from "../types.js";
 import { abortable } from "../util/abort.js";
 import { toBase64url } from "../util/base64url.js";
 import { addressOf, type HeadLine, type Members, readDescriptor, type TimestampLine } from "./certified.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
-import { HistoryError } from "../errors.js";
 import { exportHistory, readLines, type SnapshotEnd } from "./history.js";
-import type { Address, AgentAddress } from "../types.js";
 
 /** How to export a conversation. */
 export interface ExportOptions {

@@ -1,9 +1,9 @@
 /** Reads a conversation from the agent's own store: by pages of one snapshot, post by post, or as an export. */
-import { type CertifiedRecord, type CompletedReanchor, entryOf, readDescriptor } from "./certified.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { HistoryError } from "../errors.js";
-import { bindMembers } from "../util/proxy.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, HistoryEntry } from "../types.js";
+import { bindMembers } from "../util/proxy.js";
+import { type CertifiedRecord, type CompletedReanchor, entryOf, readDescriptor } from "./certified.js";
 
 /** The default number of posts per page. */
 export const HISTORY_PAGE_DEFAULT = 50;

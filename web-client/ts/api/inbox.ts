@@ -1,8 +1,8 @@
 /** Reads unacknowledged messages without taking the endpoint's one subscription. */
-import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { HistoryError } from "../errors.js";
-import { toDelivery } from "./messages.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Delivery } from "../types.js";
+import { toDelivery } from "./messages.js";
 
 /** How to read the inbox. */
 export interface InboxOptions {

@@ -1,7 +1,7 @@
-import type { AsyncReader } from "../util/async_reader.js";
 import type { EndpointClient, RawDelivery, Subscription } from "../tabs/endpoint_client.js";
-import { bindMembers } from "../util/proxy.js";
 import type { Delivery, Message } from "../types.js";
+import type { AsyncReader } from "../util/async_reader.js";
+import { bindMembers } from "../util/proxy.js";
 
 /** Iterates deliveries: the backlog in the order it was certified here, then live ones, without gap or repetition. */
 export class Messages implements AsyncReader<Delivery> {

@@ -1,20 +1,20 @@
 /** Checks the options of `Endpoint.open`, finds the store, and joins or becomes its owner. */
-import { abortable } from "../util/abort.js";
-import { toBase64url } from "../util/base64url.js";
 import { loadCore } from "../core.js";
-import { askForRegistryKey, chooseStore, connectTo, type StoreChoice } from "./deployment.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { OpenError } from "../errors.js";
 import { browser } from "../host/browser.js";
 import { selectHost } from "../host/select.js";
 import { type EndpointSettings, tabOptions } from "../owner/local_endpoint.js";
-import { unwrap } from "../util/proxy.js";
-import { keyJson, parseJwk } from "./registry_key.js";
-import { applyRequestOptions, parsePolicy } from "./requests.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { TabClient } from "../tabs/tab_client.js";
 import { Connection, CONNECTION } from "../transport/connection.js";
 import type { OpenOptions } from "../types.js";
+import { abortable } from "../util/abort.js";
+import { toBase64url } from "../util/base64url.js";
+import { unwrap } from "../util/proxy.js";
 import { workerStarter } from "../worker_choice.js";
+import { askForRegistryKey, chooseStore, connectTo, type StoreChoice } from "./deployment.js";
+import { keyJson, parseJwk } from "./registry_key.js";
+import { applyRequestOptions, parsePolicy } from "./requests.js";
 
 /** See `Endpoint.open`. `create` runs as soon as the store has an owner, so that the endpoint misses no event. */
 export async function openEndpoint<T>(

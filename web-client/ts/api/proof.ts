@@ -1,4 +1,7 @@
 /** The proof of one post: what was signed, by whom, and everything a third party needs to check it. */
+import { HistoryError } from "../errors.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { Address, AgentAddress, HistoryEntry } from "../types.js";
 import { fromBase64url } from "../util/base64url.js";
 import {
   addressOf,
@@ -9,10 +12,7 @@ import {
   payloadOf,
   readDescriptor,
 } from "./certified.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
-import { HistoryError } from "../errors.js";
 import { readLines } from "./history.js";
-import type { Address, AgentAddress, HistoryEntry } from "../types.js";
 
 /** "I checked this exact action and sign it and no other at its predecessor." */
 export interface ActionSignatureStatement {

@@ -2,8 +2,8 @@
  * Conversations that strangers began, and the options that decide about them. The rules are in the engine. `applyRequestOptions`
  * runs in the caller's context, because a function cannot be passed to the worker or tab that runs the engine.
  */
-import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { OpenError } from "../errors.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress, Content } from "../types.js";
 
 /** The most calls of the `accept` function that run at once. */

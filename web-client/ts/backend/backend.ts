@@ -1,11 +1,11 @@
 import { BackendError, PublishError } from "../errors.js";
-import { bindMembers } from "../util/proxy.js";
 import { baseAddress } from "../transport/address.js";
 import { Connection, CONNECTION } from "../transport/connection.js";
 import type { Credential } from "../transport/credential.js";
 import type { HttpOptions } from "../transport/http_options.js";
 import { type Statistics, summary } from "../transport/statistics.js";
 import { CallFailure } from "../transport/status.js";
+import { bindMembers } from "../util/proxy.js";
 import { call, groups, type Rpc } from "./calls.js";
 import { configurationOf } from "./configuration.js";
 import { backendError, publishError } from "./failure.js";

@@ -1,7 +1,7 @@
 /** Reading topics in pages (Backend API contract, section 4). */
 import { BackendError } from "../errors.js";
-import { bindMembers } from "../util/proxy.js";
 import { CallFailure } from "../transport/status.js";
+import { bindMembers } from "../util/proxy.js";
 import { groups } from "./calls.js";
 import type { Limits, StoredEnvelope, Topic } from "./types.js";
 

@@ -1,9 +1,9 @@
 /** The public API over `TopicReader`: an async iterator with a bounded queue of envelopes (Backend API, section 5). */
-import type { AsyncReader } from "../util/async_reader.js";
 import { BackendError } from "../errors.js";
-import { bindMembers } from "../util/proxy.js";
 import type { Connection } from "../transport/connection.js";
 import { CallFailure } from "../transport/status.js";
+import type { AsyncReader } from "../util/async_reader.js";
+import { bindMembers } from "../util/proxy.js";
 import { backendError } from "./failure.js";
 import { Interest } from "./interest.js";
 import { type Consumer, type Received, TopicReader } from "./topic_reader.js";

@@ -4,11 +4,11 @@
  *
  * It tries a WebSocket, then a streaming response, then polling (docs/decisions/0015). Start reading at `#run`.
  */
-import { whenAborted } from "../util/abort.js";
 import type { Connection } from "../transport/connection.js";
 import { limitDelayOf } from "../transport/details.js";
 import { delayAfter, isRefusal, LONGEST_DELAY_MS, waitOut } from "../transport/retry.js";
 import { CallFailure, localEnd, type End } from "../transport/status.js";
+import { whenAborted } from "../util/abort.js";
 import type { Attempt } from "./attempt.js";
 import type { Interest, Registration } from "./interest.js";
 import { Poller } from "./polling.js";

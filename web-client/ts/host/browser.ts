@@ -1,10 +1,10 @@
 /** The host in a page or a worker: IndexedDB, Web Locks and broadcast channels. */
 import type { StoreError } from "../errors.js";
-import { seedVault } from "./keys/seed_vault.js";
 import { hold, onReleased, storeLockName, withStoreLock } from "../tabs/lock.js";
 import { requireStorage } from "./environment.js";
 import type { Host } from "./host.js";
 import { open, remove } from "./indexed_db.js";
+import { seedVault } from "./keys/seed_vault.js";
 import { singleRow, withDatabase } from "./rows.js";
 
 /** In IndexedDB, because workers have no `localStorage`. */

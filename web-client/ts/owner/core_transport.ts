@@ -2,16 +2,16 @@
  * The connection as the wasm module uses it; `src/transport/call.rs` is the other side. A call never throws: a failure is a plain
  * object. Bytes from the module are copied before a method returns, because its memory can move.
  */
+import { askForIdentifier } from "../api/deployment.js";
 import { callOnce, type Rpc } from "../backend/calls.js";
 import { GET_CONFIGURATION } from "../backend/rpcs.js";
 import { SUBSCRIBE } from "../backend/streaming.js";
-import { askForIdentifier } from "../api/deployment.js";
-import { type EarlyAnswers, Feed, type FeedEvent, GET_INSTANCE } from "./feed.js";
 import { ProofSource, type Sign } from "../transport/agent_proof.js";
 import type { Answer, Connection } from "../transport/connection.js";
 import { limitDelayOf } from "../transport/details.js";
 import { isCredentialRefused, isRefusal, isRetryable } from "../transport/retry.js";
 import { CallFailure, type End, localEnd } from "../transport/status.js";
+import { type EarlyAnswers, Feed, type FeedEvent, GET_INSTANCE } from "./feed.js";
 
 /** A call that failed. */
 export interface Failed {

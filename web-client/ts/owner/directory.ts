@@ -1,6 +1,6 @@
 /** Lists the Registry's agents. The cards are not verified here: a send looks the name up, and verifies and pins its card. */
-import { callOnce } from "../backend/calls.js";
 import { type GeneralJws, payloadOf } from "../api/certified.js";
+import { callOnce } from "../backend/calls.js";
 import { SendError } from "../errors.js";
 import type { Connection } from "../transport/connection.js";
 import type { AgentAddress } from "../types.js";

@@ -5,7 +5,6 @@
  * read again from its start. And a topic whose queue is full leaves the subscription until the engine has emptied that queue, so
  * a flood waits on the server.
  */
-import { abortable } from "../util/abort.js";
 import { callOnce, type Rpc } from "../backend/calls.js";
 import { configurationOf } from "../backend/configuration.js";
 import { Interest } from "../backend/interest.js";
@@ -13,11 +12,12 @@ import { GET_CONFIGURATION } from "../backend/rpcs.js";
 import { type Consumer, type Received, TopicReader } from "../backend/topic_reader.js";
 import type { Limits, Topic } from "../backend/types.js";
 import { hexOf } from "../backend/wire.js";
-import { Backlog, type FeedEnvelope } from "./backlog.js";
-import { nextTask } from "../util/pause.js";
 import type { CallOptions, Connection } from "../transport/connection.js";
 import { isRetryable } from "../transport/retry.js";
 import { describe } from "../transport/status.js";
+import { abortable } from "../util/abort.js";
+import { nextTask } from "../util/pause.js";
+import { Backlog, type FeedEnvelope } from "./backlog.js";
 
 /** Retryable failures in a row that are not reported as being offline (CONV-H15). */
 const QUIET_FAILURES_MAX = 3;

@@ -2,11 +2,11 @@
  * Runs an endpoint in this page or worker: opens the wasm module and passes the tabs' requests to it. Start at `OPERATIONS`.
  */
 import type { Policy } from "../api/requests.js";
-import { loadStoreCore } from "../host/store_core.js";
 import type { Handle } from "../conclave_web_client.js";
 import { ConclaveError, fromCore, OpenError, throwFromCore } from "../errors.js";
 import type { SeedVault } from "../host/keys/seed_vault.js";
 import { hostOf } from "../host/select.js";
+import { loadStoreCore } from "../host/store_core.js";
 import type { RawDelivery, Watcher } from "../tabs/endpoint_client.js";
 import { BEGIN } from "../tabs/live_state.js";
 import type { TabOptions } from "../tabs/tab_client.js";

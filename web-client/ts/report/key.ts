@@ -1,8 +1,8 @@
 /** Finds the Registry key that a file names, and gives keys a form that people can compare. */
-import { fromBase64url } from "../util/base64url.js";
-import { VerifyError } from "../errors.js";
 import { keyJson, parseJwk } from "../api/registry_key.js";
+import { VerifyError } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
+import { fromBase64url } from "../util/base64url.js";
 
 /** A forger needs about 2^128 tries to match a given fingerprint. */
 const FINGERPRINT_BYTES = 16;

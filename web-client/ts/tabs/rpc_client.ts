@@ -1,7 +1,7 @@
 /** Sends a tab's requests to one owner of the store, and matches the responses. The owner may be the same tab. */
+import { fromCore } from "../errors.js";
 import { Deferred } from "../util/deferred.js";
 import type { Watcher } from "./endpoint_client.js";
-import { fromCore } from "../errors.js";
 import { IN_FLIGHT_MAX, type Post, type TabMessage } from "./protocol.js";
 import { tooManyRequests } from "./request_errors.js";
 

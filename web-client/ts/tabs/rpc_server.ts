@@ -1,7 +1,7 @@
 /** Runs the requests of all tabs in the tab that owns the store. The owner's own requests take the same path. */
-import { whenAborted } from "../util/abort.js";
 import { ListenError, toCore } from "../errors.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
+import { whenAborted } from "../util/abort.js";
 import { IN_FLIGHT_MAX, type Post, type TabMessage } from "./protocol.js";
 import { tooManyRequests } from "./request_errors.js";
 

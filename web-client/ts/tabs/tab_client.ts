@@ -5,14 +5,14 @@
  * as soon as the current one closes or crashes. Tabs then resend their unanswered requests. That is safe: posts carry
  * their id, acknowledgments are idempotent, and the subscription skips repeated deliveries.
  */
-import { abortable, whenAborted } from "../util/abort.js";
-import { Deferred } from "../util/deferred.js";
-import type { EndpointClient, Subscription, Watcher } from "./endpoint_client.js";
 import { type ConclaveError, ListenError, OpenError } from "../errors.js";
 import type { RoleEvent } from "../events.js";
 import type { Channel, Peers } from "../host/host.js";
 import { hostOf } from "../host/select.js";
 import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
+import { abortable, whenAborted } from "../util/abort.js";
+import { Deferred } from "../util/deferred.js";
+import type { EndpointClient, Subscription, Watcher } from "./endpoint_client.js";
 import { locked } from "./lock.js";
 import { type OwnerState, parse, withVersion, type TabMessage, TABS_MAX } from "./protocol.js";
 import { Ended } from "./request_errors.js";

@@ -2,13 +2,13 @@
  * Starts a worker that queues for the store on the page's behalf. The page then sends its requests to the owner like
  * any other tab.
  */
-import { abortable } from "../util/abort.js";
-import { Deferred } from "../util/deferred.js";
 import { fromCore, OpenError } from "../errors.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
 import type { Credential } from "../transport/credential.js";
 import type { HttpSettings } from "../transport/http_options.js";
 import type { EndpointOptions, OpeningProgress } from "../types.js";
+import { abortable } from "../util/abort.js";
+import { Deferred } from "../util/deferred.js";
 import { hold, onReleased, workerLockName } from "./lock.js";
 
 /** The caller's own worker, or a function that starts one of the package. */

@@ -1,6 +1,6 @@
 /** Reads the typed details of a status. */
-import { decode, type Table } from "../backend/wire.js";
 import { status } from "../backend/tables.js";
+import { decode, type Table } from "../backend/wire.js";
 import type { End } from "./status.js";
 
 const ERROR_INFO: Table = { fields: { reason: [1, "string"] } };

@@ -2,11 +2,11 @@
  * Asks several agents one question. Each is asked in its own direct conversation: a new group would wait for every member, so one
  * absent agent would silence the rest. Responses are read from the history, so they do not compete with `messages()`.
  */
-import { abortable } from "../../util/abort.js";
-import { encodeContent } from "../content.js";
 import type { Endpoint } from "../../endpoint.js";
 import { SendError } from "../../errors.js";
 import type { AgentAddress, Content } from "../../types.js";
+import { abortable } from "../../util/abort.js";
+import { encodeContent } from "../content.js";
 import { questionContent, type QuestionResponse, readResponse } from "./question.js";
 import { type AnswerSchema, type Check, compile, isObject } from "./schema.js";
 
