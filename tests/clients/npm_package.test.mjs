@@ -146,6 +146,21 @@ describe("the npm package", () => {
     });
   }
 
+  test("its public types do not import the declarations of the wasm module", () => {
+    const imports = entries.map((entry, at) => `export type * as entry${at} from "@conclave/client${entry}";`);
+    project.write("program.ts", imports.join("\n"));
+    project.write(
+      "tsconfig.json",
+      JSON.stringify({ ...STRICT, compilerOptions: { ...STRICT.compilerOptions, module: "nodenext" } }),
+    );
+    const { stdout } = spawnSync(tool("tsc"), ["--project", ".", "--listFilesOnly"], {
+      cwd: project.path,
+      encoding: "utf8",
+    });
+    assert.match(stdout, /dist\/endpoint\.d\.ts/);
+    assert.doesNotMatch(stdout, /conclave_web_client/);
+  });
+
   /** Bundles a program and returns the package files that remain in the bundle. */
   const kept = async (contents) => {
     const { metafile } = await build({
