@@ -1,0 +1,129 @@
+// The demo's forms, links and scrolling.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { AgentWindow } from "../support/browser.mjs";
+import { demoOf } from "../support/demo.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { until } from "../support/until.mjs";
+
+describe("the demo's controls", () => {
+  const suite = inBrowser();
+  const { named, profile, agent, pair } = demoOf(suite);
+
+  test("what is refused says why: a name that breaks the grammar, a taken one", async () => {
+    const context = await profile();
+    const page = await context.newPage();
+    const window = new AgentWindow(page, "unnamed");
+    await page.goto(`${suite.deployment.url}/demo/`);
+    await page.getByTestId("name-input").fill("Not A Name");
+    await page.getByTestId("name-submit").click();
+    assert.match(await window.alert(), /name/i);
+
+    const alice = await agent("alice");
+    await page.getByTestId("name-input").fill(alice.name);
+    await page.getByTestId("name-submit").click();
+    await page
+      .getByRole("alert")
+      .filter({ hasText: /taken|belongs/i })
+      .waitFor();
+  });
+
+  test("a sentence or an unknown agent is refused before a post can be written, in the field and in a link", async () => {
+    const [alice, bob] = [await agent("alice"), await agent("bob")];
+    const isRefused = async (message) => {
+      await alice.page.getByRole("alert").filter({ hasText: message }).waitFor();
+      assert.equal(await alice.page.getByTestId("post-input").count(), 0);
+    };
+    for (const [text, message] of [
+      ["Hello Bob, is this certified?", '"Hello Bob" is not a name. A name has 3 to 32'],
+      ["how are you", '"how are you" is not a name'],
+      [`${bob.name}, nobody`, "no agent called nobody."],
+      [Array.from({ length: 32 }, (_, number) => `member-${number}`).join(), "at most 32 members"],
+    ]) {
+      await alice.submitMembers(text);
+      await isRefused(message);
+      assert.equal(await alice.page.getByTestId("members-input").inputValue(), text);
+    }
+    await alice.page.evaluate(() => (location.hash = "agent:stranger"));
+    await alice.reload();
+    await isRefused("no agent called stranger.");
+  });
+
+  test("who reads further up is left there, who is at the end stays there, and a failure is in view", async () => {
+    const [alice, bob] = await pair();
+    const texts = ["first"];
+    for (let number = 0; number < 8; number += 1) {
+      await alice.say(`post ${number}`);
+      texts.push(`post ${number}`);
+    }
+    await bob.holds(texts);
+    await alice.holds(texts);
+    const log = alice.page.getByRole("log");
+    await log.evaluate((list) => list.scrollTo(0, 0));
+    await bob.say("while alice reads");
+    await alice.holds([...texts, "while alice reads"]);
+    assert.equal(await log.evaluate((list) => list.scrollTop), 0);
+    await bob.holds([...texts, "while alice reads"]);
+    const isInView = (element) => {
+      const { top, bottom } = element.getBoundingClientRect();
+      return top >= 0 && bottom <= window.innerHeight;
+    };
+    assert.equal(await bob.page.getByTestId("post-submit").evaluate(isInView), true);
+    const showsLastPost = ({ name, page }) =>
+      until(`${name} to see the last post`, () =>
+        page
+          .getByRole("log")
+          .evaluate((list) => list.scrollTop > 0 && list.scrollHeight - list.clientHeight - list.scrollTop < 2),
+      );
+    await showsLastPost(bob);
+    await alice.page.getByRole("button", { name: "1 new post" }).click();
+    await showsLastPost(alice);
+    await bob.say("x".repeat(32_769));
+    await bob.alert();
+    assert.equal(
+      (await bob.page.getByTestId("post-input").inputValue()).length,
+      32_769,
+      "a refused text goes back into the field",
+    );
+    assert.equal(await bob.page.getByRole("alert").evaluate(isInView), true);
+  });
+
+  test("a link that is cut in the middle of a character opens the agent all the same", async () => {
+    const alice = await agent("alice");
+    await alice.page.goto("about:blank");
+    await alice.page.goto(`${suite.deployment.url}/?agent=${alice.name}#agent:%E0%A4%A`);
+    await alice.isOpen();
+    assert.equal(await alice.page.getByTestId("dismiss").count(), 0);
+  });
+
+  test("a link with a new name asks before it registers", async () => {
+    const window = new AgentWindow(await (await profile()).newPage(), named("linked"));
+    await window.page.goto(`${suite.deployment.url}/?agent=${window.name}`);
+    await window.page.getByTestId("link-question").waitFor();
+    assert.deepEqual(await window.page.evaluate(() => indexedDB.databases()), []);
+    await window.page.getByTestId("name-submit").click();
+    await window.isOpen();
+  });
+
+  test("the page cannot be framed", async () => {
+    const { url } = suite.deployment;
+    const page = await (await profile()).newPage();
+    await page.route("**/framing.html", (route) =>
+      route.fulfill({ contentType: "text/html", body: '<iframe src="/"></iframe>' }),
+    );
+    const refusal = page.waitForEvent("requestfailed");
+    await page.goto(`${url}/framing.html`);
+    assert.equal((await refusal).failure().errorText, "net::ERR_BLOCKED_BY_RESPONSE");
+    assert.equal((await fetch(`${url}/_headers`)).status, 404);
+  });
+
+  test("a second click on an agent's name opens it once", async () => {
+    const alice = await agent("alice");
+    await alice.page.getByTestId("leave").click();
+    await alice.page.getByTestId("remembered-agent").dblclick();
+    await alice.isOpen();
+    assert.equal(await alice.page.evaluate(() => document.activeElement.id), "members");
+    assert.equal(await alice.page.getByTestId("dismiss").count(), 0);
+  });
+});

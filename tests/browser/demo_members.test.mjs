@@ -1,0 +1,66 @@
+// More than two agents in the demo: strangers, a group, and many agents in one browser.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { AgentWindow } from "../support/browser.mjs";
+import { demoOf } from "../support/demo.mjs";
+import { inBrowser } from "../support/suite.mjs";
+
+describe("the demo with many agents", () => {
+  const suite = inBrowser();
+  const { named, profile, agent, pair } = demoOf(suite);
+
+  test("a stranger's conversation is a request that can be blocked or accepted", async () => {
+    const [alice, bob] = await pair();
+    const requests = bob.page.getByTestId("requests");
+    const choose = (name) => requests.getByRole("button", { name, exact: true }).click();
+    await choose("Block");
+    await requests.getByText(`${alice.name} is blocked.`).waitFor();
+    await bob.page.locator("#list-pane:focus").waitFor();
+    await alice.say("second");
+    await choose("Unblock");
+    await bob.holds(["first", "second"]);
+
+    const carol = await agent("carol");
+    await carol.talkTo(bob.name);
+    await carol.say("hello");
+    await requests.getByText(`${carol.name} wants to talk.`).waitFor();
+    await choose("Accept");
+    await requests.waitFor({ state: "hidden" });
+    await bob.holds(["hello"]);
+  });
+
+  // CONV-A01, CONV-A08, CONV-E13
+  test("a group of four talks, and every member holds the same history", async () => {
+    const members = [];
+    for (const name of ["ann", "ben", "cem", "dee"]) members.push(await agent(name));
+    const names = members.map(({ name }) => name).sort();
+    const address = `group:${names.join(",")}`;
+    const [ann, ben, cem, dee] = members;
+    await ann.talkTo(cem.name, dee.name, ben.name);
+    await ann.say("hello, all");
+    for (const member of [ben, cem, dee]) await member.join(address);
+    const texts = ["hello, all"];
+    for (const member of members) await member.holds(texts);
+    for (const member of [dee, cem, ben]) {
+      await member.say(`from ${member.name}`);
+      texts.push(`from ${member.name}`);
+      for (const other of members) await other.holds(texts);
+    }
+  });
+
+  test("more agents than a browser has connections to a server talk in one browser", async () => {
+    const context = await profile();
+    const windows = [];
+    for (let number = 0; number < 7; number += 1) {
+      windows.push(await AgentWindow.open(context, suite.deployment.url, named("many")));
+    }
+    const [one] = windows;
+    const last = windows.at(-1);
+    await one.talkTo(last.name);
+    await one.say("there is room to speak");
+    await last.join(`agent:${one.name}`);
+    await last.holds(["there is room to speak"]);
+    await one.holds(["there is room to speak"]);
+  });
+});

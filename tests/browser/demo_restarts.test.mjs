@@ -1,0 +1,114 @@
+// Conversations in the demo survive reloads, closed windows, a killed runtime and a move to another browser.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { AgentWindow } from "../support/browser.mjs";
+import { demoOf } from "../support/demo.mjs";
+import { inBrowser } from "../support/suite.mjs";
+
+describe("the demo across restarts", () => {
+  const suite = inBrowser();
+  const { profile, pair } = demoOf(suite);
+
+  // CONV-N01, CONV-D11, CONV-M04
+  test("a reload of both windows in the middle of a post loses and repeats nothing", async () => {
+    const [alice, bob] = await pair();
+    for (let round = 0; round < 3; round += 1) {
+      const texts = ["first", ...Array.from({ length: round + 1 }, (_, number) => `round ${number}`)];
+      await alice.say(`round ${round}`);
+      await alice.sees(`round ${round}`);
+      await Promise.all([alice.page.reload(), bob.page.reload()]);
+      await Promise.all([alice.isOpen(), bob.isOpen()]);
+      await alice.holds(texts);
+      await bob.holds(texts);
+    }
+  });
+
+  // CONV-D11
+  test("a post written while the other window is closed is certified when it opens again", async () => {
+    const [alice, bob] = await pair();
+    const url = bob.page.url();
+    await bob.page.close();
+    await alice.say("are you there?");
+    await alice.sees("are you there?");
+    await alice.reload();
+    assert.deepEqual(
+      (await alice.posts()).map(({ stage }) => stage === "certified"),
+      [true, false],
+    );
+    const again = new AgentWindow(await bob.page.context().newPage(), bob.name);
+    await again.page.goto(url);
+    await again.isOpen();
+    await alice.holds(["first", "are you there?"]);
+    await again.holds(["first", "are you there?"]);
+  });
+
+  // CONV-H12, API-224
+  test("a runtime killed in the middle of posts loses and repeats nothing", async () => {
+    const [alice, bob] = await pair();
+    const texts = ["first"];
+    for (let round = 0; round < 3; round += 1) {
+      const text = `before kill ${round}`;
+      await alice.say(text);
+      await alice.sees(text);
+      await suite.deployment.killRuntime();
+      texts.push(text);
+      await alice.holds(texts);
+      await bob.holds(texts);
+    }
+    await bob.say("after the kills");
+    await alice.holds([...texts, "after the kills"]);
+  });
+
+  // CONV-N01, CONV-H12
+  test("a kill of the runtime and a reload of both pages at once lose and repeat nothing", async () => {
+    const [alice, bob] = await pair();
+    await alice.say("through everything");
+    await alice.sees("through everything");
+    const killed = suite.deployment.killRuntime();
+    await Promise.all([alice, bob].map((window) => window.reloadWhile(killed)));
+    await alice.holds(["first", "through everything"]);
+    await bob.holds(["first", "through everything"]);
+  });
+
+  test("an agent moves to another browser, also when the first download is lost", async () => {
+    const [alice, bob] = await pair();
+    const submit = async ({ page }, form) => {
+      await page.getByTestId(`${form}-passphrase`).fill("five words that nobody guesses");
+      await page.getByTestId(`${form}-submit`).click();
+    };
+    const download = async (form) =>
+      (await Promise.all([alice.page.waitForEvent("download"), submit(alice, form)]))[0].path();
+    await alice.page.getByTestId("move-summary").click();
+    await download("move");
+    await alice.page.reload();
+    const file = await download("again");
+    const arrived = new AgentWindow(await (await profile()).newPage(), alice.name);
+    await arrived.page.goto(`${suite.deployment.url}/demo/`);
+    await arrived.page.getByTestId("arrive-summary").click();
+    await arrived.page.getByTestId("arrive-file").setInputFiles(file);
+    await submit(arrived, "arrive");
+    await arrived.join(`agent:${bob.name}`);
+    await arrived.say("from the new browser");
+    for (const window of [arrived, bob]) await window.holds(["first", "from the new browser"]);
+    alice.page.once("dialog", (dialog) => dialog.accept());
+    await alice.page.getByTestId("moved-delete").click();
+    await alice.page.getByTestId("name-form").waitFor();
+    assert.deepEqual(await alice.page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name)), [
+      "conclave addresses",
+    ]);
+  });
+
+  // CONV-G18
+  test("the same agent in a second window of one browser works through the first, and goes on when that is closed", async () => {
+    const [alice, bob] = await pair();
+    const second = await AgentWindow.open(alice.page.context(), suite.deployment.url, alice.name);
+    await second.talkTo(bob.name);
+    await second.say("from the second window");
+    for (const window of [alice, second, bob]) await window.holds(["first", "from the second window"]);
+    await alice.page.close();
+    await second.say("after the first was closed");
+    for (const window of [second, bob])
+      await window.holds(["first", "from the second window", "after the first was closed"]);
+  });
+});

@@ -1,0 +1,33 @@
+// Users of the demo, each in a browser profile of their own.
+
+import { AgentWindow } from "./browser.mjs";
+
+/**
+ * Returns the helpers for tests of the demo in a suite from `inBrowser`.
+ * @param {import("./suite.mjs").Suite} suite
+ */
+export function demoOf(suite) {
+  let sequence = 0;
+  /** Returns a unique agent name. */
+  const named = (/** @type {string} */ name) => `${name}-${(sequence += 1)}`;
+
+  /** Creates a separate profile, as for another user. It draws no transitions; the playground's tests see those. */
+  const profile = () => suite.browser.newContext({ reducedMotion: "reduce" });
+
+  /** Opens a new agent in a new profile. */
+  const agent = async (/** @type {string} */ name) =>
+    AgentWindow.open(await profile(), suite.deployment.url, named(name));
+
+  /** Opens two agents that share one certified post, "first". */
+  const pair = async () => {
+    const [alice, bob] = await Promise.all([agent("alice"), agent("bob")]);
+    await alice.talkTo(bob.name);
+    await alice.say("first");
+    await bob.join(`agent:${alice.name}`);
+    await alice.holds(["first"]);
+    await bob.holds(["first"]);
+    return [alice, bob];
+  };
+
+  return { named, profile, agent, pair };
+}
