@@ -74,7 +74,9 @@ describe("live state", () => {
       text,
     );
 
-  const stopClock = (of) => of.page.clock.pauseAt(Date.now() + 1_000);
+  /** Playwright refuses a time that has passed when the page gets it. It stops the clock first, so a retry succeeds. */
+  const stopClock = (of) =>
+    until("the clock to stop", () => of.page.clock.pauseAt(Date.now() + 1_000).then(() => true));
 
   const isOffline = (event) => event.kind === "connection" && event.state === "offline";
   const isOnline = (event) => event.kind === "connection" && event.state === "online";

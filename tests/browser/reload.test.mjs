@@ -24,6 +24,9 @@ const AGENTS_A_PAGE = 14;
 /** The timeout for all pairs together, which share one machine. */
 const ALL_SOON_MS = 90_000;
 
+/** The pause between two looks at all pairs. Each look reads every agent's store, and so slows the agents down. */
+const ALL_POLL_MS = 500;
+
 describe("a page that ends after a commit", () => {
   const state = temporaryFolder();
   const pages = [];
@@ -81,6 +84,7 @@ describe("a page that ends after a commit", () => {
         return waiting.length === 0;
       },
       ALL_SOON_MS,
+      ALL_POLL_MS,
     ).catch((error) => {
       throw new Error(`${error.message}: ${JSON.stringify(waiting)}`);
     });
