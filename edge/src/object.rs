@@ -141,8 +141,9 @@ fn open_registry(platform: &DurableObject) -> Result<RegistryProgram, Status> {
     let configuration = environment::settings(&platform.env)?.registry.clone();
     let registry =
         Registry::open(platform.sql().clone(), configuration, &mut RuntimeRandomness).map_err(|error| {
+            // Details about keys and storage belong in the operator's log only.
             console_error!("registry: {error}");
-            error.answer()
+            Status::unavailable("the Registry cannot be opened")
         })?;
     Ok(Rc::new(move |method, request| {
         registry_commands::handle(

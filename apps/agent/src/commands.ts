@@ -362,7 +362,7 @@ function addHistory(program: Command, { signal, options, print, withAgent }: Con
     .command("verify <file>")
     .description("check every signature of an export, and say what it proves")
     .option("--key <key>", "the output of registry-key, or a file with it; by default the key that this agent trusts")
-    .option("--allow-bare", "accept a file without a signed ending, such as one of release 0.1", false)
+    .option("--allow-bare", "accept a file without a signed ending", false)
     .action((file: string, { key, allowBare }: { key?: string; allowBare: boolean }) => {
       if (key !== undefined) return check(file, allowBare, isKeyText(key) ? key : fs.readFileSync(key, "utf8"));
       if (!options().name) return check(file, allowBare, options().registryKey);

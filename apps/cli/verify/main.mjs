@@ -25,7 +25,7 @@ export const main = defineCommand(
       "allow-bare": {
         type: "boolean",
         usage: "--allow-bare",
-        help: "Accept a file without a signed ending, such as one of release 0.1",
+        help: "Accept a file without a signed ending",
       },
       json: { type: "boolean", usage: "--json", help: "Print the report or the error as JSON" },
     },

@@ -5,17 +5,13 @@
 
 use crate::{RegistryConfiguration, rotation::Signers};
 use conclave_crypto::{AgentKey, Randomness, WireVersion, randomness::random_array};
-use conclave_grpc_web::Status;
 use conclave_sql::{Row, Sql, SqlError, Value};
 
 /// The version of the tables below and of the cards in them.
-const SCHEMA_VERSION: u32 = 3;
-
-/// The oldest version that can be migrated. Cards of version 1 have a `typ` that no client accepts.
-const SCHEMA_VERSION_MIN: u32 = 2;
+const SCHEMA_VERSION: u32 = 1;
 
 /// `foundation` has one row; a `seed` is NULL if it is configured or retired. `agent` has one permanent row per
-/// agent. `operation` has one row per successful attempt; only version 2 used its `refusal`.
+/// agent. `operation` has one row per successful attempt.
 const TABLES: &[&str] = &[
     "CREATE TABLE IF NOT EXISTS foundation (
         id INTEGER PRIMARY KEY CHECK (id = 1),
@@ -34,10 +30,8 @@ const TABLES: &[&str] = &[
         key_thumbprint BLOB NOT NULL,
         operation_id BLOB NOT NULL,
         request_hash BLOB NOT NULL,
-        agent_id BLOB,
-        refusal INTEGER,
-        PRIMARY KEY (key_thumbprint, operation_id),
-        CHECK ((agent_id IS NULL) <> (refusal IS NULL))
+        agent_id BLOB NOT NULL,
+        PRIMARY KEY (key_thumbprint, operation_id)
     ) WITHOUT ROWID",
     "CREATE TABLE IF NOT EXISTS rotation (
         id INTEGER PRIMARY KEY,
@@ -89,12 +83,6 @@ pub enum RegistryOpenError {
         /// The version this Registry issues.
         configured: WireVersion,
     },
-    /// The storage has cards in an older format. The text has no private details, so callers may see it.
-    #[error(
-        "the Registry holds agent cards in an older format that no client accepts. The operator must start the deployment \
-         with empty storage (in development: `cargo xtask dev --fresh`), and every agent must register again"
-    )]
-    OutdatedCards,
     /// A newer release wrote the tables.
     #[error("the storage has schema version {stored}, this release reads {SCHEMA_VERSION}")]
     SchemaVersion {
@@ -107,16 +95,6 @@ pub enum RegistryOpenError {
     /// The database failed.
     #[error("the storage failed: {0}")]
     Sql(#[from] SqlError),
-}
-
-impl RegistryOpenError {
-    /// The status for callers. Details about keys and storage belong in the operator's log only.
-    pub fn answer(&self) -> Status {
-        match self {
-            Self::OutdatedCards => Status::failed_precondition(self.to_string()),
-            _ => Status::unavailable("the Registry cannot be opened"),
-        }
-    }
 }
 
 /// Creates the storage, or checks that it matches the configuration. Returns the signing keys.
@@ -132,7 +110,7 @@ pub(crate) fn open<S: Sql>(
         }
         let foundation = sql.query("SELECT schema_version, wire_version, signer FROM foundation", &[])?;
         let first_thumbprint = match foundation.first() {
-            Some(foundation) => check_and_migrate(sql, foundation, wire_version)?,
+            Some(foundation) => check(foundation, wire_version)?,
             None => create(sql, configuration.signing_seed, wire_version, randomness)?,
         };
         Signers::load(sql, &first_thumbprint, configuration)
@@ -140,16 +118,9 @@ pub(crate) fn open<S: Sql>(
 }
 
 /// Returns the thumbprint URI of the first key.
-fn check_and_migrate(
-    sql: &impl Sql,
-    foundation: &Row,
-    wire_version: WireVersion,
-) -> Result<String, RegistryOpenError> {
+fn check(foundation: &Row, wire_version: WireVersion) -> Result<String, RegistryOpenError> {
     let schema_version = foundation.unsigned(0)?;
-    if schema_version < u64::from(SCHEMA_VERSION_MIN) {
-        return Err(RegistryOpenError::OutdatedCards);
-    }
-    if schema_version > u64::from(SCHEMA_VERSION) {
+    if schema_version != u64::from(SCHEMA_VERSION) {
         return Err(RegistryOpenError::SchemaVersion {
             stored: schema_version,
         });
@@ -160,13 +131,6 @@ fn check_and_migrate(
             stored: stored_version,
             configured: wire_version,
         });
-    }
-    if schema_version < u64::from(SCHEMA_VERSION) {
-        sql.execute("DELETE FROM operation WHERE agent_id IS NULL", &[])?;
-        sql.execute(
-            "UPDATE foundation SET schema_version = ?",
-            &[SCHEMA_VERSION.into()],
-        )?;
     }
     Ok(foundation.text(2)?.to_owned())
 }

@@ -9,7 +9,7 @@ use std::{cell::RefCell, rc::Rc};
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::{
-    internal::v1::{DeploymentRecord, DeploymentRecordRequest, DeploymentRecordResponse},
+    internal::v1::{DeploymentRecord, DeploymentRecordResponse},
     router::v1::GetInstanceResponse,
 };
 use conclave_sql::{Sql, SqlError};
@@ -141,14 +141,12 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
 }
 
 /// Asks shard 0 for the record.
-pub(crate) async fn fetch(platform: &impl Platform) -> Result<DeploymentRecord, Status> {
-    let proposed = Some(DeploymentRecord::default());
-    let request = DeploymentRecordRequest { proposed }.encode_to_vec();
+async fn fetch(platform: &impl Platform) -> Result<DeploymentRecord, Status> {
     let answered = platform
         .call(
             ObjectName::Shard(0),
             "deployment_record",
-            request,
+            Vec::new(),
             CALL_DEADLINE_MS,
         )
         .await?;

@@ -29,8 +29,6 @@ pub struct Isolate {
     pub(crate) shares: OnceCell<Shares>,
     /// The shard count to route by. `None` while the configured count is the best guess.
     pub(crate) shard_count: Cell<Option<u32>>,
-    /// Whether nothing may be routed until the deployment record has been read.
-    pub(crate) needs_record: Cell<bool>,
 }
 
 impl Isolate {
@@ -44,7 +42,6 @@ impl Isolate {
             chains,
             shares: OnceCell::new(),
             shard_count: Cell::new(None),
-            needs_record: Cell::new(false),
         }
     }
 

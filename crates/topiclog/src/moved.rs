@@ -27,7 +27,7 @@ pub(crate) fn name_count(request: &mut Vec<u8>, routing: &Routing) {
     ShardCount { count }.encode_raw(request);
 }
 
-/// The count that an encoded request names. Objects name none, and neither do the Workers of release 0.1.
+/// The count that an encoded request names. Objects name none.
 pub(crate) fn named_count(request: &[u8]) -> Option<u32> {
     let ShardCount { count } = ShardCount::decode(request).ok()?;
     (1..=SHARD_COUNT_MAX).contains(&count).then_some(count)

@@ -13,7 +13,7 @@ export interface ExportOptions {
   readonly confirm?: boolean | readonly AgentAddress[];
   /** Asks the Registry to sign the file's hash with its clock. The default is `true`. */
   readonly timestamp?: boolean;
-  /** `false` writes the bare history and asks nobody. Release 0.1 verifies only such files, and a cut is not noticed. */
+  /** `false` writes the bare history and asks nobody. A reader cannot notice a cut in such a file. */
   readonly ending?: boolean;
   /** Milliseconds to wait for the members: 0 to 3,600,000, by default 10,000. The Registry gets 10 seconds of its own. */
   readonly within?: number;

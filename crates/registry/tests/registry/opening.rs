@@ -133,28 +133,11 @@ fn a_storage_of_another_schema_is_refused() {
     drop(file.open(Some([1; 32]), 1).unwrap());
     Database::open(&file.0)
         .unwrap()
-        .execute("UPDATE foundation SET schema_version = 4", &[])
+        .execute("UPDATE foundation SET schema_version = 2", &[])
         .unwrap();
     assert_eq!(
         file.open(Some([1; 32]), 1).unwrap_err(),
-        RegistryOpenError::SchemaVersion { stored: 4 }
-    );
-}
-
-#[test]
-fn a_storage_with_outdated_cards_is_refused_with_instructions() {
-    let file = File::new("outdated");
-    registered(&file.open(None, 1).unwrap(), 1, "alice-agent");
-    Database::open(&file.0)
-        .unwrap()
-        .execute("UPDATE foundation SET schema_version = 1", &[])
-        .unwrap();
-    let refused = file.open(None, 1).unwrap_err();
-    assert_eq!(refused, RegistryOpenError::OutdatedCards);
-    assert!(refused.to_string().contains("with empty storage"), "{refused}");
-    assert_eq!(
-        refused.answer(),
-        conclave_grpc_web::Status::failed_precondition(refused.to_string())
+        RegistryOpenError::SchemaVersion { stored: 2 }
     );
 }
 
@@ -182,26 +165,5 @@ fn a_registry_of_another_version_issues_cards_in_it() {
     assert!(
         card.verify(&registry.signer(), &WireVersions::of(&[coming]))
             .is_ok()
-    );
-}
-
-#[test]
-fn the_migration_from_version_2_keeps_cards_and_deletes_refusals() {
-    let file = File::new("version-2");
-    let card = registered(&file.open(None, 1).unwrap(), 1, "alice-agent");
-    for statement in [
-        "UPDATE foundation SET schema_version = 2",
-        "DROP TABLE rotation",
-        "INSERT INTO operation VALUES (x'01', x'02', x'03', NULL, 1)",
-    ] {
-        file.database().execute(statement, &[]).unwrap();
-    }
-    assert_eq!(registered(&file.open(None, 2).unwrap(), 1, "alice-agent"), card);
-    assert_eq!(
-        file.database()
-            .query("SELECT 1 FROM operation", &[])
-            .unwrap()
-            .len(),
-        1
     );
 }

@@ -6,40 +6,38 @@
 use conclave_sql::{Row, Sql, SqlError, Value};
 
 use super::store::Place;
-use crate::storage::Migration;
 
-/// Reads and rewrites no envelope, so it is quick at any size.
-pub(crate) const MIGRATION: Migration = &[
-    // These three are set together, and `body` is then empty.
-    "ALTER TABLE envelope ADD COLUMN segment INTEGER",
-    "ALTER TABLE envelope ADD COLUMN archived_start INTEGER",
-    "ALTER TABLE envelope ADD COLUMN archived_bytes INTEGER",
-    // `volume` is NULL for the bucket. At `due_ms`, a used segment is rewritten and an unused one is deleted.
-    "CREATE TABLE segment (
-        id INTEGER PRIMARY KEY,
-        volume INTEGER,
-        name TEXT NOT NULL UNIQUE,
-        bytes INTEGER NOT NULL,
-        is_used INTEGER NOT NULL DEFAULT 0,
-        first_seq INTEGER,
-        last_seq INTEGER,
-        due_ms INTEGER
-    )",
-    "CREATE INDEX segment_by_due ON segment (due_ms) WHERE due_ms IS NOT NULL",
-    // With a trigger, code that deletes envelopes need not know of segments. 0 means "not scheduled yet".
+/// `volume` is NULL for the bucket. At `due_ms`, a used segment is rewritten and an unused one is deleted.
+pub(crate) const SEGMENT_TABLE: &str = "CREATE TABLE segment (
+    id INTEGER PRIMARY KEY,
+    volume INTEGER,
+    name TEXT NOT NULL UNIQUE,
+    bytes INTEGER NOT NULL,
+    is_used INTEGER NOT NULL DEFAULT 0,
+    first_seq INTEGER,
+    last_seq INTEGER,
+    due_ms INTEGER
+)";
+
+pub(crate) const DUE_INDEX: &str = "CREATE INDEX segment_by_due ON segment (due_ms) WHERE due_ms IS NOT NULL";
+
+/// With a trigger, code that deletes envelopes need not know of segments. 0 means "not scheduled yet".
+pub(crate) const DELETION_TRIGGER: &str =
     "CREATE TRIGGER archived_envelope_deleted AFTER DELETE ON envelope WHEN OLD.segment IS NOT NULL
-     BEGIN UPDATE segment SET due_ms = 0 WHERE id = OLD.segment AND due_ms IS NULL; END",
-    "CREATE TABLE archive (
-        id INTEGER PRIMARY KEY CHECK (id = 1),
-        moved_through INTEGER NOT NULL,
-        oldest_ms INTEGER,
-        bytes INTEGER NOT NULL,
-        restore_label TEXT NOT NULL,
-        is_restored INTEGER NOT NULL,
-        failure TEXT NOT NULL
-    )",
-    "INSERT INTO archive VALUES (1, 0, (SELECT 0 FROM envelope LIMIT 1), 0, '', 0, '')",
-];
+     BEGIN UPDATE segment SET due_ms = 0 WHERE id = OLD.segment AND due_ms IS NULL; END";
+
+/// Has one row: see [`Progress`].
+pub(crate) const PROGRESS_TABLE: &str = "CREATE TABLE archive (
+    id INTEGER PRIMARY KEY CHECK (id = 1),
+    moved_through INTEGER NOT NULL,
+    oldest_ms INTEGER,
+    bytes INTEGER NOT NULL,
+    restore_label TEXT NOT NULL,
+    is_restored INTEGER NOT NULL,
+    failure TEXT NOT NULL
+)";
+
+pub(crate) const FIRST_PROGRESS: &str = "INSERT INTO archive VALUES (1, 0, NULL, 0, '', 0, '')";
 
 /// The columns that [`Segment::of`] reads.
 pub(crate) const COLUMNS: &str = "id, volume, name, bytes, is_used";

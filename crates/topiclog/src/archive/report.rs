@@ -43,8 +43,7 @@ pub(crate) fn describe(
 ) -> Result<Value, SqlError> {
     let (progress, settings) = (Progress::load(sql)?, &configuration.archive);
     let is_on = settings.capacity_mib > 0;
-    // Right after an upgrade, the time of the oldest body is not known and is stored as 0.
-    let oldest_ms = progress.oldest_ms.filter(|oldest_ms| is_on && *oldest_ms > 0);
+    let oldest_ms = progress.oldest_ms.filter(|_| is_on);
     let lag_seconds = oldest_ms.map_or(0, |oldest_ms| {
         now_ms.saturating_sub(move_at_ms(oldest_ms, settings.after_ms())) / 1_000
     });

@@ -8,7 +8,6 @@ use conclave_crypto::{
 };
 use conclave_grpc_web::Status;
 use conclave_limits::{Caller, Category, LimitCounters, proof_refused, rate_limited};
-use futures_util::future::join;
 
 use super::{Backend, decode_message};
 use crate::{
@@ -31,7 +30,7 @@ impl<P: Platform> Backend<P> {
     /// UNAUTHENTICATED for a bad proof, PERMISSION_DENIED for a suspended caller, RESOURCE_EXHAUSTED at a rate limit, and
     /// UNAVAILABLE for a proof if this process has never reached the Registry.
     pub async fn admit(&self, caller: &mut Caller, proof: Option<&str>) -> Result<(), Status> {
-        join(self.keep_access_list_fresh(), self.check_default_shard_count()).await;
+        self.keep_access_list_fresh().await;
         if let Some(proof) = proof {
             caller.agent = Some(self.proven_agent(proof, caller).await?);
         }

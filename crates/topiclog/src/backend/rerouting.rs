@@ -6,7 +6,7 @@ use std::{cell::Cell, rc::Rc};
 use conclave_grpc_web::Status;
 
 use super::Backend;
-use crate::{deployment_record, moved, platform::Platform, routing::Routing};
+use crate::{moved, platform::Platform, routing::Routing};
 
 /// How often one RPC may run.
 const RUNS_MAX: u32 = 3;
@@ -19,9 +19,6 @@ impl<P: Platform> Backend<P> {
         &self,
         run: impl AsyncFn(&Self) -> Result<T, Status>,
     ) -> Result<T, Status> {
-        if self.isolate.needs_record.get() {
-            self.read_shard_count().await?;
-        }
         let mut runs = 0;
         loop {
             let backend = self.routed_by(self.shard_count());
@@ -60,24 +57,5 @@ impl<P: Platform> Backend<P> {
             self.isolate.shard_count.set(Some(count));
             self.was_moved.set(true);
         }
-    }
-
-    /// Reads the record once, if this process would otherwise guess one shard.
-    ///
-    /// The default of release 0.1 was 16. During an upgrade its objects run on for some minutes, and never answer
-    /// *moved*. Shard 0 would report the topics of the other shards as empty.
-    pub(super) async fn check_default_shard_count(&self) {
-        let is_guess = self.isolate.shard_count.get().is_none() && self.configuration.shard_count == 1;
-        if is_guess && !self.isolate.needs_record.replace(true) {
-            // `rerouting` tries again, after the caller is charged and only for an RPC that needs a shard.
-            let _ = self.read_shard_count().await;
-        }
-    }
-
-    async fn read_shard_count(&self) -> Result<(), Status> {
-        let record = deployment_record::fetch(&self.platform).await?;
-        self.isolate.shard_count.set(Some(record.shard_count));
-        self.isolate.needs_record.set(false);
-        Ok(())
     }
 }

@@ -19,6 +19,7 @@ use super::{
 use crate::{
     command::{Body, invalid},
     platform::ObjectPlatform,
+    routing::SHARD_COUNT_MAX,
     status::from_sql_error,
 };
 
@@ -35,6 +36,7 @@ impl<P: ObjectPlatform> Host<P> {
     /// Takes a snapshot and pauses the program. Replaces an earlier backup, which may have been abandoned.
     pub(super) fn pause(&self, request: &Body) -> Result<Body, Status> {
         let (id, running, sql) = (request.text("backup")?, self.running()?, self.platform.sql());
+        let shards = request.number("shards", 1..=SHARD_COUNT_MAX)?;
         if self.job()?.id != id {
             let job = Job {
                 id: id.to_owned(),
@@ -45,7 +47,7 @@ impl<P: ObjectPlatform> Host<P> {
             };
             self.platform.set_alarm(job.expires_ms);
             self.advance(job, &|| snapshot::discard(sql).and_then(|()| snapshot::take(sql)))?;
-            running.gate.pause(pause_ms_max(self.shard_count_in(request)));
+            running.gate.pause(pause_ms_max(shards));
         }
         Ok(Body::default())
     }

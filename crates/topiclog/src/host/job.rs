@@ -35,8 +35,8 @@ pub(super) struct Job {
     pub(super) pages: u64,
     /// No sequence id above this one was in use before the restore.
     pub(super) mark: u64,
-    /// For a restore, the shard count of its backup. Release 0.1 did not store it.
-    pub(super) shard_count: Option<u32>,
+    /// For a restore, the shard count of its backup.
+    pub(super) shard_count: u32,
 }
 
 impl Job {

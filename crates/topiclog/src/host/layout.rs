@@ -4,7 +4,7 @@ use conclave_grpc_web::Status;
 use conclave_sql::Sql as _;
 
 use super::Host;
-use crate::{command::Body, deployment_record, platform::ObjectPlatform, routing::SHARD_COUNT_MAX};
+use crate::{deployment_record, platform::ObjectPlatform};
 
 /// The method of shard 0 that returns a [`Layout`].
 pub(crate) const LAYOUT_METHOD: &str = "layout";
@@ -23,7 +23,7 @@ impl<P: ObjectPlatform> Host<P> {
         let (job, sql) = (self.job()?, self.platform.sql());
         let recorded = || Some(deployment_record::load(sql).ok()??.shard_count);
         // A restore deletes the record before it writes the backup's.
-        let restoring = job.shard_count.filter(|_| job.is_restore());
+        let restoring = job.is_restore().then_some(job.shard_count);
         let shard_count = restoring
             .or_else(recorded)
             .unwrap_or(self.configuration.shard_count);
@@ -35,12 +35,5 @@ impl<P: ObjectPlatform> Host<P> {
             shard_count,
             is_one_empty_shard: shard_count == 1 && self.open().is_ok() && is_empty(),
         })
-    }
-
-    /// The count in a step of a backup or restore. A Worker of release 0.1 sends none.
-    pub(super) fn shard_count_in(&self, request: &Body) -> u32 {
-        request
-            .number("shards", 1..=SHARD_COUNT_MAX)
-            .unwrap_or(self.configuration.shard_count)
     }
 }

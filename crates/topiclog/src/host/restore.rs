@@ -19,6 +19,7 @@ use crate::{
     command::{Body, invalid},
     deployment_record,
     platform::{ObjectName, ObjectPlatform},
+    routing::SHARD_COUNT_MAX,
     sequencer::allocator,
 };
 
@@ -35,7 +36,7 @@ impl<P: ObjectPlatform> Host<P> {
             source: request.text("backup")?.to_owned(),
             // An empty or damaged object has no mark, and must still be restored.
             mark: allocator::stored_mark(sql).unwrap_or(0).max(previous.mark),
-            shard_count: Some(self.shard_count_in(request)),
+            shard_count: request.number("shards", 1..=SHARD_COUNT_MAX)?,
             ..Job::default()
         };
         self.advance(job, &|| snapshot::discard(sql))?;
@@ -95,8 +96,7 @@ impl<P: ObjectPlatform> Host<P> {
                 if page.is_last && self.name != ObjectName::Registry {
                     deployment_record::replace_router_instance(sql, &job.id)?;
                 }
-                let shard_count = job.shard_count.unwrap_or(self.configuration.shard_count);
-                if page.is_last && self.name == ObjectName::sequencer(shard_count) {
+                if page.is_last && self.name == ObjectName::sequencer(job.shard_count) {
                     allocator::skip_lost_ids(sql, job.mark, self.now_ms())?;
                 }
                 Ok(())

@@ -8,36 +8,42 @@
 use super::{associations, conditions, decide, prepared, retention, usage};
 use crate::{archive::catalog, deployment_record, sequencer::allocator, storage::Migration};
 
-pub(super) const MIGRATIONS: &[Migration] = &[
-    &[
-        deployment_record::TABLE,
-        allocator::TABLE,
-        super::ids::TABLE,
-        "CREATE TABLE topic (id INTEGER PRIMARY KEY, topic BLOB NOT NULL UNIQUE)",
-        "CREATE TABLE envelope (
-        seq INTEGER PRIMARY KEY,
-        topic_id INTEGER NOT NULL,
-        hash BLOB NOT NULL,
-        server_ns BLOB NOT NULL,
-        expiry_ns BLOB NOT NULL,
-        is_commit_or_proposal INTEGER NOT NULL,
-        body BLOB NOT NULL
-    )",
-        "CREATE UNIQUE INDEX envelope_by_topic ON envelope (topic_id, seq)",
-        "CREATE UNIQUE INDEX envelope_by_hash ON envelope (topic_id, hash)",
-    ],
-    &[
-        conditions::TABLE,
-        prepared::TABLE,
-        prepared::CLAIM_TABLE,
-        decide::TABLE,
-        retention::TABLE,
-    ],
-    &[
-        associations::TABLE,
-        associations::LIVE_INDEX,
-        prepared::ASSOCIATION_TABLE,
-    ],
-    &[usage::TABLE, usage::BLOCKED_INDEX],
-    catalog::MIGRATION,
-];
+/// `segment`, `archived_start` and `archived_bytes` are set together, and `body` is then empty.
+const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
+    seq INTEGER PRIMARY KEY,
+    topic_id INTEGER NOT NULL,
+    hash BLOB NOT NULL,
+    server_ns BLOB NOT NULL,
+    expiry_ns BLOB NOT NULL,
+    is_commit_or_proposal INTEGER NOT NULL,
+    body BLOB NOT NULL,
+    segment INTEGER,
+    archived_start INTEGER,
+    archived_bytes INTEGER
+)";
+
+/// Never edit a step that was released. Append another one.
+pub(super) const MIGRATIONS: &[Migration] = &[&[
+    deployment_record::TABLE,
+    allocator::TABLE,
+    super::ids::TABLE,
+    "CREATE TABLE topic (id INTEGER PRIMARY KEY, topic BLOB NOT NULL UNIQUE)",
+    ENVELOPE_TABLE,
+    "CREATE UNIQUE INDEX envelope_by_topic ON envelope (topic_id, seq)",
+    "CREATE UNIQUE INDEX envelope_by_hash ON envelope (topic_id, hash)",
+    conditions::TABLE,
+    prepared::TABLE,
+    prepared::CLAIM_TABLE,
+    prepared::ASSOCIATION_TABLE,
+    decide::TABLE,
+    retention::TABLE,
+    associations::TABLE,
+    associations::LIVE_INDEX,
+    usage::TABLE,
+    usage::BLOCKED_INDEX,
+    catalog::SEGMENT_TABLE,
+    catalog::DUE_INDEX,
+    catalog::DELETION_TRIGGER,
+    catalog::PROGRESS_TABLE,
+    catalog::FIRST_PROGRESS,
+]];

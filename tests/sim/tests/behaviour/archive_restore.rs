@@ -1,10 +1,10 @@
-//! Tests the archive with backups, with a database that returns to an earlier state, and with an upgrade.
+//! Tests the archive with backups, and with a database that returns to an earlier state.
 
 use conclave_topiclog::Configuration;
 
 use crate::{
     archive::{DAY_MS, SHARD, assert_at_rest, delete_topic, fill, logs, world_with},
-    world::{CallFate, World},
+    world::CallFate,
 };
 
 #[test]
@@ -63,25 +63,4 @@ fn a_shard_that_returns_to_yesterday_finds_its_bodies_and_deletes_the_later_segm
         assert_at_rest(&world, 3);
         assert!(logs(&world) == before);
     }
-}
-
-#[test]
-fn the_bodies_of_a_database_from_before_the_archive_move_too() {
-    let world = World::new(1);
-    fill(&world, 0..9);
-    let before = logs(&world);
-    for statement in [
-        "DROP TRIGGER archived_envelope_deleted",
-        "DROP TABLE segment",
-        "DROP TABLE archive",
-        "ALTER TABLE envelope DROP COLUMN segment",
-        "ALTER TABLE envelope DROP COLUMN archived_start",
-        "ALTER TABLE envelope DROP COLUMN archived_bytes",
-        "DELETE FROM migration WHERE version > 4",
-    ] {
-        world.run_sql(SHARD, statement);
-    }
-    assert!(logs(&world) == before);
-    assert_at_rest(&world, 2);
-    assert!(logs(&world) == before);
 }

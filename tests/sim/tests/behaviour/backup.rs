@@ -59,7 +59,7 @@ fn stored_prefix(world: &World, writer: u32) -> Option<usize> {
 fn start_step(world: &World, object: ObjectName, step: &'static str) {
     let (worker, request) = (
         world.worker(),
-        Body::from(json!({ "backup": "by hand" })).encode(),
+        Body::from(json!({ "backup": "by hand", "shards": 3 })).encode(),
     );
     world.start(async move { worker.call(object, step, request, 1_000).await });
 }

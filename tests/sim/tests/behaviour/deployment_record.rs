@@ -1,7 +1,6 @@
 //! Tests the deployment record, which decides the shard count and refuses another identifier.
 
 use conclave_grpc_web::Code;
-use conclave_limits::Caller;
 use conclave_topiclog::{Configuration, platform::ObjectName};
 
 use crate::{
@@ -125,49 +124,6 @@ fn a_worker_guesses_wrong_once_and_the_objects_that_it_woke_keep_no_record() {
                 .is_empty()
         );
     }
-}
-
-#[test]
-fn a_worker_without_the_variable_reads_the_record_once_before_it_routes() {
-    let world = World::new(16);
-    let group = group_on(&world, 5, 0);
-    world.say(&group, "x");
-    world.redeploy(Configuration::default());
-    let (worker, reads) = (
-        world.client(),
-        world.calls(ObjectName::Shard(0), "deployment_record"),
-    );
-    world.run(async move {
-        for text in ["a", "b"] {
-            worker
-                .admit(&mut Caller::default(), None)
-                .await
-                .expect("admitted");
-            publish(&worker, vec![message(&group, text)])
-                .await
-                .expect("published");
-        }
-    });
-    assert_eq!(world.calls(ObjectName::Shard(0), "store"), 0);
-    assert_eq!(world.calls(ObjectName::Shard(0), "deployment_record"), reads + 1);
-}
-
-#[test]
-fn a_worker_without_the_variable_routes_nothing_while_it_cannot_read_the_record() {
-    let world = World::new(1);
-    world.on_call(|_, method| match method {
-        "deployment_record" => CallFate::LoseRequest,
-        _ => CallFate::Answer,
-    });
-    let worker = world.client();
-    let admitting = std::rc::Rc::clone(&worker);
-    world
-        .run(async move { admitting.admit(&mut Caller::default(), None).await })
-        .expect("admitted");
-    let send = || world.run(publish(&worker, vec![message(&group(1), "x")]));
-    assert_eq!(send().expect_err("refused").code, Code::Unavailable);
-    world.without_faults();
-    send().expect("published");
 }
 
 #[test]
