@@ -18,6 +18,7 @@ use crate::{
     authentication::{self, Refusal as CredentialRefusal},
     bindings::{self, header},
     body::BodySource,
+    caller,
     duplex::asks_for_socket,
     environment,
     platform::WorkerPlatform,
@@ -31,6 +32,7 @@ pub(crate) struct Call {
     pub(crate) path: String,
     pub(crate) platform: WorkerPlatform,
     pub(crate) recording: Recording,
+    /// Known only by its address until [`Call::admit`] has checked the credential.
     pub(crate) caller: Caller,
     kind: Option<RpcKind>,
 }
@@ -41,7 +43,7 @@ impl Call {
         Self {
             recording: Recording::begin(route, &request, environment::settings(&platform.env).ok()),
             kind: Backend::<WorkerPlatform>::kind(&path),
-            caller: Caller::default(),
+            caller: caller::anonymous(&request),
             request,
             path,
             platform,

@@ -18,7 +18,7 @@ use conclave_proto::{
     conclave::registry::v1::registry_service::Lookup,
     xmtp::backend::v1::{publish_service::Publish, subscription_service::Subscribe},
 };
-use conclave_topiclog::platform::Platform as _;
+use conclave_topiclog::{CallContext, platform::Platform as _};
 use js_sys::{Promise, Uint8Array};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, future_to_promise};
@@ -152,7 +152,10 @@ impl SocketCalls {
     fn borrow_memory(&self) -> Option<Lease> {
         let settings = environment::settings(&self.platform.env).ok()?;
         let backend = self.platform.backend(&settings.backend);
-        backend.borrow_for_socket_call(CALL_BYTES_MAX as u64, &caller::by_address(&self.upgrade))
+        backend.borrow_for_socket_call(
+            CALL_BYTES_MAX as u64,
+            &CallContext::of(caller::anonymous(&self.upgrade)),
+        )
     }
 
     fn call(&self, path: &str, head: &CallHead, body: &JsValue) -> Call {

@@ -6,7 +6,6 @@ use conclave_credentials::{Caller as Credential, Rejection, bearer, public_path}
 use conclave_grpc_web::{Code, Status, cors::AGENT_HEADER};
 use conclave_limits::{Caller, CallerId, rate_limited, retry_delay_ms};
 use conclave_operations::configuration::{Arrival, OPERATOR, Settings};
-use conclave_topiclog::CallContext;
 use worker::Request;
 
 use crate::{
@@ -34,13 +33,14 @@ impl Call {
         environment::warn_of_address(settings, &arrival);
         settings.check_arrival(&arrival)?;
         if public_path::is_public(&self.path) {
-            self.caller = identify(address, None);
             return Ok(());
         }
         // An unknown path is not charged, so a proof is not verified there and must not count.
         let proof =
             proof_of(&self.request).filter(|_| self.is_served() && !public_path::is_for_joining(&self.path));
-        self.caller = identify(address, self.authenticate(settings, proof.is_some()).await?);
+        if let Some(credential) = self.authenticate(settings, proof.is_some()).await? {
+            self.caller = identify(address, credential);
+        }
         if !self.is_served() {
             return Ok(());
         }
@@ -86,7 +86,7 @@ impl Call {
     /// Asks Cloudflare's counter, which all isolates of a location share. If the counter fails, the call is served.
     async fn check_location_limit(&self, settings: &Settings) -> Result<(), Status> {
         if settings.backend.limit_scale.is_enabled
-            && let Some(account) = &self.caller.account
+            && let Some(account) = self.caller.account()
             && let Ok(limiter) = self.platform.env.rate_limiter(LOCATION_LIMITER)
             && limiter
                 .limit(account.to_string())
@@ -99,12 +99,9 @@ impl Call {
     }
 }
 
-/// The context of a request whose credential is not known yet.
-pub(crate) fn by_address(request: &Request) -> CallContext {
-    CallContext {
-        caller: identify(address_of(request), None),
-        ..CallContext::default()
-    }
+/// The caller of a request whose credential is not known yet.
+pub(crate) fn anonymous(request: &Request) -> Caller {
+    Caller::anonymous(address_id(address_of(request)))
 }
 
 fn address_of(request: &Request) -> Option<IpAddr> {
@@ -118,23 +115,17 @@ fn proof_of(request: &Request) -> Option<String> {
     })
 }
 
-/// The caller of a request that passed authentication with `credential`, or needed none.
-fn identify(address: Option<IpAddr>, credential: Option<Credential>) -> Caller {
-    // Requests without an address count as one caller.
-    let address = CallerId::address(address.unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
-    let mut caller = Caller {
-        account: Some(address.clone()),
-        address: Some(address),
-        ..Caller::default()
-    };
+/// Requests without an address count as one caller.
+fn address_id(address: Option<IpAddr>) -> CallerId {
+    CallerId::address(address.unwrap_or(Ipv4Addr::UNSPECIFIED.into()))
+}
+
+/// The caller of a request that passed authentication with `credential`.
+fn identify(address: Option<IpAddr>, credential: Credential) -> Caller {
+    let address = address_id(address);
     match credential {
-        Some(Credential::ApiKey(name)) if name == OPERATOR => return Caller::default(),
-        Some(Credential::ApiKey(name)) => caller.account = Some(CallerId::api_key(&name)),
-        Some(Credential::Token(claims)) => caller.claims = claims.0,
-        None => {}
+        Credential::ApiKey(name) if name == OPERATOR => Caller::operator(),
+        Credential::ApiKey(name) => Caller::with_account(CallerId::api_key(&name), Some(address)),
+        Credential::Token(claims) => Caller::with_token(claims.0, address),
     }
-    if let Some(subject) = caller.claim("sub").filter(|subject| !subject.is_empty()) {
-        caller.account = Some(CallerId::jwt(caller.claim("iss").unwrap_or_default(), subject));
-    }
-    caller
 }

@@ -4,7 +4,7 @@ use conclave_credentials::bearer;
 use conclave_grpc_web::head_frame::{self, CallHead, HEAD_BYTES_MAX};
 use conclave_limits::Lease;
 use conclave_proto::RpcKind;
-use conclave_topiclog::Backend;
+use conclave_topiclog::{Backend, CallContext};
 use js_sys::Uint8Array;
 use wasm_bindgen::{JsCast as _, JsValue};
 use worker::Request;
@@ -45,7 +45,7 @@ pub(crate) fn early_memory(outer: &Request, platform: &WorkerPlatform, bytes: us
     let settings = environment::settings(&platform.env).ok()?;
     platform
         .backend(&settings.backend)
-        .borrow_before_admission(bytes as u64, &caller::by_address(outer))
+        .borrow_before_admission(bytes as u64, &CallContext::of(caller::anonymous(outer)))
 }
 
 /// Whether the browser may have added a login by itself. Without a preflight, any site could use that to pass a proxy.

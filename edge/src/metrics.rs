@@ -77,7 +77,7 @@ async fn shard_sizes(backend: &Backend<WorkerPlatform>) -> Vec<Option<ShardStora
 async fn ask<R: Rpc>(backend: &Backend<WorkerPlatform>) -> Option<R::Response> {
     let context = CallContext {
         deadline_ms: Some(STATE_DEADLINE_MS),
-        ..CallContext::default()
+        ..CallContext::operator()
     };
     let reply = backend.unary(R::PATH, Bytes::new(), 0, &context).await;
     R::Response::decode(reply.result.ok()?.into_bytes()).ok()

@@ -176,31 +176,111 @@ impl FromStr for CallerId {
     }
 }
 
-/// The sender of a request. The default stands for the deployment itself, which is never charged.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// The sender of a request. It has no default, so that nobody becomes the operator by mistake.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Caller {
-    /// The request's API key, or else its token's subject, or else its address.
-    pub account: Option<CallerId>,
-    /// The agent whose proof came with the request.
-    pub agent: Option<AgentId>,
-    /// The request's address.
-    pub address: Option<CallerId>,
-    /// The names and values of the string claims in the request's verified token.
-    pub claims: Vec<(String, String)>,
+    role: Role,
+    agent: Option<AgentId>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Role {
+    Operator,
+    Client {
+        account: CallerId,
+        address: Option<CallerId>,
+        claims: Vec<(String, String)>,
+    },
 }
 
 impl Caller {
-    /// The callers that are charged: the account, then the agent. Where anybody can register, an agent alone is no limit.
-    pub fn charged(&self) -> impl Iterator<Item = CallerId> + use<> {
-        let agent = self.account.as_ref().and(self.agent).map(CallerId::agent);
-        self.account.clone().into_iter().chain(agent)
+    /// The operator, or the deployment itself. It is never charged, limited or suspended.
+    #[must_use]
+    pub const fn operator() -> Self {
+        Self {
+            role: Role::Operator,
+            agent: None,
+        }
     }
 
-    /// The value of a string claim in the request's verified token.
+    /// A client that has shown no credential. Its address is its account.
     #[must_use]
-    pub fn claim(&self, name: &str) -> Option<&str> {
-        let found = self.claims.iter().find(|(claim, _)| claim == name);
-        found.map(|(_, value)| value.as_str())
+    pub fn anonymous(address: CallerId) -> Self {
+        Self::with_account(address.clone(), Some(address))
+    }
+
+    /// A client that is charged as `account`, such as the holder of an API key.
+    #[must_use]
+    pub fn with_account(account: CallerId, address: Option<CallerId>) -> Self {
+        Self::client(account, address, Vec::new())
+    }
+
+    /// A client with a verified token that has these string `claims`. Its account is the token's subject, or else its
+    /// address.
+    #[must_use]
+    pub fn with_token(claims: Vec<(String, String)>, address: CallerId) -> Self {
+        let claim = |name: &str| {
+            let found = claims.iter().find(|(claim, _)| claim == name);
+            found.map_or("", |(_, value)| value.as_str())
+        };
+        let account = match claim("sub") {
+            "" => address.clone(),
+            subject => CallerId::jwt(claim("iss"), subject),
+        };
+        Self::client(account, Some(address), claims)
+    }
+
+    fn client(account: CallerId, address: Option<CallerId>, claims: Vec<(String, String)>) -> Self {
+        let role = Role::Client {
+            account,
+            address,
+            claims,
+        };
+        Self { role, agent: None }
+    }
+
+    /// Records that the request has a valid proof of `agent`.
+    pub fn set_proven_agent(&mut self, agent: AgentId) {
+        self.agent = Some(agent);
+    }
+
+    /// The agent whose proof came with the request.
+    #[must_use]
+    pub const fn agent(&self) -> Option<AgentId> {
+        self.agent
+    }
+
+    /// The request's API key, or else its token's subject, or else its address. `None` for the operator.
+    #[must_use]
+    pub const fn account(&self) -> Option<&CallerId> {
+        match &self.role {
+            Role::Operator => None,
+            Role::Client { account, .. } => Some(account),
+        }
+    }
+
+    /// The request's address. `None` for the operator.
+    #[must_use]
+    pub const fn address(&self) -> Option<&CallerId> {
+        match &self.role {
+            Role::Operator => None,
+            Role::Client { address, .. } => address.as_ref(),
+        }
+    }
+
+    /// The names and values of the string claims in the request's verified token.
+    #[must_use]
+    pub fn claims(&self) -> &[(String, String)] {
+        match &self.role {
+            Role::Operator => &[],
+            Role::Client { claims, .. } => claims,
+        }
+    }
+
+    /// The callers that are charged: the account, then the agent. Where anybody can register, an agent alone is no limit.
+    pub fn charged(&self) -> impl Iterator<Item = CallerId> + use<> {
+        let agent = self.account().and(self.agent).map(CallerId::agent);
+        self.account().cloned().into_iter().chain(agent)
     }
 }
 
@@ -227,6 +307,27 @@ mod tests {
     fn a_subject_cannot_pose_as_another() {
         assert_ne!(CallerId::jwt("a#b", "c"), CallerId::jwt("a", "b#c"));
         assert_ne!(CallerId::jwt("", "é"), CallerId::jwt("", &shorten("é")));
+    }
+
+    #[test]
+    fn a_token_is_charged_by_its_subject_or_else_by_its_address() {
+        for (claims, account) in [
+            (&[("iss", "app"), ("sub", "alice")][..], "jwt:app#alice"),
+            (&[("sub", "alice")], "jwt:#alice"),
+            (&[("iss", "app"), ("sub", "")], "ip:192.0.2.1"),
+            (&[], "ip:192.0.2.1"),
+        ] {
+            let claims = claims.iter().map(|&(name, value)| (name.into(), value.into()));
+            let caller = Caller::with_token(claims.collect(), CallerId::address([192, 0, 2, 1].into()));
+            assert_eq!(caller.account().map(CallerId::as_str), Some(account));
+        }
+    }
+
+    #[test]
+    fn the_operator_is_not_charged_even_with_an_agent() {
+        let mut caller = Caller::operator();
+        caller.set_proven_agent(AgentId::from_bytes([1; 16]));
+        assert_eq!(caller.charged().count(), 0);
     }
 
     #[test]

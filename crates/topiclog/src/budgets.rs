@@ -59,10 +59,9 @@ impl Default for Budgets {
 /// Who may pay for a call, in order: its account, its agent, its address.
 pub(crate) fn payers(caller: &Caller) -> impl Iterator<Item = CallerId> {
     let address = caller
-        .address
-        .clone()
-        .filter(|address| caller.account.as_ref().is_some_and(|account| account != address));
-    caller.charged().chain(address)
+        .address()
+        .filter(|address| caller.account() != Some(address));
+    caller.charged().chain(address.cloned())
 }
 
 /// Widens an IPv6 caller to its /48. One home connection has hundreds of /64 networks, enough to take every share.
@@ -108,14 +107,10 @@ mod tests {
 
     #[test]
     fn an_exempt_key_without_an_agent_charges_the_site_of_its_address() {
-        let caller = Caller {
-            account: Some(CallerId::api_key("app")),
-            address: "ip:2001:db8:1:2::3".parse().ok(),
-            ..Caller::default()
-        };
+        let caller = Caller::with_account(CallerId::api_key("app"), "ip:2001:db8:1:2::3".parse().ok());
         let mut budgets = Budgets::default();
-        assert_eq!(budgets.payer(payers(&caller)), caller.account);
-        budgets.exempt.extend(caller.account.clone());
+        assert_eq!(budgets.payer(payers(&caller)).as_ref(), caller.account());
+        budgets.exempt.extend(caller.account().cloned());
         assert_eq!(
             budgets.payer(payers(&caller)).expect("a payer").as_str(),
             "ip:2001:db8:1::/48"

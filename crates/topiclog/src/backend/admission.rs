@@ -32,7 +32,8 @@ impl<P: Platform> Backend<P> {
     pub async fn admit(&self, caller: &mut Caller, proof: Option<&str>) -> Result<(), Status> {
         self.keep_access_list_fresh().await;
         if let Some(proof) = proof {
-            caller.agent = Some(self.proven_agent(proof, caller).await?);
+            let agent = self.proven_agent(proof, caller).await?;
+            caller.set_proven_agent(agent);
         }
         let meter = self.meter(caller);
         // Charge first, so that the calls of a suspended caller are limited too.
@@ -58,7 +59,7 @@ impl<P: Platform> Backend<P> {
 
     /// Adds a call's final `status` to the metrics if an object or the platform refused the call at a limit.
     pub fn count_refusal(&self, caller: &Caller, status: &Status) {
-        if let Some(account) = &caller.account {
+        if let Some(account) = caller.account() {
             self.callers()
                 .borrow_mut()
                 .limiter
@@ -93,7 +94,7 @@ impl<P: Platform> Backend<P> {
         callers
             .borrow_mut()
             .limiter
-            .spend(caller.address.as_slice(), Category::Proof, 1, now_ns)
+            .spend(caller.address().cloned().as_slice(), Category::Proof, 1, now_ns)
             .map_err(|delay_ms| rate_limited(Category::Proof.name(), delay_ms))?;
         let verify = || {
             let signers = &callers.borrow().access.signers;

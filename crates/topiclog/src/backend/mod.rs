@@ -55,7 +55,7 @@ use crate::{
 use routes::Route;
 
 /// Request metadata from the headers of a call.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CallContext {
     /// Time the caller allows, in milliseconds from now (`grpc-timeout`).
     pub deadline_ms: Option<u32>,
@@ -63,6 +63,24 @@ pub struct CallContext {
     pub expected_router_instance: Option<String>,
     /// Who sent the request.
     pub caller: Caller,
+}
+
+impl CallContext {
+    /// A call by `caller` that has no other headers.
+    #[must_use]
+    pub const fn of(caller: Caller) -> Self {
+        Self {
+            deadline_ms: None,
+            expected_router_instance: None,
+            caller,
+        }
+    }
+
+    /// A call by the operator or by the deployment itself. No limit applies to it.
+    #[must_use]
+    pub const fn operator() -> Self {
+        Self::of(Caller::operator())
+    }
 }
 
 /// The result of a unary RPC.

@@ -110,7 +110,7 @@ impl<P: Platform> Backend<P> {
 
     async fn describe(&self) -> Body {
         let objects = self.inspect(&self.objects()).await;
-        let status = self.ask_sequencer("status", &CallContext::default()).await;
+        let status = self.ask_sequencer("status", &CallContext::operator()).await;
         let status = status.and_then(|status| decode_message::<GetStatusResponse>(&status[..]));
         let known = status.as_ref().ok();
         Body::from(json!({
@@ -140,7 +140,7 @@ impl<P: Platform> Backend<P> {
     /// Makes every object take a snapshot of the same moment.
     async fn begin_backup(&self) -> Result<Body, Status> {
         // Creates the deployment record if this is the first call ever.
-        self.ask_sequencer("instance", &CallContext::default()).await?;
+        self.ask_sequencer("instance", &CallContext::operator()).await?;
         // Wake the objects first, so that none is paused while another one starts or fails.
         let objects = self.objects();
         let reports = self.inspect(&objects).await;
@@ -227,7 +227,7 @@ impl<P: Platform> Backend<P> {
             self.command_all(group, step, request, COMMAND_DEADLINE_MS)
                 .await?;
         }
-        self.ask_sequencer("instance", &CallContext::default()).await?;
+        self.ask_sequencer("instance", &CallContext::operator()).await?;
         self.refresh_access_list().await;
         Ok(json!({ "routerInstance": *self.router_instance.borrow() }).into())
     }

@@ -51,7 +51,7 @@ pub(super) fn charge(meter: &Meter, caller: &Caller, envelopes: &[Admitted]) -> 
             wallet_signatures += count_wallet_signatures(update);
         }
     }
-    if invitations > 0 && caller.agent.is_none() {
+    if invitations > 0 && caller.agent().is_none() {
         return Err(Status::permission_denied(
             "publishing to an invitation topic needs the proof of an agent",
         ));

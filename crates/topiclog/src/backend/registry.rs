@@ -22,7 +22,7 @@ pub(super) fn request(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
         request,
         caller: charged(caller),
         claims: caller
-            .claims
+            .claims()
             .iter()
             .cloned()
             .map(|(name, value)| Claim { name, value })
@@ -33,10 +33,10 @@ pub(super) fn request(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
 
 /// The key of the registration rate. Never the agent: each new agent would bring a new allowance.
 fn charged(caller: &Caller) -> String {
-    let Some(account) = &caller.account else {
+    let Some(account) = caller.account() else {
         return String::new();
     };
-    match (account.kind(), &caller.address) {
+    match (account.kind(), caller.address()) {
         (CallerKind::Ip, _) => site(account),
         // All users of an app may share its key.
         (CallerKind::ApiKey, Some(address)) => format!("{account} {}", site(address)),
@@ -67,11 +67,7 @@ mod tests {
             ("api_key:app", "ip:192.0.2.1", "api_key:app ip:192.0.2.1"),
             ("jwt:app#alice", "ip:192.0.2.1", "jwt:app#alice"),
         ] {
-            let caller = Caller {
-                account: account.parse().ok(),
-                address: address.parse().ok(),
-                ..Caller::default()
-            };
+            let caller = Caller::with_account(account.parse().expect("a caller"), address.parse().ok());
             assert_eq!(charged(&caller), expected);
         }
     }

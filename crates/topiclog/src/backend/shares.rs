@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use bytes::Bytes;
 use conclave_envelope::request::{AdmittedPublish, publish::overhead_bytes};
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::{Caller, CallerId, CallerKind, Lease, Pool, Table, rate_limited};
+use conclave_limits::{CallerId, CallerKind, Lease, Pool, Table, rate_limited};
 
 use super::{Backend, CallContext};
 use crate::{
@@ -58,16 +58,10 @@ pub(crate) struct Shares {
 
 /// The caller whose share a call uses.
 fn holder(context: &CallContext) -> Option<CallerId> {
-    let Caller { account, address, .. } = &context.caller;
+    let (account, address) = (context.caller.account(), context.caller.address());
     // All users of an app may share one API key, and one of them must not take the others' memory.
-    let is_shared = account
-        .as_ref()
-        .is_some_and(|account| account.kind() == CallerKind::ApiKey);
-    address
-        .as_ref()
-        .filter(|_| is_shared)
-        .or(account.as_ref())
-        .map(whole_site)
+    let is_shared = account.is_some_and(|account| account.kind() == CallerKind::ApiKey);
+    address.filter(|_| is_shared).or(account).map(whole_site)
 }
 
 /// The caller that a shard charges for loading archived bodies, as text. Empty for nobody.

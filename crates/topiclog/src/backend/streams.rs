@@ -103,7 +103,7 @@ impl<P: Platform> Backend<P> {
         );
         let call = CallContext {
             deadline_ms: context.deadline_ms,
-            ..CallContext::default()
+            ..CallContext::operator()
         };
         let frames = stream::unfold((watcher, call, None), |(watcher, call, reported)| async move {
             loop {

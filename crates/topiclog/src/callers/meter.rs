@@ -29,14 +29,14 @@ impl Meter {
         caller: &Caller,
         now_ns: impl Fn() -> u64 + 'static,
     ) -> Self {
-        let payer = caller.account.is_some().then(|| Payer {
+        let payer = caller.account().is_some().then(|| Payer {
             charged: caller.charged().collect(),
-            address: caller.address.clone(),
+            address: caller.address().cloned(),
             callers: Rc::clone(callers),
             now_ns: Box::new(now_ns),
         });
         Self {
-            agent: caller.agent,
+            agent: caller.agent(),
             payer,
         }
     }

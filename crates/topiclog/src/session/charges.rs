@@ -130,10 +130,7 @@ mod tests {
         let mut configuration = Configuration::default();
         configuration.rates.set("TRANSFER", "60/60").expect("valid rates");
         let callers = Rc::new(RefCell::new(Callers::new(&configuration)));
-        let caller = Caller {
-            account: Some(CallerId::api_key("app")),
-            ..Caller::default()
-        };
+        let caller = Caller::with_account(CallerId::api_key("app"), None);
         let mut charges = Charges::open(Meter::new(&callers, &caller, || 0), &[]).expect("opens");
         assert!(charges.pay_read());
         charges.pay_page(100 << 10);
@@ -142,13 +139,10 @@ mod tests {
 
     #[test]
     fn a_stream_ends_at_its_next_rent_once_its_account_agent_or_address_is_suspended() {
-        let caller = Caller {
-            account: Some(CallerId::api_key("app")),
-            agent: Some(AgentId::from_bytes([1; 16])),
-            address: Some(CallerId::address([192, 0, 2, 1].into())),
-            claims: Vec::new(),
-        };
-        for suspended in caller.charged().chain(caller.address.clone()) {
+        let address = CallerId::address([192, 0, 2, 1].into());
+        let mut caller = Caller::with_account(CallerId::api_key("app"), Some(address));
+        caller.set_proven_agent(AgentId::from_bytes([1; 16]));
+        for suspended in caller.charged().chain(caller.address().cloned()) {
             let callers = Rc::new(RefCell::new(Callers::new(&Configuration::default())));
             let mut charges = Charges::open(Meter::new(&callers, &caller, || 0), &[]).expect("opens");
             assert_eq!(charges.renew(0), Ok(()));

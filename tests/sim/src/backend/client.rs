@@ -8,7 +8,7 @@ use std::{cell::RefCell, pin::pin, rc::Rc};
 
 use bytes::Bytes;
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::CallerId;
+use conclave_limits::{Caller, CallerId};
 use conclave_proto::{
     Rpc,
     conclave::operator::v1::{GetStatusRequest, operator_service::GetStatus},
@@ -73,11 +73,17 @@ impl Client {
         }
     }
 
+    /// Each client is a caller of its own, so the shards reorder their queues and count budgets.
+    fn context(&self) -> CallContext {
+        let account = CallerId::api_key(&self.index.to_string());
+        CallContext::of(Caller::with_account(account, None))
+    }
+
     /// Publishes once.
     pub(super) async fn try_publish(&self, prepared: &Prepared) -> Result<Vec<EnvelopeMeta>, Status> {
         let context = CallContext {
             expected_router_instance: prepared.expected_router_instance.clone(),
-            ..CallContext::default()
+            ..self.context()
         };
         let asked = Asked::Publish(prepared.number);
         self.ask::<Publish, _>(asked, &prepared.request, context, |response| {
@@ -111,7 +117,7 @@ impl Client {
             )
         };
         let response = self
-            .ask::<Query, _>(asked, &request, CallContext::default(), |response| {
+            .ask::<Query, _>(asked, &request, self.context(), |response| {
                 came(&response.envelopes, has_more(&response.continuation))
             })
             .await?;
@@ -154,30 +160,22 @@ impl Client {
             include_full_envelope: self.world.random.chance(500),
         };
         let _ = self
-            .ask::<QueryNewest, _>(
-                Asked::Newest(topics),
-                &request,
-                CallContext::default(),
-                |response| {
-                    let metas = response.results.iter().filter_map(|result| result.meta.clone());
-                    Came::Newest(metas.collect())
-                },
-            )
+            .ask::<QueryNewest, _>(Asked::Newest(topics), &request, self.context(), |response| {
+                let metas = response.results.iter().filter_map(|result| result.meta.clone());
+                Came::Newest(metas.collect())
+            })
             .await;
     }
 
     /// Requests the boundary and the last allocated id, without retrying.
     pub(super) async fn status(&self) -> Result<(Option<u64>, u64), Status> {
         let response = self
-            .ask::<GetStatus, _>(
-                Asked::Status,
-                &GetStatusRequest {},
-                CallContext::default(),
-                |response| Came::Status {
+            .ask::<GetStatus, _>(Asked::Status, &GetStatusRequest {}, self.context(), |response| {
+                Came::Status {
                     boundary: response.closed_allocation_boundary,
                     last_allocated: response.last_allocated_sequence_id,
-                },
-            )
+                }
+            })
             .await?;
         Ok((
             response.closed_allocation_boundary,
@@ -236,8 +234,6 @@ impl Client {
         if world.random.chance(500) {
             context.deadline_ms = u32::try_from(patience_ms).ok();
         }
-        // Each client is a caller of its own, so the shards reorder their queues and count budgets.
-        context.caller.account = Some(CallerId::api_key(&self.index.to_string()));
         let (life, backend) = self.edges[edge].current();
         let is_publish = path == Publish::PATH;
         self.world.executor.spawn(async move {

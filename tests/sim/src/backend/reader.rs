@@ -46,7 +46,7 @@ async fn read_one(client: &Client, positions: &mut [(Bytes, u64)]) -> Status {
         topics: positions.iter().map(to_query).collect(),
     };
     let message: Bytes = request.encode_to_vec().into();
-    let context = CallContext::default();
+    let context = CallContext::operator();
     world.travel().await;
     let opening = backend.stream(SubscribeStatic::PATH, message.clone(), message.len(), &context);
     let mut session = match life.clone().limit(opening).await {

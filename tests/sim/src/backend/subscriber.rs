@@ -81,7 +81,7 @@ impl Subscriber {
         let edge = world.random.below(self.client.edges.len());
         let (life, backend) = self.client.edges[edge].current();
         world.travel().await;
-        let context = CallContext::default();
+        let context = CallContext::operator();
         let opening = backend.duplex(Subscribe::PATH, &context);
         let (mut session, requests) = match life.clone().limit(opening).await {
             None => return Status::unavailable("the Worker was lost"),

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use conclave_grpc_web::Code;
-use conclave_limits::{CallerId, Rate, Rates, limited_category};
+use conclave_limits::{Rate, Rates, limited_category};
 use conclave_proto::{
     Rpc as _,
     xmtp::backend::v1::{
@@ -10,10 +10,11 @@ use conclave_proto::{
         query_service::Query, subscription_service::Subscribe,
     },
 };
-use conclave_topiclog::{CallContext, Configuration, platform::ObjectName};
+use conclave_topiclog::{Configuration, platform::ObjectName};
 use serde_json::{Value, json};
 
 use crate::{
+    budgets::by,
     client::*,
     subscribe::delivered,
     world::{CallFate, World},
@@ -78,22 +79,12 @@ fn on_method(world: &World, wanted: &'static str, fate: CallFate) {
     world.on_call(move |_, method| if method == wanted { fate } else { CallFate::Answer });
 }
 
-fn context_of(name: &str) -> CallContext {
-    let mut context = CallContext::default();
-    context.caller.account = Some(CallerId::api_key(name));
-    context
-}
-
 /// Publishes 3 MB as a caller with limits.
 fn publish_large(world: &World, number: u32) -> Result<(), Code> {
     let envelopes = (0..3)
         .map(|topic| sized(topic, APPLICATION, number, 1_000_000))
         .collect();
-    let published = call::<Publish>(
-        &world.client(),
-        &PublishRequest { envelopes },
-        context_of("writer"),
-    );
+    let published = call::<Publish>(&world.client(), &PublishRequest { envelopes }, by("writer"));
     world.run(published).map(drop).map_err(|status| status.code)
 }
 
@@ -257,7 +248,7 @@ fn a_caller_that_loads_too_many_ranges_is_refused_and_its_stream_waits() {
         queries: vec![query_of(&topic, 0)],
         limit: 10,
     };
-    let read = |name| world.run(call::<Query>(&world.client(), &request, context_of(name)));
+    let read = |name| world.run(call::<Query>(&world.client(), &request, by(name)));
     let page = read("stranger").expect("a page");
     world.bucket().requests.set(0);
     assert_eq!(
@@ -265,7 +256,7 @@ fn a_caller_that_loads_too_many_ranges_is_refused_and_its_stream_waits() {
         Some("archive_read")
     );
     let backend = world.client();
-    let opened = world.run(async move { backend.duplex(Subscribe::PATH, &context_of("stranger")).await });
+    let opened = world.run(async move { backend.duplex(Subscribe::PATH, &by("stranger")).await });
     let mut stream = opened
         .map(|(stream, requests)| Duplex { stream, requests })
         .expect("a stream");
@@ -291,7 +282,7 @@ fn reads_that_wait_for_a_slow_archive_use_only_their_callers_share_of_the_shards
         limit: 100,
     };
     // Each read comes from another isolate, so only the shard can count them.
-    let read = |name| world.try_run(call::<Query>(&world.client(), &request, context_of(name)));
+    let read = |name| world.try_run(call::<Query>(&world.client(), &request, by(name)));
     let refusal = (0..6)
         .find_map(|_| read("stranger"))
         .expect("an answer")

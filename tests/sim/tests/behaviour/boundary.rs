@@ -227,7 +227,7 @@ fn status(
     call::<conclave_proto::conclave::operator::v1::operator_service::GetStatus>(
         &world.client(),
         &Default::default(),
-        Default::default(),
+        conclave_topiclog::CallContext::operator(),
     )
 }
 

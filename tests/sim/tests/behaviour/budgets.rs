@@ -11,14 +11,7 @@ use crate::{client::*, world::World};
 
 /// A call by the holder of the API key `name`.
 pub(crate) fn by(name: &str) -> CallContext {
-    let caller = Caller {
-        account: Some(CallerId::api_key(name)),
-        ..Caller::default()
-    };
-    CallContext {
-        caller,
-        ..CallContext::default()
-    }
+    CallContext::of(Caller::with_account(CallerId::api_key(name), None))
 }
 
 fn world_with(shard_count: u32, change: impl FnOnce(&mut Budgets)) -> World {

@@ -171,7 +171,7 @@ pub(crate) fn publish(
     backend: &Rc<Backend<Worker>>,
     envelopes: Vec<ClientEnvelope>,
 ) -> impl Future<Output = Result<Vec<EnvelopeMeta>, Status>> + use<> + 'static {
-    let published = call::<Publish>(backend, &PublishRequest { envelopes }, CallContext::default());
+    let published = call::<Publish>(backend, &PublishRequest { envelopes }, CallContext::operator());
     async move { published.await.map(|response| response.envelope_metas) }
 }
 
@@ -180,7 +180,7 @@ pub(crate) fn query(
     queries: Vec<TopicQuery>,
     limit: u32,
 ) -> impl Future<Output = Result<QueryResponse, Status>> + use<> + 'static {
-    call::<Query>(backend, &QueryRequest { queries, limit }, CallContext::default())
+    call::<Query>(backend, &QueryRequest { queries, limit }, CallContext::operator())
 }
 
 /// Synchronous helpers that run a call to completion.
@@ -193,7 +193,7 @@ impl World {
     where
         R::Response: 'static,
     {
-        self.run(call::<R>(&self.client(), request, CallContext::default()))
+        self.run(call::<R>(&self.client(), request, CallContext::operator()))
     }
 
     pub(crate) fn publish(&self, envelopes: Vec<ClientEnvelope>) -> Result<Vec<EnvelopeMeta>, Status> {
@@ -207,7 +207,7 @@ impl World {
     ) -> Result<Vec<EnvelopeMeta>, Status> {
         let context = CallContext {
             expected_router_instance: Some(instance.to_owned()),
-            ..CallContext::default()
+            ..CallContext::operator()
         };
         let request = PublishRequest { envelopes };
         self.run(call::<Publish>(&self.client(), &request, context))
@@ -258,7 +258,7 @@ impl World {
         let backend = self.client();
         let message = Bytes::from(SubscribeStaticRequest { topics }.encode_to_vec());
         self.try_run(async move {
-            let context = CallContext::default();
+            let context = CallContext::operator();
             backend
                 .stream(SubscribeStatic::PATH, message.clone(), message.len(), &context)
                 .await
@@ -296,7 +296,7 @@ impl World {
     /// Opens a Subscribe stream.
     pub(crate) fn duplex(&self) -> Duplex {
         let backend = self.client();
-        let opened = self.run(async move { backend.duplex(Subscribe::PATH, &CallContext::default()).await });
+        let opened = self.run(async move { backend.duplex(Subscribe::PATH, &CallContext::operator()).await });
         let (stream, requests) = opened.expect("a stream");
         Duplex { stream, requests }
     }

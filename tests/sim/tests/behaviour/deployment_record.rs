@@ -1,7 +1,7 @@
 //! Tests the deployment record, which decides the shard count and refuses another identifier.
 
 use conclave_grpc_web::Code;
-use conclave_topiclog::{Configuration, platform::ObjectName};
+use conclave_topiclog::{CallContext, Configuration, platform::ObjectName};
 
 use crate::{
     client::*,
@@ -27,14 +27,16 @@ fn the_router_instance_is_minted_once_and_outlives_every_restart() {
         let reply = world.run(async move {
             let query = bytes::Bytes::new();
             let path = "/xmtp.backend.v1.QueryService/Query";
-            let first = backend.unary(path, query.clone(), 0, &Default::default()).await;
+            let first = backend
+                .unary(path, query.clone(), 0, &CallContext::operator())
+                .await;
             drop(first);
             backend
                 .unary(
                     "/conclave.router.v1.RouterService/GetInstance",
                     query,
                     0,
-                    &Default::default(),
+                    &CallContext::operator(),
                 )
                 .await
         });

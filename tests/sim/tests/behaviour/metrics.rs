@@ -52,7 +52,8 @@ fn a_stream_counts_as_open_until_it_ends_for_one_reason() {
         let world = World::new(1);
         let backend = world.client();
         let opening = Rc::clone(&backend);
-        let opened = world.run(async move { opening.duplex(Subscribe::PATH, &CallContext::default()).await });
+        let opened =
+            world.run(async move { opening.duplex(Subscribe::PATH, &CallContext::operator()).await });
         let (stream, requests) = opened.expect("a stream");
         let mut duplex = Duplex { stream, requests };
         duplex.update(1, vec![query_of(&group_topic(&group(1)), 0)], &[]);

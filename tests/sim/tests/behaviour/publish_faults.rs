@@ -87,7 +87,7 @@ fn a_refused_publish_does_not_take_a_shared_envelope_down_with_it() {
         world.settle();
         let context = conclave_topiclog::CallContext {
             expected_router_instance: Some("rti_another".to_owned()),
-            ..Default::default()
+            ..conclave_topiclog::CallContext::operator()
         };
         let request = conclave_proto::xmtp::backend::v1::PublishRequest {
             envelopes: vec![message(&group, "shared")],

@@ -29,7 +29,7 @@ fn unary(world: &World, path: &'static str) -> conclave_topiclog::Reply {
     let backend = world.client();
     world.run(async move {
         backend
-            .unary(path, Bytes::new(), 0, &CallContext::default())
+            .unary(path, Bytes::new(), 0, &CallContext::operator())
             .await
     })
 }
@@ -116,7 +116,7 @@ fn a_watch_reports_the_health_now_and_whenever_it_changes() {
                         "/grpc.health.v1.Health/Watch",
                         message,
                         0,
-                        &CallContext::default(),
+                        &CallContext::operator(),
                     )
                     .await
             })
@@ -201,7 +201,7 @@ fn registry_calls_reach_the_registry_as_they_are() {
                 "/conclave.registry.v1.RegistryService/Lookup",
                 message,
                 3,
-                &CallContext::default(),
+                &CallContext::operator(),
             )
             .await
     });
@@ -242,7 +242,7 @@ fn a_request_that_does_not_decode_is_an_invalid_argument() {
                     path,
                     Bytes::from_static(&[0xff, 0xff]),
                     2,
-                    &CallContext::default(),
+                    &CallContext::operator(),
                 )
                 .await
         });

@@ -30,14 +30,7 @@ fn limited(name: &str, rates: &str) -> (World, Rc<Backend<Worker>>) {
 
 /// Opens a stream and takes its Started frame.
 fn open(world: &World, backend: &Rc<Backend<Worker>>) -> Result<Duplex, Status> {
-    let caller = Caller {
-        account: Some(CallerId::api_key("app")),
-        ..Caller::default()
-    };
-    let context = CallContext {
-        caller,
-        ..CallContext::default()
-    };
+    let context = CallContext::of(Caller::with_account(CallerId::api_key("app"), None));
     let backend = Rc::clone(backend);
     let (stream, requests) = world.run(async move { backend.duplex(Subscribe::PATH, &context).await })?;
     let mut duplex = Duplex { stream, requests };

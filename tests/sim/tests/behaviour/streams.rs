@@ -387,7 +387,7 @@ fn a_stream_ends_at_the_time_its_client_allows() {
         .run(async move {
             let context = conclave_topiclog::CallContext {
                 deadline_ms: Some(5_000),
-                ..Default::default()
+                ..conclave_topiclog::CallContext::operator()
             };
             let path = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
             backend

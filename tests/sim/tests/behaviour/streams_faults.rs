@@ -199,7 +199,12 @@ fn a_stream_that_cannot_start_is_unavailable() {
     let opened = world.start(async move {
         let path = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
         backend
-            .stream(path, message.clone(), message.len(), &Default::default())
+            .stream(
+                path,
+                message.clone(),
+                message.len(),
+                &conclave_topiclog::CallContext::operator(),
+            )
             .await
             .err()
     });

@@ -170,7 +170,7 @@ fn signatures_to_verify_are_counted_before_they_are_decoded() {
         let request = Bytes::from([0x0a, 1, 0xff].repeat(entries));
         let client = world.client();
         let reply = world.run(async move {
-            let context = CallContext::default();
+            let context = CallContext::operator();
             client
                 .unary(
                     VerifySmartContractWalletSignatures::PATH,
