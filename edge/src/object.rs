@@ -10,7 +10,6 @@ use conclave_grpc_web::{Code, Status};
 use conclave_operations::registry_commands;
 use conclave_registry::Registry;
 use conclave_topiclog::{
-    answer,
     host::{Host, RegistryProgram},
     moved,
     platform::{ObjectPlatform as _, SocketId},
@@ -68,15 +67,14 @@ impl ObjectHost {
         if let Some(answer) = crate::failure::in_object(&self.platform, &method, self.activity.get()).await {
             return answer[..].into();
         }
-        let answer = match host {
+        let answered = match host {
             Ok(host) => host.call(&method, request.into()).await,
-            Err(status) => answer::encode(Err(status), None),
+            Err(status) => Err(status).into(),
         };
-        let copy = answer[..].into();
-        if let Err(status) = answer::decode(answer).result {
+        if let Err(status) = &answered.result {
             self.log_failure(status);
         }
-        copy
+        answered.encode()[..].into()
     }
 
     /// A message stream was accepted.
@@ -121,18 +119,18 @@ impl ObjectHost {
             .ok_or_else(|| Status::unavailable("there is no such object"))?;
         let host = Host::new(self.platform.clone(), name, configuration, open_registry);
         if let Err(status) = host.open() {
-            self.log_failure(status);
+            self.log_failure(&status);
         }
         Ok(self.host.get_or_init(|| host))
     }
 
     /// Logs a failure that only an operator can fix, such as broken storage. Skips repeats and the caller's own mistakes.
-    fn log_failure(&self, status: Status) {
+    fn log_failure(&self, status: &Status) {
         let needs_operator = matches!(status.code, Code::Unavailable | Code::Internal | Code::DataLoss)
-            && moved::count_in(&status).is_none();
+            && moved::count_in(status).is_none();
         if needs_operator && *self.last_logged_failure.borrow() != status.message {
             console_error!("{}: {}", self.name, status.message);
-            self.last_logged_failure.replace(status.message);
+            self.last_logged_failure.replace(status.message.clone());
         }
     }
 }

@@ -11,7 +11,7 @@ use prost::{
     encoding::{WireType, decode_key, decode_varint, encode_key, encode_varint},
 };
 
-/// The decoded result of a call to an object.
+/// The result of a call to an object, before it is encoded or after it is decoded.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answered<R = Bytes> {
     /// The encoded response, or the application's error.
@@ -23,7 +23,7 @@ pub struct Answered<R = Bytes> {
 /// A response encoded directly into its answer. This avoids a copy: a page can be as large as the transport limit, and
 /// an object has little memory.
 #[derive(Debug)]
-pub(crate) struct Encoded(Vec<u8>);
+pub struct Encoded(Vec<u8>);
 
 /// Maximum size of the protobuf key and length that precede the response in an answer, in bytes.
 pub const HEAD_BYTES: usize = 1 + 10;
@@ -33,33 +33,56 @@ const RESPONSE_FIELD: u32 = 1;
 
 impl Encoded {
     pub(crate) fn of(response: &impl Message) -> Self {
-        let length = response.encoded_len();
-        let mut bytes = Vec::with_capacity(length + 64);
-        encode_key(RESPONSE_FIELD, WireType::LengthDelimited, &mut bytes);
-        encode_varint(length as u64, &mut bytes);
+        let mut bytes = Self::head(response.encoded_len());
         response.encode_raw(&mut bytes);
         Self(bytes)
     }
+
+    /// A response that is bytes already.
+    pub(crate) fn of_bytes(response: &[u8]) -> Self {
+        let mut bytes = Self::head(response.len());
+        bytes.extend_from_slice(response);
+        Self(bytes)
+    }
+
+    /// The bytes before a response of `length` bytes, with room for the whole answer.
+    fn head(length: usize) -> Vec<u8> {
+        let mut bytes = Vec::with_capacity(length + 64);
+        encode_key(RESPONSE_FIELD, WireType::LengthDelimited, &mut bytes);
+        encode_varint(length as u64, &mut bytes);
+        bytes
+    }
 }
 
-/// Builds the answer from a method's result and the Router instance.
-pub(crate) fn finish(result: Result<Encoded, Status>, router_instance: Option<&str>) -> Vec<u8> {
-    match result {
-        Err(status) => encode(Err(status), router_instance),
-        Ok(Encoded(mut bytes)) => {
-            let rest = Answer {
-                outcome: None,
-                router_instance: router_instance.unwrap_or_default().to_owned(),
-            };
-            rest.encode_raw(&mut bytes);
-            bytes
+/// An answer without a Router instance.
+impl<R> From<Result<R, Status>> for Answered<R> {
+    fn from(result: Result<R, Status>) -> Self {
+        Self {
+            result,
+            router_instance: None,
+        }
+    }
+}
+
+impl Answered<Encoded> {
+    /// The bytes that the object returns to its caller.
+    #[must_use]
+    pub fn encode(self) -> Vec<u8> {
+        match self.result {
+            Err(status) => encode(Err(status), self.router_instance.as_deref()),
+            Ok(Encoded(mut bytes)) => {
+                let rest = Answer {
+                    outcome: None,
+                    router_instance: self.router_instance.unwrap_or_default(),
+                };
+                rest.encode_raw(&mut bytes);
+                bytes
+            }
         }
     }
 }
 
 /// Encodes a method's result as an answer.
-///
-/// Public for the Registry object, which has no Router instance and passes `None`.
 #[must_use]
 pub fn encode(result: Result<Vec<u8>, Status>, router_instance: Option<&str>) -> Vec<u8> {
     let outcome = match result {
@@ -81,10 +104,7 @@ pub fn decode(bytes: Vec<u8>) -> Answered {
         router_instance,
     }) = Answer::decode(Bytes::from(bytes))
     else {
-        return Answered {
-            result: Err(Status::internal("an object gave an answer that does not decode")),
-            router_instance: None,
-        };
+        return undecodable();
     };
     Answered {
         result: match outcome {
@@ -126,11 +146,12 @@ pub fn decode_around<R>(response: R, rest: &[u8]) -> Answered<R> {
             result: Ok(response),
             router_instance: Some(router_instance).filter(|instance| !instance.is_empty()),
         },
-        _ => Answered {
-            result: Err(Status::internal("an object gave an answer that does not decode")),
-            router_instance: None,
-        },
+        _ => undecodable(),
     }
+}
+
+fn undecodable<R>() -> Answered<R> {
+    Err(Status::internal("an object gave an answer that does not decode")).into()
 }
 
 /// Converts a status to the wire type used between objects.
@@ -179,10 +200,19 @@ mod tests {
         };
         for response in [Answer::default(), status] {
             let plain = encode(Ok(response.encode_to_vec()), Some("rti_x"));
-            assert_eq!(finish(Ok(Encoded::of(&response)), Some("rti_x")), plain);
+            for encoded in [
+                Encoded::of(&response),
+                Encoded::of_bytes(&response.encode_to_vec()),
+            ] {
+                let answered = Answered {
+                    result: Ok(encoded),
+                    router_instance: Some("rti_x".to_owned()),
+                };
+                assert_eq!(answered.encode(), plain);
+            }
         }
         assert_eq!(
-            finish(Err(Status::internal("x")), None),
+            Answered::from(Err(Status::internal("x"))).encode(),
             encode(Err(Status::internal("x")), None)
         );
     }

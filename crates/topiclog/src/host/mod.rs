@@ -22,11 +22,11 @@ use std::{cell::RefCell, pin::pin, rc::Rc};
 use bytes::Bytes;
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql as _, SqlError};
-use prost::Message as _;
 use serde_json::json;
 
 use crate::{
-    Configuration, Sequencer, Shard, answer,
+    Configuration, Sequencer, Shard,
+    answer::{Answered, Encoded},
     archive::{report, store::Store, volume},
     command::{Body, METHOD_PREFIX},
     platform::{ObjectName, ObjectPlatform, SocketId},
@@ -105,8 +105,8 @@ impl<P: ObjectPlatform> Host<P> {
         self.running().map(drop)
     }
 
-    /// Runs a method called by [`crate::platform::Platform::call`] and returns its encoded answer.
-    pub async fn call(&self, method: &str, request: Bytes) -> Vec<u8> {
+    /// Runs a method called by [`crate::platform::Platform::call`].
+    pub async fn call(&self, method: &str, request: Bytes) -> Answered<Encoded> {
         let own = match method.strip_prefix(METHOD_PREFIX) {
             Some("inspect") => Self::inspect,
             Some("backup-pause") => Self::pause,
@@ -118,11 +118,11 @@ impl<P: ObjectPlatform> Host<P> {
             Some("restore-check") => Self::check_restored,
             Some("restore-start") => Self::start,
             None if method == LAYOUT_METHOD => {
-                return answer::encode(self.layout().map(|layout| layout.encode_to_vec()), None);
+                return self.layout().map(|layout| Encoded::of(&layout)).into();
             }
             _ => {
                 let answered = self.call_program(method, request).await;
-                return answered.unwrap_or_else(|status| answer::encode(Err(status), None));
+                return answered.unwrap_or_else(|status| Err(status).into());
             }
         };
         answer_command(request, &|request| own(self, request))
@@ -177,14 +177,14 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    async fn call_program(&self, method: &str, request: Bytes) -> Result<Vec<u8>, Status> {
+    async fn call_program(&self, method: &str, request: Bytes) -> Result<Answered<Encoded>, Status> {
         let (running, bytes) = (self.running()?, request.len());
         let work = pin!(async {
             match (&running.program, method.strip_prefix(METHOD_PREFIX)) {
-                (Program::Archive, _) => {
-                    answer::finish(volume::handle(self.platform.sql(), method, request), None)
-                }
-                (Program::Registry(registry), _) => answer::encode(registry(method, request), None),
+                (Program::Archive, _) => volume::handle(self.platform.sql(), method, request).into(),
+                (Program::Registry(registry), _) => registry(method, request)
+                    .map(|response| Encoded::of_bytes(&response))
+                    .into(),
                 (Program::Shard(shard), None) => Rc::clone(shard).handle(method, request).await,
                 (Program::Sequencer(sequencer), _) => Rc::clone(sequencer).handle(method, &request).await,
                 (Program::Shard(shard), Some(command)) => answer_command(request, &|request| {
@@ -269,12 +269,14 @@ impl<P: ObjectPlatform> Host<P> {
     }
 }
 
-fn answer_command(request: Bytes, run: &dyn Fn(&Body) -> Result<Body, Status>) -> Vec<u8> {
+fn answer_command(request: Bytes, run: &dyn Fn(&Body) -> Result<Body, Status>) -> Answered<Encoded> {
     encode_response(Body::decode(request).and_then(|request| run(&request)))
 }
 
-fn encode_response(response: Result<Body, Status>) -> Vec<u8> {
-    answer::encode(response.map(|response| response.encode()), None)
+fn encode_response(response: Result<Body, Status>) -> Answered<Encoded> {
+    response
+        .map(|response| Encoded::of_bytes(&response.encode()))
+        .into()
 }
 
 fn restoring() -> Status {

@@ -20,7 +20,7 @@ use prost::Message as _;
 
 use crate::{
     Configuration,
-    answer::{self, Encoded, decode_message},
+    answer::{self, Answered, Encoded, decode_message},
     deployment_record::{self, DeploymentRecordStore},
     platform::{ObjectName, ObjectPlatform},
     status,
@@ -60,10 +60,13 @@ impl<P: ObjectPlatform> Sequencer<P> {
         }))
     }
 
-    /// Runs a method called by [`crate::platform::Platform::call`] and returns its encoded answer.
-    pub async fn handle(self: Rc<Self>, method: &str, request: &[u8]) -> Vec<u8> {
+    /// Runs a method called by [`crate::platform::Platform::call`].
+    pub async fn handle(self: Rc<Self>, method: &str, request: &[u8]) -> Answered<Encoded> {
         let result = self.dispatch(method, request).await;
-        answer::finish(result, self.deployment_record.router_instance().as_deref())
+        Answered {
+            result,
+            router_instance: self.deployment_record.router_instance(),
+        }
     }
 
     async fn dispatch(&self, method: &str, request: &[u8]) -> Result<Encoded, Status> {

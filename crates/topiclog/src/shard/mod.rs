@@ -58,7 +58,7 @@ use conclave_proto::{
 
 use crate::{
     Configuration,
-    answer::{self, Encoded, decode_message},
+    answer::{Answered, Encoded, decode_message},
     deployment_record::DeploymentRecordStore,
     platform::{ObjectName, ObjectPlatform, SocketId},
     sequencer::operator::status_of,
@@ -128,10 +128,13 @@ impl<P: ObjectPlatform> Shard<P> {
         }))
     }
 
-    /// Runs a method called by [`crate::platform::Platform::call`] and returns its encoded answer.
-    pub async fn handle(self: Rc<Self>, method: &str, request: Bytes) -> Vec<u8> {
+    /// Runs a method called by [`crate::platform::Platform::call`].
+    pub async fn handle(self: Rc<Self>, method: &str, request: Bytes) -> Answered<Encoded> {
         let result = self.dispatch(method, request).await;
-        answer::finish(result, self.deployment_record.router_instance().as_deref())
+        Answered {
+            result,
+            router_instance: self.deployment_record.router_instance(),
+        }
     }
 
     /// Registers a newly accepted message stream.

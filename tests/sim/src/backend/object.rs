@@ -68,7 +68,7 @@ impl Object {
         let (gate, gate_world) = (Rc::clone(&run), Rc::clone(world));
         self.start(world, &run, Work::Request, async move {
             let Some(host) = gate.program() else { return };
-            let answer = host.call(&method, request.into()).await;
+            let answer = host.call(&method, request.into()).await.encode();
             if gate.pass_gate(&gate_world).await.is_ok() {
                 let _ = sender.send(answer);
             }
