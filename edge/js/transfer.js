@@ -61,21 +61,11 @@ export class Upload {
     return within(HEAD_MS, read());
   }
 
-  /** The body without its first `bytes`, which have been read. The part that has not arrived is read only on demand. */
-  after(/** @type {number} */ bytes) {
-    const arrived = concatenate(this.#pieces.splice(0)).subarray(bytes);
-    if (this.#bytes === this.length) return arrived;
-    return new ReadableStream(
-      {
-        start: (controller) => controller.enqueue(arrived),
-        pull: async (controller) => {
-          const piece = (await this.#reader?.read())?.value;
-          if (piece) controller.enqueue(piece);
-          else controller.close();
-        },
-      },
-      { highWaterMark: 0 },
-    );
+  /** Removes the first `bytes`, which have been read. The other methods then see only the rest of the body. */
+  dropFirst(/** @type {number} */ bytes) {
+    this.#pieces = [concatenate(this.#pieces).subarray(bytes)];
+    this.#bytes -= bytes;
+    if (this.length !== undefined) this.length -= bytes;
   }
 
   /** The whole body, or at least its first `bytes`. `undefined` after the deadline. */
@@ -91,22 +81,6 @@ export class Upload {
     // The client gets the same refusal if its upload fails.
     await within(DISCARD_MS, this.#readTo(bytes + 1, false)).catch(() => {});
   }
-}
-
-/**
- * A gRPC-Web request to `path` that came inside the request `outer`. It gets the headers of `outer`, and the named
- * headers that `outer` lacks: a header that a proxy has set must win.
- * @param {Request} outer @param {string} path @param {string[]} names @param {string[]} values
- * @param {Uint8Array | ReadableStream | null} body
- */
-export function innerRequest(outer, path, names, values, body) {
-  const headers = new Headers(outer.headers);
-  for (const name of ["upgrade", "sec-websocket-protocol", "content-length"]) headers.delete(name);
-  for (const [at, name] of names.entries()) if (!headers.has(name)) headers.set(name, values[at]);
-  if (body instanceof Uint8Array) headers.set("content-length", String(body.length));
-  headers.set("content-type", "application/grpc-web+proto");
-  headers.set("x-grpc-web", "1");
-  return new Request(outer.url.split("/", 3).join("/") + path, { method: "POST", headers, body });
 }
 
 /**

@@ -16,10 +16,11 @@ use conclave_topiclog::evm::TransportError;
 use conclave_topiclog::platform::Platform;
 use js_sys::Uint8Array;
 use wasm_bindgen::JsValue;
-use worker::{Request, console_error};
+use worker::console_error;
 
 use crate::{
-    bindings::{self, header},
+    bindings,
+    head::{Head, SUBPROTOCOL_HEADER},
     outbound, recording,
     time::{self, now_ms},
 };
@@ -59,20 +60,20 @@ impl Refusal {
 
 /// Returns a request's credential in the form of an `authorization` header. On a WebSocket, where a page cannot set
 /// headers, the credential may come as a subprotocol.
-fn credential_of(request: &Request) -> Option<String> {
-    header(request, "authorization").or_else(|| {
-        header(request, "upgrade")?;
-        bearer::header_of_subprotocols(&header(request, "sec-websocket-protocol")?)
+fn credential_of(head: &Head) -> Option<String> {
+    head.header("authorization").or_else(|| {
+        head.header("upgrade")?;
+        bearer::header_of_subprotocols(&head.header(SUBPROTOCOL_HEADER)?)
     })
 }
 
 /// Checks the credential of a request.
 pub(crate) async fn authenticate(
     credentials: &Credentials,
-    request: &Request,
+    head: &Head,
     platform: &impl Platform,
 ) -> Result<Caller, Refusal> {
-    let credential = credential_of(request);
+    let credential = credential_of(head);
     let gate = Gate::new(credentials);
     let token = match gate.present(credential.as_deref()).map_err(Refusal::Rejected)? {
         Check::Authenticated(caller) => return Ok(caller),

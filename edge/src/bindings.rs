@@ -118,17 +118,8 @@ extern "C" {
     #[wasm_bindgen(method, catch, js_name = firstFrame)]
     pub(crate) async fn first_frame(this: &Upload, bytes_max: usize) -> Result<JsValue, JsValue>;
 
-    #[wasm_bindgen(method)]
-    pub(crate) fn after(this: &Upload, bytes: usize) -> JsValue;
-
-    #[wasm_bindgen(js_name = innerRequest)]
-    pub(crate) fn inner_request(
-        outer: &Request,
-        path: &str,
-        names: Vec<String>,
-        values: Vec<String>,
-        body: &JsValue,
-    ) -> Request;
+    #[wasm_bindgen(method, js_name = dropFirst)]
+    pub(crate) fn drop_first(this: &Upload, bytes: usize);
 
     #[wasm_bindgen(js_name = largeResponse)]
     pub(crate) fn large_response(

@@ -3,32 +3,33 @@
 use std::{rc::Rc, time::Duration};
 
 use conclave_grpc_web::{
-    Code, Encoding, Status,
+    Code, Status,
     cors::{self, EXPECTED_ROUTER_INSTANCE_HEADER},
-    server::{self, Accepted, Refusal, RequestHead},
+    server::{self, Accepted, Refusal},
 };
 use conclave_limits::Caller;
 use conclave_operations::configuration::Settings;
 use conclave_operations::telemetry::Route;
 use conclave_proto::{Rpc as _, RpcKind, xmtp::backend::v1::configuration_service::GetConfiguration};
 use conclave_topiclog::{Backend, CallContext};
-use worker::{Request, web_sys::Response};
+use worker::web_sys::Response;
 
 use crate::{
     authentication::{self, Refusal as CredentialRefusal},
-    bindings::{self, header},
+    bindings,
     body::BodySource,
-    caller,
-    duplex::asks_for_socket,
-    environment,
+    caller, environment,
+    head::Head,
     platform::WorkerPlatform,
     recording::Recording,
+    response::WholeResponse,
     time,
+    upload::RequestBody,
 };
 
 /// A request that is answered as an RPC, even if its path is unknown.
 pub(crate) struct Call {
-    pub(crate) request: Request,
+    pub(crate) head: Head,
     pub(crate) path: String,
     pub(crate) platform: WorkerPlatform,
     pub(crate) recording: Recording,
@@ -38,69 +39,84 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    pub(crate) fn new(request: Request, path: String, platform: WorkerPlatform) -> Self {
+    pub(crate) fn new(head: Head, path: String, platform: WorkerPlatform) -> Self {
         let route = Route::of(Backend::<WorkerPlatform>::served_path(&path));
         Self {
-            recording: Recording::begin(route, &request, environment::settings(&platform.env).ok()),
+            recording: Recording::begin(route, &head, environment::settings(&platform.env).ok()),
             kind: Backend::<WorkerPlatform>::kind(&path),
-            caller: caller::anonymous(&request),
-            request,
+            caller: caller::anonymous(&head),
+            head,
             path,
             platform,
         }
     }
 
-    /// Runs the call or refuses it. A refused caller is reported before any other fault (AUTH-001, RATE-014).
-    pub(crate) async fn answer(mut self, method: &str) -> Response {
+    /// Runs a call that is an HTTP request, or refuses it.
+    pub(crate) async fn answer(mut self, body: RequestBody) -> Response {
+        if self.is_bidirectional() && self.head.asks_for_socket() {
+            return self.answer_on_socket().await;
+        }
+        if !matches!(
+            self.kind,
+            Some(RpcKind::ServerStream | RpcKind::BidirectionalStream)
+        ) {
+            return self.answer_unary(body).await.into_http();
+        }
+        match self.accept(&body).await {
+            Ok((accepted, settings)) if self.is_bidirectional() => {
+                self.run_duplex(accepted, &settings.backend).await
+            }
+            Ok((accepted, settings)) => self.run_stream(accepted, &settings, body).await,
+            Err(refusal) => refusal.into_http(),
+        }
+    }
+
+    /// Runs a call that has one response, or refuses it. Calls over HTTP and on a WebSocket both come here.
+    pub(crate) async fn answer_unary(mut self, body: RequestBody) -> WholeResponse {
+        match self.accept(&body).await {
+            Ok((accepted, settings)) => self
+                .run_unary(accepted, &settings, body)
+                .await
+                .unwrap_or_else(|status| self.respond_error(accepted.encoding, None, &status)),
+            Err(refusal) => refusal,
+        }
+    }
+
+    /// Admits the caller and checks the head. A refused caller is reported before any other fault (AUTH-001, RATE-014).
+    async fn accept(&mut self, body: &RequestBody) -> Result<(Accepted, Rc<Settings>), WholeResponse> {
         let settings = environment::settings(&self.platform.env);
         let refusal = match &settings {
             Ok(settings) => self.admit(settings).await.err(),
             Err(_) => None,
         };
-        if self.is_bidirectional() && asks_for_socket(&self.request) {
-            return match (refusal, settings) {
-                (Some(status), _) | (None, Err(status)) => self.refuse_socket(&status),
-                (None, Ok(settings)) => self.run_on_socket(&settings.backend).await,
-            };
-        }
-        match (refusal, self.check_head(method)) {
-            (Some(refusal), Ok(Accepted { encoding, .. }) | Err(Refusal::Call { encoding, .. })) => {
-                self.refuse(encoding, &refusal).await
+        let (encoding, status) = match (refusal, self.head.check(), settings) {
+            (None, Ok(accepted), Ok(settings)) => return Ok((accepted, settings)),
+            (refusal, Err(Refusal::Http { status }), _) => {
+                self.discard_body(body).await;
+                return Err(self.refuse_http(refusal, status));
             }
-            (Some(refusal), Err(Refusal::Http { .. })) => {
+            (Some(status), Ok(Accepted { encoding, .. }) | Err(Refusal::Call { encoding, .. }), _)
+            | (None, Err(Refusal::Call { encoding, status }), _)
+            | (None, Ok(Accepted { encoding, .. }), Err(status)) => (encoding, status),
+        };
+        self.discard_body(body).await;
+        Err(self.respond_error(encoding, None, &status))
+    }
+
+    /// Refuses a client that does not speak gRPC-Web: for its `refusal` as a caller, or else with `head_status`.
+    fn refuse_http(&self, refusal: Option<Status>, head_status: u16) -> WholeResponse {
+        match refusal {
+            Some(refusal) => {
                 let retry_after = self.note_limit(&refusal);
                 let advice = retry_after
                     .as_deref()
                     .map_or(("www-authenticate", "Bearer"), |seconds| ("retry-after", seconds));
                 let fields = [&cors::RESPONSE_HEADERS[..], &[advice]].concat();
-                self.refuse_http(http_status(&refusal), &fields).await
+                self.respond_http(http_status(&refusal), &fields)
             }
-            (None, Err(Refusal::Http { .. })) if !is_rpc_path(&self.path) => self.refuse_http(404, &[]).await,
-            (None, Err(Refusal::Http { status })) => self.refuse_http(status, &cors::RESPONSE_HEADERS).await,
-            (None, Err(Refusal::Call { encoding, status })) => self.refuse(encoding, &status).await,
-            (None, Ok(accepted)) => match settings {
-                Ok(settings) if self.is_bidirectional() => self.run_duplex(accepted, &settings.backend).await,
-                Ok(settings) if self.kind == Some(RpcKind::ServerStream) => {
-                    self.run_stream(accepted, &settings).await
-                }
-                Ok(settings) => self
-                    .run_unary(accepted, &settings)
-                    .await
-                    .unwrap_or_else(|status| self.respond_error(accepted.encoding, None, &status)),
-                Err(status) => self.refuse(accepted.encoding, &status).await,
-            },
+            None if is_rpc_path(&self.path) => self.respond_http(head_status, &cors::RESPONSE_HEADERS),
+            None => self.respond_http(404, &[]),
         }
-    }
-
-    fn check_head(&self, method: &str) -> Result<Accepted, Refusal> {
-        RequestHead {
-            method,
-            content_type: header(&self.request, "content-type").as_deref(),
-            grpc_encoding: header(&self.request, "grpc-encoding").as_deref(),
-            content_encoding: header(&self.request, "content-encoding").as_deref(),
-            grpc_timeout: header(&self.request, "grpc-timeout").as_deref(),
-        }
-        .check()
     }
 
     /// Whether the path is one of the deployment's RPCs.
@@ -108,23 +124,16 @@ impl Call {
         self.kind.is_some()
     }
 
-    /// Refuses a client that does not speak gRPC-Web.
-    async fn refuse_http(&self, status: u16, fields: &[(&str, &str)]) -> Response {
-        self.discard_body().await;
-        self.recording.ended(Code::from_http_status(status));
-        bindings::whole_response(status, self.headers(fields, None), Vec::new())
-    }
-
-    async fn refuse(&self, encoding: Encoding, status: &Status) -> Response {
-        self.discard_body().await;
-        self.respond_error(encoding, None, status)
-    }
-
     pub(crate) fn is_bidirectional(&self) -> bool {
         self.kind == Some(RpcKind::BidirectionalStream)
     }
 
-    async fn run_unary(&self, accepted: Accepted, settings: &Settings) -> Result<Response, Status> {
+    async fn run_unary(
+        &self,
+        accepted: Accepted,
+        settings: &Settings,
+        body: RequestBody,
+    ) -> Result<WholeResponse, Status> {
         let mut configuration = Rc::clone(&settings.backend);
         if let Some(credentials) = &settings.credentials
             && self.path == GetConfiguration::PATH
@@ -135,23 +144,30 @@ impl Call {
         }
         let backend = self.platform.backend(&configuration);
         let context = self.context(accepted.timeout);
-        let (message, memory) = self.read_message(accepted.encoding, &backend, &context).await?;
+        let (message, memory) = self
+            .read_message(body, accepted.encoding, &backend, &context)
+            .await?;
         let length = message.len();
         let reply = within(&context, backend.unary(&self.path, message, length, &context)).await?;
         Ok(self.respond_unary(accepted.encoding, reply, memory))
     }
 
-    async fn run_stream(self, Accepted { encoding, timeout }: Accepted, settings: &Settings) -> Response {
+    async fn run_stream(
+        self,
+        Accepted { encoding, timeout }: Accepted,
+        settings: &Settings,
+        body: RequestBody,
+    ) -> Response {
         let opened = async {
             let backend = self.platform.backend(&settings.backend);
             let context = self.context(timeout);
-            let (message, _memory) = self.read_message(encoding, &backend, &context).await?;
+            let (message, _memory) = self.read_message(body, encoding, &backend, &context).await?;
             let length = message.len();
             within(&context, backend.stream(&self.path, message, length, &context)).await?
         };
         let session = match opened.await {
             Ok(session) => session,
-            Err(status) => return self.respond_error(encoding, None, &status),
+            Err(status) => return self.respond_error(encoding, None, &status).into_http(),
         };
         let headers = self.headers(&server::response_headers(encoding), session.router_instance());
         let max_bytes = bytes_limit(settings.backend.limits.max_response_bytes);
@@ -163,7 +179,7 @@ impl Call {
     pub(crate) fn context(&self, timeout: Option<Duration>) -> CallContext {
         CallContext {
             deadline_ms: timeout.map(|timeout| u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX)),
-            expected_router_instance: header(&self.request, EXPECTED_ROUTER_INSTANCE_HEADER),
+            expected_router_instance: self.head.header(EXPECTED_ROUTER_INSTANCE_HEADER),
             caller: self.caller.clone(),
         }
     }

@@ -7,7 +7,7 @@ use std::{cell::RefCell, rc::Rc};
 
 use conclave_grpc_web::{
     Encoding, Status, Trailers,
-    cors::{EXPOSED_HEADERS, REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
+    cors::{REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
     head_frame::{self, CallHead, HEAD_BYTES_MAX},
     server,
     socket_calls::{CALL_BYTES_MAX, CallBudget, SUBPROTOCOL},
@@ -21,18 +21,17 @@ use conclave_proto::{
 use conclave_topiclog::{CallContext, platform::Platform as _};
 use js_sys::{Promise, Uint8Array};
 use wasm_bindgen::prelude::*;
-use wasm_bindgen_futures::{JsFuture, future_to_promise};
-use worker::{Request, web_sys::Response};
+use wasm_bindgen_futures::future_to_promise;
+use worker::web_sys::Response;
 
 use crate::{
-    bindings::{CallSocket, header},
+    bindings::CallSocket,
     body::BodySource,
     call::{Call, bytes_limit},
-    caller,
-    duplex::{SUBPROTOCOL_HEADER, asks_for_socket},
-    environment,
-    inner_request::{self, early_memory},
+    caller, environment,
+    head::{Head, SUBPROTOCOL_HEADER},
     platform::WorkerPlatform,
+    upload::RequestBody,
 };
 
 /// The RPCs on the path of a post. Both are safe to repeat, and have short responses.
@@ -41,18 +40,18 @@ const CARRIED: [&str; 2] = [Publish::PATH, Lookup::PATH];
 const EARLY_BYTES_MAX: usize = 2 * HEAD_BYTES_MAX;
 
 /// Accepts a WebSocket that offers [`SUBPROTOCOL`]. With `None`, the request is answered as if it had not offered it.
-pub(crate) fn accept(request: &Request, path: &str, platform: &WorkerPlatform) -> Option<Response> {
-    if path != Subscribe::PATH || !asks_for_socket(request) {
+pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> Option<Response> {
+    if path != Subscribe::PATH || !upgrade.asks_for_socket() {
         return None;
     }
-    header(request, SUBPROTOCOL_HEADER)?
+    upgrade
+        .header(SUBPROTOCOL_HEADER)?
         .split(',')
         .find(|offered| offered.trim() == SUBPROTOCOL)?;
-    let memory = early_memory(request, platform, EARLY_BYTES_MAX)?;
+    let memory = upgrade.early_memory(platform, EARLY_BYTES_MAX)?;
     let settings = environment::settings(&platform.env).ok()?;
     let calls = SocketCalls {
-        // `Request::clone` would copy the JavaScript object.
-        upgrade: Clone::clone(request.inner()).into(),
+        upgrade: upgrade.clone(),
         platform: platform.clone(),
         budget: Rc::new(RefCell::new(CallBudget::new(settings.backend.socket_calls))),
     };
@@ -73,8 +72,8 @@ pub(crate) fn accept(request: &Request, path: &str, platform: &WorkerPlatform) -
 /// Admits the caller that the `first` message names, and starts its stream.
 async fn open_stream(socket: &CallSocket, first: &Uint8Array, calls: SocketCalls) -> Result<(), Status> {
     let settings = environment::settings(&calls.platform.env)?;
-    let (head, _) = CallHead::split(&first.to_vec()).map_err(|error| Status::internal(error.to_string()))?;
-    let mut call = calls.call(Subscribe::PATH, &head, &JsValue::NULL);
+    let (frame, _) = CallHead::split(&first.to_vec()).map_err(|error| Status::internal(error.to_string()))?;
+    let mut call = calls.call(Subscribe::PATH, frame);
     let opened = async {
         call.admit(&settings).await?;
         call.open_duplex(Encoding::Binary, None, &settings.backend).await
@@ -99,7 +98,7 @@ async fn open_stream(socket: &CallSocket, first: &Uint8Array, calls: SocketCalls
 /// Runs the unary calls of one socket.
 #[wasm_bindgen]
 pub struct SocketCalls {
-    upgrade: Request,
+    upgrade: Head,
     platform: WorkerPlatform,
     budget: Rc<RefCell<CallBudget>>,
 }
@@ -115,33 +114,29 @@ impl SocketCalls {
             .begin(length as usize)
             .map_err(|error| error.to_string())?;
         let start = bytes.subarray(0, HEAD_BYTES_MAX as u32).to_vec();
-        let (head, head_bytes) = CallHead::split(&start).map_err(|error| error.to_string())?;
-        let (id, path) = head
+        let (frame, frame_bytes) = CallHead::split(&start).map_err(|error| error.to_string())?;
+        let (id, path) = frame
             .socket_call()
-            .filter(|(_, path)| CARRIED.contains(path))
+            .and_then(|(id, path)| Some((id, CARRIED.into_iter().find(|carried| *carried == path)?)))
             .ok_or("a call on a WebSocket needs an id, and the path of Publish or Lookup")?;
         let memory = self.borrow_memory().filter(|_| !is_congested);
-        let call = memory
-            .is_some()
-            .then(|| self.call(path, &head, &bytes.subarray(head_bytes as u32, length)));
+        let call = memory.is_some().then(|| self.call(path, frame));
+        let body = RequestBody::Arrived(bytes.subarray(frame_bytes as u32, length));
         Ok(future_to_promise(async move {
             let _memory = memory;
-            let busy = || {
-                (
-                    Trailers::from_status(&Status::unavailable("the WebSocket is busy: use HTTP")),
-                    Vec::new(),
-                )
-            };
-            let (mut fields, body) = match call {
-                Some(call) => take_apart(call.answer("POST").await)
-                    .await
-                    .unwrap_or_else(|_| busy()),
-                None => busy(),
+            let (is_ok, (mut fields, body)) = match call {
+                Some(call) => {
+                    let response = call.answer_unary(body).await;
+                    (response.is_ok(), response.into_socket_answer())
+                }
+                None => {
+                    let busy = Status::unavailable("the WebSocket is busy: use HTTP");
+                    (false, (Trailers::from_status(&busy), Vec::new()))
+                }
             };
             fields.push("id", id.to_string());
             let mut budget = budget.borrow_mut();
-            // Only the body of a successful call starts with a message frame.
-            budget.end(body.first() == Some(&0));
+            budget.end(is_ok);
             Ok(message(fields, &budget, &body).into())
         }))
     }
@@ -158,22 +153,13 @@ impl SocketCalls {
         )
     }
 
-    fn call(&self, path: &str, head: &CallHead, body: &JsValue) -> Call {
-        let request = inner_request::build(&self.upgrade, path, head, body);
-        Call::new(request, path.to_owned(), self.platform.clone())
+    fn call(&self, path: &str, frame: CallHead) -> Call {
+        Call::new(
+            self.upgrade.with_frame(frame),
+            path.to_owned(),
+            self.platform.clone(),
+        )
     }
-}
-
-/// The headers that a page may read, and the body.
-async fn take_apart(response: Response) -> Result<(Trailers, Vec<u8>), JsValue> {
-    let (headers, mut fields) = (response.headers(), Trailers::default());
-    for name in EXPOSED_HEADERS.split(", ") {
-        if let Some(value) = headers.get(name)? {
-            fields.push(name, value);
-        }
-    }
-    let body = JsFuture::from(response.array_buffer()?).await?;
-    Ok((fields, Uint8Array::new(&body).to_vec()))
 }
 
 /// A head frame and a body. The frame also tells the client when to stop calling.

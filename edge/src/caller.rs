@@ -6,13 +6,12 @@ use conclave_credentials::{Caller as Credential, Rejection, bearer, public_path}
 use conclave_grpc_web::{Code, Status, cors::AGENT_HEADER};
 use conclave_limits::{Caller, CallerId, rate_limited, retry_delay_ms};
 use conclave_operations::configuration::{Arrival, OPERATOR, Settings};
-use worker::Request;
 
 use crate::{
     authentication::{self, Refusal},
-    bindings::header,
     call::Call,
     environment,
+    head::{Head, SUBPROTOCOL_HEADER},
 };
 
 /// The name of Cloudflare's optional rate limiting binding.
@@ -23,8 +22,8 @@ const LOCATION_DELAY_MS: u64 = 10_000;
 impl Call {
     /// Checks the request's origin, credential, agent and rate limit, in that order, and sets `self.caller`.
     pub(crate) async fn admit(&mut self, settings: &Settings) -> Result<(), Status> {
-        let address = address_of(&self.request);
-        let (url, origin) = (self.request.inner().url(), header(&self.request, "origin"));
+        let address = self.head.address();
+        let (url, origin) = (self.head.request().url(), self.head.header("origin"));
         let arrival = Arrival {
             url: &url,
             origin: origin.as_deref(),
@@ -37,7 +36,7 @@ impl Call {
         }
         // An unknown path is not charged, so a proof is not verified there and must not count.
         let proof =
-            proof_of(&self.request).filter(|_| self.is_served() && !public_path::is_for_joining(&self.path));
+            proof_of(&self.head).filter(|_| self.is_served() && !public_path::is_for_joining(&self.path));
         if let Some(credential) = self.authenticate(settings, proof.is_some()).await? {
             self.caller = identify(address, credential);
         }
@@ -73,7 +72,7 @@ impl Call {
         };
         let is_optional =
             credentials.accepts_agents && (has_proof || public_path::is_for_joining(&self.path));
-        let result = authentication::authenticate(credentials, &self.request, &self.platform).await;
+        let result = authentication::authenticate(credentials, &self.head, &self.platform).await;
         match &result {
             Err(Refusal::Rejected(Rejection::Missing)) if is_optional => return Ok(None),
             Err(Refusal::Rejected(rejection)) => self.recording.rejected(rejection.reason()),
@@ -100,19 +99,13 @@ impl Call {
 }
 
 /// The caller of a request whose credential is not known yet.
-pub(crate) fn anonymous(request: &Request) -> Caller {
-    Caller::anonymous(address_id(address_of(request)))
+pub(crate) fn anonymous(head: &Head) -> Caller {
+    Caller::anonymous(address_id(head.address()))
 }
 
-fn address_of(request: &Request) -> Option<IpAddr> {
-    // Cloudflare and the gateway overwrite this header.
-    header(request, "cf-connecting-ip")?.parse().ok()
-}
-
-fn proof_of(request: &Request) -> Option<String> {
-    header(request, AGENT_HEADER).or_else(|| {
-        bearer::proof_of_subprotocols(&header(request, "sec-websocket-protocol")?).map(str::to_owned)
-    })
+fn proof_of(head: &Head) -> Option<String> {
+    head.header(AGENT_HEADER)
+        .or_else(|| bearer::proof_of_subprotocols(&head.header(SUBPROTOCOL_HEADER)?).map(str::to_owned))
 }
 
 /// Requests without an address count as one caller.

@@ -8,15 +8,14 @@ use conclave_grpc_web::{
     server::{self, Accepted},
 };
 use conclave_topiclog::{Configuration, StreamSession};
-use worker::{
-    Request,
-    web_sys::{Headers, Response},
-};
+use worker::web_sys::{Headers, Response};
 
 use crate::{
-    bindings::{self, header},
+    bindings,
     body::BodySource,
     call::{Call, bytes_limit, within},
+    environment,
+    head::SUBPROTOCOL_HEADER,
     platform::WorkerPlatform,
     requests::RequestSink,
 };
@@ -27,45 +26,46 @@ const LINGER_MS: u32 = 500;
 /// The same for a peer that sent [`server::ENDS_AT_TRAILERS_HEADER`]. Long enough for a slow reader.
 const LINGER_FOR_PROXY_MS: u32 = 60_000;
 
-pub(crate) const SUBPROTOCOL_HEADER: &str = "sec-websocket-protocol";
-
-/// Whether the request asks for an upgrade to a WebSocket.
-pub(crate) fn asks_for_socket(request: &Request) -> bool {
-    header(request, "upgrade").is_some_and(|value| value.trim().eq_ignore_ascii_case("websocket"))
-}
-
 impl Call {
     /// Runs the stream in the bodies of the request and the response.
     pub(crate) async fn run_duplex(self, accepted: Accepted, configuration: &Rc<Configuration>) -> Response {
         let Accepted { encoding, timeout } = accepted;
         let (session, requests) = match self.open_duplex(encoding, timeout, configuration).await {
             Ok(opened) => opened,
-            Err(status) => return self.respond_error(encoding, None, &status),
+            Err(status) => return self.respond_error(encoding, None, &status).into_http(),
         };
         let headers = self.headers(&server::response_headers(encoding), session.router_instance());
         let max_bytes = bytes_limit(configuration.limits.max_response_bytes);
         let source = BodySource::new(session, encoding, max_bytes, self.recording);
-        let linger_ms = match header(&self.request, server::ENDS_AT_TRAILERS_HEADER) {
+        let linger_ms = match self.head.header(server::ENDS_AT_TRAILERS_HEADER) {
             Some(_) => LINGER_FOR_PROXY_MS,
             None => LINGER_MS,
         };
-        bindings::duplex_response(headers, source, requests, self.request.inner(), linger_ms)
+        bindings::duplex_response(headers, source, requests, self.head.request(), linger_ms)
     }
 
-    /// Runs the stream on a WebSocket.
-    pub(crate) async fn run_on_socket(self, configuration: &Rc<Configuration>) -> Response {
-        let (session, requests) = match self.open_duplex(Encoding::Binary, None, configuration).await {
+    /// Admits the caller, and runs the stream on a WebSocket.
+    pub(crate) async fn answer_on_socket(mut self) -> Response {
+        let opened = async {
+            let settings = environment::settings(&self.platform.env)?;
+            self.admit(&settings).await?;
+            let stream = self
+                .open_duplex(Encoding::Binary, None, &settings.backend)
+                .await?;
+            Ok((stream, settings))
+        };
+        let ((session, requests), settings) = match opened.await {
             Ok(opened) => opened,
             Err(status) => return self.refuse_socket(&status),
         };
         let headers = self.socket_headers(session.router_instance(), None);
-        let max_bytes = bytes_limit(configuration.limits.max_response_bytes);
+        let max_bytes = bytes_limit(settings.backend.limits.max_response_bytes);
         let source = BodySource::new(session, Encoding::Binary, max_bytes, self.recording);
         bindings::stream_socket(headers, source.frame_by_frame(), requests)
     }
 
     /// Accepts the WebSocket, sends `status` and closes it. A browser hides the reason for a failed handshake from the page.
-    pub(crate) fn refuse_socket(&self, status: &Status) -> Response {
+    fn refuse_socket(&self, status: &Status) -> Response {
         let trailers = server::error_response(Encoding::Binary, status);
         self.recording.ended(status.code);
         self.recording.sent(trailers.len());
@@ -75,7 +75,7 @@ impl Call {
 
     /// The headers of the handshake. A browser that offered subprotocols requires the server to choose one.
     fn socket_headers(&self, router_instance: Option<&str>, retry_after: Option<&str>) -> Headers {
-        let offered = header(&self.request, SUBPROTOCOL_HEADER);
+        let offered = self.head.header(SUBPROTOCOL_HEADER);
         let chosen = offered.and_then(|offered| bearer::chosen_subprotocol(&offered));
         let field = chosen.as_deref().map(|chosen| (SUBPROTOCOL_HEADER, chosen));
         let retry_after = retry_after.map(|seconds| ("retry-after", seconds));

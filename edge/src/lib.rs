@@ -3,7 +3,7 @@
 //! Start with [`router`], where every HTTP request arrives, or with [`object`], where every call to a Durable Object arrives.
 //!
 //! - [`call`] runs one RPC and [`response`] writes its response. [`duplex`] opens bidirectional streams.
-//! - [`inner_request`] unpacks a call whose headers are in a frame. [`call_socket`] runs such calls on a WebSocket.
+//! - [`head`] has the headers of a call, and [`upload`] reads its body. [`call_socket`] runs calls on a WebSocket.
 //! - [`body`] produces the frames that a stream sends. [`requests`] takes the frames that it receives.
 //! - [`caller`] decides whether a caller is served. [`authentication`] checks its credential.
 //! - [`recording`] logs and counts requests. [`metrics`] serves the counts.
@@ -27,7 +27,7 @@ mod duplex;
 mod environment;
 #[cfg(feature = "test-panics")]
 mod failure;
-mod inner_request;
+mod head;
 mod metrics;
 mod object;
 mod object_platform;

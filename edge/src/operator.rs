@@ -15,7 +15,7 @@ use crate::{
     environment,
     platform::WorkerPlatform,
     response::plain,
-    upload::read_bytes,
+    upload::RequestBody,
 };
 
 pub(crate) const PATH_PREFIX: &str = "/operator/";
@@ -67,8 +67,9 @@ async fn run(
     platform: &WorkerPlatform,
     settings: &Settings,
 ) -> Result<Body, Status> {
-    let upload = Upload::new(request.inner());
-    let bytes = read_bytes(&upload, REQUEST_BYTES_MAX + 1)
+    let upload = RequestBody::Upload(Upload::new(request.inner()));
+    let bytes = upload
+        .read(REQUEST_BYTES_MAX + 1)
         .await
         .map_err(|failure| Status::unavailable(failure.message))?;
     if bytes.len() > REQUEST_BYTES_MAX {

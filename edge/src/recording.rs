@@ -14,12 +14,9 @@ use conclave_operations::telemetry::{
     Completion, Counters, Route, TraceId,
     completion::{RequestIdentity, rejection_line},
 };
-use worker::{Request, console_log};
+use worker::console_log;
 
-use crate::{
-    bindings::{self, header},
-    time::now_ms,
-};
+use crate::{bindings, head::Head, time::now_ms};
 
 thread_local! {
     static COUNTERS: RefCell<Counters> = RefCell::default();
@@ -68,7 +65,7 @@ pub(crate) struct Recording {
 
 impl Recording {
     /// Starts recording a request.
-    pub(crate) fn begin(route: Route, request: &Request, settings: Option<Rc<Settings>>) -> Self {
+    pub(crate) fn begin(route: Route, head: &Head, settings: Option<Rc<Settings>>) -> Self {
         let started_ms = now_ms();
         counting_since_seconds();
         COUNTERS.with_borrow_mut(|counters| counters.started(route));
@@ -76,7 +73,9 @@ impl Recording {
             route,
             request: RequestIdentity {
                 request_id: bindings::random_uuid(),
-                trace_id: header(request, "traceparent").and_then(|value| TraceId::of_traceparent(&value)),
+                trace_id: head
+                    .header("traceparent")
+                    .and_then(|value| TraceId::of_traceparent(&value)),
             },
             settings,
             started_ms,

@@ -1,8 +1,8 @@
-//! Builds HTTP responses, and records their size and status.
+//! Builds responses, and records their size and status.
 
 use conclave_grpc_web::{
-    Code, Encoding, Status,
-    cors::{NOW_HEADER, REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
+    Code, Encoding, Status, Trailers,
+    cors::{EXPOSED_HEADERS, NOW_HEADER, REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
     server::{self, RESPONSE_HTTP_STATUS},
 };
 use conclave_limits::Lease;
@@ -15,7 +15,7 @@ use worker::{
 };
 
 use crate::{
-    bindings::{header, large_response, whole_response},
+    bindings::{large_response, whole_response},
     call::{Call, bytes_limit},
     platform::PassedResponse,
     time,
@@ -31,16 +31,52 @@ pub struct ResponseMemory {
     _lease: Lease,
 }
 
+/// The response of a call that ends at once. It leaves as an HTTP response, or as a message on a WebSocket.
+pub(crate) struct WholeResponse {
+    code: Code,
+    http_status: u16,
+    fields: Vec<(String, String)>,
+    parts: Vec<Uint8Array>,
+    /// What a large response counts as until it is sent.
+    memory: Option<Lease>,
+}
+
+impl WholeResponse {
+    pub(crate) fn is_ok(&self) -> bool {
+        self.code == Code::Ok
+    }
+
+    pub(crate) fn into_http(self) -> Response {
+        let headers = to_headers(&self.fields);
+        match self.memory {
+            Some(memory) => large_response(headers, self.parts, ResponseMemory { _lease: memory }),
+            None => whole_response(self.http_status, headers, self.parts),
+        }
+    }
+
+    /// The headers that a page may read, and the body.
+    pub(crate) fn into_socket_answer(self) -> (Trailers, Vec<u8>) {
+        let mut exposed = Trailers::default();
+        for (name, value) in &self.fields {
+            if EXPOSED_HEADERS.split(", ").any(|listed| listed == name) {
+                exposed.push(name, value);
+            }
+        }
+        (exposed, self.parts.iter().flat_map(Uint8Array::to_vec).collect())
+    }
+}
+
 /// A response that does not belong to an RPC.
 pub(crate) fn plain(status: u16, headers: &[(&str, &str)], body: &[u8]) -> Response {
     let parts = Vec::from_iter((!body.is_empty()).then(|| body.into()));
-    whole_response(status, to_headers(headers.iter().copied()), parts)
+    whole_response(status, to_headers(headers), parts)
 }
 
-fn to_headers<'a>(fields: impl Iterator<Item = (&'a str, &'a str)>) -> Headers {
+fn to_headers(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> Headers {
     let headers = worker::Headers::new();
     for (name, value) in fields {
-        if let Err(error) = headers.append(name, value) {
+        let name = name.as_ref();
+        if let Err(error) = headers.append(name, value.as_ref()) {
             console_error!("cannot set the header {name}: {error}");
         }
     }
@@ -48,13 +84,20 @@ fn to_headers<'a>(fields: impl Iterator<Item = (&'a str, &'a str)>) -> Headers {
 }
 
 impl Call {
-    /// The response headers: `fields`, the request id, the time, and the Router instance if it is known.
+    /// The headers of a response that streams.
     pub(crate) fn headers(&self, fields: &[(&str, &str)], instance: Option<&str>) -> Headers {
+        to_headers(&self.fields(fields, instance))
+    }
+
+    /// The headers of every response: `fields`, the request id, the time, and the Router instance if it is known.
+    fn fields(&self, fields: &[(&str, &str)], instance: Option<&str>) -> Vec<(String, String)> {
         let request_id = (REQUEST_ID_HEADER, self.recording.request_id());
         let instance = instance.map(|instance| (ROUTER_INSTANCE_HEADER, instance));
         let now = (time::now_ms() / 1_000).to_string();
         let own = [request_id, (NOW_HEADER, &now)];
-        to_headers(fields.iter().copied().chain(own).chain(instance))
+        let all = fields.iter().copied().chain(own).chain(instance);
+        all.map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .collect()
     }
 
     /// The response of a unary RPC. A large one counts as `memory` until it is sent.
@@ -63,7 +106,7 @@ impl Call {
         encoding: Encoding,
         reply: Reply<PassedResponse>,
         mut memory: Lease,
-    ) -> Response {
+    ) -> WholeResponse {
         // The backend has already applied max_response_bytes, from which GetConfiguration is exempt (CONF-009).
         let max_bytes = bytes_limit(TRANSPORT_CEILING_BYTES);
         let parts = reply.result.and_then(|message| match message {
@@ -81,15 +124,14 @@ impl Call {
         let instance = reply.router_instance.as_deref();
         match parts {
             Ok(parts) => {
-                let headers = self.headers(&server::response_headers(encoding), instance);
-                let bytes: usize = parts.iter().map(|part| part.length() as usize).sum();
-                if bytes <= UNCOUNTED_BYTES_MAX {
-                    return self.respond(Code::Ok, headers, parts);
+                let bytes = length_of(&parts);
+                let fields = self.fields(&server::response_headers(encoding), instance);
+                let mut response = self.respond(Code::Ok, fields, parts);
+                if bytes > UNCOUNTED_BYTES_MAX {
+                    memory.resize(bytes as u64);
+                    response.memory = Some(memory);
                 }
-                self.recording.ended(Code::Ok);
-                self.recording.sent(bytes);
-                memory.resize(bytes as u64);
-                large_response(headers, parts, ResponseMemory { _lease: memory })
+                response
             }
             Err(status) => self.respond_error(encoding, instance, &status),
         }
@@ -101,7 +143,7 @@ impl Call {
         encoding: Encoding,
         instance: Option<&str>,
         status: &Status,
-    ) -> Response {
+    ) -> WholeResponse {
         let trailers = server::trailers_only(status).filter(|_| !self.may_be_translated());
         let mut fields = server::response_headers(encoding).to_vec();
         let retry_after = self.note_limit(status);
@@ -111,18 +153,36 @@ impl Call {
             Some(trailers) => fields.extend(trailers.iter()),
             None => parts.push(server::error_response(encoding, status)[..].into()),
         }
-        self.respond(status.code, self.headers(&fields, instance), parts)
+        self.respond(status.code, self.fields(&fields, instance), parts)
+    }
+
+    /// The response for a client that does not speak gRPC-Web.
+    pub(crate) fn respond_http(&self, http_status: u16, fields: &[(&str, &str)]) -> WholeResponse {
+        let code = Code::from_http_status(http_status);
+        WholeResponse {
+            http_status,
+            ..self.respond(code, self.fields(fields, None), Vec::new())
+        }
     }
 
     /// Whether Cloudflare may have translated this call from native gRPC. Its translation needs a trailer frame.
     fn may_be_translated(&self) -> bool {
-        header(&self.request, "cf-ray").is_some() && header(&self.request, "x-grpc-web").is_none()
+        self.head.header("cf-ray").is_some() && self.head.header("x-grpc-web").is_none()
     }
 
-    fn respond(&self, code: Code, headers: Headers, parts: Vec<Uint8Array>) -> Response {
+    fn respond(&self, code: Code, fields: Vec<(String, String)>, parts: Vec<Uint8Array>) -> WholeResponse {
         self.recording.ended(code);
-        self.recording
-            .sent(parts.iter().map(|part| part.length() as usize).sum());
-        whole_response(RESPONSE_HTTP_STATUS, headers, parts)
+        self.recording.sent(length_of(&parts));
+        WholeResponse {
+            code,
+            http_status: RESPONSE_HTTP_STATUS,
+            fields,
+            parts,
+            memory: None,
+        }
     }
+}
+
+fn length_of(parts: &[Uint8Array]) -> usize {
+    parts.iter().map(|part| part.length() as usize).sum()
 }

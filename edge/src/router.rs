@@ -12,11 +12,14 @@ use worker::{
 };
 
 use crate::{
-    bindings::header,
+    bindings::{Upload, header},
     call::{Call, is_rpc_path},
-    call_socket, inner_request, metrics, operator,
+    call_socket,
+    head::Head,
+    metrics, operator,
     platform::WorkerPlatform,
     response::plain,
+    upload::RequestBody,
 };
 
 /// Answers a request.
@@ -40,15 +43,20 @@ pub async fn handle_fetch(request: web_sys::Request, env: Env, context: worker_s
             operator::answer(command, &request, &platform).await
         }
         "GET" | "HEAD" if !is_rpc_path(&path) => serve_file(request, &platform.env).await,
-        "GET" if let Some(response) = call_socket::accept(&request, &path, &platform) => response,
-        "POST" => {
-            let inner = inner_request::unpack(&request, &path, &platform).await;
-            Call::new(inner.unwrap_or(request), path, platform)
-                .answer(&method)
-                .await
-        }
-        _ => Call::new(request, path, platform).answer(&method).await,
+        _ => answer_call(&method, Head::of(request), path, platform).await,
     }
+}
+
+async fn answer_call(method: &str, head: Head, path: String, platform: WorkerPlatform) -> Response {
+    let (head, body) = match method {
+        "GET" if let Some(response) = call_socket::accept(&head, &path, &platform) => return response,
+        "POST" => head.unpack(&path, &platform).await,
+        _ => {
+            let upload = Upload::new(head.request());
+            (head, RequestBody::Upload(upload))
+        }
+    };
+    Call::new(head, path, platform).answer(body).await
 }
 
 fn preflight(request: &Request) -> Response {

@@ -22,49 +22,83 @@ const FRAMING_BYTES: usize = 64;
 /// A refused body of this length is always skipped.
 const SKIPPED_BYTES_MIN: usize = 64 << 10;
 
+/// The body of a call, without its head frame.
+pub(crate) enum RequestBody {
+    /// The body of an HTTP request, which may still be on its way.
+    Upload(Upload),
+    /// Bytes that are all here, such as a message on a WebSocket.
+    Arrived(Uint8Array),
+}
+
+impl RequestBody {
+    /// The length in bytes that the request or its first frame declares.
+    async fn declared_length(&self, encoding: Encoding) -> Result<Option<f64>, Status> {
+        match self {
+            Self::Arrived(bytes) => Ok(Some(bytes.length().into())),
+            Self::Upload(upload) => match (upload.length(), encoding) {
+                (None, Encoding::Binary) => Ok(arrived(upload.frame_length().await)?.as_f64()),
+                (length, _) => Ok(length),
+            },
+        }
+    }
+
+    /// Reads the whole body, or at least its first `bytes`.
+    pub(crate) async fn read(&self, bytes: usize) -> Result<Vec<u8>, Status> {
+        match self {
+            Self::Arrived(all) => Ok(all.to_vec()),
+            Self::Upload(upload) => Ok(arrived(upload.read(bytes).await)?
+                .unchecked_into::<Uint8Array>()
+                .to_vec()),
+        }
+    }
+
+    /// Skips the rest of the body, unless the body is longer than `bytes`.
+    pub(crate) async fn discard(&self, bytes: usize) {
+        if let Self::Upload(upload) = self {
+            upload.discard(bytes).await;
+        }
+    }
+}
+
 impl Call {
-    /// Returns the message, and the lease on its memory.
+    /// Returns the message, and the lease on its memory. Drops `body`, which may hold another copy.
     pub(crate) async fn read_message(
         &self,
+        body: RequestBody,
         encoding: Encoding,
         backend: &Backend<WorkerPlatform>,
         context: &CallContext,
     ) -> Result<(Bytes, Lease), Status> {
         if !self.is_served() {
             // The backend refuses an unknown path whatever its message is.
-            self.discard_body().await;
+            self.discard_body(&body).await;
             return Ok(Default::default());
         }
-        let upload = Upload::new(self.request.inner());
-        let read = self.read_upload(&upload, encoding, backend, context).await;
+        let read = self.read_body(&body, encoding, backend, context).await;
         if read.is_err() {
             // A client that has not read the configuration may send up to the ceiling, and must get OUT_OF_RANGE (API-281).
             let plausible = self.short_request_bytes().unwrap_or(TRANSPORT_CEILING_BYTES);
-            upload.discard(skipped_bytes_max(bytes_limit(plausible))).await;
+            body.discard(skipped_bytes_max(bytes_limit(plausible))).await;
         }
         read
     }
 
     /// Skips the body of a refused call. A bidirectional call's body may not end before the response starts.
-    pub(crate) async fn discard_body(&self) {
+    pub(crate) async fn discard_body(&self, body: &RequestBody) {
         if !self.is_bidirectional() {
-            let upload = Upload::new(self.request.inner());
-            upload.discard(skipped_bytes_max(self.request_bytes_max())).await;
+            body.discard(skipped_bytes_max(self.request_bytes_max())).await;
         }
     }
 
-    async fn read_upload(
+    async fn read_body(
         &self,
-        upload: &Upload,
+        body: &RequestBody,
         encoding: Encoding,
         backend: &Backend<WorkerPlatform>,
         context: &CallContext,
     ) -> Result<(Bytes, Lease), Status> {
         let max_bytes = self.request_bytes_max();
-        let declared = match (upload.length(), encoding) {
-            (None, Encoding::Binary) => arrived(upload.frame_length().await)?.as_f64(),
-            (length, _) => length,
-        };
+        let declared = body.declared_length(encoding).await?;
         let longest = body_bytes_max(max_bytes);
         let length = declared.map_or(longest, |length| length as usize);
         if length > longest {
@@ -73,14 +107,14 @@ impl Call {
             )));
         }
         let mut memory = backend.borrow_for_request(length as u64, context).await?;
-        let body = read_bytes(upload, length + FRAMING_BYTES).await?;
+        let bytes = body.read(length + FRAMING_BYTES).await?;
         if declared.is_none() {
             drop(memory);
-            memory = backend.borrow_for_request(body.len() as u64, context).await?;
+            memory = backend.borrow_for_request(bytes.len() as u64, context).await?;
         }
-        self.recording.request_bytes.add(body.len());
+        self.recording.request_bytes.add(bytes.len());
         let mut reader = UnaryRequest::new(encoding, max_bytes);
-        reader.push(body.into());
+        reader.push(bytes.into());
         Ok((reader.finish()?, memory))
     }
 
@@ -99,13 +133,6 @@ impl Call {
                 .map_or(published, |own| own.min(published)),
         )
     }
-}
-
-/// Reads the whole body, or at least its first `bytes`.
-pub(crate) async fn read_bytes(upload: &Upload, bytes: usize) -> Result<Vec<u8>, Status> {
-    Ok(arrived(upload.read(bytes).await)?
-        .unchecked_into::<Uint8Array>()
-        .to_vec())
 }
 
 /// Converts a failed or late read to a status.

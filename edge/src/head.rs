@@ -1,0 +1,155 @@
+//! The method and headers of a call. They come from an HTTP request, and may be completed by a head frame
+//! (docs/decisions/0033-calls-in-fewer-trips.md). `Call` reads only a [`Head`], so it treats both kinds alike.
+
+use std::{net::IpAddr, rc::Rc};
+
+use conclave_credentials::bearer;
+use conclave_grpc_web::{
+    Encoding,
+    head_frame::{self, CallHead, HEAD_BYTES_MAX},
+    server::{Accepted, Refusal, RequestHead},
+};
+use conclave_limits::Lease;
+use conclave_proto::RpcKind;
+use conclave_topiclog::{Backend, CallContext};
+use js_sys::Uint8Array;
+use wasm_bindgen::JsCast as _;
+use worker::{Request, web_sys};
+
+use crate::{
+    bindings::{self, Upload},
+    caller, environment,
+    platform::WorkerPlatform,
+    upload::RequestBody,
+};
+
+pub(crate) const SUBPROTOCOL_HEADER: &str = "sec-websocket-protocol";
+
+/// Everything of a call except its path and its body.
+#[derive(Clone)]
+pub(crate) struct Head {
+    /// The call's own request, or the one that carries its frame.
+    request: Rc<Request>,
+    address: Option<IpAddr>,
+    frame: Option<CallHead>,
+}
+
+impl Head {
+    pub(crate) fn of(request: Request) -> Self {
+        // Cloudflare and the gateway overwrite this header.
+        let address = bindings::header(&request, "cf-connecting-ip").and_then(|text| text.parse().ok());
+        Self {
+            request: Rc::new(request),
+            address,
+            frame: None,
+        }
+    }
+
+    /// The head of a call that came inside this request, in `frame`. Such a call is always a binary gRPC-Web POST.
+    pub(crate) fn with_frame(&self, frame: CallHead) -> Self {
+        Self {
+            request: Rc::clone(&self.request),
+            address: self.address,
+            frame: Some(frame),
+        }
+    }
+
+    /// The HTTP request that carries the call.
+    pub(crate) fn request(&self) -> &web_sys::Request {
+        self.request.inner()
+    }
+
+    /// The client's address, if the platform reports it.
+    pub(crate) fn address(&self) -> Option<IpAddr> {
+        self.address
+    }
+
+    /// The value of a header. `name` must be in lower case.
+    pub(crate) fn header(&self, name: &str) -> Option<String> {
+        let Some(frame) = &self.frame else {
+            return bindings::header(&self.request, name);
+        };
+        match name {
+            "content-type" => Some(Encoding::Binary.content_type().to_owned()),
+            "x-grpc-web" => Some("1".to_owned()),
+            // These describe the WebSocket, not a call on it.
+            "upgrade" | SUBPROTOCOL_HEADER => None,
+            // A header that a proxy has set must win.
+            _ => bindings::header(&self.request, name).or_else(|| {
+                let found = frame.headers().find(|(framed, _)| *framed == name);
+                found.map(|(_, value)| value.to_owned())
+            }),
+        }
+    }
+
+    /// Whether the request asks for an upgrade to a WebSocket.
+    pub(crate) fn asks_for_socket(&self) -> bool {
+        self.header("upgrade")
+            .is_some_and(|value| value.trim().eq_ignore_ascii_case("websocket"))
+    }
+
+    /// Checks that this is the head of a gRPC-Web call.
+    pub(crate) fn check(&self) -> Result<Accepted, Refusal> {
+        let method = match self.frame {
+            Some(_) => "POST".to_owned(),
+            None => self.request().method(),
+        };
+        RequestHead {
+            method: &method,
+            content_type: self.header("content-type").as_deref(),
+            grpc_encoding: self.header("grpc-encoding").as_deref(),
+            content_encoding: self.header("content-encoding").as_deref(),
+            grpc_timeout: self.header("grpc-timeout").as_deref(),
+        }
+        .check()
+    }
+
+    /// Takes the head frame out of the body of a POST to `path`, if it has one. Returns the call's head and its body.
+    ///
+    /// If the frame is not taken, the head stays as it is. Its content type is then refused, and the client repeats the
+    /// call with HTTP headers.
+    pub(crate) async fn unpack(self, path: &str, platform: &WorkerPlatform) -> (Self, RequestBody) {
+        let upload = Upload::new(self.request());
+        if self.may_have_frame(path)
+            && let Some(_memory) = self.early_memory(platform, 2 * HEAD_BYTES_MAX)
+        {
+            return match take_frame(&upload).await {
+                Some(frame) => (self.with_frame(frame), RequestBody::Upload(upload)),
+                // This stranger has had its time. Do not wait for the rest of its body.
+                None => (self, RequestBody::Arrived(Uint8Array::new_with_length(0))),
+            };
+        }
+        (self, RequestBody::Upload(upload))
+    }
+
+    /// Borrows memory for bytes that arrive before their caller is admitted. They count for the caller's address.
+    pub(crate) fn early_memory(&self, platform: &WorkerPlatform, bytes: usize) -> Option<Lease> {
+        let settings = environment::settings(&platform.env).ok()?;
+        platform
+            .backend(&settings.backend)
+            .borrow_before_admission(bytes as u64, &CallContext::of(caller::anonymous(self)))
+    }
+
+    fn may_have_frame(&self, path: &str) -> bool {
+        self.header("content-type")
+            .is_some_and(|content_type| head_frame::is_announced_by(&content_type))
+            && !self.has_browser_login()
+            && Backend::<WorkerPlatform>::kind(path).is_some_and(|kind| kind != RpcKind::BidirectionalStream)
+    }
+
+    /// Whether the browser may have added a login by itself. Without a preflight, any site could use that to pass a proxy.
+    fn has_browser_login(&self) -> bool {
+        self.header("cookie").is_some()
+            || self
+                .header("authorization")
+                .is_some_and(|value| bearer::from_header(Some(&value)).is_err())
+    }
+}
+
+/// Reads the head frame at the start of `upload`, and removes it.
+async fn take_frame(upload: &Upload) -> Option<CallHead> {
+    let start: Uint8Array = upload.first_frame(HEAD_BYTES_MAX).await.ok()?.dyn_into().ok()?;
+    let (frame, frame_bytes) = CallHead::split(&start.to_vec()).ok()?;
+    upload.drop_first(frame_bytes);
+    Some(frame)
+}
