@@ -14,9 +14,6 @@ use worker::{Env, ObjectNamespace, console_error, console_warn};
 
 use crate::{bindings, time};
 
-/// A shard's name is this prefix and its number.
-const SHARD_PREFIX: &str = "shard-";
-
 thread_local! {
     /// The variables never change while an isolate lives, and it serves one deployment.
     static SETTINGS: OnceCell<Result<Rc<Settings>, Status>> = const { OnceCell::new() };
@@ -94,54 +91,4 @@ pub(crate) fn namespace(env: &Env, object: ObjectName) -> Result<ObjectNamespace
         placement.jurisdiction,
     )
     .unchecked_into())
-}
-
-/// The name of an object within its namespace.
-pub(crate) fn to_name(object: ObjectName) -> String {
-    object.to_string()
-}
-
-/// Parses an object's name. Returns `None` for an unknown name.
-pub(crate) fn from_name(name: &str) -> Option<ObjectName> {
-    if let Some(numbers) = name.strip_prefix("archive-") {
-        let (shard, volume) = numbers.split_once('-')?;
-        return Some(ObjectName::Archive {
-            shard: shard.parse().ok()?,
-            volume: volume.parse().ok()?,
-        });
-    }
-    match name {
-        "sequencer" => Some(ObjectName::Sequencer),
-        "registry" => Some(ObjectName::Registry),
-        _ => name
-            .strip_prefix(SHARD_PREFIX)?
-            .parse()
-            .ok()
-            .map(ObjectName::Shard),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_object_is_found_again_by_its_name() {
-        for object in [
-            ObjectName::Sequencer,
-            ObjectName::Registry,
-            ObjectName::Shard(0),
-            ObjectName::Shard(1023),
-            ObjectName::Archive { shard: 3, volume: 12 },
-        ] {
-            assert_eq!(from_name(&to_name(object)), Some(object));
-        }
-    }
-
-    #[test]
-    fn a_name_of_no_object_is_refused() {
-        for name in ["", "shard-", "shard--1", "shard-x", "archive-1", "Sequencer"] {
-            assert_eq!(from_name(name), None, "{name}");
-        }
-    }
 }

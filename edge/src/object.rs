@@ -12,7 +12,7 @@ use conclave_registry::Registry;
 use conclave_topiclog::{
     host::{Host, RegistryProgram},
     moved,
-    platform::{ObjectPlatform as _, SocketId},
+    platform::{ObjectName, ObjectPlatform as _, SocketId},
 };
 use js_sys::Uint8Array;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -115,8 +115,8 @@ impl ObjectHost {
             return Ok(host);
         }
         let configuration = Rc::clone(&environment::settings(&self.platform.env)?.backend);
-        let name = environment::from_name(&self.name)
-            .ok_or_else(|| Status::unavailable("there is no such object"))?;
+        let name =
+            ObjectName::parse(&self.name).ok_or_else(|| Status::unavailable("there is no such object"))?;
         let host = Host::new(self.platform.clone(), name, configuration, open_registry);
         if let Err(status) = host.open() {
             self.log_failure(&status);

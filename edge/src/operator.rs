@@ -1,4 +1,4 @@
-//! Serves the operator's commands at `POST /operator/<command>`, for the command line in `apps/cli/`.
+//! Serves the operator's commands at `POST /operator/<name>`, for the command line in `apps/cli/`.
 //!
 //! A request without the operator's token is refused before its body is read or any object is called.
 
@@ -7,7 +7,7 @@ use std::rc::Rc;
 use conclave_credentials::bearer;
 use conclave_grpc_web::{Code, Status};
 use conclave_operations::{configuration::Settings, registry_commands};
-use conclave_topiclog::command::{Body, REQUEST_BYTES_MAX};
+use conclave_topiclog::command::{Body, Command, REQUEST_BYTES_MAX};
 use worker::{Request, console_log, web_sys::Response};
 
 use crate::{
@@ -42,12 +42,12 @@ pub(crate) fn admit(
 }
 
 /// Answers a command. HTTP status 503 means that a retry may succeed, and 400 that it cannot.
-pub(crate) async fn answer(command: &str, request: &Request, platform: &WorkerPlatform) -> Response {
+pub(crate) async fn answer(name: &str, request: &Request, platform: &WorkerPlatform) -> Response {
     let settings = match admit(request, "POST", platform) {
         Ok(settings) => settings,
         Err(refusal) => return refusal,
     };
-    let (status, body) = match run(command, request, platform, &settings).await {
+    let (status, body) = match run(name, request, platform, &settings).await {
         Ok(body) => (200, body),
         Err(failure) if matches!(failure.code, Code::Unavailable | Code::DeadlineExceeded) => {
             (503, failure.into())
@@ -62,7 +62,7 @@ pub(crate) async fn answer(command: &str, request: &Request, platform: &WorkerPl
 }
 
 async fn run(
-    command: &str,
+    name: &str,
     request: &Request,
     platform: &WorkerPlatform,
     settings: &Settings,
@@ -78,18 +78,14 @@ async fn run(
             "the request is longer than {REQUEST_BYTES_MAX} bytes"
         )));
     }
-    let request = Body::decode(bytes.into())?;
-    if command == "restore-begin" {
-        registry_commands::check_seed(&settings.registry, &request)?;
+    let command = Command::parse(name, &Body::decode(bytes.into())?)?;
+    if let Command::RestoreBegin(plan) = &command {
+        registry_commands::check_seed(&settings.registry, plan)?;
     }
-    let response = platform
-        .backend(&settings.backend)
-        .operate(command, &request)
-        .await?;
+    let response = platform.backend(&settings.backend).operate(&command).await?;
     // Only known commands succeed, so the name is safe to log. Their arguments are not (OPS-014).
-    let is_one_of_many = request.fields["object"].is_string() || !request.fields["cursor"].is_null();
-    if !is_one_of_many {
-        console_log!(r#"{{"message":"operator command completed","command":"{command}"}}"#);
+    if !command.is_one_of_many() {
+        console_log!(r#"{{"message":"operator command completed","command":"{name}"}}"#);
     }
     Ok(response)
 }

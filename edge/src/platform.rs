@@ -16,8 +16,7 @@ use worker::{Context, Env};
 use crate::{
     authentication,
     bindings::{self, ObjectStub, describe},
-    environment::{self, to_name},
-    outbound, time,
+    environment, outbound, time,
     upstream::Upstream,
 };
 
@@ -123,7 +122,7 @@ async fn call(
     deadline_ms: u32,
 ) -> Result<Uint8Array, CallError> {
     // Every call takes a new stub, because a stub stays broken after its object was reset.
-    let stub = environment::namespace(env, to)?.get_by_name(&to_name(to));
+    let stub = environment::namespace(env, to)?.get_by_name(&to.to_string());
     let stub: ObjectStub = stub.map_err(outcome_unknown)?.into_rpc();
     let answer = stub.call(method, request[..].into()).map_err(outcome_unknown)?;
     // JavaScript has its own copy now.

@@ -13,7 +13,7 @@ use worker::Env;
 
 use crate::{
     bindings::{self, Connecting},
-    environment::{namespace, to_name},
+    environment::namespace,
     platform::outcome_unknown,
 };
 
@@ -41,7 +41,7 @@ impl Upstream {
     pub(crate) async fn connect(env: &Env, shard: u32) -> Result<Self, CallError> {
         let (to, deadline_ms) = (ObjectName::Shard(shard), CONNECT_DEADLINE_MS);
         let namespace = namespace(env, to)?;
-        let connection = Connection(Connecting::new(namespace.as_ref(), &to_name(to), deadline_ms));
+        let connection = Connection(Connecting::new(namespace.as_ref(), &to.to_string(), deadline_ms));
         let opened = JsFuture::from(connection.0.opened()).await;
         let socket: bindings::Upstream = opened.map_err(outcome_unknown)?.unchecked_into();
         if socket.is_undefined() {

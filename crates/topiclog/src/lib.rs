@@ -16,7 +16,7 @@
 //! - [`shard`]: the object that stores and orders topics;
 //! - [`archive`]: stores old bodies outside their shard;
 //! - [`sequencer`]: the object that allocates sequence ids;
-//! - [`host`]: runs an object, and backs up and restores its database; [`command`]: the operator's requests;
+//! - [`host`]: runs an object, and backs up and restores its database; [`command`]: the operator's commands;
 //! - [`activity`]: counts events for the metrics;
 //! - [`routing`]: maps topics to shards; [`moved`]: corrects a Worker that assumes the wrong number of them;
 //! - [`deployment_record`]: the settings that are fixed when a deployment is created;

@@ -35,6 +35,23 @@ pub enum ObjectName {
 }
 
 impl ObjectName {
+    /// The inverse of `to_string`. `None` for a name of no object.
+    #[must_use]
+    pub fn parse(name: &str) -> Option<Self> {
+        if let Some(numbers) = name.strip_prefix("archive-") {
+            let (shard, volume) = numbers.split_once('-')?;
+            return Some(Self::Archive {
+                shard: shard.parse().ok()?,
+                volume: volume.parse().ok()?,
+            });
+        }
+        match name {
+            "sequencer" => Some(Self::Sequencer),
+            "registry" => Some(Self::Registry),
+            _ => name.strip_prefix("shard-")?.parse().ok().map(Self::Shard),
+        }
+    }
+
     /// The object that acts as the Sequencer of `shard_count` shards.
     pub(crate) const fn sequencer(shard_count: u32) -> Self {
         match shard_count {
@@ -236,4 +253,29 @@ pub trait ObjectPlatform: Platform {
 
     /// Closes a stream. `reason` is for the peer's log.
     fn close(&self, socket: SocketId, reason: &str);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_object_is_found_again_by_its_name() {
+        for object in [
+            ObjectName::Sequencer,
+            ObjectName::Registry,
+            ObjectName::Shard(0),
+            ObjectName::Shard(1023),
+            ObjectName::Archive { shard: 3, volume: 12 },
+        ] {
+            assert_eq!(ObjectName::parse(&object.to_string()), Some(object));
+        }
+    }
+
+    #[test]
+    fn a_name_of_no_object_is_refused() {
+        for name in ["", "shard-", "shard--1", "shard-x", "archive-1", "Sequencer"] {
+            assert_eq!(ObjectName::parse(name), None, "{name}");
+        }
+    }
 }

@@ -14,11 +14,10 @@ use crate::{
     SERVER_VERSION,
     activity::Count,
     archive::report::ShardStorage,
-    command::{self, Body, METHOD_PREFIX, invalid},
+    command::{Body, Command, RestorePlan, Step, invalid},
     deployment_record,
     host::{self, Layout},
     platform::{ObjectName, Platform},
-    routing::SHARD_COUNT_MAX,
     shard::SCHEMA_VERSION,
 };
 
@@ -28,26 +27,48 @@ const INSPECT_DEADLINE_MS: u32 = 4_000;
 const COMMAND_DEADLINE_MS: u32 = 60_000;
 
 impl<P: Platform> Backend<P> {
-    /// Runs one command of the operator. Every command except `rotate-key` is safe to retry.
+    /// Runs one command of the operator.
     ///
     /// # Errors
-    /// UNIMPLEMENTED for an unknown command, INVALID_ARGUMENT for a bad field, or the failure of an object.
-    pub async fn operate(&self, command: &str, request: &Body) -> Result<Body, Status> {
+    /// INVALID_ARGUMENT or FAILED_PRECONDITION if the command does not fit the deployment, or the failure of an object.
+    pub async fn operate(&self, command: &Command) -> Result<Body, Status> {
         match command {
-            "name-token" | "suspended" => {
-                self.command(ObjectName::Registry, command, request, COMMAND_DEADLINE_MS)
+            Command::Status => Ok(self.routed_for_report().await.describe().await),
+            Command::NameToken { .. } | Command::Suspended => {
+                self.command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
                     .await
             }
-            "suspend-name" | "resume-name" | "suspend-caller" | "resume-caller" | "rotate-key" => {
-                self.change_access(command, request).await
+            Command::SuspendName(_)
+            | Command::ResumeName(_)
+            | Command::SuspendCaller(_)
+            | Command::ResumeCaller(_)
+            | Command::RotateKey { .. } => self.change_access(command).await,
+            Command::LargestTopics { object, .. }
+            | Command::LargestCallers { object }
+            | Command::BackupPage { object, .. }
+            | Command::RestorePage { object, .. } => {
+                self.routed_by_layout().await?.check_has(*object)?;
+                self.command(*object, command, COMMAND_DEADLINE_MS).await
             }
-            "status" => Ok(self.routed_for_report().await.describe().await),
-            "restore-begin" => self.begin_restore(request).await,
-            _ => {
-                self.routed_by(self.layout().await?.shard_count)
-                    .operate_on_shards(command, request)
-                    .await
+            Command::DeleteTopic { topic, .. } => {
+                let shard = self.routed_by_layout().await?.shard_of_deletable(topic)?;
+                self.command(shard, command, COMMAND_DEADLINE_MS).await
             }
+            Command::BackupBegin => self.routed_by_layout().await?.begin_backup().await,
+            Command::BackupEnd { .. } => {
+                let objects = self.routed_by_layout().await?.objects();
+                self.command_all(&objects, command, COMMAND_DEADLINE_MS).await?;
+                Ok(json!({}).into())
+            }
+            Command::RestoreBegin(plan) => self.begin_restore(plan).await,
+            Command::RestoreFinish {
+                restore,
+                keep_registry,
+            } => {
+                let backend = self.routed_by_layout().await?;
+                backend.finish_restore(restore, *keep_registry).await
+            }
+            Command::Step(_) => Err(command.not_served()),
         }
     }
 
@@ -62,6 +83,10 @@ impl<P: Platform> Backend<P> {
         decode_message(crate::answer::decode(answer.await?).result?)
     }
 
+    async fn routed_by_layout(&self) -> Result<Self, Status> {
+        Ok(self.routed_by(self.layout().await?.shard_count))
+    }
+
     /// A report is most needed when shard 0 does not answer, so it then uses the last known count.
     async fn routed_for_report(&self) -> Self {
         self.routed_by(
@@ -69,24 +94,6 @@ impl<P: Platform> Backend<P> {
                 .await
                 .map_or(self.shard_count(), |layout| layout.shard_count),
         )
-    }
-
-    async fn operate_on_shards(&self, command: &str, request: &Body) -> Result<Body, Status> {
-        let object = match command {
-            "backup-begin" => return self.begin_backup().await,
-            "backup-end" => {
-                return self
-                    .command_all(&self.objects(), command, request, COMMAND_DEADLINE_MS)
-                    .await;
-            }
-            "restore-finish" => return self.finish_restore(request).await,
-            "delete-topic" => self.shard_of_deletable(request)?,
-            "backup-page" | "restore-page" | "largest-topics" | "largest-callers" => {
-                self.object_in(request)?
-            }
-            _ => return Err(command::unknown(command)),
-        };
-        self.command(object, command, request, COMMAND_DEADLINE_MS).await
     }
 
     /// What each shard stores, by shard number. `None` for a shard that does not answer. Wakes every shard.
@@ -128,7 +135,7 @@ impl<P: Platform> Backend<P> {
 
     async fn inspect(&self, objects: &[ObjectName]) -> Vec<Value> {
         let reports = self
-            .command_each(objects, "inspect", &Body::default(), INSPECT_DEADLINE_MS)
+            .command_each(objects, &Command::Step(Step::Inspect), INSPECT_DEADLINE_MS)
             .await;
         let reports = objects.iter().zip(reports).map(|(object, report)| match report {
             Ok(report) => report.fields,
@@ -150,19 +157,26 @@ impl<P: Platform> Backend<P> {
         let keys = self.registry_keys().await?;
         let mut id = [0; 16];
         self.platform.random(&mut id);
-        let backup = Body::from(json!({ "backup": hex::encode(id), "shards": self.routing.shard_count() }));
-        let deadline_ms = host::pause_ms_max(self.routing.shard_count());
-        for step in ["backup-pause", "backup-resume"] {
-            if let Err(failure) = self.command_all(&objects, step, &backup, deadline_ms).await {
-                self.command_each(&objects, "backup-end", &backup, deadline_ms)
-                    .await;
+        let (backup, shards) = (hex::encode(id), self.routing.shard_count());
+        let deadline_ms = host::pause_ms_max(shards);
+        let pause = Step::BackupPause {
+            backup: backup.clone(),
+            shards,
+        };
+        let resume = Step::BackupResume {
+            backup: backup.clone(),
+        };
+        for step in [pause, resume].map(Command::Step) {
+            if let Err(failure) = self.command_all(&objects, &step, deadline_ms).await {
+                let end = Command::BackupEnd { backup: Some(backup) };
+                self.command_each(&objects, &end, deadline_ms).await;
                 return Err(failure);
             }
         }
         Ok(Body::from(json!({
-            "backup": backup.fields["backup"],
+            "backup": backup,
             "identifier": self.configuration.identifier,
-            "shards": self.routing.shard_count(),
+            "shards": shards,
             "version": SERVER_VERSION,
             "registry": keys,
             "schemaVersion": SCHEMA_VERSION,
@@ -172,18 +186,15 @@ impl<P: Platform> Backend<P> {
     }
 
     /// Checks that the backup fits this deployment, then stops every object.
-    async fn begin_restore(&self, request: &Body) -> Result<Body, Status> {
-        let identifier = request.text("identifier")?;
-        if identifier != self.configuration.identifier {
+    async fn begin_restore(&self, plan: &RestorePlan) -> Result<Body, Status> {
+        let (identifier, shards) = (&plan.identifier, plan.shards);
+        if *identifier != self.configuration.identifier {
             return Err(Status::failed_precondition(format!(
                 "the backup needs CONCLAVE_IDENTIFIER = {identifier:?}, but this deployment has {:?}",
                 self.configuration.identifier
             )));
         }
-        let (shards, layout) = (
-            request.number("shards", 1..=SHARD_COUNT_MAX)?,
-            self.layout().await?,
-        );
+        let layout = self.layout().await?;
         // The first health check fixes the count, so a new deployment may have one shard before its operator can act.
         if shards != layout.shard_count && !layout.is_one_empty_shard {
             return Err(Status::failed_precondition(format!(
@@ -191,41 +202,47 @@ impl<P: Platform> Backend<P> {
                 layout.shard_count
             )));
         }
-        if request.number("schemaVersion", 1..=u32::MAX)? as usize > SCHEMA_VERSION {
+        if plan.schema_version as usize > SCHEMA_VERSION {
             return Err(Status::failed_precondition(
                 "the backup is from a later release; upgrade the deployment first",
             ));
         }
-        let objects = self.routed_by(shards).objects_to_restore(request);
-        if !objects.contains(&ObjectName::Registry)
-            && self.registry_keys().await?["firstKey"] != request.fields["registry"]["firstKey"]
+        if plan.keep_registry && self.registry_keys().await?["firstKey"].as_str() != plan.first_key.as_deref()
         {
             return Err(Status::failed_precondition(
                 "the Registry cannot be kept, because the backup comes from a Registry with another key",
             ));
         }
-        let (backup, instance) = (
-            request.text("backup")?,
-            deployment_record::mint_router_instance(&self.platform),
-        );
-        let restore = Body::from(json!({ "restore": instance, "backup": backup, "shards": shards }));
+        let objects = self.routed_by(shards).objects_to_restore(plan.keep_registry);
+        let restore = deployment_record::mint_router_instance(&self.platform);
+        let response = json!({ "restore": restore, "backup": plan.backup, "shards": shards });
+        let backup = plan.backup.clone();
+        let stop = Command::Step(Step::RestoreStop {
+            restore,
+            backup,
+            shards,
+        });
         // The Sequencer stops first and starts last. Without it, nothing is published and health is NOT_SERVING.
         for group in [&objects[..1], &objects[1..]] {
-            self.command_all(group, "restore-stop", &restore, COMMAND_DEADLINE_MS)
-                .await?;
+            self.command_all(group, &stop, COMMAND_DEADLINE_MS).await?;
         }
-        Ok(restore)
+        Ok(response.into())
     }
 
-    async fn finish_restore(&self, request: &Body) -> Result<Body, Status> {
-        let objects = self.objects_to_restore(request);
+    async fn finish_restore(&self, restore: &str, keep_registry: bool) -> Result<Body, Status> {
+        let objects = self.objects_to_restore(keep_registry);
+        let check = Command::Step(Step::RestoreCheck {
+            restore: restore.to_owned(),
+        });
+        let start = Command::Step(Step::RestoreStart {
+            restore: restore.to_owned(),
+        });
         for (group, step) in [
-            (&objects[..], "restore-check"),
-            (&objects[1..], "restore-start"),
-            (&objects[..1], "restore-start"),
+            (&objects[..], &check),
+            (&objects[1..], &start),
+            (&objects[..1], &start),
         ] {
-            self.command_all(group, step, request, COMMAND_DEADLINE_MS)
-                .await?;
+            self.command_all(group, step, COMMAND_DEADLINE_MS).await?;
         }
         self.ask_sequencer("instance", &CallContext::operator()).await?;
         self.refresh_access_list().await;
@@ -233,16 +250,15 @@ impl<P: Platform> Backend<P> {
     }
 
     /// Changes who may call. This process applies the change at once, and the others at their next refresh.
-    async fn change_access(&self, command: &str, request: &Body) -> Result<Body, Status> {
+    async fn change_access(&self, command: &Command) -> Result<Body, Status> {
         let response = self
-            .command(ObjectName::Registry, command, request, COMMAND_DEADLINE_MS)
+            .command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
             .await?;
         self.refresh_access_list().await;
         Ok(response)
     }
 
-    fn shard_of_deletable(&self, request: &Body) -> Result<ObjectName, Status> {
-        let topic = Topic::parse(&request.hex("topic")?).map_err(|error| invalid("topic", &error))?;
+    fn shard_of_deletable(&self, topic: &Topic) -> Result<ObjectName, Status> {
         if topic.kind() == TopicKind::IdentityUpdate {
             return Err(Status::failed_precondition(
                 "an inbox's identity log cannot be deleted: anybody could publish its old updates again, without its revocations",
@@ -264,72 +280,59 @@ impl<P: Platform> Backend<P> {
         objects
     }
 
-    fn objects_to_restore(&self, request: &Body) -> Vec<ObjectName> {
+    fn objects_to_restore(&self, keep_registry: bool) -> Vec<ObjectName> {
         let mut objects = self.objects();
-        objects.retain(|object| *object != ObjectName::Registry || request.fields["keepRegistry"] != true);
+        objects.retain(|object| *object != ObjectName::Registry || !keep_registry);
         objects
     }
 
     async fn registry_keys(&self) -> Result<Value, Status> {
-        let request = Body::default();
         Ok(self
-            .command(ObjectName::Registry, "keys", &request, INSPECT_DEADLINE_MS)
+            .command(
+                ObjectName::Registry,
+                &Command::Step(Step::Keys),
+                INSPECT_DEADLINE_MS,
+            )
             .await?
             .fields)
     }
 
-    fn object_in(&self, request: &Body) -> Result<ObjectName, Status> {
-        let name = request.text("object")?;
-        let found = self
-            .objects()
-            .into_iter()
-            .find(|object| object.to_string() == name);
-        found.ok_or_else(|| invalid("object", &format!("this deployment has no {name:?}")))
+    fn check_has(&self, object: ObjectName) -> Result<(), Status> {
+        if !self.objects().contains(&object) {
+            return Err(invalid("object", &format!("this deployment has no \"{object}\"")));
+        }
+        Ok(())
     }
 
     /// Sends a command to several objects at once. Waits for all of them, and fails if any fails.
     async fn command_all(
         &self,
         objects: &[ObjectName],
-        command: &str,
-        request: &Body,
+        command: &Command,
         deadline_ms: u32,
-    ) -> Result<Body, Status> {
-        let responses = self.command_each(objects, command, request, deadline_ms).await;
-        responses
-            .into_iter()
-            .find(Result::is_err)
-            .unwrap_or_else(|| Ok(json!({}).into()))
+    ) -> Result<(), Status> {
+        let responses = self.command_each(objects, command, deadline_ms).await;
+        responses.into_iter().try_for_each(|response| response.map(drop))
     }
 
     async fn command_each(
         &self,
         objects: &[ObjectName],
-        command: &str,
-        request: &Body,
+        command: &Command,
         deadline_ms: u32,
     ) -> Vec<Result<Body, Status>> {
         join_all(
             objects
                 .iter()
-                .map(|object| self.command(*object, command, request, deadline_ms)),
+                .map(|object| self.command(*object, command, deadline_ms)),
         )
         .await
     }
 
     /// Sends a command to one object. An error names the object.
-    async fn command(
-        &self,
-        object: ObjectName,
-        command: &str,
-        request: &Body,
-        deadline_ms: u32,
-    ) -> Result<Body, Status> {
-        let method = format!("{METHOD_PREFIX}{command}");
-        let answer = self
-            .platform
-            .call(object, &method, request.encode(), deadline_ms)
-            .await;
+    async fn command(&self, object: ObjectName, command: &Command, deadline_ms: u32) -> Result<Body, Status> {
+        let (method, request) = command.to_call();
+        let answer = self.platform.call(object, &method, request, deadline_ms).await;
         let response = answer
             .map_err(Status::from)
             .and_then(|answer| crate::answer::decode(answer).result);

@@ -4,7 +4,6 @@
 //! another snapshot lacks. Together they are a state that a crash of all objects at one moment could leave, and the usual
 //! recovery finishes the publishes that were under way.
 
-use bytes::Bytes;
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::{BackupCursor, BackupPage};
 use prost::Message as _;
@@ -19,7 +18,6 @@ use super::{
 use crate::{
     command::{Body, invalid},
     platform::ObjectPlatform,
-    routing::SHARD_COUNT_MAX,
     status::from_sql_error,
 };
 
@@ -34,9 +32,8 @@ pub const fn pause_ms_max(shard_count: u32) -> u32 {
 
 impl<P: ObjectPlatform> Host<P> {
     /// Takes a snapshot and pauses the program. Replaces an earlier backup, which may have been abandoned.
-    pub(super) fn pause(&self, request: &Body) -> Result<Body, Status> {
-        let (id, running, sql) = (request.text("backup")?, self.running()?, self.platform.sql());
-        let shards = request.number("shards", 1..=SHARD_COUNT_MAX)?;
+    pub(super) fn pause(&self, id: &str, shards: u32) -> Result<(), Status> {
+        let (running, sql) = (self.running()?, self.platform.sql());
         if self.job()?.id != id {
             let job = Job {
                 id: id.to_owned(),
@@ -49,12 +46,12 @@ impl<P: ObjectPlatform> Host<P> {
             self.advance(job, &|| snapshot::discard(sql).and_then(|()| snapshot::take(sql)))?;
             running.gate.pause(pause_ms_max(shards));
         }
-        Ok(Body::default())
+        Ok(())
     }
 
     /// Resumes the program. Fails if a restart or the time limit ended the pause early, which spoils the snapshot.
-    pub(super) fn resume(&self, request: &Body) -> Result<Body, Status> {
-        let job = self.backup_of(request)?;
+    pub(super) fn resume(&self, id: &str) -> Result<(), Status> {
+        let job = self.backup_of(id)?;
         if job.phase == Phase::Paused {
             if !self.running()?.gate.resume() {
                 return Err(Status::unavailable(
@@ -69,13 +66,12 @@ impl<P: ObjectPlatform> Host<P> {
                 &|| Ok(()),
             )?;
         }
-        Ok(Body::default())
+        Ok(())
     }
 
     /// Reads one page of the snapshot, with its checksum and the cursor of the next page.
-    pub(super) async fn read_page(&self, request: Bytes) -> Result<Body, Status> {
-        let request = &Body::decode(request)?;
-        let (job, sql) = (self.backup_of(request)?, self.platform.sql());
+    pub(super) async fn read_page(&self, id: &str, cursor: &[u8]) -> Result<Body, Status> {
+        let (job, sql) = (self.backup_of(id)?, self.platform.sql());
         if job.phase != Phase::Readable {
             return Err(no_backup());
         }
@@ -84,8 +80,7 @@ impl<P: ObjectPlatform> Host<P> {
                 "an upgrade changed the tables during the backup; start it again",
             ));
         }
-        let mut cursor =
-            BackupCursor::decode(&request.hex("cursor")?[..]).map_err(|error| invalid("cursor", &error))?;
+        let mut cursor = BackupCursor::decode(cursor).map_err(|error| invalid("cursor", &error))?;
         let mut page = BackupPage {
             backup: job.id,
             object: self.name.to_string(),
@@ -100,12 +95,13 @@ impl<P: ObjectPlatform> Host<P> {
         })
     }
 
-    /// Ends the backup that the request names, if it is still the current one. Without a name, ends any backup.
-    pub(super) fn end_backup(&self, request: &Body) -> Result<Body, Status> {
-        if request.fields["backup"].is_null() || self.job()?.id == request.text("backup")? {
+    /// Ends the backup `id`, if it is still the current one. Without an id, ends any backup.
+    pub(super) fn end_backup(&self, id: Option<&str>) -> Result<(), Status> {
+        let current = self.job()?.id;
+        if id.is_none_or(|id| id == current) {
             self.discard_snapshot()?;
         }
-        Ok(Body::default())
+        Ok(())
     }
 
     /// Discards an expired snapshot, or sets the alarm for its expiry.
@@ -135,9 +131,9 @@ impl<P: ObjectPlatform> Host<P> {
         )
     }
 
-    fn backup_of(&self, request: &Body) -> Result<Job, Status> {
+    fn backup_of(&self, id: &str) -> Result<Job, Status> {
         let job = self.job()?;
-        match job.is_backup() && job.id == request.text("backup")? {
+        match job.is_backup() && job.id == id {
             true => Ok(job),
             false => Err(no_backup()),
         }

@@ -28,7 +28,7 @@ use crate::{
     Configuration, Sequencer, Shard,
     answer::{Answered, Encoded},
     archive::{report, store::Store, volume},
-    command::{Body, METHOD_PREFIX},
+    command::{Body, Command, Step},
     platform::{ObjectName, ObjectPlatform, SocketId},
     shard,
     status::from_sql_error,
@@ -107,25 +107,8 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Runs a method called by [`crate::platform::Platform::call`].
     pub async fn call(&self, method: &str, request: Bytes) -> Answered<Encoded> {
-        let own = match method.strip_prefix(METHOD_PREFIX) {
-            Some("inspect") => Self::inspect,
-            Some("backup-pause") => Self::pause,
-            Some("backup-resume") => Self::resume,
-            Some("backup-page") => return encode_response(self.read_page(request).await),
-            Some("backup-end") => Self::end_backup,
-            Some("restore-stop") => Self::stop,
-            Some("restore-page") => return encode_response(self.write_page(request).await),
-            Some("restore-check") => Self::check_restored,
-            Some("restore-start") => Self::start,
-            None if method == LAYOUT_METHOD => {
-                return self.layout().map(|layout| Encoded::of(&layout)).into();
-            }
-            _ => {
-                let answered = self.call_program(method, request).await;
-                return answered.unwrap_or_else(|status| Err(status).into());
-            }
-        };
-        answer_command(request, &|request| own(self, request))
+        let answered = self.dispatch(method, request).await;
+        answered.unwrap_or_else(|status| Err(status).into())
     }
 
     /// Registers a newly accepted message stream.
@@ -177,27 +160,63 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    async fn call_program(&self, method: &str, request: Bytes) -> Result<Answered<Encoded>, Status> {
+    /// Runs the host's own methods, and passes all others to the program.
+    async fn dispatch(&self, method: &str, request: Bytes) -> Result<Answered<Encoded>, Status> {
+        if method == LAYOUT_METHOD {
+            return Ok(Ok(Encoded::of(&self.layout()?)).into());
+        }
+        let command = Command::from_call(method, &request)?;
+        let done = |result: Result<(), Status>| result.map(|()| Body::default());
+        let response = match &command {
+            Some(Command::Step(Step::Inspect)) => self.inspect(),
+            Some(Command::Step(Step::BackupPause { backup, shards })) => done(self.pause(backup, *shards)),
+            Some(Command::Step(Step::BackupResume { backup })) => done(self.resume(backup)),
+            Some(Command::BackupPage { backup, cursor, .. }) => self.read_page(backup, cursor).await,
+            Some(Command::BackupEnd { backup }) => done(self.end_backup(backup.as_deref())),
+            Some(Command::Step(Step::RestoreStop {
+                restore,
+                backup,
+                shards,
+            })) => done(self.stop(restore, backup, *shards)),
+            Some(Command::RestorePage {
+                restore,
+                sha256,
+                page,
+                ..
+            }) => done(self.write_page(restore, sha256, page).await),
+            Some(Command::Step(Step::RestoreCheck { restore })) => done(self.check_restored(restore)),
+            Some(Command::Step(Step::RestoreStart { restore })) => done(self.start(restore)),
+            other => return self.call_program(method, request, other.as_ref()).await,
+        };
+        Ok(to_answer(response))
+    }
+
+    /// `command` is the parsed form of `method` and `request`, if they are a command.
+    async fn call_program(
+        &self,
+        method: &str,
+        request: Bytes,
+        command: Option<&Command>,
+    ) -> Result<Answered<Encoded>, Status> {
         let (running, bytes) = (self.running()?, request.len());
         let work = pin!(async {
-            match (&running.program, method.strip_prefix(METHOD_PREFIX)) {
+            match (&running.program, command) {
                 (Program::Archive, _) => volume::handle(self.platform.sql(), method, request).into(),
                 (Program::Registry(registry), _) => registry(method, request)
                     .map(|response| Encoded::of_bytes(&response))
                     .into(),
                 (Program::Shard(shard), None) => Rc::clone(shard).handle(method, request).await,
                 (Program::Sequencer(sequencer), _) => Rc::clone(sequencer).handle(method, &request).await,
-                (Program::Shard(shard), Some(command)) => answer_command(request, &|request| {
-                    shard::operator::run(self.platform.sql(), command, request)
-                        .inspect(|_| shard.arm_archiving())
-                }),
+                (Program::Shard(shard), Some(command)) => to_answer(
+                    shard::operator::run(self.platform.sql(), command).inspect(|_| shard.arm_archiving()),
+                ),
             }
         });
         running.gate.serve(bytes, work).await
     }
 
     /// Reports the object's size and state, even if its program cannot run.
-    fn inspect(&self, _request: &Body) -> Result<Body, Status> {
+    fn inspect(&self) -> Result<Body, Status> {
         let (error, job) = (self.open().err().map(|status| status.message), self.job()?);
         let state = match error {
             _ if job.is_restore() => "restoring",
@@ -269,11 +288,7 @@ impl<P: ObjectPlatform> Host<P> {
     }
 }
 
-fn answer_command(request: Bytes, run: &dyn Fn(&Body) -> Result<Body, Status>) -> Answered<Encoded> {
-    encode_response(Body::decode(request).and_then(|request| run(&request)))
-}
-
-fn encode_response(response: Result<Body, Status>) -> Answered<Encoded> {
+fn to_answer(response: Result<Body, Status>) -> Answered<Encoded> {
     response
         .map(|response| Encoded::of_bytes(&response.encode()))
         .into()

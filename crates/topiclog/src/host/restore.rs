@@ -16,27 +16,26 @@ use super::{
 };
 use crate::{
     archive::catalog,
-    command::{Body, invalid},
+    command::invalid,
     deployment_record,
     platform::{ObjectName, ObjectPlatform},
-    routing::SHARD_COUNT_MAX,
     sequencer::allocator,
 };
 
 impl<P: ObjectPlatform> Host<P> {
     /// Stops the program and closes its streams. Replaces an unfinished restore. Deletes no data yet.
-    pub(super) fn stop(&self, request: &Body) -> Result<Body, Status> {
-        let (id, previous, sql) = (request.text("restore")?, self.job()?, self.platform.sql());
+    pub(super) fn stop(&self, id: &str, backup: &str, shard_count: u32) -> Result<(), Status> {
+        let (previous, sql) = (self.job()?, self.platform.sql());
         if previous.id == id {
-            return Ok(Body::default());
+            return Ok(());
         }
         let job = Job {
             id: id.to_owned(),
             phase: Phase::Restoring,
-            source: request.text("backup")?.to_owned(),
+            source: backup.to_owned(),
             // An empty or damaged object has no mark, and must still be restored.
             mark: allocator::stored_mark(sql).unwrap_or(0).max(previous.mark),
-            shard_count: request.number("shards", 1..=SHARD_COUNT_MAX)?,
+            shard_count,
             ..Job::default()
         };
         self.advance(job, &|| snapshot::discard(sql))?;
@@ -46,17 +45,16 @@ impl<P: ObjectPlatform> Host<P> {
         for socket in self.platform.sockets() {
             self.platform.close(socket, "the deployment is being restored");
         }
-        Ok(Body::default())
+        Ok(())
     }
 
     /// Writes the next page. A repeated page changes nothing.
-    pub(super) async fn write_page(&self, request: Bytes) -> Result<Body, Status> {
-        let request = &Body::decode(request)?;
-        let (job, sql) = (self.restore_of(request)?, self.platform.sql());
-        if checksum(&request.data) != request.text("sha256")? {
+    pub(super) async fn write_page(&self, id: &str, sha256: &str, page: &Bytes) -> Result<(), Status> {
+        let (job, sql) = (self.restore_of(id)?, self.platform.sql());
+        if checksum(page) != sha256 {
             return Err(Status::data_loss("the page does not match its checksum"));
         }
-        let page = BackupPage::decode(request.data.clone()).map_err(|error| invalid("page", &error))?;
+        let page = BackupPage::decode(page.clone()).map_err(|error| invalid("page", &error))?;
         if page.backup != job.source || page.object != self.name.to_string() {
             return Err(invalid(
                 "page",
@@ -64,7 +62,7 @@ impl<P: ObjectPlatform> Host<P> {
             ));
         }
         if page.number < job.pages {
-            return Ok(Body::default());
+            return Ok(());
         }
         if page.number > job.pages || job.phase != Phase::Restoring {
             return Err(invalid(
@@ -74,8 +72,8 @@ impl<P: ObjectPlatform> Host<P> {
         }
         let segment = self.put_segment(&page).await?;
         // A repeat of this call, or another restore, may have come in between.
-        if self.restore_of(request)?.pages != job.pages {
-            return Ok(Body::default());
+        if self.restore_of(id)?.pages != job.pages {
+            return Ok(());
         }
         let phase = if page.is_last {
             Phase::Restored
@@ -102,22 +100,22 @@ impl<P: ObjectPlatform> Host<P> {
                 Ok(())
             },
         )?;
-        Ok(Body::default())
+        Ok(())
     }
 
     /// Checks that all pages have arrived and that the program opens. Opening also migrates the tables of an older backup.
-    pub(super) fn check_restored(&self, request: &Body) -> Result<Body, Status> {
-        match self.restore_of(request)?.phase {
+    pub(super) fn check_restored(&self, id: &str) -> Result<(), Status> {
+        match self.restore_of(id)?.phase {
             Phase::Restoring => return Err(Status::failed_precondition("pages of the backup are missing")),
             Phase::Restored => self.open_program()?.gate.stop(),
             _ => {}
         }
-        Ok(Body::default())
+        Ok(())
     }
 
     /// Lets the program serve again.
-    pub(super) fn start(&self, request: &Body) -> Result<Body, Status> {
-        let job = self.restore_of(request)?;
+    pub(super) fn start(&self, id: &str) -> Result<(), Status> {
+        let job = self.restore_of(id)?;
         if job.phase == Phase::Restored {
             self.advance(
                 Job {
@@ -132,12 +130,12 @@ impl<P: ObjectPlatform> Host<P> {
             // A backup has no alarms. This one finishes the publishes that were under way, and schedules retention.
             self.platform.set_alarm(self.now_ms());
         }
-        Ok(Body::default())
+        Ok(())
     }
 
-    fn restore_of(&self, request: &Body) -> Result<Job, Status> {
+    fn restore_of(&self, id: &str) -> Result<Job, Status> {
         let job = self.job()?;
-        match job.id == request.text("restore")? {
+        match job.id == id {
             true => Ok(job),
             false => Err(Status::aborted("another restore has replaced this one")),
         }

@@ -2,17 +2,18 @@
 
 use std::cmp::Reverse;
 
+use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
 use conclave_sql::{Row, Sql, SqlError, Value};
 use serde_json::json;
 
 use crate::{
-    command::{self, Body},
+    command::{Body, Command},
     status::from_sql_error,
 };
 
-/// The most entries in a list of the largest topics or callers.
-const LIST_LENGTH_MAX: u32 = 1_000;
+/// The most entries in a list of the largest callers.
+const CALLERS_MAX: u32 = 1_000;
 /// Envelopes that one call measures.
 const SCAN_ROWS: u32 = 2_000;
 /// Envelopes that one call deletes.
@@ -31,24 +32,19 @@ const DELETE: &str = "DELETE FROM envelope WHERE seq IN (SELECT seq FROM envelop
      WHERE topic_id = (SELECT id FROM topic WHERE topic = ?1) AND seq <= ?2 ORDER BY seq LIMIT ?3) RETURNING seq";
 
 /// Runs a command.
-pub(crate) fn run(sql: &impl Sql, command: &str, request: &Body) -> Result<Body, Status> {
-    match command {
-        "largest-topics" => largest_topics(sql, request),
-        "largest-callers" => largest_callers(sql),
-        "delete-topic" => delete_topic(sql, request),
-        _ => Err(command::unknown(command)),
-    }
+pub(crate) fn run(sql: &impl Sql, command: &Command) -> Result<Body, Status> {
+    let response = match command {
+        Command::LargestTopics { limit, cursor, .. } => largest_topics(sql, *cursor, *limit as usize),
+        Command::LargestCallers { .. } => largest_callers(sql),
+        Command::DeleteTopic { topic, cursor } => delete_topic(sql, topic, *cursor),
+        _ => return Err(command.not_served()),
+    };
+    response.map_err(from_sql_error)
 }
 
 /// Measures the next envelopes, and lists the `limit` largest topics among them. A topic that spans several calls is
 /// reported with its running total, which the cursor carries.
-fn largest_topics(sql: &impl Sql, request: &Body) -> Result<Body, Status> {
-    let limit = request.number("limit", 1..=LIST_LENGTH_MAX)?;
-    let cursor = [0, 1, 2, 3].map(|at| request.fields["cursor"][at].as_u64().unwrap_or(0));
-    scan(sql, cursor, limit as usize).map_err(from_sql_error)
-}
-
-fn scan(sql: &impl Sql, mut cursor: [u64; 4], limit: usize) -> Result<Body, SqlError> {
+fn largest_topics(sql: &impl Sql, mut cursor: [u64; 4], limit: usize) -> Result<Body, SqlError> {
     let [after_topic, after_id, envelopes_before, bytes_before] = cursor;
     let (mut topics, mut scanned) = (Vec::new(), 0);
     for row in sql.query(
@@ -77,38 +73,29 @@ fn scan(sql: &impl Sql, mut cursor: [u64; 4], limit: usize) -> Result<Body, SqlE
 }
 
 /// Lists the callers that have published the most bytes to this shard.
-fn largest_callers(sql: &impl Sql) -> Result<Body, Status> {
+fn largest_callers(sql: &impl Sql) -> Result<Body, SqlError> {
     let statement = "SELECT caller, envelopes, bytes FROM usage \
          WHERE topic = x'' AND is_permanent = 0 ORDER BY bytes DESC LIMIT ?";
     let entry = |row: &Row| {
         let (caller, envelopes, bytes) = (row.text(0)?, row.unsigned(1)?, row.unsigned(2)?);
         Ok(json!({ "caller": caller, "envelopes": envelopes, "bytes": bytes }))
     };
-    let rows = sql.query(statement, &[LIST_LENGTH_MAX.into()]);
-    let callers: Vec<_> = rows
-        .and_then(|rows| rows.iter().map(entry).collect())
-        .map_err(from_sql_error)?;
+    let rows = sql.query(statement, &[CALLERS_MAX.into()])?;
+    let callers = rows.iter().map(entry).collect::<Result<Vec<_>, SqlError>>()?;
     Ok(json!({ "callers": callers }).into())
 }
 
 /// Deletes the oldest envelopes of a topic. The cursor is the topic's head at the first call, so that a caller who keeps
 /// publishing cannot keep the command running.
-fn delete_topic(sql: &impl Sql, request: &Body) -> Result<Body, Status> {
-    let topic = bytes::Bytes::from(request.hex("topic")?);
-    let delete = || {
-        let head = match request.fields["cursor"].as_u64() {
-            Some(head) => head,
-            None => super::read::heads(sql, std::slice::from_ref(&topic))?
-                .pop()
-                .unwrap_or(0),
-        };
-        let deleted = sql
-            .query(
-                DELETE,
-                &[Value::Blob(topic), Value::integer(head)?, DELETE_ROWS.into()],
-            )?
-            .len();
-        Ok(json!({ "deleted": deleted, "cursor": (deleted == DELETE_ROWS as usize).then_some(head) }).into())
+fn delete_topic(sql: &impl Sql, topic: &Topic, cursor: Option<u64>) -> Result<Body, SqlError> {
+    let topic = bytes::Bytes::copy_from_slice(topic.as_bytes());
+    let head = match cursor {
+        Some(head) => head,
+        None => super::read::heads(sql, std::slice::from_ref(&topic))?
+            .pop()
+            .unwrap_or(0),
     };
-    delete().map_err(from_sql_error)
+    let values = [Value::Blob(topic), Value::integer(head)?, DELETE_ROWS.into()];
+    let deleted = sql.query(DELETE, &values)?.len();
+    Ok(json!({ "deleted": deleted, "cursor": (deleted == DELETE_ROWS as usize).then_some(head) }).into())
 }

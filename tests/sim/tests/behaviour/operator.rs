@@ -1,7 +1,10 @@
 //! Sends the operator's commands as the command line does, and tests those that measure and delete topics.
 
 use conclave_grpc_web::{Code, Status};
-use conclave_topiclog::{command::Body, platform::ObjectName};
+use conclave_topiclog::{
+    command::{Body, Command},
+    platform::ObjectName,
+};
 use serde_json::{Value, json};
 
 use crate::{
@@ -23,7 +26,7 @@ impl World {
         request: Body,
     ) -> impl Future<Output = Result<Body, Status>> + use<> {
         let backend = self.client();
-        async move { backend.operate(command, &request).await }
+        async move { backend.operate(&Command::parse(command, &request)?).await }
     }
 
     pub(crate) fn operate(&self, command: &'static str, fields: &Value) -> Result<Value, Status> {
@@ -162,7 +165,7 @@ fn a_bad_command_reaches_no_object() {
         ("delete-topic", json!([7]), Code::InvalidArgument),
         (
             "backup-page",
-            json!({ "object": "shard-4" }),
+            json!({ "object": "shard-4", "backup": "any", "cursor": "" }),
             Code::InvalidArgument,
         ),
         (

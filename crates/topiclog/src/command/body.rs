@@ -8,9 +8,6 @@ use bytes::Bytes;
 use conclave_grpc_web::Status;
 use serde_json::{Value, json};
 
-/// An object's method for a command is this prefix and the command's name.
-pub const METHOD_PREFIX: &str = "operator/";
-
 /// The largest request, in bytes. A page of a backup with the largest possible row fits.
 pub const REQUEST_BYTES_MAX: usize = 4 << 20;
 
@@ -65,17 +62,28 @@ impl Body {
     ///
     /// # Errors
     /// INVALID_ARGUMENT if the field is missing or is not text.
-    pub fn text(&self, name: &str) -> Result<&str, Status> {
+    pub(super) fn text(&self, name: &str) -> Result<String, Status> {
         self.fields[name]
             .as_str()
+            .map(str::to_owned)
             .ok_or_else(|| invalid(name, &"text is required"))
+    }
+
+    /// The text in the field `name`, or `None` if the field is missing or null.
+    ///
+    /// # Errors
+    /// INVALID_ARGUMENT if the field has another type.
+    pub(super) fn optional_text(&self, name: &str) -> Result<Option<String>, Status> {
+        (!self.fields[name].is_null())
+            .then(|| self.text(name))
+            .transpose()
     }
 
     /// Parses the text in the field `name`.
     ///
     /// # Errors
     /// INVALID_ARGUMENT if the field is missing or does not parse.
-    pub fn parse<T: FromStr<Err: Display>>(&self, name: &str) -> Result<T, Status> {
+    pub(super) fn parse<T: FromStr<Err: Display>>(&self, name: &str) -> Result<T, Status> {
         self.text(name)?.parse().map_err(|error| invalid(name, &error))
     }
 
@@ -83,7 +91,7 @@ impl Body {
     ///
     /// # Errors
     /// INVALID_ARGUMENT if the field is missing or is not hexadecimal.
-    pub fn hex(&self, name: &str) -> Result<Vec<u8>, Status> {
+    pub(super) fn hex(&self, name: &str) -> Result<Vec<u8>, Status> {
         hex::decode(self.text(name)?).map_err(|_| invalid(name, &"pairs of hexadecimal digits are required"))
     }
 
@@ -91,7 +99,7 @@ impl Body {
     ///
     /// # Errors
     /// INVALID_ARGUMENT if the field is missing or outside `range`.
-    pub fn number(&self, name: &str, range: RangeInclusive<u32>) -> Result<u32, Status> {
+    pub(super) fn number(&self, name: &str, range: RangeInclusive<u32>) -> Result<u32, Status> {
         let number = self.fields[name]
             .as_u64()
             .and_then(|number| u32::try_from(number).ok());
@@ -110,12 +118,6 @@ impl Body {
 
 /// The status for a bad value in the field `name`.
 #[must_use]
-pub fn invalid(name: &str, reason: &dyn Display) -> Status {
+pub(crate) fn invalid(name: &str, reason: &dyn Display) -> Status {
     Status::invalid_argument(format!("invalid {name}: {reason}"))
-}
-
-/// The status for a command that does not exist.
-#[must_use]
-pub fn unknown(command: &str) -> Status {
-    Status::unimplemented(format!("this deployment has no command {command:?}"))
 }

@@ -1,0 +1,181 @@
+//! The operator's commands, and the steps into which the Worker splits some of them. Start at [`Command`].
+//!
+//! A command travels as a name and a [`Body`]. `wire` has the names, and no other file needs them.
+
+mod body;
+mod wire;
+
+use bytes::Bytes;
+use conclave_crypto::AgentName;
+use conclave_envelope::Topic;
+use conclave_limits::CallerId;
+
+use crate::platform::ObjectName;
+pub(crate) use body::invalid;
+pub use body::{Body, REQUEST_BYTES_MAX};
+
+/// A command with its arguments. Every command except [`Command::RotateKey`] is safe to retry.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Command {
+    /// Reports the state and size of every object.
+    Status,
+
+    /// Measures the next envelopes of a shard, and lists the largest topics among them.
+    LargestTopics {
+        /// The shard.
+        object: ObjectName,
+        /// The most topics to list, 1 to 1,000.
+        limit: u32,
+        /// From the previous response. All zero at first.
+        cursor: [u64; 4],
+    },
+    /// Lists the callers that have published the most bytes to a shard.
+    LargestCallers {
+        /// The shard.
+        object: ObjectName,
+    },
+    /// Deletes the oldest envelopes of a topic.
+    DeleteTopic {
+        /// Any topic except an identity log.
+        topic: Topic,
+        /// From the previous response. `None` at first.
+        cursor: Option<u64>,
+    },
+
+    /// Refuses the agent with this name.
+    SuspendName(AgentName),
+    /// Ends the suspension of a name.
+    ResumeName(AgentName),
+    /// Refuses this caller.
+    SuspendCaller(CallerId),
+    /// Ends the suspension of a caller.
+    ResumeCaller(CallerId),
+    /// Lists the suspended names and callers.
+    Suspended,
+    /// Issues a token that registers one name.
+    NameToken {
+        /// The name.
+        name: AgentName,
+        /// How long the token is valid, at least 1.
+        seconds: u32,
+    },
+    /// Gives the Registry a new signing key.
+    RotateKey {
+        /// Whether the key signs at once, without the usual notice.
+        now: bool,
+    },
+
+    /// Makes every object take a snapshot of the same moment.
+    BackupBegin,
+    /// Reads one page of an object's snapshot.
+    BackupPage {
+        /// Whose snapshot.
+        object: ObjectName,
+        /// The id of the backup.
+        backup: String,
+        /// From the previous response. Empty at first.
+        cursor: Vec<u8>,
+    },
+    /// Discards the snapshots.
+    BackupEnd {
+        /// The id of the backup. `None` ends any backup.
+        backup: Option<String>,
+    },
+    /// Checks that a backup fits the deployment, then stops every object.
+    RestoreBegin(RestorePlan),
+    /// Writes the next page of an object.
+    RestorePage {
+        /// Whose page.
+        object: ObjectName,
+        /// The id of the restore.
+        restore: String,
+        /// The page's checksum, in hexadecimal.
+        sha256: String,
+        /// An encoded `BackupPage`.
+        page: Bytes,
+    },
+    /// Checks every object, then starts them.
+    RestoreFinish {
+        /// The id of the restore.
+        restore: String,
+        /// As in [`RestorePlan`].
+        keep_registry: bool,
+    },
+
+    /// Sent by the Worker to an object. The operator cannot send it.
+    Step(Step),
+}
+
+/// One object's part in a command that involves several. [`crate::host`] explains the order of the steps.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// Reports the object's state and size.
+    Inspect,
+    /// Reports the Registry's first key, and its configured one.
+    Keys,
+    /// Takes a snapshot and pauses.
+    BackupPause {
+        /// The id of the backup.
+        backup: String,
+        /// The shard count, which sets how long the pause may last.
+        shards: u32,
+    },
+    /// Ends the pause.
+    BackupResume {
+        /// The id of the backup.
+        backup: String,
+    },
+    /// Stops the object's program.
+    RestoreStop {
+        /// The id of the restore, which is also the new Router instance.
+        restore: String,
+        /// The id of the backup.
+        backup: String,
+        /// The shard count of the backup.
+        shards: u32,
+    },
+    /// Checks that all pages have arrived and that the program opens.
+    RestoreCheck {
+        /// The id of the restore.
+        restore: String,
+    },
+    /// Lets the program serve again.
+    RestoreStart {
+        /// The id of the restore.
+        restore: String,
+    },
+}
+
+/// The facts of a backup's manifest that decide whether it can be restored, and the operator's choice.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RestorePlan {
+    /// The id of the backup.
+    pub backup: String,
+    /// The identifier of its deployment.
+    pub identifier: String,
+    /// Its shard count.
+    pub shards: u32,
+    /// The schema version of its shards.
+    pub schema_version: u32,
+    /// The thumbprint URI of its Registry's first key.
+    pub first_key: Option<String>,
+    /// The thumbprint URI of the key whose seed must be configured, if there is one.
+    pub configured_key: Option<String>,
+    /// Whether the deployment keeps its own Registry.
+    pub keep_registry: bool,
+}
+
+impl Command {
+    /// Whether the command line sends this call as one of many for the same order.
+    #[must_use]
+    pub const fn is_one_of_many(&self) -> bool {
+        matches!(
+            self,
+            Self::LargestTopics { .. }
+                | Self::LargestCallers { .. }
+                | Self::DeleteTopic { cursor: Some(_), .. }
+                | Self::BackupPage { .. }
+                | Self::RestorePage { .. }
+        )
+    }
+}

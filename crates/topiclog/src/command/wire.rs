@@ -1,0 +1,299 @@
+//! The name and the fields of each command, as the command line and the Worker send them.
+
+use bytes::Bytes;
+use conclave_envelope::Topic;
+use conclave_grpc_web::Status;
+use serde_json::{Value, json};
+
+use super::{Body, Command, RestorePlan, Step, invalid};
+use crate::{platform::ObjectName, routing::SHARD_COUNT_MAX};
+
+/// An object's method for a command is this prefix and the command's name.
+const METHOD_PREFIX: &str = "operator/";
+
+/// The most topics that one call lists.
+const TOPICS_MAX: u32 = 1_000;
+
+impl Command {
+    /// Parses a command from the operator.
+    ///
+    /// # Errors
+    /// UNIMPLEMENTED for an unknown name, and INVALID_ARGUMENT for a bad field.
+    pub fn parse(name: &str, body: &Body) -> Result<Self, Status> {
+        let fields = &body.fields;
+        Ok(match name {
+            "status" => Self::Status,
+            "largest-topics" => Self::LargestTopics {
+                object: object_in(body)?,
+                limit: body.number("limit", 1..=TOPICS_MAX)?,
+                cursor: [0, 1, 2, 3].map(|at| fields["cursor"][at].as_u64().unwrap_or(0)),
+            },
+            "largest-callers" => Self::LargestCallers {
+                object: object_in(body)?,
+            },
+            "delete-topic" => Self::DeleteTopic {
+                topic: Topic::parse(&body.hex("topic")?).map_err(|error| invalid("topic", &error))?,
+                cursor: fields["cursor"].as_u64(),
+            },
+            "suspend-name" => Self::SuspendName(body.parse("name")?),
+            "resume-name" => Self::ResumeName(body.parse("name")?),
+            "suspend-caller" => Self::SuspendCaller(body.parse("caller")?),
+            "resume-caller" => Self::ResumeCaller(body.parse("caller")?),
+            "suspended" => Self::Suspended,
+            "name-token" => Self::NameToken {
+                seconds: body.number("seconds", 1..=u32::MAX)?,
+                name: body.parse("name")?,
+            },
+            "rotate-key" => Self::RotateKey {
+                now: fields["now"] == true,
+            },
+            "backup-begin" => Self::BackupBegin,
+            "backup-page" => Self::BackupPage {
+                object: object_in(body)?,
+                backup: body.text("backup")?,
+                cursor: body.hex("cursor")?,
+            },
+            "backup-end" => Self::BackupEnd {
+                backup: body.optional_text("backup")?,
+            },
+            "restore-begin" => Self::RestoreBegin(RestorePlan::parse(body)?),
+            "restore-page" => Self::RestorePage {
+                object: object_in(body)?,
+                restore: body.text("restore")?,
+                sha256: body.text("sha256")?,
+                page: body.data.clone(),
+            },
+            "restore-finish" => Self::RestoreFinish {
+                restore: body.text("restore")?,
+                keep_registry: fields["keepRegistry"] == true,
+            },
+            _ => return Err(unknown(name)),
+        })
+    }
+
+    /// Parses a call that an object has received. `None` if its `method` is no command.
+    ///
+    /// # Errors
+    /// As [`Command::parse`].
+    pub fn from_call(method: &str, request: &Bytes) -> Result<Option<Self>, Status> {
+        let Some(name) = method.strip_prefix(METHOD_PREFIX) else {
+            return Ok(None);
+        };
+        let body = Body::decode(request.clone())?;
+        match Step::parse(name, &body)? {
+            Some(step) => Ok(Some(Self::Step(step))),
+            None => Self::parse(name, &body).map(Some),
+        }
+    }
+
+    /// The method and the request that send this command to an object. The inverse of [`Command::from_call`].
+    #[must_use]
+    pub fn to_call(&self) -> (String, Vec<u8>) {
+        let (name, fields) = self.name_and_fields();
+        let data = match self {
+            Self::RestorePage { page, .. } => page.clone(),
+            _ => Bytes::new(),
+        };
+        (format!("{METHOD_PREFIX}{name}"), Body { fields, data }.encode())
+    }
+
+    /// The status of a receiver that does not run this command.
+    #[must_use]
+    pub fn not_served(&self) -> Status {
+        unknown(self.name_and_fields().0)
+    }
+
+    fn name_and_fields(&self) -> (&'static str, Value) {
+        match self {
+            Self::Status => ("status", Value::Null),
+            Self::LargestTopics {
+                object,
+                limit,
+                cursor,
+            } => (
+                "largest-topics",
+                json!({ "object": object.to_string(), "limit": limit, "cursor": cursor }),
+            ),
+            Self::LargestCallers { object } => ("largest-callers", json!({ "object": object.to_string() })),
+            Self::DeleteTopic { topic, cursor } => (
+                "delete-topic",
+                json!({ "topic": hex::encode(topic.as_bytes()), "cursor": cursor }),
+            ),
+            Self::SuspendName(name) => ("suspend-name", json!({ "name": name.as_str() })),
+            Self::ResumeName(name) => ("resume-name", json!({ "name": name.as_str() })),
+            Self::SuspendCaller(caller) => ("suspend-caller", json!({ "caller": caller.as_str() })),
+            Self::ResumeCaller(caller) => ("resume-caller", json!({ "caller": caller.as_str() })),
+            Self::Suspended => ("suspended", Value::Null),
+            Self::NameToken { name, seconds } => {
+                ("name-token", json!({ "name": name.as_str(), "seconds": seconds }))
+            }
+            Self::RotateKey { now } => ("rotate-key", json!({ "now": now })),
+            Self::BackupBegin => ("backup-begin", Value::Null),
+            Self::BackupPage {
+                object,
+                backup,
+                cursor,
+            } => (
+                "backup-page",
+                json!({ "object": object.to_string(), "backup": backup, "cursor": hex::encode(cursor) }),
+            ),
+            Self::BackupEnd { backup } => ("backup-end", json!({ "backup": backup })),
+            Self::RestoreBegin(plan) => ("restore-begin", plan.fields()),
+            Self::RestorePage {
+                object,
+                restore,
+                sha256,
+                ..
+            } => (
+                "restore-page",
+                json!({ "object": object.to_string(), "restore": restore, "sha256": sha256 }),
+            ),
+            Self::RestoreFinish {
+                restore,
+                keep_registry,
+            } => (
+                "restore-finish",
+                json!({ "restore": restore, "keepRegistry": keep_registry }),
+            ),
+            Self::Step(step) => step.name_and_fields(),
+        }
+    }
+}
+
+impl Step {
+    /// `None` if `name` is no step.
+    fn parse(name: &str, body: &Body) -> Result<Option<Self>, Status> {
+        Ok(Some(match name {
+            "inspect" => Self::Inspect,
+            "keys" => Self::Keys,
+            "backup-pause" => Self::BackupPause {
+                backup: body.text("backup")?,
+                shards: shards_in(body)?,
+            },
+            "backup-resume" => Self::BackupResume {
+                backup: body.text("backup")?,
+            },
+            "restore-stop" => Self::RestoreStop {
+                restore: body.text("restore")?,
+                backup: body.text("backup")?,
+                shards: shards_in(body)?,
+            },
+            "restore-check" => Self::RestoreCheck {
+                restore: body.text("restore")?,
+            },
+            "restore-start" => Self::RestoreStart {
+                restore: body.text("restore")?,
+            },
+            _ => return Ok(None),
+        }))
+    }
+
+    fn name_and_fields(&self) -> (&'static str, Value) {
+        match self {
+            Self::Inspect => ("inspect", Value::Null),
+            Self::Keys => ("keys", Value::Null),
+            Self::BackupPause { backup, shards } => {
+                ("backup-pause", json!({ "backup": backup, "shards": shards }))
+            }
+            Self::BackupResume { backup } => ("backup-resume", json!({ "backup": backup })),
+            Self::RestoreStop {
+                restore,
+                backup,
+                shards,
+            } => (
+                "restore-stop",
+                json!({ "restore": restore, "backup": backup, "shards": shards }),
+            ),
+            Self::RestoreCheck { restore } => ("restore-check", json!({ "restore": restore })),
+            Self::RestoreStart { restore } => ("restore-start", json!({ "restore": restore })),
+        }
+    }
+}
+
+impl RestorePlan {
+    fn parse(body: &Body) -> Result<Self, Status> {
+        let key = |name: &str| body.fields["registry"][name].as_str().map(str::to_owned);
+        Ok(Self {
+            backup: body.text("backup")?,
+            identifier: body.text("identifier")?,
+            shards: shards_in(body)?,
+            schema_version: body.number("schemaVersion", 1..=u32::MAX)?,
+            first_key: key("firstKey"),
+            configured_key: key("configuredKey"),
+            keep_registry: body.fields["keepRegistry"] == true,
+        })
+    }
+
+    fn fields(&self) -> Value {
+        json!({
+            "backup": self.backup,
+            "identifier": self.identifier,
+            "shards": self.shards,
+            "schemaVersion": self.schema_version,
+            "registry": { "firstKey": self.first_key, "configuredKey": self.configured_key },
+            "keepRegistry": self.keep_registry,
+        })
+    }
+}
+
+fn object_in(body: &Body) -> Result<ObjectName, Status> {
+    let name = body.text("object")?;
+    ObjectName::parse(&name).ok_or_else(|| invalid("object", &format!("this deployment has no {name:?}")))
+}
+
+fn shards_in(body: &Body) -> Result<u32, Status> {
+    body.number("shards", 1..=SHARD_COUNT_MAX)
+}
+
+fn unknown(name: &str) -> Status {
+    Status::unimplemented(format!("this deployment has no command {name:?}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use conclave_grpc_web::Code;
+
+    use super::*;
+
+    const STEPS: &str = "inspect keys backup-pause backup-resume restore-stop restore-check restore-start";
+    const COMMANDS: &str = "status largest-topics largest-callers delete-topic suspend-name resume-name \
+        suspend-caller resume-caller suspended name-token rotate-key backup-begin backup-page backup-end \
+        restore-begin restore-page restore-finish";
+
+    /// Has the fields of every command. No value is a default.
+    fn body_for(name: &str) -> Body {
+        let cursor = match name {
+            "largest-topics" => json!([1, 2, 3, 4]),
+            "delete-topic" => json!(5),
+            _ => json!("0a0b"),
+        };
+        let fields = json!({
+            "object": "shard-3", "limit": 7, "cursor": cursor, "topic": hex::encode([2; 33]),
+            "name": "alice", "caller": "api_key:app", "seconds": 60, "now": true,
+            "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4, "schemaVersion": 2,
+            "registry": { "firstKey": "f", "configuredKey": "c" }, "keepRegistry": true,
+        });
+        let data = Bytes::from_static(b"a\npage");
+        Body { fields, data }
+    }
+
+    #[test]
+    fn every_command_reaches_an_object_unchanged() {
+        for name in COMMANDS.split(' ').chain(STEPS.split(' ')) {
+            let method = format!("operator/{name}");
+            let parsed = Command::from_call(&method, &body_for(name).encode().into());
+            let command = parsed.expect(name).expect("a command");
+            let (sent_method, request) = command.to_call();
+            assert_eq!(sent_method, method);
+            assert_eq!(Command::from_call(&method, &request.into()), Ok(Some(command)));
+        }
+    }
+
+    #[test]
+    fn the_operator_cannot_send_a_step() {
+        for name in STEPS.split(' ') {
+            let refusal = Command::parse(name, &body_for(name)).expect_err(name);
+            assert_eq!(refusal.code, Code::Unimplemented);
+        }
+    }
+}
