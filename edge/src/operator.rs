@@ -82,7 +82,10 @@ async fn run(
     if let Command::RestoreBegin(plan) = &command {
         registry_commands::check_seed(&settings.registry, plan)?;
     }
-    let response = platform.backend(&settings.backend).operate(&command).await?;
+    let mut response = platform.backend(&settings.backend).operate(&command).await?;
+    if matches!(command, Command::Status) {
+        response.fields["settings"] = settings.summary();
+    }
     // Only known commands succeed, so the name is safe to log. Their arguments are not (OPS-014).
     if !command.is_one_of_many() {
         console_log!(r#"{{"message":"operator command completed","command":"{name}"}}"#);

@@ -44,6 +44,29 @@ describe("the operator's commands", () => {
   });
   after(() => deployment?.stop());
 
+  test("status shows the health and the settings, but no secret", async (context) => {
+    const { stdout } = await runOperator(url, ["status"]);
+    assert.match(stdout, /^Health check +passes$/m);
+    assert.match(stdout, /^Sequencer epoch +\d/m);
+    assert.match(stdout, /^Credentials +API keys: app, other; tokens: none$/m);
+    assert.match(stdout, /^Registration +any free name$/m);
+    assert.ok(!stdout.includes(KEYS.app) && !stdout.includes("Unsafe"), stdout);
+
+    const variables = {
+      ...OPERATOR,
+      CONCLAVE_CHAIN_10_RPC_URL: "http://node.example/s3cret",
+      CONCLAVE_REGISTRY_ADMISSION_TOKEN: "s3cret".repeat(6),
+    };
+    const unsafe = await Deployment.start({ shards: 1, variables });
+    context.after(() => unsafe.stop());
+    const { settings } = await operate(unsafe.url, "status");
+    const shown = Object.fromEntries(settings);
+    assert.equal(shown.Registration, "any free name, with the admission token");
+    assert.equal(shown["Wallet chains"], "eip155:10");
+    assert.match(shown.Unsafe, /^CONCLAVE_CHAIN_10_RPC_URL: uses plain http/);
+    assert.doesNotMatch(String(settings), /s3cret/);
+  });
+
   test("no other credential is accepted, and without the secret they do not exist", async (context) => {
     assert.equal((await fetch(`${url}/operator/status`, { method: "POST" })).status, 401);
     assert.match(

@@ -52,7 +52,7 @@ R2_SECRET_ACCESS_KEY and R2_ENDPOINT (https://ACCOUNT_ID.r2.cloudflarestorage.co
 /** @type {Record<string, Command>} */
 export const COMMANDS = {
   status: {
-    summary: "Show the state and size of every object",
+    summary: "Show the health, the main settings, and the state and size of every object",
     details:
       "Exits with 3 after a warning: an object is not serving, a shard is half full, or an archive fails or fills up.",
     run: status,

@@ -10,7 +10,8 @@ const PARALLEL_OBJECTS = 4;
  * @typedef {{ name: string, state: string, bytes: number | null, error: string | null,
  *   archive?: { bytes: number, advice: string[] } }} ObjectStatus
  * @typedef {{ identifier: string, version: string, shards: number, shardCapacityBytes: number, routerInstance: string | null,
- *   lastSequenceId: number | null, closedBoundary: number | null, error: string | null, objects: ObjectStatus[] }} Status
+ *   lastSequenceId: number | null, closedBoundary: number | null, sequencerEpoch: number | null, serving: boolean,
+ *   error: string | null, objects: ObjectStatus[], settings?: [label: string, text: string][] }} Status
  * @typedef {{ backup: string, identifier: string, shards: number, version: string, schemaVersion: number, takenMs: number,
  *   objects: string[] }} Snapshot
  * @typedef {{ envelopes: number, bytes: number }} Usage

@@ -29,9 +29,12 @@ export async function status(/** @type {Context} */ { deployment }) {
   });
   const facts = [
     ["Deployment", `${found.identifier} at ${deployment.origin}, version ${found.version}`],
+    ["Health check", found.serving ? "passes" : "fails"],
     ["Router instance", found.routerInstance ?? "unknown"],
     ["Last sequence id", found.lastSequenceId ?? "unknown"],
     ["Closed boundary", found.closedBoundary ?? "unknown"],
+    ["Sequencer epoch", found.sequencerEpoch ?? "unknown"],
+    ...(found.settings ?? []),
   ];
   const parts = [
     table(facts, 2),

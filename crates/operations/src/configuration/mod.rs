@@ -6,6 +6,7 @@
 //! - [`variables`]: the list of variables, and the setting that each controls;
 //! - [`Warning`]: settings that work but are unsafe;
 //! - [`Exposure`]: which pages and machines may call;
+//! - [`Settings::summary`]: what the operator is shown;
 //! - `parse`: parsers for values.
 //!
 //! `docs/configuration.md` describes the variables for operators. A test checks it against the code.
@@ -13,6 +14,7 @@
 mod exposure;
 mod parse;
 mod placement;
+mod summary;
 pub mod variables;
 mod warnings;
 

@@ -73,9 +73,12 @@ impl<P: Platform> Backend<P> {
         is_answering
     }
 
+    pub(super) async fn is_serving(&self, context: &CallContext) -> bool {
+        self.platform.is_ready().await && self.is_sequencer_answering(context).await
+    }
+
     pub(super) async fn health(&self, context: &CallContext) -> HealthCheckResponse {
-        let is_serving = self.platform.is_ready().await && self.is_sequencer_answering(context).await;
-        let status = if is_serving {
+        let status = if self.is_serving(context).await {
             ServingStatus::Serving
         } else {
             ServingStatus::NotServing

@@ -120,6 +120,8 @@ impl<P: Platform> Backend<P> {
         let status = self.ask_sequencer("status", &CallContext::operator()).await;
         let status = status.and_then(|status| decode_message::<GetStatusResponse>(&status[..]));
         let known = status.as_ref().ok();
+        // A Sequencer that has just failed to answer is not asked again.
+        let is_serving = known.is_some() && self.is_serving(&CallContext::operator()).await;
         Body::from(json!({
             "identifier": self.configuration.identifier,
             "version": SERVER_VERSION,
@@ -128,6 +130,8 @@ impl<P: Platform> Backend<P> {
             "routerInstance": known.map(|status| &status.router_instance_id),
             "lastSequenceId": known.map(|status| status.last_allocated_sequence_id),
             "closedBoundary": known.and_then(|status| status.closed_allocation_boundary),
+            "sequencerEpoch": known.map(|status| status.sequencer_epoch),
+            "serving": is_serving,
             "error": status.as_ref().err().map(|failure| &failure.message),
             "objects": objects,
         }))

@@ -1,0 +1,65 @@
+//! Describes the settings that decide who may use a deployment, for the operator's command `status`.
+
+use conclave_credentials::{Credentials, configuration::SigningKeys};
+use conclave_registry::{NamePolicy, RegistryConfiguration};
+use serde_json::{Value, json};
+
+use crate::configuration::Settings;
+
+impl Settings {
+    /// A list of `[label, text]`, for a person to read. No text contains a secret, or more of a URL than its host.
+    #[must_use]
+    pub fn summary(&self) -> Value {
+        let credentials = match &self.credentials {
+            Some(credentials) => accepted(credentials),
+            None => "none are asked for".to_owned(),
+        };
+        let seed = match self.registry.signing_seed {
+            Some(_) => "set by a secret",
+            None => "made by the Registry, and kept in its storage",
+        };
+        let request_log = if self.operations.request_logger {
+            "on"
+        } else {
+            "off"
+        };
+        let mut rows = vec![
+            ("Credentials", credentials),
+            ("Registration", registration(&self.registry)),
+            ("Registry seed", seed.to_owned()),
+            (
+                "Wallet chains",
+                listed(&self.backend.chains.names().join(", ")).to_owned(),
+            ),
+            ("Request log", request_log.to_owned()),
+        ];
+        rows.extend(self.warnings().map(|warning| ("Unsafe", warning.to_string())));
+        json!(rows)
+    }
+}
+
+fn accepted(credentials: &Credentials) -> String {
+    let api_keys = Vec::from_iter(credentials.api_keys.names()).join(", ");
+    let tokens = match &credentials.signing_keys {
+        SigningKeys::None => "none".to_owned(),
+        SigningKeys::Inline(keys) => format!("signed by {} configured key(s)", keys.keys().len()),
+        SigningKeys::Fetched { url, .. } => format!("signed by the key set at {}", url.host()),
+    };
+    format!("API keys: {}; tokens: {tokens}", listed(&api_keys))
+}
+
+fn registration(registry: &RegistryConfiguration) -> String {
+    let names = match &registry.policy {
+        NamePolicy::Open => "any free name".to_owned(),
+        NamePolicy::Token => return "with a one-time token".to_owned(),
+        NamePolicy::Claim(claim) => format!("the name in the claim {claim}"),
+    };
+    match registry.admission_token {
+        Some(_) => names + ", with the admission token",
+        None => names,
+    }
+}
+
+fn listed(names: &str) -> &str {
+    if names.is_empty() { "none" } else { names }
+}
