@@ -20,8 +20,10 @@ const RETENTION = {
   CONCLAVE_RETENTION_WELCOME_SECONDS: CENTURY_SECONDS,
 };
 
-/** The default of 0.1.0. The upgrade test sets no number, so the deployment must remember it. */
-const SHARDS = 16;
+/** Not the default. The upgrade test sets no number, so the deployment must remember it. */
+const SHARDS = 2;
+/** Enough that every shard is likely to get some. */
+const GROUPS = 8;
 
 const folder = temporaryFolder();
 const machine = new Machine();
@@ -49,7 +51,7 @@ try {
 
 /** Spreads several kinds of envelope over the shards, and returns their topics. */
 async function publish() {
-  const groups = Array.from({ length: SHARDS }, envelopes.groupId);
+  const groups = Array.from({ length: GROUPS }, envelopes.groupId);
   const key = envelopes.installationKey();
   const batch = groups.flatMap((group) => [
     envelopes.groupMessage(group, "message"),
@@ -78,6 +80,7 @@ async function talk() {
   const kept = {
     hashes: await alice.run(hashes, "agent:bob"),
     exported: await alice.run(exported, "agent:bob"),
+    bare: await alice.run(async (endpoint) => (await endpoint.export("agent:bob", { ending: false })).text()),
     registryKey: await alice.run((endpoint) => endpoint.registryKey()),
   };
   for (const member of [bob, carol]) await member.close();

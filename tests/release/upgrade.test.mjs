@@ -1,4 +1,4 @@
-// Runs the packed release, with its default settings, on data that earlier releases wrote. `make_fixture.mjs` saved that data.
+// Runs the packed release, with its default settings, on data that this and earlier releases wrote. `make_fixture.mjs` saved that data.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -69,8 +69,9 @@ for (const fixture of fs.readdirSync(FIXTURES)) {
     });
 
     test("an old export still verifies, but without a signed ending only on request", async () => {
-      await verify(0, expected.exported, "--allow-bare");
-      await verify(fixture.startsWith("0.1.") ? 5 : 0, expected.exported);
+      await verify(0, expected.exported);
+      await verify(5, expected.bare);
+      await verify(0, expected.bare, "--allow-bare");
     });
   });
 }
