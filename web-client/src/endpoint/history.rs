@@ -64,11 +64,8 @@ impl Handle {
             Failure::history(HistoryCode::PersistenceFailed, &cause).because(cause.into())
         })?;
         let page = self.with_driver(move |driver| driver.engine.read_history(plan, &rows));
-        lines(
-            &page
-                .await?
-                .map_err(|error| Failure::history(HistoryCode::Corrupt, error))?,
-        )
+        let page = page.await?;
+        lines(&page.map_err(|error| Failure::history(HistoryCode::Corrupt, error))?)
     }
 }
 
