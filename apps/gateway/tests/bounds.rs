@@ -1,16 +1,14 @@
 //! Tests the gateway's limits: buffering for slow readers, concurrent calls and shutdown time.
 
-mod support;
-
 use std::time::Duration;
 
-use conclave_gateway::settings::BIDIRECTIONAL_PATH;
-use support::{
+use crate::support::{
     Gateway,
     backend::GRPC_WEB,
     caller::{Caller, data, end, raw},
     message, soon, trailers,
 };
+use conclave_gateway::settings::BIDIRECTIONAL_PATH;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,

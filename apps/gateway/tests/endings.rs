@@ -1,15 +1,13 @@
 //! Tests calls that the client, the backend or a deadline ends early.
 
-mod support;
-
-use base64::{Engine as _, engine::general_purpose::STANDARD};
-use conclave_gateway::settings::BIDIRECTIONAL_PATH;
-use support::{
+use crate::support::{
     Gateway,
     backend::GRPC_WEB,
     caller::{Caller, data, end, raw},
     message, trailers,
 };
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use conclave_gateway::settings::BIDIRECTIONAL_PATH;
 use tokio::{io::AsyncWriteExt as _, net::TcpStream};
 
 #[tokio::test]

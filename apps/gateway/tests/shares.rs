@@ -1,15 +1,13 @@
 //! Tests that one client gets only its share, and that incomplete calls stay in the gateway.
 
-mod support;
-
 use std::time::Duration;
 
-use conclave_gateway::settings::BIDIRECTIONAL_PATH;
-use support::{
+use crate::support::{
     Gateway,
     caller::{Call, Caller, raw},
     message, soon,
 };
+use conclave_gateway::settings::BIDIRECTIONAL_PATH;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,

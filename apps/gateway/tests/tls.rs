@@ -1,7 +1,4 @@
 //! Tests TLS protocol negotiation and certificate reloading.
-#![cfg(feature = "tls")]
-
-mod support;
 
 use std::{
     net::SocketAddr,
@@ -9,9 +6,9 @@ use std::{
     sync::Arc,
 };
 
+use crate::support::soon;
 use conclave_gateway::{Certificate, Drain, Settings, TlsError};
 use rcgen::{CertifiedKey, generate_simple_self_signed};
-use support::soon;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::{TcpListener, TcpStream},

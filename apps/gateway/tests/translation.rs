@@ -1,16 +1,14 @@
 //! Tests the exact bytes of the translation between native gRPC and gRPC-Web.
 
-mod support;
-
-use conclave_gateway::settings::BIDIRECTIONAL_PATH;
-use conclave_grpc_web::{Status, Trailers};
-use hyper::Version;
-use support::{
+use crate::support::{
     Gateway,
     backend::GRPC_WEB,
     caller::{Caller, data, end, raw},
     frame, message, soon, trailers,
 };
+use conclave_gateway::settings::BIDIRECTIONAL_PATH;
+use conclave_grpc_web::{Status, Trailers};
+use hyper::Version;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,

@@ -1,5 +1,4 @@
 //! Runs a gateway between test clients and a fake backend whose every byte the test controls.
-#![allow(dead_code, reason = "each test file uses its own part")]
 
 pub(crate) mod backend;
 pub(crate) mod caller;

@@ -4,8 +4,8 @@ use conclave_conversation::engine::limits::ANSWERS_PENDING_PER_MEMBER_MAX;
 use conclave_conversation::engine::{ConversationStatus, Ignored};
 use conclave_conversation::values::{CatchUpItem, MembershipHash};
 
-use crate::scenario::{behind, inject, outbound, pages, request, status};
-use crate::world::World;
+use super::scenario::{behind, inject, outbound, pages, request, status};
+use super::world::World;
 
 // CONV-I02, CONV-I03
 #[test]

@@ -6,7 +6,7 @@ use conclave_conversation::engine::{Ignored, SendError, Stage, TimerId};
 use conclave_conversation::store::rows::{EvidenceRow, PostIntentRow, ProposalLockRow};
 use conclave_conversation::values::{ActionProposal, ClosedValue, DirectPacket, Plaintext, PostActionCore};
 
-use crate::world::World;
+use super::world::World;
 
 /// Every proposal of a conversation with its author, in the Router's order.
 fn proposals(

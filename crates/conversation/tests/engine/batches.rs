@@ -3,8 +3,8 @@
 use conclave_conversation::engine::timing::HOLD_MS;
 use conclave_conversation::engine::{Batch, TimerId};
 
-use crate::bundles::{in_flight, proposing};
-use crate::world::World;
+use super::bundles::{in_flight, proposing};
+use super::world::World;
 
 /// Gives member 3 its unread messages as one batch. Returns whether that commits anything.
 fn read_all(world: &mut World, batch: &mut Batch) -> bool {

@@ -10,9 +10,9 @@ use conclave_conversation::store::rows::{EvidenceKind, EvidenceRow, StagedRecord
 use conclave_conversation::values::{ActionCore, ClosedValue, DirectPacket, RecordHash, RouterAnchor};
 use conclave_conversation::verification::{VerifiedActionCertifiedRecord, VerifiedCertifiedRecord};
 
-use crate::byhand::{action_certified, answer, record_of, signature, vote_for};
-use crate::scenario::{inject, inject_plaintext, packets, recovered, rows};
-use crate::world::World;
+use super::byhand::{action_certified, answer, record_of, signature, vote_for};
+use super::scenario::{inject, inject_plaintext, packets, recovered, rows};
+use super::world::World;
 
 const DEVIANT: usize = 3;
 

@@ -6,7 +6,7 @@ use conclave_conversation::engine::{Fatal, Input, RouterFault, SendMode, SendOut
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::OutboundRow;
 
-use crate::world::World;
+use super::world::World;
 
 /// A conversation with one post, in which member 0 has the head and its next proposal in flight.
 pub(crate) fn proposing(members: usize) -> (World, Membership) {

@@ -16,8 +16,8 @@ use conclave_conversation::verification::{
 };
 use conclave_crypto::WIRE_VERSION;
 
-use crate::scenario;
-use crate::world::World;
+use super::scenario;
+use super::world::World;
 
 /// A POST of `author` at the head of member 0's history.
 pub(crate) fn post(world: &World, everyone: &Membership, author: usize, text: &str) -> ActionCore {

@@ -10,7 +10,7 @@ use conclave_conversation::values::{
     ActionCertifiedRecord, ClosedValue, DirectPacket, MembershipHash, Plaintext, RecordCore,
 };
 
-use crate::world::{Ordered, World, kind_of};
+use super::world::{Ordered, World, kind_of};
 
 fn founded(members: usize) -> World {
     let mut world = World::new(members);

@@ -5,7 +5,7 @@ use conclave_conversation::test_support::Agent;
 use conclave_conversation::values::Content;
 use conclave_crypto::{AgentCard, WIRE_VERSION};
 
-use crate::world::World;
+use super::world::World;
 
 /// Member 0 accepts no request by itself.
 fn cautious(members: usize) -> World {

@@ -6,9 +6,9 @@ use conclave_conversation::store::rows::ProposalLockRow;
 use conclave_conversation::values::DirectPacket;
 use conclave_crypto::randomness::SeededRandomness;
 
-use crate::byhand::{copy_of, post, proposal};
-use crate::scenario::{founded, inject, inject_plaintext, rows};
-use crate::world::World;
+use super::byhand::{copy_of, post, proposal};
+use super::scenario::{founded, inject, inject_plaintext, rows};
+use super::world::World;
 
 /// Runs `elsewhere` on a copy of member 0's store, then opens the original again.
 fn with_a_copy(world: &mut World, elsewhere: impl FnOnce(&mut World)) {

@@ -8,7 +8,7 @@ use conclave_conversation::store::rows::{PendingDeliveryRow, PostIntentRow};
 use conclave_crypto::Randomness;
 use conclave_crypto::randomness::SeededRandomness;
 
-use crate::world::{CrashPoint, World};
+use super::world::{CrashPoint, World};
 
 /// Seeded random choices.
 struct Dice(SeededRandomness);

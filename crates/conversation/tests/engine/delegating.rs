@@ -11,7 +11,7 @@ use conclave_crypto::WIRE_VERSION;
 use conclave_crypto::hook::verifications;
 use conclave_crypto::randomness::SeededRandomness;
 
-use crate::world::World;
+use super::world::World;
 
 /// A store of four members, and its second record. That one is too old for the engine to keep its evidence in memory.
 fn long_store() -> (Local, Snapshot, StagedRecordRow) {

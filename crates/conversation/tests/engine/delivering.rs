@@ -4,7 +4,7 @@ use conclave_conversation::engine::{AcknowledgeError, Effect, Input};
 use conclave_conversation::store::rows::PendingDeliveryRow;
 use conclave_conversation::values::DeliveryToken;
 
-use crate::world::World;
+use super::world::World;
 
 fn rows(world: &World, member: usize) -> Vec<PendingDeliveryRow> {
     world.members[member].store.snapshot().rows().unwrap()
@@ -140,7 +140,7 @@ fn a_delivery_shows_the_direct_or_the_complete_group_address() {
         let delivery = world.members[1]
             .delivered
             .iter()
-            .find(|delivery| crate::world::text_of(&delivery.canonical_message) == text)
+            .find(|delivery| super::world::text_of(&delivery.canonical_message) == text)
             .unwrap();
         serde_json::from_str(&delivery.canonical_message).unwrap()
     };

@@ -13,8 +13,8 @@ use conclave_conversation::values::{
 };
 use conclave_crypto::{MessageId, SignedMessage, WIRE_VERSION};
 
-use crate::byhand::{copy_of, intent, post, proposal, record_of, signature, vote_statement};
-use crate::world::World;
+use super::byhand::{copy_of, intent, post, proposal, record_of, signature, vote_statement};
+use super::world::World;
 
 const DEVIANT: usize = 3;
 

@@ -6,12 +6,12 @@ use conclave_conversation::store::rows::ReanchorRow;
 use conclave_conversation::test_support::router_instance;
 use conclave_conversation::values::CertifiedRecord;
 
-use crate::byhand::{answer, certified, post, post_at};
-use crate::scenario::{
+use super::byhand::{answer, certified, post, post_at};
+use super::scenario::{
     MISSING, alone, behind_a_gap, body, follows, founded, inject, inject_vote, nothing_follows, plaintexts,
     question, recovered, rows, settled, status,
 };
-use crate::world::CrashPoint;
+use super::world::CrashPoint;
 
 // CONV-D16
 #[test]
@@ -146,7 +146,7 @@ fn an_incomplete_answer_brings_the_vote_for_an_earlier_instance_first_and_never_
     let said: Vec<_> = world.opened(&everyone).split_off(before + 1);
     assert_eq!(said.len(), 2);
     assert_eq!(said[0].1.encode(), earlier[0]);
-    assert_eq!(crate::world::kind_of(&said[1].1), "incomplete");
+    assert_eq!(super::world::kind_of(&said[1].1), "incomplete");
 }
 
 // CONV-K14
@@ -234,7 +234,7 @@ fn a_send_whose_outcome_begins_a_recovery_and_one_that_outlasts_it_both_finish()
     world.handle(1, Input::SendOutcome { attempt, outcome });
     world.run_out();
     assert!(world.members[1].sent[&post].is_ok());
-    let ordered = |ordered: &&crate::world::Ordered| ordered.message_id() == Some(outbound_id);
+    let ordered = |ordered: &&super::world::Ordered| ordered.message_id() == Some(outbound_id);
     assert_eq!(world.router.log.iter().filter(ordered).count(), 1);
     world.check(&everyone);
 }

@@ -10,9 +10,9 @@ use conclave_conversation::test_support::router_instance;
 use conclave_conversation::values::{ClosedValue, DirectPacket, ReanchorBody, RecordHash};
 use conclave_crypto::randomness::{Randomness, SeededRandomness, random_array};
 
-use crate::byhand::{answer, certified, post, proposal, signature, vote_for};
-use crate::scenario::{body, founded, inject, inject_plaintext, packets, request, vote};
-use crate::world::World;
+use super::byhand::{answer, certified, post, proposal, signature, vote_for};
+use super::scenario::{body, founded, inject, inject_plaintext, packets, request, vote};
+use super::world::World;
 
 /// Counts a member's stored rows about open proposals and certified records.
 fn rows_of_the_protocol(world: &World, member: usize) -> usize {

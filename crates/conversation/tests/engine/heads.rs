@@ -4,7 +4,7 @@ use conclave_conversation::binding::{Head, HeadMessage, HeadRole, HeadStatement}
 use conclave_conversation::engine::limits::HEAD_ANSWER_INTERVAL_MS;
 use conclave_conversation::engine::{Input, SignedHeads};
 
-use crate::world::World;
+use super::world::World;
 
 fn begun() -> World {
     let mut world = World::new(4);

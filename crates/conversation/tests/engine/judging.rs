@@ -10,12 +10,12 @@ use conclave_conversation::values::{
 };
 use conclave_crypto::{AgentId, WIRE_VERSION};
 
-use crate::byhand::{answer, certified, completed, post, proposal, signature};
-use crate::scenario::{
+use super::byhand::{answer, certified, completed, post, proposal, signature};
+use super::scenario::{
     alone, anchor, anchor_in, body, follows, founded, inject, inject_plaintext, inject_vote, nothing_follows,
     plaintexts, question, recovered, rows, settled,
 };
-use crate::world::{CrashPoint, World};
+use super::world::{CrashPoint, World};
 
 // CONV-J10
 #[test]

@@ -8,8 +8,8 @@ use conclave_conversation::engine::limits::{
 use conclave_conversation::engine::{Choice, Feed, Input, TimerId};
 use conclave_conversation::test_support::Agent;
 
-use crate::strangers::{begin, invite, junk_invitation};
-use crate::world::World;
+use super::strangers::{begin, invite, junk_invitation};
+use super::world::World;
 
 const PER_SECOND: usize = INVITATIONS_PER_SECOND_MAX as usize;
 

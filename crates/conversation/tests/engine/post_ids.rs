@@ -10,8 +10,8 @@ use conclave_conversation::values::{ActionCore, ClosedValue};
 use conclave_conversation::verification::{VerificationError, VerifiedCertifiedRecord};
 use conclave_crypto::randomness::SeededRandomness;
 
-use crate::world::World;
-use crate::{byhand, scenario};
+use super::world::World;
+use super::{byhand, scenario};
 
 /// A conversation of four with one post by member 1, and a second post with the same id that members 1 to 3 certified.
 struct Conflict {

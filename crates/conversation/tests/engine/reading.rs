@@ -14,8 +14,8 @@ use conclave_conversation::test_support::{self, Agent, SECOND_VERSION};
 use conclave_conversation::values::{CatchUpItem, ClosedValue, MembershipHash, PostId, RecordHash};
 use conclave_crypto::WireVersions;
 
-use crate::scenario::{behind, inject, pages, recovered, request};
-use crate::world::{Release, World};
+use super::scenario::{behind, inject, pages, recovered, request};
+use super::world::{Release, World};
 
 const BEGINNING: HistoryStart = HistoryStart::AfterRecords(0);
 

@@ -8,8 +8,8 @@ use conclave_conversation::store::rows::{
 use conclave_conversation::test_support::router_instance;
 use conclave_conversation::values::{DirectPacket, Plaintext};
 
-use crate::scenario::{alone, anchor, founded, plaintexts, recovered, rows, status};
-use crate::world::World;
+use super::scenario::{alone, anchor, founded, plaintexts, recovered, rows, status};
+use super::world::World;
 
 // CONV-J01, CONV-J14, CONV-J18
 #[test]

@@ -4,8 +4,8 @@ use conclave_conversation::engine::timing::CATCH_UP_RETRIES_MAX;
 use conclave_conversation::engine::{ConversationStatus, Ignored, Input, TimerId, WaitingFor};
 use conclave_conversation::values::DirectPacket;
 
-use crate::scenario::{MISSING, behind, inject, outbound, packets, pages, request, status};
-use crate::world::World;
+use super::scenario::{MISSING, behind, inject, outbound, packets, pages, request, status};
+use super::world::World;
 
 // CONV-I03, CONV-I04, CONV-I05, CONV-I11
 #[test]

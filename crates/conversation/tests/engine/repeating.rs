@@ -3,7 +3,7 @@
 use conclave_conversation::engine::SendError;
 use conclave_conversation::values::PostId;
 
-use crate::world::World;
+use super::world::World;
 
 const POST: PostId = PostId::from_bytes([7; 32]);
 

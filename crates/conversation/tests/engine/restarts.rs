@@ -7,7 +7,7 @@ use conclave_conversation::values::PostId;
 use conclave_crypto::randomness::{SeededRandomness, random_array};
 use conclave_crypto::{AgentId, Randomness};
 
-use crate::world::{CrashPoint, World};
+use super::world::{CrashPoint, World};
 
 /// Random steps per run.
 const STEPS: usize = 250;

@@ -13,8 +13,8 @@ use conclave_conversation::values::{
 use conclave_conversation::verification::VerifiedActionCertifiedRecord;
 use conclave_crypto::{RouterInstanceId, WIRE_VERSION};
 
-use crate::byhand;
-use crate::world::{World, kind_of};
+use super::byhand;
+use super::world::{World, kind_of};
 
 pub(crate) const MISSING: ConversationStatus = ConversationStatus::Recovering {
     reason: RecoveryReason::HistoryMissing,

@@ -7,9 +7,9 @@ use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{StagedRecordRow, WatchedConversationRow};
 use conclave_conversation::values::{ClosedValue, DirectPacket};
 
-use crate::byhand::{copy_of, signature};
-use crate::scenario::{inject_plaintext, packets, rows};
-use crate::world::{CrashPoint, World};
+use super::byhand::{copy_of, signature};
+use super::scenario::{inject_plaintext, packets, rows};
+use super::world::{CrashPoint, World};
 
 const WRONG: ConversationSecret = ConversationSecret::from_bytes([7; 32]);
 

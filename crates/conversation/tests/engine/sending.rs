@@ -12,7 +12,7 @@ use conclave_conversation::store::rows::OutboundRow;
 use conclave_conversation::test_support::router_instance;
 use conclave_crypto::SignedMessageDigest;
 
-use crate::world::World;
+use super::world::World;
 
 /// A world in which member 0 has one envelope in flight: its GENESIS proposal.
 fn sending() -> World {

@@ -5,10 +5,10 @@ use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{Key, Read, Table};
 use conclave_conversation::test_support::router_instance;
 
-use crate::byhand::completed;
-use crate::scenario::{body, inject};
-use crate::strangers::begin;
-use crate::world::World;
+use super::byhand::completed;
+use super::scenario::{body, inject};
+use super::strangers::begin;
+use super::world::World;
 
 /// Room for a few short posts.
 const SMALL: u64 = 40_000;

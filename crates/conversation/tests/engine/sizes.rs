@@ -1,6 +1,6 @@
 //! Tests how many bytes a post leaves at the backend.
 
-use crate::world::World;
+use super::world::World;
 
 #[test]
 fn a_post_among_four_leaves_at_most_75_kib() {

@@ -13,7 +13,7 @@ use conclave_conversation::values::{
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{AgentId, MessageId, WIRE_VERSION, WireVersions};
 
-use crate::world::World;
+use super::world::World;
 
 /// A store of a four-member conversation with two certified posts, one staged record and pending envelopes.
 fn lived_in() -> (World, Local, Snapshot) {
@@ -44,7 +44,7 @@ fn open(local: &Local, rows: &Snapshot) -> Result<(), OpenError> {
         randomness: &mut randomness,
     };
     let opened = Engine::open(local.clone(), rows, context).map(|_| ());
-    assert_eq!(crate::delegating::opens_in_batches(local, rows), opened.is_ok());
+    assert_eq!(super::delegating::opens_in_batches(local, rows), opened.is_ok());
     opened
 }
 

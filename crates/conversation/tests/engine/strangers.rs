@@ -8,8 +8,8 @@ use conclave_conversation::verification::VerifiedRecordCore;
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{WIRE_VERSION, invitation_topic};
 
-use crate::byhand::proposal;
-use crate::world::World;
+use super::byhand::proposal;
+use super::world::World;
 
 /// The conversation of member 0 with these agents.
 pub(crate) fn with_agents(world: &World, agents: &[usize]) -> Conversation {

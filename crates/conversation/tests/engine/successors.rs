@@ -8,12 +8,12 @@ use conclave_conversation::test_support::router_instance;
 use conclave_conversation::values::RecordHash;
 use conclave_conversation::verification::VerifiedActionCertifiedRecord;
 
-use crate::byhand::{action_certified, certified, completed, post, post_at, vote_for};
-use crate::scenario::{
+use super::byhand::{action_certified, certified, completed, post, post_at, vote_for};
+use super::scenario::{
     FIRST_INSTANCE, MISSING, alone, alone_of, anchor, behind_a_gap, body, follows, inject, inject_plaintext,
     nothing_follows, plaintexts, recovered, rows, settled, show, status, with_holders,
 };
-use crate::world::World;
+use super::world::World;
 
 // CONV-K01
 #[test]

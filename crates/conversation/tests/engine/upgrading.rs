@@ -9,8 +9,8 @@ use conclave_conversation::test_support::SECOND_VERSION;
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{WIRE_VERSION, WireVersion, WireVersions};
 
-use crate::scenario::{anchor, recovered, rows};
-use crate::world::{Release, World};
+use super::scenario::{anchor, recovered, rows};
+use super::world::{Release, World};
 
 /// The old release: writes the first version and accepts both.
 fn before() -> Release {
@@ -184,7 +184,7 @@ fn an_outbox_of_a_retired_version_is_refused_until_the_earlier_release_has_drain
     world.run_out();
     assert_eq!(rows::<OutboundRow>(&world, 0), []);
     for row in &pending {
-        let ordered = |ordered: &&crate::world::Ordered| ordered.message_id() == Some(row.outbound_id);
+        let ordered = |ordered: &&super::world::Ordered| ordered.message_id() == Some(row.outbound_id);
         assert_eq!(world.router.log.iter().filter(ordered).count(), 1);
     }
     change(&mut world, 0, retired());

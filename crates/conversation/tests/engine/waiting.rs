@@ -7,10 +7,10 @@ use conclave_conversation::engine::{
 use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::router_instance;
 
-use crate::scenario::{
+use super::scenario::{
     alone, behind, body, founded, inject_vote, nothing_follows, settled, staged_at, with_holders,
 };
-use crate::world::World;
+use super::world::World;
 
 /// Fires only the stall timers.
 fn let_waits_last(world: &mut World, everyone: &Membership) {

@@ -11,9 +11,9 @@ use conclave_crypto::hook::verifications;
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{EncodedAgentCard, canonical_json};
 
-use crate::scenario::rows;
-use crate::strangers::{begin, invite, junk_invitation, with_agents};
-use crate::world::World;
+use super::scenario::rows;
+use super::strangers::{begin, invite, junk_invitation, with_agents};
+use super::world::World;
 
 fn watched(world: &World, member: usize) -> Vec<WatchedConversationRow> {
     rows(world, member)

@@ -9,7 +9,7 @@ use conclave_crypto::{AgentKey, IssuedAt, canonical_json};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-use crate::{LINES, file, refused, verify, verify_under};
+use super::{LINES, file, refused, verify, verify_under};
 
 const NOW_SECONDS: u64 = 1_792_584_000;
 // Indexes in `signed_lines`.

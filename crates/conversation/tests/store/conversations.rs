@@ -5,7 +5,7 @@ use conclave_conversation::store::transition::*;
 use conclave_conversation::store::{MemoryStore, Outcome};
 use conclave_conversation::test_support::sample_rows::*;
 
-use crate::{applied, apply, conflict, invalid, rows};
+use super::{applied, apply, conflict, invalid, rows};
 
 #[test]
 fn an_identity_is_bound_once() {
@@ -129,5 +129,5 @@ fn an_empty_conversation_is_restarted_with_its_posts_and_one_with_a_record_is_no
     let counts = (locks.len(), staged.len(), obligations.len(), evidence.len());
     assert_eq!(counts, (0, 0, 0, 0));
 
-    assert!(conflict(apply(&crate::store(), restart("anc_2"))));
+    assert!(conflict(apply(&super::store(), restart("anc_2"))));
 }

@@ -6,7 +6,7 @@ use conclave_conversation::store::transition::*;
 use conclave_conversation::test_support::sample_rows::*;
 use conclave_conversation::values::{ActionHash, RecordHash};
 
-use crate::{applied, apply, conflict, invalid, rows, store};
+use super::{applied, apply, conflict, invalid, rows, store};
 
 // CONV-D04
 #[test]

@@ -5,7 +5,7 @@ use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
 use conclave_conversation::test_support::sample_rows::*;
 
-use crate::{applied, apply, conflict, invalid, rows, store};
+use super::{applied, apply, conflict, invalid, rows, store};
 
 // CONV-H01
 #[test]

@@ -6,7 +6,7 @@ use conclave_conversation::store::{MemoryStore, Outcome};
 use conclave_conversation::test_support::sample_rows::*;
 use conclave_conversation::values::{ActionHash, AnchorHash};
 
-use crate::{applied, apply, conflict, invalid, rows, store};
+use super::{applied, apply, conflict, invalid, rows, store};
 
 // CONV-G06
 #[test]
@@ -88,7 +88,7 @@ fn a_candidate_is_staged_neither_behind_a_staged_successor_nor_beside_another_of
             locked: None
         }
     )));
-    let store = crate::store();
+    let store = super::store();
     stage_a(&store);
     assert!(
         conflict(apply(&store, stage("anc_2", "rti_2", None))),
@@ -146,7 +146,7 @@ fn a_completed_reanchor_takes_the_lock_at_its_head_and_everything_kept_about_it(
     require_only_the_genesis_is_left(&store, "anc_2");
 
     // The re-anchor is adopted while the store has a staged successor and no candidate.
-    let store = crate::store();
+    let store = super::store();
     stage_a(&store);
     let leave = leave(&chosen, Some(head_lock("a")));
     assert!(invalid(apply(&store, leave.clone())));

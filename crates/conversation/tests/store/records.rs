@@ -5,7 +5,7 @@ use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
 use conclave_conversation::test_support::sample_rows::*;
 
-use crate::{applied, apply, conflict, invalid, rows, store};
+use super::{applied, apply, conflict, invalid, rows, store};
 
 #[test]
 fn a_record_is_staged_at_the_head_under_the_current_anchor_by_its_lock_alone() {

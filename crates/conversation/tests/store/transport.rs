@@ -6,7 +6,7 @@ use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
 use conclave_conversation::test_support::sample_rows::*;
 
-use crate::{applied, apply, conflict, rows, store};
+use super::{applied, apply, conflict, rows, store};
 
 #[test]
 fn a_cursor_moves_forward_within_an_instance_and_starts_again_in_another() {

@@ -6,7 +6,7 @@ use conclave_conversation::verification::{
 };
 use serde_json::json;
 
-use crate::tamper;
+use super::tamper;
 
 /// Four members: GENESIS, a POST under the same anchor, a re-anchor at it, a POST under that. Agent 1 asks, agent 0
 /// answers.

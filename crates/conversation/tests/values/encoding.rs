@@ -4,7 +4,7 @@ use conclave_crypto::canonical_json;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::{at, try_tamper};
+use super::{at, try_tamper};
 
 /// One of every packet and of every value nested in one, of a conversation of two.
 struct Samples {

@@ -9,7 +9,7 @@ use conclave_crypto::key::AgentKey;
 use conclave_crypto::wire_version::{WIRE_VERSION, WireVersions};
 use proptest::prelude::*;
 
-use crate::vectors::*;
+use super::vectors::*;
 
 /// The Registry of the reference vectors: RFC 8032, test 1.
 fn reference_registry() -> conclave_crypto::key::PublicKey {

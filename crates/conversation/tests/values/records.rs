@@ -7,7 +7,7 @@ use conclave_conversation::verification::{
 };
 use serde_json::json;
 
-use crate::{at, tamper};
+use super::{at, tamper};
 
 /// Four members, a certified GENESIS, a re-anchor at it and a certified POST under that.
 struct History {

@@ -7,7 +7,7 @@ use conclave_envelope::{
 use openmls::prelude::{Ciphersuite, Extension};
 use tls_codec::Deserialize as _;
 
-use crate::{now_seconds, verdict::Verdict};
+use super::{now_seconds, verdict::Verdict};
 
 /// A key package's extension lists, and the extension types in its capabilities.
 #[derive(Debug, Default)]
@@ -69,7 +69,7 @@ pub(crate) fn group_message(input: &[u8], ours: Verdict, theirs: Verdict) -> Opt
 }
 
 fn has_a_body_openmls_cannot_read((kind, body): &(u16, &[u8])) -> bool {
-    let encoded = [&kind.to_be_bytes()[..], &crate::building::vector(body)].concat();
+    let encoded = [&kind.to_be_bytes()[..], &super::building::vector(body)].concat();
     Extension::tls_deserialize_exact(encoded).is_err()
 }
 

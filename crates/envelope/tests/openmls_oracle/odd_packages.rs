@@ -1,7 +1,7 @@
 //! Generates key packages that MLS libraries refuse to build. They are signed after the change, so a rejection comes
 //! from the changed field.
 
-use crate::{
+use super::{
     building::{NOW, Package, credential_of, lifetime, vector},
     random::Random,
 };

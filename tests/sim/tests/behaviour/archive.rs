@@ -13,7 +13,7 @@ use conclave_proto::{
 use conclave_topiclog::{Configuration, platform::ObjectName};
 use serde_json::{Value, json};
 
-use crate::{
+use super::{
     budgets::by,
     client::*,
     subscribe::delivered,

@@ -2,7 +2,7 @@
 
 use conclave_topiclog::Configuration;
 
-use crate::{
+use super::{
     archive::{DAY_MS, SHARD, assert_at_rest, delete_topic, fill, logs, world_with},
     world::CallFate,
 };

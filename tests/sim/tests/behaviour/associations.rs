@@ -9,7 +9,7 @@ use conclave_topiclog::{
 };
 use prost::Message as _;
 
-use crate::{
+use super::{
     conditions::{envelope, key_on, store, topic_on},
     world::World,
 };
@@ -95,7 +95,7 @@ fn the_latest_live_association_is_found_and_a_revocation_brings_an_older_one_bac
             // A late copy also changes nothing when it is published with a new envelope.
             let mut late = request(&world, &two, &key, "two", &format!("{shard} revoked"), false);
             late.envelopes[0] = envelope(&topic_on(&world, 0, 71), &format!("{shard} new"));
-            crate::conditions::store(&world, &late).expect("stored");
+            super::conditions::store(&world, &late).expect("stored");
             assert_eq!(inbox_of(&world, &key), "two");
         }
     }

@@ -3,7 +3,7 @@
 use conclave_topiclog::platform::ObjectName;
 use proptest::prelude::*;
 
-use crate::{
+use super::{
     client::*,
     world::{CallFate, World},
 };

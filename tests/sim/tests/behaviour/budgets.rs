@@ -7,7 +7,7 @@ use conclave_proto::xmtp::backend::v1::{
 };
 use conclave_topiclog::{CallContext, Configuration, budgets::Budgets, platform::ObjectName};
 
-use crate::{client::*, world::World};
+use super::{client::*, world::World};
 
 /// A call by the holder of the API key `name`.
 pub(crate) fn by(name: &str) -> CallContext {

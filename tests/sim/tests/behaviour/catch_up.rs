@@ -8,7 +8,7 @@ use conclave_proto::{
 };
 use conclave_topiclog::platform::ObjectName;
 
-use crate::{
+use super::{
     client::*,
     subscribe::delivered,
     world::{Fate, World},

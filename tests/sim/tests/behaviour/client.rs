@@ -26,7 +26,7 @@ use conclave_proto::{
 use conclave_topiclog::{Backend, CallContext, Requests, StreamSession, routing::Routing};
 use prost::Message;
 
-use crate::world::{Worker, World};
+use super::world::{Worker, World};
 
 /// The content type of an application message, and of a commit (RFC 9420, section 6).
 pub(crate) const APPLICATION: u8 = 1;

@@ -19,7 +19,7 @@ use conclave_topiclog::{
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
-use crate::{
+use super::{
     client::{group_on, group_topic, message},
     world::World,
 };

@@ -3,7 +3,7 @@
 use conclave_grpc_web::Code;
 use conclave_topiclog::{CallContext, Configuration, platform::ObjectName};
 
-use crate::{
+use super::{
     client::*,
     world::{CallFate, World, with_shards},
 };

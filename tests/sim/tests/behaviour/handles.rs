@@ -8,7 +8,7 @@ use conclave_identity::{
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, EnvelopeMeta, publish_error::Reason};
 use conclave_topiclog::Configuration;
 
-use crate::{
+use super::{
     client::{group, message, publish},
     identities::{HANDLE, Inbox, refused},
     world::World,

@@ -18,7 +18,7 @@ use conclave_proto::xmtp::{
 use conclave_topiclog::{Backend, Isolate, chains::Chains};
 use prost::Message as _;
 
-use crate::world::{Worker, World};
+use super::world::{Worker, World};
 
 /// An inbox derived from an account and a nonce.
 #[derive(Clone)]

@@ -5,7 +5,7 @@ use conclave_grpc_web::Code;
 use conclave_identity::building::{Account, Installation, Passkey, Signer, Step};
 use conclave_topiclog::Configuration;
 
-use crate::{
+use super::{
     identities::{ETHEREUM, HANDLE, Inbox, PASSKEY},
     world::World,
 };

@@ -3,7 +3,7 @@
 use conclave_envelope::key_package::building::{Package, credential_of, lifetime};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, EnvelopeMeta, publish_error::Reason};
 
-use crate::{
+use super::{
     client::{group, group_topic, message},
     identities::{key_package, package, refused},
     world::World,

@@ -8,7 +8,7 @@ use conclave_proto::{
 };
 use conclave_topiclog::{Backend, CallContext, activity::Family, platform::ObjectName};
 
-use crate::{
+use super::{
     client::*,
     world::{Worker, World},
 };

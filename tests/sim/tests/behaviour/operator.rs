@@ -7,7 +7,7 @@ use conclave_topiclog::{
 };
 use serde_json::{Value, json};
 
-use crate::{
+use super::{
     client::*,
     world::{CallFate, World},
 };

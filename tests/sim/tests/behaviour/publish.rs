@@ -9,7 +9,7 @@ use conclave_topiclog::{
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
-use crate::{client::*, world::World};
+use super::{client::*, world::World};
 
 const SHARD_COUNTS: [u32; 2] = [1, 4];
 
@@ -114,7 +114,7 @@ fn stored_envelopes_carry_the_metadata_the_backend_assigns() {
 // API-212
 #[test]
 fn each_kind_expires_by_its_own_retention() {
-    let mut configuration = crate::world::with_shards(16);
+    let mut configuration = super::world::with_shards(16);
     configuration.retention.welcome = 60;
     let world = World::with(configuration);
     let envelopes = vec![welcome([9; 32], "come"), commit_log_entry(&group(1), 5)];
@@ -246,7 +246,7 @@ fn a_refused_envelope_is_named_and_nothing_of_its_request_is_stored() {
 // API-224, API-290, API-283
 #[test]
 fn a_publish_whose_response_is_too_long_has_committed_and_is_found_by_a_query() {
-    let mut configuration = crate::world::with_shards(16);
+    let mut configuration = super::world::with_shards(16);
     configuration.limits.max_envelope_bytes = 200;
     configuration.limits.max_response_bytes = 500;
     let world = World::with(configuration);
@@ -312,7 +312,7 @@ fn one_shard_publishes_without_calling_another_object() {
 // API-281, API-282
 #[test]
 fn a_request_longer_on_the_wire_than_allowed_is_out_of_range() {
-    let mut configuration = crate::world::with_shards(16);
+    let mut configuration = super::world::with_shards(16);
     configuration.limits.max_envelope_bytes = 500;
     configuration.limits.max_request_bytes = 1_000;
     let world = World::with(configuration);

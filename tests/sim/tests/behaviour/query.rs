@@ -7,7 +7,7 @@ use conclave_proto::xmtp::backend::v1::TopicQuery;
 use conclave_topiclog::{Configuration, platform::ObjectName};
 use proptest::prelude::*;
 
-use crate::{
+use super::{
     client::*,
     world::{CallFate, World},
 };

@@ -6,7 +6,7 @@ use conclave_grpc_web::{Code, Status};
 use conclave_topiclog::platform::ObjectName;
 use serde_json::json;
 
-use crate::{
+use super::{
     client::*,
     world::{CallFate, World},
 };

@@ -6,7 +6,7 @@ use conclave_topiclog::{
     shard::retention::{EXPIRY_SLACK_MS, PASS_INTERVAL_MS, SKIP_ROWS, SWEEP_PAUSE_MS, SWEEP_ROWS},
 };
 
-use crate::{client::*, world::World};
+use super::{client::*, world::World};
 
 const HOUR_S: u64 = 3_600;
 
@@ -144,7 +144,7 @@ fn a_large_envelope_expires_although_it_is_the_newest_of_its_topic() {
     world.settle();
     let next = world.say(&group(0), "next");
     assert_eq!(
-        crate::subscribe::delivered(&stream.frames(&world).0)[&topic],
+        super::subscribe::delivered(&stream.frames(&world).0)[&topic],
         [next]
     );
 }

@@ -20,7 +20,7 @@ use conclave_proto::{
 use conclave_topiclog::{Backend, CallContext, Configuration, platform::ObjectName};
 use prost::Message as _;
 
-use crate::{
+use super::{
     client::*,
     world::{CallFate, Worker, World},
 };
@@ -56,7 +56,7 @@ fn the_published_configuration_is_the_enforced_one() {
 
 #[test]
 fn the_configuration_is_not_bound_by_the_response_budget() {
-    let mut configuration = crate::world::with_shards(16);
+    let mut configuration = super::world::with_shards(16);
     configuration.limits.max_envelope_bytes = 1;
     configuration.limits.max_response_bytes = 257;
     configuration.identifier = "x".repeat(256);

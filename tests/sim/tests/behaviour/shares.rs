@@ -14,7 +14,7 @@ use conclave_proto::{
 };
 use conclave_topiclog::{Backend, platform::ObjectName};
 
-use crate::{
+use super::{
     budgets::{by, category},
     client::*,
     world::{Fate, Worker, World},
@@ -167,7 +167,7 @@ fn a_caller_with_little_memory_left_still_gets_its_whole_history() {
     stream.update(1, vec![query_of(&group_topic(&group(0)), 0)], &[]);
     let frames: Vec<_> = (0..4).flat_map(|_| stream.frames(&world).0).collect();
     assert_eq!(
-        crate::subscribe::delivered(&frames)[&group_topic(&group(0))].len(),
+        super::subscribe::delivered(&frames)[&group_topic(&group(0))].len(),
         4
     );
 }
@@ -210,7 +210,7 @@ fn only_a_few_of_a_callers_streams_read_history_at_once_and_the_others_follow() 
     world.advance_ms(1_000);
     for stream in &mut streams[7..] {
         assert_eq!(
-            crate::subscribe::delivered(&stream.frames(&world).0)[&topic].len(),
+            super::subscribe::delivered(&stream.frames(&world).0)[&topic].len(),
             1
         );
     }

@@ -4,7 +4,7 @@ use conclave_grpc_web::Code;
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, EnvelopeMeta};
 use conclave_topiclog::platform::ObjectName;
 
-use crate::{client::*, world::World};
+use super::{client::*, world::World};
 
 /// The groups a test publishes to: one on each of the named shards.
 fn groups_on(world: &World, shards: &[u32]) -> Vec<GroupId> {

@@ -3,7 +3,7 @@
 use conclave_proto::xmtp::backend::v1::ClientEnvelope;
 use conclave_topiclog::platform::ObjectName;
 
-use crate::{
+use super::{
     client::*,
     world::{CallFate, World},
 };

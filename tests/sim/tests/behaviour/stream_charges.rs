@@ -10,7 +10,7 @@ use conclave_proto::{
 };
 use conclave_topiclog::{Backend, CallContext, Configuration};
 
-use crate::{
+use super::{
     client::*,
     world::{Worker, World},
 };

@@ -11,7 +11,7 @@ use conclave_topiclog::{
     Configuration, StreamSession, platform::ObjectName, session::output::OUTPUT_BYTES_MAX,
 };
 
-use crate::{
+use super::{
     client::*,
     world::{Worker, World},
 };
@@ -95,7 +95,7 @@ fn a_stream_starts_with_a_target_for_every_topic_in_request_order() {
 // API-260, API-281
 #[test]
 fn a_stream_of_nothing_or_of_one_topic_twice_is_an_invalid_argument() {
-    let mut configuration = crate::world::with_shards(16);
+    let mut configuration = super::world::with_shards(16);
     configuration.limits.max_static_topics = 3;
     let world = World::with(configuration);
     let topic = |n| query_of(&group_topic(&group(n)), 0);

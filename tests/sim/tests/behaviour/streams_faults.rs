@@ -7,7 +7,7 @@ use conclave_proto::conclave::internal::v1::{FromShard, from_shard::Message};
 use conclave_topiclog::{Configuration, StreamSession, platform::ObjectName};
 use proptest::prelude::*;
 
-use crate::{
+use super::{
     client::*,
     streams::delivered,
     world::{CallFate, Fate, Worker, World},

@@ -11,7 +11,7 @@ use conclave_proto::{
 };
 use conclave_topiclog::{Configuration, platform::ObjectName};
 
-use crate::{
+use super::{
     client::*,
     world::{Fate, World},
 };

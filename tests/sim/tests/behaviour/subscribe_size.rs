@@ -5,7 +5,7 @@ use conclave_proto::xmtp::backend::v1::{
     subscribe_static_response::Response as StaticResponse,
 };
 
-use crate::{client::*, world::World};
+use super::{client::*, world::World};
 
 fn queries(count: u32) -> Vec<TopicQuery> {
     (0..count).map(|n| query_of(&group_topic(&group(n)), 0)).collect()
@@ -14,7 +14,7 @@ fn queries(count: u32) -> Vec<TopicQuery> {
 // API-252, API-254
 #[test]
 fn a_stream_takes_a_hundred_thousand_topics_and_delivers_what_is_new_on_any() {
-    let mut configuration = crate::world::with_shards(16);
+    let mut configuration = super::world::with_shards(16);
     configuration.limits.max_update_adds = 100_000;
     let world = World::with(configuration);
     let count = world.configuration().limits.max_stream_topics;
@@ -32,11 +32,11 @@ fn a_stream_takes_a_hundred_thousand_topics_and_delivers_what_is_new_on_any() {
     };
     assert_eq!(applied.added_targets.len(), 100_000);
     assert_eq!(applied.added_targets[99_999].through_sequence_id, old);
-    let shown = crate::subscribe::delivered(&frames);
+    let shown = super::subscribe::delivered(&frames);
     assert_eq!(shown[&group_topic(&group(99_999))], [old]);
     for n in [0, 54_321, 99_999] {
         let id = world.say(&group(n), "new");
-        let shown = crate::subscribe::delivered(&stream.frames(&world).0);
+        let shown = super::subscribe::delivered(&stream.frames(&world).0);
         assert_eq!(shown[&group_topic(&group(n))], [id]);
     }
 }

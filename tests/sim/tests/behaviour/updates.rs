@@ -8,7 +8,7 @@ use conclave_proto::xmtp::{
 };
 use conclave_topiclog::Configuration;
 
-use crate::{
+use super::{
     client::{group, group_topic, message},
     identities::{ETHEREUM, Inbox, additions, enveloped, key_package, log_of, package, refused},
     world::World,

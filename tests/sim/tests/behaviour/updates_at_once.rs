@@ -7,7 +7,7 @@ use conclave_identity::building::{Account, Signer, Step};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, EnvelopeMeta, publish_error::Reason};
 use conclave_topiclog::{Configuration, platform::ObjectName};
 
-use crate::{
+use super::{
     client::{group, group_topic, message, publish},
     identities::{ETHEREUM, HANDLE, Inbox, additions, code, log_of, refused},
     world::{CallFate, World},

@@ -22,7 +22,7 @@ use conclave_topiclog::{
 use futures_channel::oneshot;
 use futures_util::future::{LocalBoxFuture, ready};
 
-use crate::{
+use super::{
     client::{group, message, publish},
     identities::{Inbox, code, log_of, refused},
     world::World,

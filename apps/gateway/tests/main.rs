@@ -1,0 +1,9 @@
+//! Tests a running gateway over real sockets. Start at `support`.
+
+mod bounds;
+mod endings;
+mod shares;
+mod support;
+#[cfg(feature = "tls")]
+mod tls;
+mod translation;
