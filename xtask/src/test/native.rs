@@ -17,6 +17,9 @@ use crate::{children, workspace::Workspace};
 /// The quick run leaves out the tests in modules of this name.
 const THOROUGH: &str = "thorough::";
 
+/// Names the file that the only ignored test needs (`crates/conversation/tests/values/public_records.rs`).
+const PUBLIC_RECORDS: &str = "CONCLAVE_PUBLIC_RECORDS";
+
 /// Every command names the whole workspace, so that cargo picks the same features and compiles nothing twice.
 const TARGETS: [&str; 2] = ["--workspace", "--tests"];
 
@@ -36,6 +39,9 @@ pub(super) fn run(workspace: &Workspace, plan: &Plan) -> anyhow::Result<Outcome>
         cargo.args(["test", "--quiet"]);
     }
     cargo.args(TARGETS).args(["--no-fail-fast", "--"]);
+    if std::env::var_os(PUBLIC_RECORDS).is_some() {
+        cargo.arg("--include-ignored");
+    }
     match plan.scope() {
         Scope::Quick => cargo.args(["--skip", THOROUGH]),
         Scope::Rest => cargo.arg(THOROUGH),

@@ -1,9 +1,10 @@
 //! Verifies eight records that another implementation wrote.
 //!
 //! They are the file `record-golden.json` of the repository social-harness/moltzap (Apache-2.0), at wire version
-//! 2026.1021.3. The file is not part of this repository. To run the check, save it as [`FILE`] in [`FOLDER`].
+//! 2026.1021.3. The file is not part of this repository. So the test is ignored, and the runner counts it as skipped.
+//! Set [`VARIABLE`] to the absolute path of the file, and `cargo xtask test` runs it. A missing file then fails the test.
 
-use std::{fs, io::Write as _, path::Path};
+use std::{env, fs};
 
 use conclave_conversation::certificates::EvidenceMemory;
 use conclave_conversation::membership::Membership;
@@ -14,9 +15,7 @@ use conclave_conversation::verification::{
 use conclave_crypto::{PublicJwk, WireVersions, canonical_json};
 use serde_json::Value;
 
-/// Relative to the root of the checkout.
-const FOLDER: &str = "../shared/vectors";
-const FILE: &str = "certified-records-2026.1021.3.json";
+const VARIABLE: &str = "CONCLAVE_PUBLIC_RECORDS";
 
 /// Name, record hash and action hash. The file has each record twice: action-certified and certified.
 const RECORDS: [(&str, &str, &str); 4] = [
@@ -62,15 +61,11 @@ fn verify(form: &Value) -> (VerifiedRecordCore, Vec<u8>) {
 }
 
 #[test]
+#[ignore = "needs a file of another project: set CONCLAVE_PUBLIC_RECORDS"]
 fn the_public_records_verify_with_their_hashes_and_are_written_back_byte_for_byte() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(FOLDER);
-    if !folder.exists() {
-        // Not `eprintln!`: the test runner hides its output when a test passes.
-        let notice = format!("SKIPPED: the public records were not checked, because {FOLDER} is missing\n");
-        std::io::stderr().write_all(notice.as_bytes()).unwrap();
-        return;
-    }
-    let file: Value = serde_json::from_slice(&fs::read(folder.join(FILE)).expect(FILE)).unwrap();
+    let path = env::var(VARIABLE).expect(VARIABLE);
+    let bytes = fs::read(&path).unwrap_or_else(|error| panic!("{VARIABLE} names {path}: {error}"));
+    let file: Value = serde_json::from_slice(&bytes).unwrap();
     let forms = file["forms"].as_array().unwrap();
     assert_eq!(forms.len(), 8);
     for (name, record_hash, action_hash) in RECORDS {
