@@ -221,7 +221,8 @@ fn held_by_one(members: usize, holder: usize) -> (World, Membership, ActionCore)
         if !rows::<StagedRecordRow>(&world, holder).is_empty() {
             break;
         }
-        assert!(moved);
+        // The invited member of a pair sends its signature only after a short wait.
+        assert!(moved || world.next_timer());
     }
     for member in 0..members {
         let staged = rows::<StagedRecordRow>(&world, member).len();
@@ -233,35 +234,39 @@ fn held_by_one(members: usize, holder: usize) -> (World, Membership, ActionCore)
     (world, everyone, genesis)
 }
 
+fn require_return_to_the_staged_genesis(members: usize, holder: usize) {
+    let (mut world, everyone, genesis) = held_by_one(members, holder);
+    // The others restart the conversation, and their new post waits for the holder.
+    world.run_out();
+    let other = usize::from(holder == 1) ^ 1;
+    let later = world.send(other, &everyone, "later");
+    world.run_out();
+    world.open(holder);
+    world.attach(holder);
+    world.run_out();
+    let chain = world.chain(holder, &everyone);
+    assert_eq!(chain[0], record_of(&everyone, &genesis), "{members}/{holder}");
+    for member in 0..members {
+        assert_eq!(
+            world.chain(member, &everyone),
+            chain,
+            "{members}/{holder}: {member}"
+        );
+    }
+    assert!(recovered(&world, &(0..members).collect::<Vec<_>>(), &everyone));
+    assert!(world.members[other].sent[&later].is_ok(), "{members}/{holder}");
+    world.check(&everyone);
+    for member in 0..members {
+        world.restart(member);
+    }
+    world.run_out();
+    world.check(&everyone);
+}
+
 #[test]
 fn members_that_began_again_come_back_to_a_genesis_that_one_of_them_staged() {
-    for (members, holder) in [(2, 0), (2, 1), (3, 1), (4, 0), (4, 2), (7, 3)] {
-        let (mut world, everyone, genesis) = held_by_one(members, holder);
-        // The others restart the conversation, and their new post waits for the holder.
-        world.run_out();
-        let other = usize::from(holder == 1) ^ 1;
-        let later = world.send(other, &everyone, "later");
-        world.run_out();
-        world.open(holder);
-        world.attach(holder);
-        world.run_out();
-        let chain = world.chain(holder, &everyone);
-        assert_eq!(chain[0], record_of(&everyone, &genesis), "{members}/{holder}");
-        for member in 0..members {
-            assert_eq!(
-                world.chain(member, &everyone),
-                chain,
-                "{members}/{holder}: {member}"
-            );
-        }
-        assert!(recovered(&world, &(0..members).collect::<Vec<_>>(), &everyone));
-        assert!(world.members[other].sent[&later].is_ok(), "{members}/{holder}");
-        world.check(&everyone);
-        for member in 0..members {
-            world.restart(member);
-        }
-        world.run_out();
-        world.check(&everyone);
+    for (members, holder) in [(2, 0), (2, 1), (3, 1), (4, 0), (4, 2)] {
+        require_return_to_the_staged_genesis(members, holder);
     }
 }
 
@@ -347,4 +352,11 @@ fn a_genesis_that_all_signed_is_refused_by_whoever_staged_another() {
     deliver_all(&mut world, &[2]);
     assert_eq!(rows::<StagedRecordRow>(&world, 2), before);
     assert!(world.members[2].ignored.contains(&Ignored::LockedAndStaged));
+}
+
+mod thorough {
+    #[test]
+    fn seven_members_that_began_again_come_back_to_a_genesis_that_one_of_them_staged() {
+        super::require_return_to_the_staged_genesis(7, 3);
+    }
 }

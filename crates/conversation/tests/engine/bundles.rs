@@ -10,7 +10,7 @@ use super::world::World;
 
 /// A conversation with one post, in which member 0 has the head and its next proposal in flight.
 pub(crate) fn proposing(members: usize) -> (World, Membership) {
-    let mut world = World::with_backend(members);
+    let mut world = World::new(members);
     let everyone = world.everyone();
     assert!(world.post(0, &everyone, "first"));
     world.send(0, &everyone, "second");
@@ -196,7 +196,7 @@ fn a_catch_up_answer_goes_alone() {
 #[test]
 fn an_invited_member_of_a_pair_waits_briefly_to_sign_and_vote_in_one_publish() {
     for author_signs in [true, false] {
-        let mut world = World::with_backend(2);
+        let mut world = World::new(2);
         let (pair, start_ms) = (world.everyone(), world.now_ms);
         world.send(0, &pair, "first");
         world.transmit_one(0);
@@ -220,7 +220,7 @@ fn an_invited_member_of_a_pair_waits_briefly_to_sign_and_vote_in_one_publish() {
 #[test]
 fn a_proposal_is_resent_only_after_it_has_left_and_four_trips_have_passed() {
     for trip_ms in [600, 60_000] {
-        let mut world = World::with_backend(2);
+        let mut world = World::new(2);
         let (pair, mut since_ms) = (world.everyone(), world.now_ms);
         let timer = TimerId::Resend(*pair.conversation_id());
         world.send(0, &pair, "first");

@@ -80,9 +80,10 @@ fn heal(world: &mut World) {
 
 fn run(seed: u64, members: usize) {
     let mut world = if seed.is_multiple_of(2) {
-        World::with_backend(members)
-    } else {
         World::new(members)
+    } else {
+        // Then a crash can also fall between two messages of a bundle.
+        World::unbundled(members)
     };
     let mut dice = Dice(SeededRandomness::new(seed));
     let mut conversations = vec![world.everyone()];
@@ -159,7 +160,7 @@ fn run(seed: u64, members: usize) {
 // CONV-G17, CONV-E05, CONV-E10
 #[test]
 fn two_members_converge_whatever_crashes_between_any_two_steps() {
-    for seed in 0..12 {
+    for seed in 0..4 {
         run(seed, 2);
     }
 }
@@ -167,7 +168,7 @@ fn two_members_converge_whatever_crashes_between_any_two_steps() {
 // CONV-G17
 #[test]
 fn three_members_converge_whatever_crashes_between_any_two_steps() {
-    for seed in 100..108 {
+    for seed in 100..102 {
         run(seed, 3);
     }
 }
@@ -175,7 +176,7 @@ fn three_members_converge_whatever_crashes_between_any_two_steps() {
 // CONV-G17
 #[test]
 fn four_members_converge_whatever_crashes_between_any_two_steps() {
-    for seed in 200..206 {
+    for seed in 200..202 {
         run(seed, 4);
     }
 }
@@ -197,4 +198,24 @@ fn what_members_sign_and_check_is_signed_and_checked_outside_their_transactions(
         world.restart(member);
     }
     assert!(signatures() > begun.0 && verifications() > begun.1);
+}
+
+/// The remaining seeds.
+mod thorough {
+    use super::run;
+
+    #[test]
+    fn two_members_converge_in_more_seeds() {
+        (4..12).for_each(|seed| run(seed, 2));
+    }
+
+    #[test]
+    fn three_members_converge_in_more_seeds() {
+        (102..108).for_each(|seed| run(seed, 3));
+    }
+
+    #[test]
+    fn four_members_converge_in_more_seeds() {
+        (202..206).for_each(|seed| run(seed, 4));
+    }
 }

@@ -5,6 +5,7 @@ use conclave_conversation::engine::limits::{
     BACKLOG_BYTES_MAX, INVITATIONS_PER_SECOND_MAX, STRANGERS_ANSWER_INTERVAL_MS, STRANGERS_ANSWERS_BURST,
     STRANGERS_BURST_MS, STRANGERS_WOKEN_MAX,
 };
+use conclave_conversation::engine::timing::GATHER_MS;
 use conclave_conversation::engine::{Choice, Feed, Input, TimerId};
 use conclave_conversation::test_support::Agent;
 
@@ -150,7 +151,8 @@ fn older_conversations_of_strangers_send_nothing_until_a_member_writes() {
     for stranger in 0..STRANGERS_WOKEN_MAX + 2 {
         begin(&mut world, &[50 + stranger]);
     }
-    world.settle();
+    // Member 0's signatures wait this long for those of the strangers.
+    pass(&mut world, GATHER_MS);
     world.set_policy(0, |policy| policy.is_paced = true);
     assert_eq!(world.members[0].transmits.len(), STRANGERS_WOKEN_MAX);
     world.settle();

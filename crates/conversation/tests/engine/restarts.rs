@@ -117,17 +117,17 @@ fn require_converged(seed: u64, members: usize) {
 
 #[test]
 fn pairs_converge_whatever_restarts() {
-    (0..8).for_each(|seed| require_converged(seed, 2));
+    (0..2).for_each(|seed| require_converged(seed, 2));
 }
 
 #[test]
 fn three_members_converge_whatever_restarts() {
-    (100..105).for_each(|seed| require_converged(seed, 3));
+    (100..102).for_each(|seed| require_converged(seed, 3));
 }
 
 #[test]
 fn four_members_converge_whatever_restarts() {
-    (200..203).for_each(|seed| require_converged(seed, 4));
+    require_converged(200, 4);
 }
 
 // CONV-H18
@@ -213,4 +213,24 @@ fn the_post_that_holds_the_lock_is_known_as_it_was_after_a_restart_at_any_step()
     };
     assert!(has(&|is_stored, signed, _| !is_stored && signed > 1));
     assert!(has(&|is_stored, _, stored| is_stored && stored > 0));
+}
+
+/// The remaining seeds.
+mod thorough {
+    use super::require_converged;
+
+    #[test]
+    fn pairs_converge_in_more_seeds() {
+        (2..8).for_each(|seed| require_converged(seed, 2));
+    }
+
+    #[test]
+    fn three_members_converge_in_more_seeds() {
+        (102..105).for_each(|seed| require_converged(seed, 3));
+    }
+
+    #[test]
+    fn four_members_converge_in_more_seeds() {
+        (201..203).for_each(|seed| require_converged(seed, 4));
+    }
 }

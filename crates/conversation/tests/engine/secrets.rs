@@ -38,6 +38,15 @@ fn name(world: &mut World, sender: usize, receiver: usize, secret: Option<Conver
     while world.deliver_one(receiver) {}
 }
 
+/// `beginner` posts first while `away` is offline. `away` returns, and never reads the invitations that it missed.
+fn begin_without(world: &mut World, beginner: usize, away: usize) {
+    world.members[away].online = false;
+    assert!(!world.post(beginner, &world.everyone(), "first"));
+    let end = world.router.log.len() as u64;
+    world.members[away].feeds.insert(Feed::Invitations, end);
+    world.members[away].online = true;
+}
+
 fn secret_of(world: &World, member: usize) -> Option<ConversationSecret> {
     world
         .engine(member)
@@ -181,13 +190,8 @@ fn a_member_asks_for_a_secret_that_overtook_its_invitation() {
 #[test]
 fn a_resend_invites_a_member_that_missed_its_invitation_and_the_secret() {
     for beginner in [0, 2] {
-        let (mut world, everyone) = group(4);
-        world.members[3].online = false;
-        assert!(!world.post(beginner, &everyone, "first"));
-        world.members[3]
-            .feeds
-            .insert(Feed::Invitations, world.router.log.len() as u64);
-        world.members[3].online = true;
+        let mut world = World::new(4);
+        begin_without(&mut world, beginner, 3);
         world.run_out();
         require_begun(&world, 1);
     }
@@ -208,12 +212,7 @@ fn a_secret_from_a_member_outside_the_first_two_is_ignored() {
 fn a_new_secret_moves_the_proposal_and_the_new_topic_is_read_from_its_start() {
     let (mut world, everyone) = group(3);
     let wrong = TopicKeys::new(&WRONG, everyone.conversation_id());
-    world.members[2].online = false;
-    world.post(0, &everyone, "first");
-    world.members[2]
-        .feeds
-        .insert(Feed::Invitations, world.router.log.len() as u64);
-    world.members[2].online = true;
+    begin_without(&mut world, 0, 2);
     name(&mut world, 1, 2, Some(WRONG));
     world.sign_topic(1, &everyone, &wrong);
     assert!(world.deliver_one(2));
@@ -249,12 +248,7 @@ fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
         TopicKeys::new(&WRONG, everyone.conversation_id()),
     ];
     world.crash(1);
-    world.members[3].online = false;
-    world.post(0, &everyone, "first");
-    world.members[3]
-        .feeds
-        .insert(Feed::Invitations, world.router.log.len() as u64);
-    world.members[3].online = true;
+    begin_without(&mut world, 0, 3);
     name(&mut world, 1, 3, Some(WRONG));
     let Some(DirectPacket::ActionProposal(proposal)) = packets(&world, &everyone, 0, "proposal").pop() else {
         panic!("a proposal")

@@ -16,7 +16,10 @@ use super::world::World;
 
 /// A world in which member 0 has one envelope in flight: its GENESIS proposal.
 fn sending() -> World {
-    let mut world = World::new(2);
+    sending_in(World::new(2))
+}
+
+fn sending_in(mut world: World) -> World {
     let pair = world.everyone();
     world.send(0, &pair, "hello");
     assert_eq!(world.members[0].transmits.len(), 1);
@@ -122,7 +125,7 @@ fn expect_breach(world: &mut World, sent: &Transmit, fault: RouterFault) {
 // CONV-H06
 #[test]
 fn a_lost_retry_identity_is_answered_with_the_same_bytes_as_initial() {
-    let mut world = sending();
+    let mut world = sending_in(World::unbundled(2));
     let first = world.answer(0, lost);
     assert!(world.next_timer());
     let retry = world.answer(0, |_| SendOutcome::RetryIdentityUnknown);
@@ -136,7 +139,7 @@ fn a_lost_retry_identity_is_answered_with_the_same_bytes_as_initial() {
 // CONV-H07
 #[test]
 fn a_conflict_to_an_initial_is_settled_by_one_retry_that_spends_no_attempt() {
-    let mut world = sending();
+    let mut world = sending_in(World::unbundled(2));
     world.answer(0, |_| SendOutcome::IdempotencyConflict);
     let retry = world.answer(0, |_| SendOutcome::RetryIdentityUnknown);
     assert_eq!(retry.mode, SendMode::Retry);
@@ -173,17 +176,17 @@ fn alternating_conflicts_and_lost_identities_end_at_the_bound_and_the_next_drain
 // CONV-H09
 #[test]
 fn a_conflict_to_a_retry_a_lost_identity_to_an_initial_and_an_invalid_message_fail_closed() {
-    let mut world = sending();
+    let mut world = sending_in(World::unbundled(2));
     let sent = world.answer(0, |_| SendOutcome::RetryIdentityUnknown);
     expect_breach(&mut world, &sent, RouterFault::IdentityUnknownToInitial);
     assert_eq!(outbound(&world).len(), 1);
 
-    let mut world = sending();
+    let mut world = sending_in(World::unbundled(2));
     let sent = world.answer(0, |_| SendOutcome::MessageInvalid);
     expect_breach(&mut world, &sent, RouterFault::MessageInvalid);
     assert_eq!(outbound(&world).len(), 1);
 
-    let mut world = sending();
+    let mut world = sending_in(World::unbundled(2));
     world.answer(0, |_| SendOutcome::IdempotencyConflict);
     let sent = world.answer(0, |_| SendOutcome::IdempotencyConflict);
     expect_breach(&mut world, &sent, RouterFault::ConflictToRetry);
@@ -193,7 +196,7 @@ fn a_conflict_to_a_retry_a_lost_identity_to_an_initial_and_an_invalid_message_fa
 // CONV-H10
 #[test]
 fn one_envelope_of_a_conversation_is_in_flight_and_order_is_kept() {
-    let mut world = sending();
+    let mut world = sending_in(World::unbundled(2));
     world.settle();
     let pair = world.everyone();
     world.send(0, &pair, "next");
@@ -322,9 +325,10 @@ fn a_lost_answer_is_asked_for_again_and_the_message_is_ordered_once() {
     assert_eq!(world.chain(1, &pair).len(), 1);
 }
 
+// CONV-H06
 #[test]
 fn an_evicted_message_is_appended_again_and_changes_nothing() {
-    let mut world = sending();
+    let mut world = sending_in(World::unbundled(2));
     let pair = world.everyone();
     world.transmit_and_lose_the_answer(0);
     world.router.forget();

@@ -51,31 +51,34 @@ pub(crate) struct World {
 impl World {
     /// Members in the order of their ids, so 0 and 1 are the first two. They are attached to the Router.
     pub(crate) fn new(members: usize) -> Self {
-        let mut world = Self::detached(members);
+        Self::with_router(RouterKind::Backend, members)
+    }
+
+    /// Like [`new`](Self::new), with the specification's Router, which no product uses. It takes one message at a time.
+    /// Use it only to stop between two messages of a bundle, or to test that Router's retry identities.
+    pub(crate) fn unbundled(members: usize) -> Self {
+        Self::with_router(RouterKind::Specification, members)
+    }
+
+    fn with_router(kind: RouterKind, members: usize) -> Self {
+        let mut world = Self::opened_with(kind, members);
         for member in 0..members {
             world.attach(member);
         }
         world
     }
 
-    /// Like [`new`](Self::new), with a Router that takes bundles.
-    pub(crate) fn with_backend(members: usize) -> Self {
-        let mut world = Self::detached(members);
-        world.router.kind = RouterKind::Backend;
-        for member in 0..members {
-            world.restart(member);
-        }
-        world
-    }
-
     /// Like [`new`](Self::new), but not attached yet.
     pub(crate) fn detached(members: usize) -> Self {
+        Self::opened_with(RouterKind::Backend, members)
+    }
+
+    fn opened_with(kind: RouterKind, members: usize) -> Self {
         let router = Router {
             instance: router_instance(0),
             log: Vec::new(),
             known: BTreeMap::new(),
-            // It takes one message at a time, so a test can stop between any two.
-            kind: RouterKind::Specification,
+            kind,
         };
         let mut numbers: Vec<usize> = (0..members).collect();
         numbers.sort_by_cached_key(|number| Agent::new(*number).id());
