@@ -1,5 +1,7 @@
 //! Runs the backend simulation on fixed seeds, and checks that it finds planted bugs.
 
+use std::ops::RangeInclusive;
+
 use conclave_sim::{
     backend::{
         bugs::Bug,
@@ -10,19 +12,20 @@ use conclave_sim::{
     simulate,
 };
 
-/// The number of seeds in each test without a planted bug. The tests run in parallel.
-const SEEDS_PER_TEST: u64 = 25;
 /// A planted bug must be found within this many seeds, the total that the tests below run.
-const SEEDS: u64 = 4 * SEEDS_PER_TEST;
+const SEEDS: u64 = 100;
 
 fn assert_holds(report: &Report) {
     assert!(report.passed(), "{report}");
 }
 
-fn run(quarter: u64) {
-    let first = quarter * SEEDS_PER_TEST + 1;
-    for seed in first..first + SEEDS_PER_TEST {
-        assert_holds(&simulate(seed, &Options::default()));
+fn run(workload: Workload, seeds: RangeInclusive<u64>) {
+    let options = Options {
+        workload,
+        ..Options::default()
+    };
+    for seed in seeds {
+        assert_holds(&simulate(seed, &options));
     }
 }
 
@@ -48,41 +51,14 @@ fn seeds_that_once_failed_hold() {
 
 // API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
 #[test]
-fn everything_holds_in_the_first_quarter_of_the_seeds() {
-    run(0);
+fn everything_holds_in_the_first_seeds() {
+    run(Workload::Mixed, 1..=16);
 }
-
-// API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
-#[test]
-fn everything_holds_in_the_second_quarter_of_the_seeds() {
-    run(1);
-}
-
-// API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
-#[test]
-fn everything_holds_in_the_third_quarter_of_the_seeds() {
-    run(2);
-}
-
-// API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
-#[test]
-fn everything_holds_in_the_last_quarter_of_the_seeds() {
-    run(3);
-}
-
-/// Seeds of the simulation of streams.
-const STREAM_SEEDS: u64 = 40;
 
 // API-250, API-252, API-253, API-254, API-256, API-257, API-258, API-259, API-261
 #[test]
 fn everything_holds_where_clients_follow_streams() {
-    let options = Options {
-        workload: Workload::Streams,
-        ..Options::default()
-    };
-    for seed in 1..=STREAM_SEEDS {
-        assert_holds(&simulate(seed, &options));
-    }
+    run(Workload::Streams, 1..=6);
 }
 
 #[test]
@@ -98,7 +74,7 @@ fn a_seed_replays_exactly() {
 }
 
 #[test]
-fn a_report_names_the_command_that_replays_it() {
+fn finds_cached_pages_and_names_the_command_that_replays_the_seed() {
     let report = find(Bug::PagesCached, Workload::Mixed);
     let command = format!(
         "cargo xtask sim backend --replay {} --bug pages-cached",
@@ -107,34 +83,62 @@ fn a_report_names_the_command_that_replays_it() {
     assert!(report.to_string().contains(&command), "{report}");
 }
 
-/// A test that a bug is found.
-macro_rules! finds {
-    ($($name:ident: $bug:expr, $workload:ident;)*) => {
-        $(
-            #[test]
-            fn $name() {
-                assert_ne!(find($bug, Workload::$workload).outcome.violations, []);
-            }
-        )*
-    };
-}
+/// The remaining seeds, in several tests so that they run in parallel.
+mod thorough {
+    use super::*;
 
-finds! {
-    finds_an_ignored_output_gate: Bug::OutputGateIgnored, Mixed;
-    finds_relaxed_durability: Bug::DurabilityRelaxed, Mixed;
-    finds_torn_transactions: Bug::TornTransactions, Mixed;
-    finds_a_publish_stored_in_parts: Bug::PublishSplit, Mixed;
-    finds_cached_pages: Bug::PagesCached, Mixed;
-    finds_a_boundary_that_is_too_high: Bug::BoundaryTooHigh, Mixed;
-    finds_an_ignored_chain: Bug::ChainIgnored, Mixed;
-    finds_metadata_of_the_answer: Bug::MetadataOfTheAnswer, Mixed;
-    finds_a_publish_stored_after_out_of_range: Bug::StoredAfterOutOfRange, Mixed;
-    finds_forgotten_alarms: Bug::AlarmsForgotten, Mixed;
-    finds_a_decision_before_all_have_prepared: Bug::DecideBeforeAllPrepared, Mixed;
-    finds_a_decision_that_is_dropped_early: Bug::DecisionDroppedEarly, Mixed;
-    finds_a_pending_publish_called_aborted: Bug::PendingAnsweredAborted, Mixed;
-    finds_a_time_per_shard: Bug::ServerTimePerShard, Mixed;
-    finds_an_ignored_head: Bug::HeadIgnored, Mixed;
-    finds_targets_read_before_registration: Bug::TargetBeforeRegistration, Streams;
-    finds_a_restarted_shard_that_is_not_registered_with: Bug::ReintroduceIgnored, Streams;
+    // API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
+    #[test]
+    fn everything_holds_in_seeds_17_to_44() {
+        run(Workload::Mixed, 17..=44);
+    }
+
+    // API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
+    #[test]
+    fn everything_holds_in_seeds_45_to_72() {
+        run(Workload::Mixed, 45..=72);
+    }
+
+    // API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
+    #[test]
+    fn everything_holds_in_seeds_73_to_100() {
+        run(Workload::Mixed, 73..=100);
+    }
+
+    // API-250, API-252, API-253, API-254, API-256, API-257, API-258, API-259, API-261
+    #[test]
+    fn everything_holds_in_more_seeds_with_streams() {
+        run(Workload::Streams, 7..=40);
+    }
+
+    /// A test that a bug is found.
+    macro_rules! finds {
+        ($($name:ident: $bug:expr, $workload:ident;)*) => {
+            $(
+                #[test]
+                fn $name() {
+                    assert_ne!(find($bug, Workload::$workload).outcome.violations, []);
+                }
+            )*
+        };
+    }
+
+    finds! {
+        finds_an_ignored_output_gate: Bug::OutputGateIgnored, Mixed;
+        finds_relaxed_durability: Bug::DurabilityRelaxed, Mixed;
+        finds_torn_transactions: Bug::TornTransactions, Mixed;
+        finds_a_publish_stored_in_parts: Bug::PublishSplit, Mixed;
+        finds_a_boundary_that_is_too_high: Bug::BoundaryTooHigh, Mixed;
+        finds_an_ignored_chain: Bug::ChainIgnored, Mixed;
+        finds_metadata_of_the_answer: Bug::MetadataOfTheAnswer, Mixed;
+        finds_a_publish_stored_after_out_of_range: Bug::StoredAfterOutOfRange, Mixed;
+        finds_forgotten_alarms: Bug::AlarmsForgotten, Mixed;
+        finds_a_decision_before_all_have_prepared: Bug::DecideBeforeAllPrepared, Mixed;
+        finds_a_decision_that_is_dropped_early: Bug::DecisionDroppedEarly, Mixed;
+        finds_a_pending_publish_called_aborted: Bug::PendingAnsweredAborted, Mixed;
+        finds_a_time_per_shard: Bug::ServerTimePerShard, Mixed;
+        finds_an_ignored_head: Bug::HeadIgnored, Mixed;
+        finds_targets_read_before_registration: Bug::TargetBeforeRegistration, Streams;
+        finds_a_restarted_shard_that_is_not_registered_with: Bug::ReintroduceIgnored, Streams;
+    }
 }

@@ -1,5 +1,7 @@
 //! Runs the conversation simulation on fixed seeds, and checks that it finds planted bugs.
 
+use std::ops::RangeInclusive;
+
 use conclave_sim::{
     conversation::{
         bugs::Bug,
@@ -10,8 +12,6 @@ use conclave_sim::{
     simulate,
 };
 
-/// The number of seeds in each test without a planted bug. The tests run in parallel.
-const SEEDS_PER_TEST: u64 = 10;
 /// Seeds within which a planted bug must be found.
 const SEEDS: u64 = 60;
 
@@ -19,9 +19,8 @@ fn assert_holds(report: &Report) {
     assert!(report.passed(), "{report}");
 }
 
-fn run(quarter: u64) {
-    let first = quarter * SEEDS_PER_TEST + 1;
-    for seed in first..first + SEEDS_PER_TEST {
+fn run(seeds: RangeInclusive<u64>) {
+    for seed in seeds {
         assert_holds(&simulate(seed, &Options::default()));
     }
 }
@@ -46,30 +45,8 @@ fn find(bug: Bug, members: usize, byzantine: usize, faults: &str, first: u64) ->
 }
 
 #[test]
-fn seeds_that_once_failed_hold() {
-    for (seed, options) in kept_seeds::<Options>() {
-        assert_holds(&simulate(seed, &options));
-    }
-}
-
-#[test]
-fn everything_holds_in_the_first_quarter_of_the_seeds() {
-    run(0);
-}
-
-#[test]
-fn everything_holds_in_the_second_quarter_of_the_seeds() {
-    run(1);
-}
-
-#[test]
-fn everything_holds_in_the_third_quarter_of_the_seeds() {
-    run(2);
-}
-
-#[test]
-fn everything_holds_in_the_last_quarter_of_the_seeds() {
-    run(3);
+fn everything_holds_in_the_first_seeds() {
+    run(1..=4);
 }
 
 fn run_scenario(scenario: Scenario, members: usize, byzantine: usize) {
@@ -92,7 +69,7 @@ fn members_that_begin_at_the_same_moment_end_on_one_topic_and_one_first_post() {
 
 #[test]
 fn a_later_post_takes_three_trips_and_a_first_post_at_most_five() {
-    for members in [2, 4, 10] {
+    for members in [2, 4] {
         run_scenario(Scenario::Steady, members, 0);
     }
 }
@@ -135,30 +112,67 @@ fn a_report_names_the_command_that_replays_it() {
     assert!(report.to_string().contains(&command), "{report}");
 }
 
-/// Declares one test per bug. The arguments are those of `find`.
-macro_rules! finds {
-    ($($name:ident: $bug:expr, $members:expr, $byzantine:expr, $faults:expr, $first:expr;)*) => {
-        $(
-            #[test]
-            fn $name() {
-                assert_ne!(find($bug, $members, $byzantine, $faults, $first).outcome.violations, []);
-            }
-        )*
-    };
-}
+/// The remaining seeds, in several tests so that they run in parallel.
+mod thorough {
+    use super::*;
 
-finds! {
-    finds_relaxed_durability: Bug::DurabilityRelaxed, 2, 0, "crash", 1;
-    finds_effects_before_their_commit: Bug::EffectsBeforeCommit, 2, 0, "crash,store", 12;
-    finds_torn_transactions: Bug::TornTransactions, 2, 0, "crash,store", 33;
-    finds_a_feed_that_passes_over_what_was_lost_in_a_crash: Bug::CursorBeforeEffects, 2, 0, "crash", 7;
-    finds_a_message_that_is_accepted_and_not_ordered: Bug::AcceptedNotOrdered, 2, 0, "all", 18;
-    finds_an_order_of_its_own: Bug::OrderOfItsOwn, 3, 0, "delay", 1;
-    finds_a_lock_that_survives_its_anchor: Bug::LockSurvivesReanchor, 2, 0, "restart,delay,lose", 10;
-    finds_evidence_that_outlives_its_lock: Bug::ReleasedLockKeepsEvidence, 2, 0, "restart,delay,lose", 10;
-    finds_a_lock_that_moves_without_its_certificate: Bug::SupersedeWithoutCertificate, 4, 1, "delay,crash", 83;
-    finds_copies_that_only_the_author_shares: Bug::OnlyAuthorShares, 2, 0, "none", 1;
-    finds_answers_that_wait_for_recovery: Bug::AnswersWaitForRecovery, 2, 0, "restart,crash,delay", 1;
-    finds_a_topic_that_is_read_from_its_head: Bug::TopicReadFromHead, 2, 0, "none", 1;
-    finds_signatures_that_outlive_their_beginning: Bug::RestartKeepsSignatures, 2, 0, "restart,delay", 1;
+    #[test]
+    fn seeds_that_once_failed_hold() {
+        for (seed, options) in kept_seeds::<Options>() {
+            assert_holds(&simulate(seed, &options));
+        }
+    }
+
+    #[test]
+    fn everything_holds_in_seeds_5_to_13() {
+        run(5..=13);
+    }
+
+    #[test]
+    fn everything_holds_in_seeds_14_to_22() {
+        run(14..=22);
+    }
+
+    #[test]
+    fn everything_holds_in_seeds_23_to_31() {
+        run(23..=31);
+    }
+
+    #[test]
+    fn everything_holds_in_seeds_32_to_40() {
+        run(32..=40);
+    }
+
+    #[test]
+    fn ten_members_take_no_more_trips_than_two() {
+        run_scenario(Scenario::Steady, 10, 0);
+    }
+
+    /// Declares one test per bug. The arguments are those of `find`.
+    macro_rules! finds {
+        ($($name:ident: $bug:expr, $members:expr, $byzantine:expr, $faults:expr, $first:expr;)*) => {
+            $(
+                #[test]
+                fn $name() {
+                    assert_ne!(find($bug, $members, $byzantine, $faults, $first).outcome.violations, []);
+                }
+            )*
+        };
+    }
+
+    finds! {
+        finds_relaxed_durability: Bug::DurabilityRelaxed, 2, 0, "crash", 1;
+        finds_effects_before_their_commit: Bug::EffectsBeforeCommit, 2, 0, "crash,store", 12;
+        finds_torn_transactions: Bug::TornTransactions, 2, 0, "crash,store", 33;
+        finds_a_feed_that_passes_over_what_was_lost_in_a_crash: Bug::CursorBeforeEffects, 2, 0, "crash", 7;
+        finds_a_message_that_is_accepted_and_not_ordered: Bug::AcceptedNotOrdered, 2, 0, "all", 18;
+        finds_an_order_of_its_own: Bug::OrderOfItsOwn, 3, 0, "delay", 1;
+        finds_a_lock_that_survives_its_anchor: Bug::LockSurvivesReanchor, 2, 0, "restart,delay,lose", 10;
+        finds_evidence_that_outlives_its_lock: Bug::ReleasedLockKeepsEvidence, 2, 0, "restart,delay,lose", 10;
+        finds_a_lock_that_moves_without_its_certificate: Bug::SupersedeWithoutCertificate, 4, 1, "delay,crash", 83;
+        finds_copies_that_only_the_author_shares: Bug::OnlyAuthorShares, 2, 0, "none", 1;
+        finds_answers_that_wait_for_recovery: Bug::AnswersWaitForRecovery, 2, 0, "restart,crash,delay", 1;
+        finds_a_topic_that_is_read_from_its_head: Bug::TopicReadFromHead, 2, 0, "none", 1;
+        finds_signatures_that_outlive_their_beginning: Bug::RestartKeepsSignatures, 2, 0, "restart,delay", 1;
+    }
 }
