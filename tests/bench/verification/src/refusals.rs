@@ -4,7 +4,7 @@ use std::hint::black_box;
 
 use conclave_conversation::{
     binding::{FramingError, Invitation, InvitationError, TopicKeys, seal_invitation},
-    engine::{Choice, Context, Delivered, Effect, Engine, Feed, Ignored, Input, Local, Step},
+    engine::{Choice, Context, Delivered, Effect, Engine, Feed, Ignored, Input, Local, Step, TimerId},
     membership::MembershipError,
     store::MemoryStore,
     test_support::{Conversation, registry, router_instance},
@@ -159,7 +159,15 @@ impl Case for Refusal {
         );
         assert_eq!(step.ignored.as_ref(), Some(&self.reason));
         // A long flood also sets the timer that stores the feed's cursor.
-        let is_timer = |effect: &Effect| matches!(effect, Effect::SetTimer { .. });
-        assert!(step.transitions.is_empty() && step.effects.iter().all(is_timer));
+        let is_cursor_timer = |effect: &Effect| {
+            matches!(
+                effect,
+                Effect::SetTimer {
+                    id: TimerId::InvitationCursor,
+                    ..
+                }
+            )
+        };
+        assert!(step.transitions.is_empty() && step.effects.iter().all(is_cursor_timer));
     }
 }
