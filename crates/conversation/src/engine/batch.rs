@@ -2,11 +2,10 @@
 //!
 //! A held step is lost in a crash together with its cursor, so its messages are read again.
 
-use super::effect::{Effect, Step};
-use super::input::{Context, TimerId};
-use super::limits::HELD_TRANSITIONS_MAX;
-use super::run::Engine;
-use super::timing::HOLD_MS;
+use super::Engine;
+use super::io::limits::HELD_TRANSITIONS_MAX;
+use super::io::timing::HOLD_MS;
+use super::io::{Context, Effect, Step, TimerId};
 use crate::store::Transition;
 
 /// The steps since the last commit. The shell [`add`](Self::add)s a step for each ready input, and then calls

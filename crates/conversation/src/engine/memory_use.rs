@@ -1,6 +1,6 @@
 //! Reports the memory used because of other agents' messages, so that operators and tests can check the limits.
 
-use super::run::Engine;
+use super::Engine;
 
 /// Counts of the items in memory because of other agents' messages, excluding certified history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -29,15 +29,16 @@ impl Engine {
         let mut memory_use = MemoryUse {
             watched: self.requests().filter(|request| !request.is_signed).count(),
             unasked: self.requests().filter(|request| request.is_signed).count(),
-            backlog_bytes: self.backlog.bytes(),
-            remembered: self.shared.memory.len(),
+            backlog_bytes: self.feeds.backlog_bytes(),
+            remembered: self.shared.remembered(),
             ..MemoryUse::default()
         };
         for (conversation_id, conversation) in &self.conversations {
-            memory_use.actions += conversation.actions.len();
-            memory_use.kept_for_later += conversation.run().map_or(0, |run| run.kept_for_later());
-            memory_use.envelopes += self.shared.outbox.pending(conversation_id);
-            memory_use.answers += conversation.answering.len();
+            let held = conversation.held_items();
+            memory_use.actions += held.actions;
+            memory_use.kept_for_later += held.kept_for_later;
+            memory_use.envelopes += self.shared.outbox().pending(conversation_id);
+            memory_use.answers += held.answers;
         }
         memory_use
     }

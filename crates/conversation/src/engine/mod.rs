@@ -17,140 +17,117 @@
 //! The shell passes each feed's messages in Router order, with their positions. Outside recovery, the feed's cursor is
 //! stored in the same transaction as the message's changes.
 //!
+//! # Parts
+//!
+//! [`Engine`] is made of parts (decision 0041). A part keeps its fields private, takes facts and returns decisions. It
+//! imports only the parts below it in this table; the tests in `layers` check that.
+//!
+//! | folder | purpose |
+//! | - | - |
+//! | `startup`, [`history`] | build the parts from the store; read verified pages of history |
+//! | `feeds` | which feeds the shell reads, how far, and how fast for strangers |
+//! | `contacts` | who is known or blocked, and whose posts may fill the store |
+//! | `topics` | each conversation's secret, its invitations and its notices |
+//! | `protocol` | one conversation, as the specification describes it |
+//! | `outbox` | queues messages, joins them into one publish, and retries it |
+//! | `io` | inputs, effects, errors, limits and timeouts |
+//!
+//! The files beside this one carry facts and decisions between the parts:
+//!
 //! | file | purpose |
 //! | - | - |
-//! | `run` | dispatches each input |
-//! | `router` | handles Router connections, restarts and send outcomes |
-//! | `dormancy` | resumes or recovers conversations after a restart, at once or when they are needed |
-//! | `feeds` | advances cursors and dispatches delivered messages |
-//! | `host` | binds posts (stores their intents) and acknowledges deliveries |
-//! | `invitation` | verifies received invitations, and limits requests |
-//! | `beginning` | brings all members onto one topic: secrets and topic signatures |
-//! | `watched` | keeps each conversation's topic, and opens and closes feeds |
-//! | `contacts`, `policy` | the owner's choices and settings: accept, block, sizes of shares |
-//! | `shares`, `pacing` | limit other agents' use of the store, and strangers' use of time |
-//! | `envelopes`, `announce` | make the envelopes to publish, with a message and without one |
-//! | `key_use` | detects that another endpoint uses the agent's key |
-//! | `author` | proposes a post, resends it, and proposes it again at a new head |
-//! | `vote` | decides which action to lock and sign |
-//! | `durability` | stages, votes for and certifies records, and creates deliveries |
-//! | `recovery` | catches up and re-anchors each conversation separately |
-//! | `stall` | reports the messages and members that a conversation waits for |
-//! | `outbox`, `bundle`, `drain` | queue messages, join them into one publish, and send and retry it |
-//! | `echoes` | recognizes the engine's own messages when they come back |
+//! | `run` | dispatches each input and timer, and ends the step |
+//! | `connection` | handles connections and restarts of the Router, and wakes conversations |
+//! | `receiving` | opens delivered envelopes, and passes their content on |
+//! | `invitations` | handles invitations, secrets and topic signatures |
+//! | `sends`, `choices` | handle the owner's posts, and its choices about agents and requests |
+//! | `entries` | stores entries, and opens and closes their feeds |
+//! | `publishing` | starts publishes, and handles their outcomes |
+//! | `queries`, `memory_use` | answer the shell's questions |
 //! | `batch` | joins steps into one commit |
-//! | `startup`, `stored`, `stored_evidence` | load and verify the store |
-//! | [`history`] | reads verified pages of history |
-//! | `heads` | signs where the history ends, and asks other members to do so |
-//! | `memory_use` | reports memory used because of other agents' messages |
 
-mod action_progress;
-mod announce;
-mod author;
-mod batch;
-mod beginning;
-mod bundle;
-mod chain;
 mod contacts;
-mod conversation;
-mod dormancy;
-mod drain;
-mod durability;
-mod echoes;
-mod effect;
-mod envelopes;
-mod error;
 mod feeds;
-mod heads;
 pub mod history;
-mod host;
-mod ignored;
-mod input;
-mod invitation;
-mod key_use;
-pub mod limits;
-mod memory_use;
-mod new_keys;
+mod io;
 mod outbox;
-mod pacing;
-mod policy;
-mod recovery;
-mod router;
-mod run;
-mod shared;
-mod shares;
-mod stall;
+mod protocol;
 mod startup;
-mod step_builder;
-mod stored;
-mod stored_evidence;
-mod text;
-pub mod timing;
-mod vote;
-mod watched;
+mod topics;
 
-use conclave_crypto::{AgentCard, AgentKey, RegistryKeys, WireVersion, WireVersions};
+mod batch;
+mod choices;
+mod connection;
+mod entries;
+mod invitations;
+#[cfg(test)]
+mod layers;
+mod memory_use;
+mod publishing;
+mod queries;
+mod receiving;
+mod run;
+mod sends;
+
+use std::collections::VecDeque;
+
+use conclave_crypto::RegistryKeys;
+
+use self::contacts::Contacts;
+use self::feeds::Feeds;
+use self::io::StepBuilder;
+use self::protocol::{Conversations, Shared};
+use self::topics::{Announcer, Topics};
 
 pub use batch::Batch;
-pub use bundle::RouterKind;
-pub use contacts::{Choice, ContactView, RequestView, Standing};
-pub use effect::{
-    ConversationStatus, Delivery, Effect, RecoveryPhase, RecoveryReason, RecoveryState, SendMode, SentPost,
-    Stage, Stall, Step, Transmit, WaitingFor,
-};
-pub use error::{AcknowledgeError, Corruption, Fatal, OpenError, RouterFault, SendError};
-pub use heads::SignedHeads;
-pub use ignored::Ignored;
-pub use input::{
-    AttemptId, Context, Delivered, Feed, Input, ReadId, RequestId, SendOutcome, SendRequest, TimerId,
+pub use contacts::{ContactView, RequestView, Standing};
+pub use history::SignedHeads;
+pub use io::{
+    Accept, AcknowledgeError, AttemptId, Choice, Context, ConversationStatus, Corruption, Delivered,
+    Delivery, Effect, Fatal, Feed, Ignored, Input, Local, OpenError, Policy, ReadId, RecoveryPhase,
+    RecoveryReason, RecoveryState, RequestId, RouterFault, RouterKind, SendError, SendMode, SendOutcome,
+    SendRequest, SentPost, Stage, Stall, Step, TimerId, Transmit, WaitingFor, limits, timing,
 };
 pub use memory_use::MemoryUse;
-pub use policy::{Accept, Policy};
-pub use run::{ConversationView, Engine, LockedPost};
+pub use protocol::{ConversationView, LockedPost};
 pub use startup::{EvidenceBatch, EvidenceChecker, Startup, admit_outbox};
 
-/// The local agent's identity, the trusted Registry key, and the accepted wire versions.
-#[derive(Clone)]
-pub struct Local {
-    /// The local agent's card, verified under `registry`.
-    pub card: AgentCard,
-    /// The local agent's key.
-    pub key: AgentKey,
-    /// The pinned key of the Registry, and its successors.
-    pub registry: RegistryKeys,
-    /// The version written into new intents, packets and envelopes.
-    pub wire_version: WireVersion,
-    /// The versions an outer envelope may carry.
-    pub live: WireVersions,
-    /// The versions that nested and stored values may carry.
-    pub history: WireVersions,
-    /// The owner's settings for requests and shares.
-    pub policy: Policy,
-    /// What the Router promises about a publish.
-    pub router: RouterKind,
+/// One agent's side of all its conversations.
+pub struct Engine {
+    shared: Shared,
+    conversations: Conversations,
+    topics: Topics,
+    announcer: Announcer,
+    contacts: Contacts,
+    feeds: Feeds,
+    /// Sends that wait for the Router, in order.
+    waiting: VecDeque<SendRequest>,
 }
 
 impl Engine {
+    /// Joins the parts that startup has built, and decides which conversations are read.
+    fn new(
+        shared: Shared,
+        conversations: Conversations,
+        topics: Topics,
+        feeds: Feeds,
+        builder: &mut StepBuilder<'_>,
+    ) -> Self {
+        let mut engine = Engine {
+            contacts: Contacts::new(shared.local_id(), shared.local().policy),
+            shared,
+            conversations,
+            topics,
+            announcer: Announcer::default(),
+            feeds,
+            waiting: VecDeque::new(),
+        };
+        engine.review(builder);
+        engine
+    }
+
     /// Accepts cards signed by any of `keys` from now on. They must include every key that was trusted before.
     pub fn trust(&mut self, keys: &RegistryKeys) {
-        if self.shared.local.registry != *keys {
-            self.shared.local.registry = keys.clone();
-        }
-    }
-}
-
-impl Local {
-    /// Creates a local identity with this build's wire versions.
-    pub fn new(card: AgentCard, key: AgentKey, registry: impl Into<RegistryKeys>) -> Self {
-        Local {
-            card,
-            key,
-            registry: registry.into(),
-            wire_version: conclave_crypto::WIRE_VERSION,
-            live: WireVersions::live(),
-            history: WireVersions::history(),
-            policy: Policy::default(),
-            router: RouterKind::default(),
-        }
+        self.shared.set_registry(keys);
     }
 }

@@ -1,179 +1,95 @@
-//! The `Engine` type. Start at `handle`, which turns one input into one step.
+//! Turns one input into one step. Start at `Engine::handle`.
 
-use std::collections::{BTreeSet, VecDeque};
-
-use conclave_crypto::{AgentId, RouterInstanceId};
-use litemap::LiteMap;
-
-use super::announce::Announcement;
-use super::conversation::Conversation;
-use super::effect::{ConversationStatus, Effect, Step};
-use super::error::{Fatal, SendError};
-use super::input::{Context, Feed, Input, SendRequest};
-use super::pacing::{Backlog, Pace};
-use super::shared::Shared;
-use super::shares::Ledger;
-use super::stall::Touched;
-use super::step_builder::StepBuilder;
-use crate::binding::MisusedCards;
-use crate::certificates::SignerMap;
-use crate::membership::Membership;
-use crate::store::rows::TransportCursorRow;
+use super::Engine;
+use super::io::{Context, Effect, Fatal, Feed, Input, SendError, SendOutcome, Step, StepBuilder, TimerId};
+use crate::binding::HeadMessage;
 use crate::store::transition::RetireKey;
-use crate::values::{ActionHash, ConversationId, PostIntent, RecordCore};
+use crate::values::ConversationId;
 
-/// One agent's side of all its conversations.
-pub struct Engine {
-    pub(super) shared: Shared,
-    pub(super) conversations: LiteMap<ConversationId, Conversation>,
-    pub(super) cursors: LiteMap<Feed, TransportCursorRow>,
-    /// By how many envelopes the invitation feed's cursor in memory is ahead of the stored one.
-    pub(super) unstored_invitations: u32,
-    /// The feeds that the shell reads, each with the number of its reader.
-    pub(super) readings: LiteMap<Feed, u64>,
-    pub(super) next_reading: u64,
-    /// The reader and the nonce of the latest envelopes that opened, oldest first.
-    pub(super) opened: VecDeque<(u64, [u8; 12])>,
-    pub(super) misused_cards: MisusedCards,
-    pub(super) ledger: Ledger,
-    /// Whether the end of the step must decide again which conversations are read.
-    pub(super) needs_review: bool,
-    pub(super) pace: Pace,
-    pub(super) backlog: Backlog,
-    /// Conversations that may have something to announce at the end of the batch.
-    pub(super) to_announce: Vec<ConversationId>,
-    pub(super) announcements: Vec<Announcement>,
-    /// Sends that wait for the Router, in order.
-    pub(super) waiting: VecDeque<SendRequest>,
-    /// The messages to resend after a restart, kept until their conversation wakes.
-    pub(super) unresumed: LiteMap<ConversationId, Resume>,
-}
-
-/// The state that decides which messages to resend after a restart.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Resume {
-    /// Staged records whose action-certified copy has not been queued.
-    pub(super) owed: Vec<ActionHash>,
-    /// The plaintexts of the envelopes already in the outbox.
-    pub(super) pending: BTreeSet<Vec<u8>>,
-}
-
-/// A summary of a conversation for the store's owner.
+/// The conversations whose waiting state an input can change.
 #[derive(Clone, Copy, Debug)]
-pub struct ConversationView<'a> {
-    /// Its members.
-    pub membership: &'a Membership,
-    /// Whether it is recovering.
-    pub status: ConversationStatus,
-    /// How many certified records it has.
-    pub records: u64,
-    /// How many posts of the local agent are unfinished.
-    pub unfinished: usize,
+pub(super) enum Touched {
+    None,
+    One(ConversationId),
+    Every,
 }
 
-/// The uncertified post that is locked at a conversation's head.
-#[derive(Clone, Debug)]
-pub struct LockedPost<'a> {
-    /// The post.
-    pub intent: &'a PostIntent,
-    /// Whether the post is a GENESIS, which every member must sign.
-    pub is_genesis: bool,
-    /// Whether its record is staged locally.
-    pub is_stored: bool,
-    /// The members known to have signed its action.
-    pub signed_by: Vec<AgentId>,
-    /// The members known to have stored its record.
-    pub stored_by: Vec<AgentId>,
+impl Touched {
+    pub(super) fn of_feed(feed: Feed) -> Self {
+        match feed {
+            Feed::Conversation(id) => Touched::One(id),
+            Feed::Invitations => Touched::None,
+        }
+    }
+
+    fn by(input: &Input) -> Self {
+        match input {
+            Input::RouterInstance { .. }
+            | Input::SendOutcome {
+                outcome: SendOutcome::RouterRestarted { .. },
+                ..
+            } => Touched::Every,
+            Input::Delivered(delivered) => Touched::of_feed(delivered.feed),
+            Input::FeedGap { conversation_id } => Touched::One(*conversation_id),
+            Input::Rows { read_id, .. } => Touched::One(read_id.conversation_id),
+            Input::Send(request) => Touched::One(*request.membership.conversation_id()),
+            Input::Timer(
+                TimerId::Resend(id) | TimerId::Drain(id) | TimerId::CatchUp(id) | TimerId::Stall(id),
+            ) => Touched::One(*id),
+            Input::Timer(
+                TimerId::Attach(_)
+                | TimerId::Delivery(_)
+                | TimerId::Announce(_)
+                | TimerId::Backlog
+                | TimerId::Room
+                | TimerId::Commit
+                | TimerId::InvitationCursor,
+            )
+            | Input::Choice(_)
+            | Input::AskForHeads { .. }
+            | Input::Acknowledge { .. }
+            | Input::SendOutcome { .. } => Touched::None,
+        }
+    }
 }
 
 impl Engine {
-    /// Returns the stored conversations, sorted by id.
-    pub fn conversations(&self) -> impl Iterator<Item = ConversationView<'_>> {
-        self.conversations.values().map(|conversation| ConversationView {
-            membership: &conversation.membership,
-            status: conversation.status(),
-            records: conversation.next_ordinal,
-            unfinished: conversation.intents.len(),
-        })
-    }
-
-    /// The local agent's posts that are stored but not yet certified, oldest first.
-    pub fn unfinished_posts(&self, conversation_id: &ConversationId) -> impl Iterator<Item = &PostIntent> {
-        let conversation = self.conversations.get(conversation_id);
-        conversation
-            .into_iter()
-            .flat_map(|held| held.intents.iter().map(|intent| &intent.intent))
-    }
-
-    /// Returns the post that is locked at a conversation's head, if any.
-    pub fn locked_post(&self, conversation_id: &ConversationId) -> Option<LockedPost<'_>> {
-        let conversation = self.conversations.get(conversation_id)?;
-        let progress = conversation.actions.get(&conversation.locked?)?;
-        let signers = |of: &SignerMap| of.iter().map(|held| *held.signer()).collect();
-        Some(LockedPost {
-            intent: progress.record.core().post_intent(),
-            is_genesis: matches!(progress.record.core(), RecordCore::Genesis(_)),
-            is_stored: progress.staged,
-            signed_by: signers(&progress.signatures),
-            stored_by: signers(&progress.votes),
-        })
-    }
-
-    /// The Router instance the transport reported last.
-    pub fn router_instance(&self) -> Option<RouterInstanceId> {
-        self.shared.instance
-    }
-
     /// Handles one input. The module documentation describes what the shell must do with the step.
     pub fn handle(&mut self, input: Input, context: Context<'_>) -> Step {
         let mut builder = StepBuilder::new(context);
-        if self.shared.fatal.is_none() {
-            let (touched, instance) = (Touched::by(&input), self.shared.instance);
-            self.take(input, &mut builder);
-            self.keep_recovered_cursors(&mut builder);
-            self.review(&mut builder);
-            // Junk causes no commit, but its cursor is stored with any other change.
-            if !builder.step.transitions.is_empty() {
-                self.keep_invitation_cursor(&mut builder);
+        match (self.shared.fatal(), input) {
+            (None, input) => {
+                let (touched, instance) = (Touched::by(&input), self.shared.instance());
+                self.on_input(input, &mut builder);
+                // Any input that changed the Router instance affects every conversation.
+                let is_same = self.shared.instance() == instance;
+                self.end_step(if is_same { touched } else { Touched::Every }, &mut builder);
             }
-            // Any input that changed the Router instance affects every conversation.
-            let is_same = self.shared.instance == instance;
-            self.show_waits(if is_same { touched } else { Touched::Every }, &mut builder);
-        } else {
-            self.refuse(input, &mut builder);
-        }
-        match self.shared.fatal.clone() {
-            // Discard the failed step, except for send errors. The engine stops.
-            Some(reason) => {
-                builder.step.transitions.clear();
-                if reason == Fatal::KeyUsedElsewhere {
-                    builder.commit(RetireKey);
-                }
-                builder
-                    .step
-                    .effects
-                    .retain(|effect| matches!(effect, Effect::Sent { result: Err(_), .. }));
-                builder.effect(Effect::Fatal { reason });
-                builder.step
+            (Some(reason), Input::Send(request)) => {
+                builder.sent(request.request_id, Err(SendError::Stopped(reason.clone())));
             }
-            None => builder.step,
+            (Some(_), _) => {}
         }
+        if let Some(reason) = self.shared.fatal() {
+            stop(reason.clone(), &mut builder);
+        }
+        builder.step
     }
 
     /// Starts the publishes that are due. Call it after each batch of inputs, so that their messages share a publish.
     pub fn begin(&mut self, context: Context<'_>) -> Step {
         let mut builder = StepBuilder::new(context);
-        if self.shared.fatal.is_none() {
+        if self.shared.fatal().is_none() {
             self.begin_sending(&mut builder);
         }
         builder.step
     }
 
-    fn take(&mut self, input: Input, builder: &mut StepBuilder<'_>) {
+    fn on_input(&mut self, input: Input, builder: &mut StepBuilder<'_>) {
         match input {
             Input::RouterInstance { router_instance_id } => self.attach(router_instance_id, builder),
             Input::Delivered(delivered) => self.deliver(*delivered, builder),
-            Input::FeedGap { conversation_id } => self.feed_gap(conversation_id, builder),
+            Input::FeedGap { conversation_id } => self.on_gap(&conversation_id, builder),
             Input::Rows { read_id, rows } => {
                 if let Some(conversation) = self.conversations.get_mut(&read_id.conversation_id) {
                     conversation.on_rows(read_id.requester, &rows, &mut self.shared, builder);
@@ -181,20 +97,103 @@ impl Engine {
             }
             Input::Choice(choice) => self.choose(*choice, builder),
             Input::Send(request) => self.send(*request, builder),
-            Input::Acknowledge { delivery_token } => self.acknowledge(delivery_token, builder),
+            Input::Acknowledge { delivery_token } => {
+                let result = self.shared.deliveries_mut().acknowledge(delivery_token, builder);
+                builder.effect(Effect::Acknowledged {
+                    delivery_token,
+                    result,
+                });
+            }
             Input::AskForHeads {
                 conversation_id,
                 places,
-            } => self.ask_for_heads(conversation_id, places, builder),
-            Input::Timer(timer) => self.timer(timer, builder),
-            Input::SendOutcome { attempt, outcome } => self.outcome(attempt, &outcome, builder),
+            } => {
+                let (asker, asked_ms) = (self.shared.local_id(), builder.now_ms);
+                let request = HeadMessage::Request {
+                    asker,
+                    places,
+                    asked_ms,
+                };
+                self.send_head_message(&conversation_id, request);
+            }
+            Input::Timer(timer) => self.on_timer(timer, builder),
+            Input::SendOutcome { attempt, outcome } => self.on_outcome(attempt, &outcome, builder),
         }
     }
 
-    /// Fails a send because the engine has stopped. Ignores other inputs.
-    fn refuse(&mut self, input: Input, builder: &mut StepBuilder<'_>) {
-        if let (Input::Send(request), Some(reason)) = (input, self.shared.fatal.clone()) {
-            builder.sent(request.request_id, Err(SendError::Stopped(reason)));
+    fn on_timer(&mut self, timer: TimerId, builder: &mut StepBuilder<'_>) {
+        match timer {
+            TimerId::Attach(request_id) => self.give_up_waiting(request_id, builder),
+            TimerId::Delivery(request_id) => self.give_up_delivery(request_id, builder),
+            TimerId::Announce(id) => self.announcer.check(id),
+            TimerId::Backlog => self.take_turn(builder),
+            TimerId::InvitationCursor => self.feeds.cursors_mut().store_invitations(builder),
+            TimerId::Room => self.contacts.on_change(),
+            TimerId::Resend(id) => {
+                let (conversation, trip) = (self.conversations.get_mut(&id), self.shared.outbox().trip());
+                if let Some(watched) = self.topics.get_mut(&id) {
+                    self.announcer
+                        .ask_again(watched, conversation.is_some(), trip, builder);
+                }
+                if let Some(conversation) = conversation {
+                    conversation.resend(&mut self.shared, builder);
+                }
+            }
+            TimerId::CatchUp(id) => {
+                if let Some(conversation) = self.conversations.get_mut(&id) {
+                    conversation.retry_catch_up(&mut self.shared, builder);
+                }
+            }
+            TimerId::Stall(id) => {
+                if let Some(conversation) = self.conversations.get_mut(&id) {
+                    conversation.wait_lasts();
+                }
+            }
+            TimerId::Drain(id) => self.shared.outbox_mut().on_timer(&id),
+            TimerId::Commit => {}
         }
     }
+
+    /// Carries what the input did in the conversations to the other parts, and reports what the conversations wait for.
+    fn end_step(&mut self, touched: Touched, builder: &mut StepBuilder<'_>) {
+        for id in self.shared.take_recovered() {
+            self.feeds.cursors().store(Feed::Conversation(id), builder);
+        }
+        self.review(builder);
+        // Junk causes no commit, but its cursor is stored with any other change.
+        if !builder.step.transitions.is_empty() {
+            self.feeds.cursors_mut().store_invitations(builder);
+        }
+        self.show_waits(touched, builder);
+    }
+
+    /// Reports changes in the stall and recovery state of the affected conversations.
+    pub(super) fn show_waits(&mut self, touched: Touched, builder: &mut StepBuilder<'_>) {
+        match touched {
+            Touched::None => {}
+            Touched::One(id) => {
+                if let Some(conversation) = self.conversations.get_mut(&id) {
+                    conversation.show_wait(&self.shared, builder);
+                }
+            }
+            Touched::Every => {
+                for (_, conversation) in &mut self.conversations {
+                    conversation.show_wait(&self.shared, builder);
+                }
+            }
+        }
+    }
+}
+
+/// Discards the step of a stopped engine, except for its send errors.
+fn stop(reason: Fatal, builder: &mut StepBuilder<'_>) {
+    builder.step.transitions.clear();
+    if reason == Fatal::KeyUsedElsewhere {
+        builder.commit(RetireKey);
+    }
+    builder
+        .step
+        .effects
+        .retain(|effect| matches!(effect, Effect::Sent { result: Err(_), .. }));
+    builder.effect(Effect::Fatal { reason });
 }

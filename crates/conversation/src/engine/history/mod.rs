@@ -1,26 +1,26 @@
-//! Reads a history page by page. `plan_history` selects the rows from the in-memory chain, the shell reads them, and
-//! `read_history` verifies them as startup does.
+//! Reads a history page by page. `HistoryPlan::new` selects the rows from the in-memory chain, the shell reads them, and
+//! `HistoryPlan::read` verifies them as startup does.
 //!
 //! A page's cost does not depend on the history's length: only its own rows are read and verified, and recently
 //! verified statements are cached. Pages belong to a snapshot. A chain only grows, so a snapshot is just an end
 //! position.
 
+mod signed_heads;
 #[cfg(any(test, feature = "test-support"))]
 mod test_support;
 
 use conclave_crypto::AgentId;
 
-use crate::engine::Engine;
-use crate::engine::chain::{Chain, Next};
-use crate::engine::conversation::{Conversation, foundation};
-use crate::engine::error::Corruption;
-use crate::engine::stored::{Trust, corrupt, require};
+use crate::engine::io::Corruption;
+use crate::engine::protocol::stored::{Trust, corrupt, require};
+use crate::engine::protocol::{Chain, Conversation, Conversations, Next};
 use crate::membership::Membership;
 use crate::store::rows::{ConversationStateRow, MembershipRow};
 use crate::store::{Key, Read, Row, Snapshot};
 use crate::values::{CatchUpItem, ConversationId, PostId, RecordHash};
 use crate::verification::Position;
 
+pub use signed_heads::SignedHeads;
 #[cfg(any(test, feature = "test-support"))]
 pub use test_support::{History, HistoryEntry, read, reads};
 
@@ -86,13 +86,6 @@ pub struct HistoryPlan {
     reads: Vec<Read>,
 }
 
-impl HistoryPlan {
-    /// The store reads that the page needs.
-    pub fn reads(&self) -> &[Read] {
-        &self.reads
-    }
-}
-
 /// A page of verified history items, in order.
 #[derive(Clone, Debug)]
 pub struct HistoryPage {
@@ -108,40 +101,38 @@ pub struct HistoryPage {
     pub items: Vec<CatchUpItem>,
 }
 
-impl Engine {
+impl HistorySnapshot {
+    /// A conversation's whole history as it is now.
+    fn of(conversation: &Conversation) -> Self {
+        HistorySnapshot {
+            end: HistoryPlace {
+                records: conversation.records(),
+                reanchors: conversation.reanchors(),
+            },
+            head: conversation.head_record().copied(),
+        }
+    }
+}
+
+impl HistoryPlan {
     /// Plans a page of at most `items_max` items from `start`. Takes a new snapshot if `snapshot` is `None`.
-    ///
-    /// # Errors
-    /// [`HistoryError`] if the conversation, the start or the snapshot is unknown.
-    pub fn plan_history(
-        &self,
-        conversation_id: &ConversationId,
+    pub(crate) fn new(
+        conversation: &Conversation,
         snapshot: Option<HistorySnapshot>,
         start: HistoryStart,
         items_max: usize,
-    ) -> Result<HistoryPlan, HistoryError> {
-        let conversation = self
-            .conversations
-            .get(conversation_id)
-            .ok_or(HistoryError::UnknownConversation)?;
-        let chain = &conversation.chain;
-        let (records, anchors) = (conversation.next_ordinal, chain.anchors().len() as u64);
-        let now = HistoryPlace {
-            records,
-            reanchors: anchors - 1,
-        };
-        let snapshot = snapshot.unwrap_or(HistorySnapshot {
-            end: now,
-            head: head_before(chain, now),
-        });
-        let is_of_it = snapshot.end.records <= now.records
-            && snapshot.end.reanchors <= now.reanchors
+    ) -> Result<Self, HistoryError> {
+        let (chain, now) = (conversation.chain(), HistorySnapshot::of(conversation));
+        let conversation_id = conversation.membership().conversation_id();
+        let snapshot = snapshot.unwrap_or(now);
+        let is_of_it = snapshot.end.records <= now.end.records
+            && snapshot.end.reanchors <= now.end.reanchors
             && head_before(chain, snapshot.end) == snapshot.head;
         if !is_of_it {
             return Err(HistoryError::ForeignSnapshot);
         }
-        let start = conversation.history_place(start)?;
-        let items_max = items_of_a_page(items_max, conversation.membership.len());
+        let start = place_of(start, conversation)?;
+        let items_max = items_of_a_page(items_max, conversation.membership().len());
         let (mut items, mut next) = (Vec::new(), start);
         while items.len() < items_max
             && let Some(item) = next_at(chain, next)
@@ -169,17 +160,23 @@ impl Engine {
         })
     }
 
-    /// Builds and verifies a page from the results of the plan's [reads](HistoryPlan::reads). Ignores extra rows.
-    ///
-    /// # Errors
-    /// [`Corruption`] for the first row that is inconsistent or does not verify.
-    pub fn read_history(&mut self, plan: HistoryPlan, rows: &Snapshot) -> Result<HistoryPage, Corruption> {
-        let (conversations, shared) = (&self.conversations, &mut self.shared);
-        let key = Key::of(plan.conversation_id);
+    /// The store reads that the page needs.
+    pub fn reads(&self) -> &[Read] {
+        &self.reads
+    }
+
+    /// Builds and verifies the page from the results of its [reads](Self::reads).
+    pub(crate) fn read(
+        self,
+        rows: &Snapshot,
+        conversations: &Conversations,
+        trust: &mut Trust<'_>,
+    ) -> Result<HistoryPage, Corruption> {
+        let key = Key::of(self.conversation_id);
         let stored: MembershipRow = rows.required(&key)?;
         let state: ConversationStateRow = rows.required(&key)?;
-        let held = conversations.get(&plan.conversation_id);
-        let held = held.filter(|held| foundation(&held.membership, &held.anchor).membership == stored);
+        let held = conversations.get(&self.conversation_id);
+        let held = held.filter(|held| held.has_membership_row(&stored));
         // No need to verify the descriptor again: its bytes equal those of the verified one in memory.
         let Some(conversation) = held else {
             return Err(corrupt(&stored, "it is not the membership the conversation has"));
@@ -191,56 +188,53 @@ impl Engine {
         )?;
         require(
             &state,
-            u64::try_from(state.head_ordinal + 1).is_ok_and(|records| records >= plan.snapshot.end.records),
+            u64::try_from(state.head_ordinal + 1).is_ok_and(|records| records >= self.snapshot.end.records),
             "the head lies before records that are certified",
         )?;
-        let mut trust = Trust::new(&shared.local, &mut shared.memory);
         let mut items = Vec::new();
-        for item in &plan.items {
-            items.extend(conversation.load_item(rows, *item, &mut trust)?);
+        for item in &self.items {
+            items.extend(conversation.load_item(rows, *item, trust)?);
         }
         Ok(HistoryPage {
-            membership: conversation.membership.clone(),
-            snapshot: plan.snapshot,
-            start: plan.start,
-            next: plan.next,
+            membership: conversation.membership().clone(),
+            snapshot: self.snapshot,
+            start: self.start,
+            next: self.next,
             items,
         })
     }
 }
 
-impl Conversation {
-    fn history_place(&self, start: HistoryStart) -> Result<HistoryPlace, HistoryError> {
-        let chain = &self.chain;
-        let after = |records: u64| {
-            let anchor_of = |ordinal| chain.link(ordinal).and_then(|link| chain.place_of_anchor(link));
-            let reanchors = records.checked_sub(1).map_or(Some(0), anchor_of);
-            HistoryPlace {
-                records,
-                // Past the end the page is empty, so the anchor does not matter.
-                reanchors: reanchors.unwrap_or_default(),
-            }
-        };
-        match start {
-            HistoryStart::Place(place) => Ok(place),
-            HistoryStart::AfterRecords(records) => Ok(after(records)),
-            HistoryStart::After(record) => {
-                let ordinal = chain.ordinal(&record).ok_or(HistoryError::UnknownRecord)?;
-                Ok(after(ordinal + 1))
-            }
-            HistoryStart::Post(post, author) => {
-                let authors = self.membership.agent_ids().into_iter();
-                let ordinal = authors
-                    .filter(|member| author.is_none_or(|author| author == *member))
-                    .filter_map(|member| Some(self.posts.get(&(member, post))?.ordinal))
-                    .min()
-                    .ok_or(HistoryError::UnknownPost)?;
-                let link = chain.link(ordinal).ok_or(HistoryError::UnknownPost)?;
-                Ok(HistoryPlace {
-                    records: ordinal,
-                    reanchors: chain.place_of_anchor(link).ok_or(HistoryError::UnknownPost)?,
-                })
-            }
+fn place_of(start: HistoryStart, conversation: &Conversation) -> Result<HistoryPlace, HistoryError> {
+    let chain = conversation.chain();
+    let after = |records: u64| {
+        let anchor_of = |ordinal| chain.link(ordinal).and_then(|link| chain.place_of_anchor(link));
+        let reanchors = records.checked_sub(1).map_or(Some(0), anchor_of);
+        HistoryPlace {
+            records,
+            // Past the end the page is empty, so the anchor does not matter.
+            reanchors: reanchors.unwrap_or_default(),
+        }
+    };
+    match start {
+        HistoryStart::Place(place) => Ok(place),
+        HistoryStart::AfterRecords(records) => Ok(after(records)),
+        HistoryStart::After(record) => {
+            let ordinal = chain.ordinal(&record).ok_or(HistoryError::UnknownRecord)?;
+            Ok(after(ordinal + 1))
+        }
+        HistoryStart::Post(post, author) => {
+            let authors = conversation.membership().agent_ids().into_iter();
+            let ordinal = authors
+                .filter(|member| author.is_none_or(|author| author == *member))
+                .filter_map(|member| conversation.ordinal_of(member, post))
+                .min()
+                .ok_or(HistoryError::UnknownPost)?;
+            let link = chain.link(ordinal).ok_or(HistoryError::UnknownPost)?;
+            Ok(HistoryPlace {
+                records: ordinal,
+                reanchors: chain.place_of_anchor(link).ok_or(HistoryError::UnknownPost)?,
+            })
         }
     }
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use conclave_crypto::{AgentId, EncodedSignedMessage, TrustedKeys, WireVersions};
 
 use crate::certificates::{EvidenceMemory, SignerMap};
-use crate::engine::error::Corruption;
-use crate::engine::stored::{ChainWalk, Foundations, Trust};
+use crate::engine::io::Corruption;
+use crate::engine::protocol::stored::{ChainWalk, Foundations, Trust};
 use crate::membership::Membership;
 use crate::store::{Key, Read, Snapshot, Table};
 use crate::values::{ActionHash, AnchorHash, ConversationId, RecordCore, RecordHash};

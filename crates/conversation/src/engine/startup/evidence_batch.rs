@@ -7,7 +7,7 @@
 use conclave_crypto::{EncodedSignedMessage, PublicKey, TrustedKeys, UnverifiedSignature, WireVersions};
 
 use crate::certificates::{EvidenceMemory, Subject, verify_evidence};
-use crate::engine::action_progress::subject_id;
+use crate::engine::protocol::subject_id;
 use crate::membership::Membership;
 use crate::store::rows::{EvidenceRow, MembershipRow};
 use crate::store::{Key, Row, Snapshot};

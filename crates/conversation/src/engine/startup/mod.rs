@@ -2,40 +2,31 @@
 //!
 //! Every row is verified before use. One invalid row fails the startup; nothing is repaired, skipped or deleted.
 
-mod completions;
 mod evidence_batch;
-mod loading;
 mod transport;
 mod watched;
 
-use std::collections::VecDeque;
-
 use litemap::LiteMap;
 
-use self::completions::posts_by_conversation;
-use self::loading::Loading;
-use self::transport::{load_cursors, load_deliveries, load_numbers, load_outbox};
+use self::transport::{load_deliveries, load_numbers, load_outbox, next_number};
 use self::watched::load_watched;
-
-pub use self::evidence_batch::{EvidenceBatch, EvidenceChecker};
-pub use self::transport::admit_outbox;
-use crate::binding::MisusedCards;
 use crate::certificates::EvidenceMemory;
-use crate::engine::Local;
-use crate::engine::conversation::Conversation;
-use crate::engine::effect::Step;
-use crate::engine::error::{Corruption, OpenError};
-use crate::engine::input::Context;
-use crate::engine::run::{Engine, Resume};
-use crate::engine::shared::Shared;
-use crate::engine::step_builder::StepBuilder;
-use crate::engine::stored::{Trust, corrupt, held};
-use crate::engine::text::utf8;
-use crate::engine::watched::Watched;
-use crate::store::rows::{ConversationStateRow, IdentityBindingRow, PostIntentRow, WatchedConversationRow};
+use crate::engine::Engine;
+use crate::engine::feeds::Feeds;
+use crate::engine::io::text::utf8;
+use crate::engine::io::{Context, Corruption, Local, OpenError, Step, StepBuilder};
+use crate::engine::protocol::stored::{Loading, Trust, corrupt, held, posts_by_conversation};
+use crate::engine::protocol::{Conversations, Shared};
+use crate::engine::topics::{Topics, Watched};
+use crate::store::rows::{
+    ConversationStateRow, IdentityBindingRow, PostIntentRow, Sequence, WatchedConversationRow,
+};
 use crate::store::transition::BindIdentity;
 use crate::store::{Key, KeyPart, Snapshot, Table};
 use crate::values::ConversationId;
+
+pub use self::evidence_batch::{EvidenceBatch, EvidenceChecker};
+pub use self::transport::admit_outbox;
 
 impl Engine {
     /// Opens an engine from all rows of a store by running [`Startup`] to the end.
@@ -60,8 +51,7 @@ pub struct Startup<'a> {
     posts: LiteMap<ConversationId, Vec<PostIntentRow>>,
     unloaded: std::vec::IntoIter<ConversationId>,
     loading: Option<Loading>,
-    conversations: LiteMap<ConversationId, Conversation>,
-    unresumed: LiteMap<ConversationId, Resume>,
+    conversations: Conversations,
     unloaded_entries: std::vec::IntoIter<WatchedConversationRow>,
     watched: LiteMap<ConversationId, Box<Watched>>,
     verified: u64,
@@ -108,7 +98,6 @@ impl<'a> Startup<'a> {
             unloaded: ids.into_iter(),
             loading: None,
             conversations: LiteMap::new(),
-            unresumed: LiteMap::new(),
             unloaded_entries: rows.rows()?.into_iter(),
             watched: LiteMap::new(),
             verified: 0,
@@ -165,10 +154,9 @@ impl<'a> Startup<'a> {
             self.verified += 1;
             self.loading = Some(loading);
         } else {
-            let (conversation, resume) = loading.finish(self.rows, &mut trust)?;
-            let id = *conversation.membership.conversation_id();
+            let conversation = loading.finish(self.rows, &mut trust)?;
+            let id = *conversation.membership().conversation_id();
             self.conversations.insert(id, conversation);
-            self.unresumed.insert(id, resume);
         }
         Ok(false)
     }
@@ -191,16 +179,15 @@ impl<'a> Startup<'a> {
             };
         };
         let trust = Trust::new(&self.local, &mut self.memory);
-        let watched = load_watched(row, &self.conversations, &self.local, &trust)?;
-        self.watched
-            .insert(watched.row.conversation_id, Box::new(watched));
+        let watched = load_watched(row, &mut self.conversations, &self.local, &trust)?;
+        self.watched.insert(watched.id(), Box::new(watched));
         Ok(false)
     }
 
     /// Finishes any remaining verification and returns the engine with its first step.
     ///
     /// The step binds the store to the agent and repeats all unacknowledged deliveries in order. The engine sends and
-    /// reads nothing before the first [`Input::RouterInstance`](super::Input::RouterInstance).
+    /// reads nothing before the first [`Input::RouterInstance`](crate::engine::Input::RouterInstance).
     ///
     /// # Errors
     /// As `advance`, and [`OpenError::Corrupt`] for an invalid envelope, delivery or cursor, or for delegated evidence
@@ -224,46 +211,17 @@ impl<'a> Startup<'a> {
             local,
             watched,
             identity,
-            conversations,
-            mut unresumed,
+            mut conversations,
             ..
         } = self;
         let mut builder = StepBuilder::new(context);
         builder.commit(BindIdentity { identity });
-        let outbox = load_outbox(rows, &local, &conversations, &mut unresumed)?;
+        let outbox = load_outbox(rows, &local, &mut conversations)?;
         let deliveries = load_deliveries(rows, &mut builder)?;
-        let shared = Shared {
-            local_id: local.card.agent_id(),
-            instance: None,
-            numbers: load_numbers(rows)?,
-            outbox,
-            deliveries,
-            recovered: Vec::new(),
-            advanced: Vec::new(),
-            watched,
-            fatal: None,
-            memory: EvidenceMemory::default(),
-            local,
-        };
-        let mut engine = Engine {
-            shared,
-            conversations,
-            cursors: load_cursors(rows)?,
-            unstored_invitations: 0,
-            readings: LiteMap::new(),
-            next_reading: 0,
-            opened: VecDeque::new(),
-            misused_cards: MisusedCards::default(),
-            ledger: Default::default(),
-            needs_review: true,
-            pace: Default::default(),
-            backlog: Default::default(),
-            to_announce: Vec::new(),
-            announcements: Vec::new(),
-            waiting: VecDeque::new(),
-            unresumed,
-        };
-        engine.review(&mut builder);
+        let shared = Shared::new(local, load_numbers(rows)?, outbox, deliveries);
+        let topics = Topics::new(watched, next_number(rows, Sequence::Watch)?);
+        let feeds = Feeds::new(rows.rows()?);
+        let engine = Engine::new(shared, conversations, topics, feeds, &mut builder);
         Ok((engine, builder.step))
     }
 }

@@ -1,25 +1,14 @@
-//! Loads and verifies the outbox, deliveries, cursors and counters at startup.
-
-use std::collections::BTreeMap;
+//! Loads and verifies the outbox, deliveries and counters at startup.
 
 use conclave_crypto::{EncodedSignedMessage, WireVersions, sealed_body};
-use litemap::LiteMap;
 
-use crate::engine::Local;
-use crate::engine::conversation::Conversation;
-use crate::engine::effect::{Delivery, Effect};
-use crate::engine::error::{Corruption, OpenError};
-use crate::engine::input::Feed;
-use crate::engine::outbox::{Envelope, Outbox};
-use crate::engine::run::Resume;
-use crate::engine::shared::{DeliveryEntry, Numbers};
-use crate::engine::step_builder::StepBuilder;
-use crate::engine::stored::{corrupt, require};
-use crate::store::rows::{
-    OutboundRow, PendingDeliveryRow, Sequence, SequenceRow, StagedRecordRow, TransportCursorRow,
-};
+use crate::engine::io::{Corruption, Delivery, Effect, Local, OpenError, StepBuilder};
+use crate::engine::outbox::{Outbox, Purpose};
+use crate::engine::protocol::stored::{corrupt, require};
+use crate::engine::protocol::{Conversations, Deliveries, Numbers};
+use crate::store::rows::{OutboundRow, PendingDeliveryRow, Sequence, SequenceRow, StagedRecordRow};
 use crate::store::{Key, Snapshot, Table};
-use crate::values::{ConversationId, DeliveryToken, DirectPacket, Plaintext};
+use crate::values::{DirectPacket, Plaintext};
 
 /// Checks that every pending envelope's version is still live, because envelopes are never signed again. Call this
 /// first when opening a store, even before a migration.
@@ -53,23 +42,20 @@ fn pending_envelope(row: &OutboundRow) -> Result<EncodedSignedMessage, Corruptio
 pub(super) fn load_outbox(
     rows: &Snapshot,
     local: &Local,
-    conversations: &LiteMap<ConversationId, Conversation>,
-    unresumed: &mut LiteMap<ConversationId, Resume>,
+    conversations: &mut Conversations,
 ) -> Result<Outbox, OpenError> {
-    let mut outbox = Outbox::default();
+    let mut outbox = Outbox::new(next_number(rows, Sequence::Outbound)?);
     for row in rows.rows::<OutboundRow>()? {
-        let conversation_id = row.conversation_id;
         let conversation = conversations
-            .get(&conversation_id)
+            .get_mut(&row.conversation_id)
             .ok_or_else(|| corrupt(&row, "the conversation is not held"))?;
         let message = pending_envelope(&row)?;
-        let outbound_id = row.outbound_id;
         require(
             &row,
-            outbound_id == message.message_id(),
+            row.outbound_id == message.message_id(),
             "the id is not the envelope's",
         )?;
-        let recipients = conversation.membership.agent_ids();
+        let recipients = conversation.membership().agent_ids();
         require(
             &row,
             message.recipients() == recipients,
@@ -80,29 +66,18 @@ pub(super) fn load_outbox(
             .map_err(|error| corrupt(&row, error))?;
         let plaintext =
             sealed_body::open(&local.card, &local.key, &verified).map_err(|error| corrupt(&row, error))?;
-        let invites = conversation.head.is_none()
+        let is_genesis = !conversation.has_begun()
             && matches!(
                 Plaintext::decode_over(&local.history, &plaintext),
                 Ok(Plaintext::Packet(DirectPacket::ActionProposal(_)))
             );
-        unresumed
-            .entry(conversation_id)
-            .or_default()
-            .pending
-            .insert(plaintext);
-        outbox.push(
-            conversation_id,
-            Envelope {
-                sequence: row.outbound_sequence,
-                outbound_id,
-                message,
-                invites,
-                plaintext: None,
-                is_split_off: false,
-                attempted: row.attempted,
-                answer_to: None,
-            },
-        );
+        conversation.restore_pending(plaintext);
+        let purpose = if is_genesis {
+            Purpose::Genesis
+        } else {
+            Purpose::Ordinary
+        };
+        outbox.restore(&row, message, purpose);
     }
     Ok(outbox)
 }
@@ -111,26 +86,16 @@ pub(super) fn load_outbox(
 pub(super) fn load_deliveries(
     rows: &Snapshot,
     builder: &mut StepBuilder<'_>,
-) -> Result<BTreeMap<DeliveryToken, DeliveryEntry>, Corruption> {
-    let mut deliveries = BTreeMap::new();
+) -> Result<Deliveries, Corruption> {
+    let mut deliveries = Deliveries::default();
     let mut pending = Vec::new();
     for row in rows.rows::<PendingDeliveryRow>()? {
-        let entry = DeliveryEntry {
-            conversation_id: row.conversation_id,
-            record_hash: row.record_hash,
-            acknowledged: row.acknowledged,
-        };
-        let token = row.delivery_token;
-        require(
-            &row,
-            deliveries.insert(token, entry).is_none(),
-            "the token is another delivery's",
-        )?;
+        require(&row, deliveries.insert(&row), "the token is another delivery's")?;
         if !row.acknowledged {
             let record: StagedRecordRow =
                 rows.required(&Key::of(row.conversation_id).with(row.record_hash))?;
             pending.push(Delivery {
-                delivery_token: token,
+                delivery_token: row.delivery_token,
                 delivery_sequence: row.delivery_sequence,
                 conversation_id: row.conversation_id,
                 record_hash: row.record_hash,
@@ -147,24 +112,18 @@ pub(super) fn load_deliveries(
     Ok(deliveries)
 }
 
-pub(super) fn load_cursors(rows: &Snapshot) -> Result<LiteMap<Feed, TransportCursorRow>, Corruption> {
-    let mut cursors = LiteMap::new();
-    for row in rows.rows::<TransportCursorRow>()? {
-        cursors.insert(row.feed, row);
-    }
-    Ok(cursors)
+/// Loads a sequence's next number.
+pub(super) fn next_number(rows: &Snapshot, sequence: Sequence) -> Result<u64, Corruption> {
+    Ok(rows
+        .row::<SequenceRow>(&sequence.key())?
+        .map_or(0, |row| row.next))
 }
 
-/// Loads each sequence's next number. Posts and deliveries are never deleted, so their row counts must equal their
+/// Loads the protocol's counters. Posts and deliveries are never deleted, so their row counts must equal their
 /// counters. A store that lost rows no longer knows what it signed.
 pub(super) fn load_numbers(rows: &Snapshot) -> Result<Numbers, Corruption> {
-    let next = |sequence: Sequence| -> Result<u64, Corruption> {
-        Ok(rows
-            .row::<SequenceRow>(&sequence.key())?
-            .map_or(0, |row| row.next))
-    };
     let complete = |sequence: Sequence, table: Table| -> Result<u64, Corruption> {
-        let next = next(sequence)?;
+        let next = next_number(rows, sequence)?;
         if rows.count_below(table, &Key::default()) as u64 != next {
             let problem = "it counts more or fewer rows than are there";
             return Err(Corruption::at(Table::Sequences, &sequence.key(), problem));
@@ -174,8 +133,6 @@ pub(super) fn load_numbers(rows: &Snapshot) -> Result<Numbers, Corruption> {
     Ok(Numbers {
         intent: complete(Sequence::Intent, Table::PostIntents)?,
         delivery: complete(Sequence::Delivery, Table::PendingDeliveries)?,
-        outbound: next(Sequence::Outbound)?,
-        obligation: next(Sequence::Obligation)?,
-        watch: next(Sequence::Watch)?,
+        obligation: next_number(rows, Sequence::Obligation)?,
     })
 }

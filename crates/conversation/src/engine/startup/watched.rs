@@ -1,27 +1,24 @@
 //! Loads and verifies the entries of conversations, requests and contacts at startup.
 
 use conclave_crypto::base64url;
-use litemap::LiteMap;
 
 use crate::binding::TopicContent;
-use crate::engine::Local;
-use crate::engine::conversation::Conversation;
-use crate::engine::error::Corruption;
-use crate::engine::stored::{Trust, corrupt, load_membership, require};
-use crate::engine::watched::Watched;
+use crate::engine::io::{Corruption, Local};
+use crate::engine::protocol::Conversations;
+use crate::engine::protocol::stored::{Trust, corrupt, load_membership, require};
+use crate::engine::topics::Watched;
 use crate::store::rows::WatchedConversationRow;
-use crate::values::ConversationId;
 
-/// Verifies one entry. `conversations` are all stored conversations.
+/// Verifies one entry, and tells its conversation about the topic. `conversations` are all stored conversations.
 pub(super) fn load_watched(
     mut row: WatchedConversationRow,
-    conversations: &LiteMap<ConversationId, Conversation>,
+    conversations: &mut Conversations,
     local: &Local,
     trust: &Trust<'_>,
 ) -> Result<Watched, Corruption> {
-    let conversation = conversations.get(&row.conversation_id);
-    let membership = match (conversation, row.canonical_membership.take()) {
-        (Some(conversation), None) => conversation.membership.clone(),
+    let conversation = conversations.get_mut(&row.conversation_id);
+    let membership = match (&conversation, row.canonical_membership.take()) {
+        (Some(conversation), None) => conversation.membership().clone(),
         (None, Some(text)) => load_membership(&row, &text, &row.conversation_id, trust)?,
         _ => return Err(corrupt(&row, "the membership is stored twice or not at all")),
     };
@@ -30,7 +27,9 @@ pub(super) fn load_watched(
         membership.contains(&row.beginner_agent_id),
         "the beginner is not a member",
     )?;
-    let has_lock = conversation.is_some_and(|stored| stored.head.is_some() || stored.locked.is_some());
+    let has_lock = conversation
+        .as_ref()
+        .is_some_and(|stored| stored.has_begun() || stored.is_locked());
     require(
         &row,
         row.has_signed || !has_lock,
@@ -42,7 +41,10 @@ pub(super) fn load_watched(
         let content = base64url::decode(&text).unwrap_or_default();
         let is_valid = matches!(TopicContent::parse(&content), Ok(TopicContent::Signature(signature))
             if watched.add_signature(signature, &local.card.agent_id()).is_ok());
-        require(&watched.row, is_valid, "a topic signature does not verify")?;
+        require(watched.row(), is_valid, "a topic signature does not verify")?;
+    }
+    if let Some(conversation) = conversation {
+        conversation.set_topic(watched.facts(&local.card.agent_id()));
     }
     Ok(watched)
 }

@@ -1,0 +1,99 @@
+//! Applies the owner's choices about requests and agents. Start at `choose`.
+
+use conclave_crypto::AgentCard;
+
+use super::Engine;
+use super::contacts::Standing;
+use super::io::{Choice, StepBuilder};
+use super::topics::Watched;
+use crate::membership::Membership;
+use crate::store::rows::Consent;
+
+impl Engine {
+    pub(super) fn choose(&mut self, choice: Choice, builder: &mut StepBuilder<'_>) {
+        match choice {
+            Choice::Accept(membership) => {
+                if self.is_member(&membership) {
+                    self.accept(&membership, builder);
+                    self.renew_shares(&membership, builder);
+                }
+            }
+            Choice::Admit(id) => {
+                if let Some(watched) = self.topics.get_mut(&id)
+                    && watched.row().consent == Consent::Requested
+                    && watched.set_consent(Consent::Admitted)
+                {
+                    self.save(&id, builder);
+                }
+            }
+            Choice::Know(card) => self.know(&card, builder),
+            Choice::Block(card) => self.block(&card, builder),
+            Choice::Unblock(card) => {
+                if self.standing(&card.agent_id()) == Standing::Blocked {
+                    self.set_contact(&card, Consent::Accepted, builder);
+                }
+            }
+        }
+    }
+
+    /// Whether a membership has the local agent's own card.
+    pub(super) fn is_member(&self, membership: &Membership) -> bool {
+        membership.card(&self.shared.local_id()) == Some(&self.shared.local().card)
+    }
+
+    /// Accepts a conversation and makes its members known.
+    pub(super) fn accept(&mut self, membership: &Membership, builder: &mut StepBuilder<'_>) {
+        self.set_consent(membership, Consent::Accepted, builder);
+        for card in membership.cards() {
+            self.know(card, builder);
+        }
+    }
+
+    fn know(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) {
+        if self.standing(&card.agent_id()) == Standing::Stranger {
+            self.set_contact(card, Consent::Accepted, builder);
+        }
+    }
+
+    fn block(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) {
+        if card.agent_id() == self.shared.local_id() {
+            return;
+        }
+        self.set_contact(card, Consent::Blocked, builder);
+        let mut requests = self.topics.unsigned_requests(&self.conversations);
+        requests.retain(|request| request.membership().contains(&card.agent_id()));
+        let ids: Vec<_> = requests.into_iter().map(Watched::id).collect();
+        for id in ids {
+            self.forget(id, builder);
+        }
+    }
+
+    /// Gives a new share to each member whose share is used up.
+    fn renew_shares(&mut self, membership: &Membership, builder: &mut StepBuilder<'_>) {
+        // Accepting may have moved bytes from the strangers' share to the members' own.
+        self.contacts.count(&self.topics, &self.conversations);
+        for card in membership.cards() {
+            if let Some(used_bytes) = self.contacts.used_up_bytes(&card.agent_id())
+                && let Some(direct) = self.shared.local().direct_with(card)
+                && let Some(watched) = self.topics.get_mut(direct.conversation_id())
+            {
+                watched.agree_to(used_bytes);
+                self.save(direct.conversation_id(), builder);
+            }
+        }
+    }
+
+    fn set_contact(&mut self, card: &AgentCard, consent: Consent, builder: &mut StepBuilder<'_>) {
+        if let Some(direct) = self.shared.local().direct_with(card) {
+            self.set_consent(&direct, consent, builder);
+        }
+    }
+
+    fn set_consent(&mut self, membership: &Membership, consent: Consent, builder: &mut StepBuilder<'_>) {
+        let (local_id, key) = (self.shared.local_id(), &self.shared.local().key);
+        let watched = self.topics.watch(membership, local_id, key, builder.now_ms);
+        if watched.set_consent(consent) {
+            self.save(membership.conversation_id(), builder);
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! Handles connections to the Router and changes of its instance, and decides when conversations wake.
+//!
+//! Waking sends messages. Strangers can leave thousands of conversations behind, and a blocked agent must not see that
+//! the owner is online. So such a conversation stays dormant until it is read and a member or the owner writes to it.
+
+use conclave_crypto::RouterInstanceId;
+
+use super::Engine;
+use super::io::limits::STRANGERS_WOKEN_MAX;
+use super::io::{Feed, StepBuilder};
+use super::topics::Watched;
+use crate::values::ConversationId;
+
+impl Engine {
+    /// Handles a connection to the Router or a change of its instance. Starts recovery where needed.
+    pub(super) fn attach(&mut self, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
+        let before = self.shared.connect(instance);
+        if before == Some(instance) {
+            return self.on_reconnected(builder);
+        }
+        for (id, conversation) in &mut self.conversations {
+            let read_from = self.feeds.cursors().instance(Feed::Conversation(*id));
+            let may_have_missed = before.is_some() || read_from.is_some_and(|other| other != instance);
+            conversation.suspend(may_have_missed, &mut self.shared, builder);
+        }
+        self.wake_all(builder);
+        self.feeds.stop_all(builder);
+        self.start_reading(Feed::Invitations, builder);
+        self.open_topics(self.topics.iter().map(Watched::id).collect(), builder);
+        self.bind_waiting(instance, builder);
+    }
+
+    fn on_reconnected(&mut self, builder: &mut StepBuilder<'_>) {
+        self.shared.outbox_mut().wake(builder);
+        for (id, conversation) in &mut self.conversations {
+            if self.topics.is_read(id) {
+                conversation.on_reconnected(&mut self.shared, builder);
+            }
+        }
+    }
+
+    /// Wakes all conversations that are read, except the older ones of strangers.
+    fn wake_all(&mut self, builder: &mut StepBuilder<'_>) {
+        let mut strangers = 0;
+        for id in self
+            .topics
+            .by_priority(self.conversations.keys().copied().collect())
+        {
+            let is_read = self.topics.is_read(&id);
+            strangers += usize::from(is_read && self.is_paced(Feed::Conversation(id)));
+            if is_read && strangers <= STRANGERS_WOKEN_MAX {
+                self.wake(&id, builder);
+            } else if let Some(conversation) = self.conversations.get(&id) {
+                conversation.show_status(builder);
+            }
+        }
+    }
+
+    /// Wakes a conversation if it is dormant. Call this before the conversation handles anything.
+    pub(super) fn wake(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+        if let Some(conversation) = self.conversations.get_mut(id) {
+            conversation.wake(&mut self.shared, builder);
+        }
+    }
+
+    /// Starts recovery because the Router may have dropped messages after the cursor.
+    pub(super) fn on_gap(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+        if self.shared.instance().is_some()
+            && self.topic_keys(id).is_some()
+            && let Some(conversation) = self.conversations.get_mut(id)
+        {
+            conversation.on_gap(self.topics.is_read(id), &mut self.shared, builder);
+        }
+    }
+}

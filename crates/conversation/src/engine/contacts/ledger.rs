@@ -1,0 +1,142 @@
+//! Counts whose posts fill the store (decision 0024).
+//!
+//! The counts follow from the history, so they are not stored and cannot drift.
+
+use conclave_crypto::{AgentCard, AgentId};
+use litemap::LiteMap;
+
+use crate::engine::protocol::{Conversation, Conversations};
+use crate::engine::topics::{Topics, Watched};
+use crate::membership::Membership;
+use crate::store::rows::Consent;
+
+/// Estimates the stored bytes of a conversation without its records: three copies of each card, and a vote of each
+/// member for each re-anchor. Re-anchors count because a quorum of strangers can make any number of them.
+fn foundation_bytes(conversation: &Conversation) -> u64 {
+    let members = conversation.membership().len() as u64;
+    2_000 + 2_700 * members + conversation.reanchors() * (1_000 + 1_800 * members)
+}
+
+/// The owner's relation to another agent.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Standing {
+    /// Neither known nor blocked.
+    #[default]
+    Stranger,
+    /// The owner posted into a conversation with the agent, accepted one, or named the agent.
+    Known,
+    /// The owner blocked the agent.
+    Blocked,
+}
+
+/// One agent's standing and its use of the store.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Account {
+    pub(super) standing: Standing,
+    /// Bytes of a contact's own posts.
+    pub(super) used_bytes: u64,
+    pub(super) share_bytes: u64,
+    /// Bytes of strangers' posts in the unanswered conversations that this agent began. They are counted apart, so that
+    /// a stranger in a friend's group cannot use up the friend's share.
+    pub(super) unanswered_bytes: u64,
+    /// The agent posted into a conversation with us. So it knows us, and reads our direct topic.
+    pub(super) has_posted: bool,
+}
+
+impl Account {
+    pub(super) fn is_used_up(&self) -> bool {
+        self.used_bytes >= self.share_bytes
+    }
+}
+
+/// The accounts of all contacts and authors, and the strangers' total.
+#[derive(Debug, Default)]
+pub(super) struct Ledger {
+    accounts: LiteMap<AgentId, Account>,
+    strangers_bytes: u64,
+    /// When the oldest stored conversation of a stranger began.
+    strangers_since_ms: Option<u64>,
+}
+
+impl Ledger {
+    pub(super) fn account(&self, agent: &AgentId) -> Account {
+        self.accounts.get(agent).copied().unwrap_or_default()
+    }
+
+    /// The bytes of all strangers' conversations, and when the oldest of these began.
+    pub(super) fn strangers(&self) -> (u64, Option<u64>) {
+        (self.strangers_bytes, self.strangers_since_ms)
+    }
+
+    /// Returns a blocked member, if there is one.
+    pub(super) fn blocked_member(&self, membership: &Membership) -> Option<AgentId> {
+        let mut members = membership.cards().iter().map(AgentCard::agent_id);
+        members.find(|member| self.account(member).standing == Standing::Blocked)
+    }
+
+    fn account_mut(&mut self, agent: AgentId) -> &mut Account {
+        self.accounts.entry(agent).or_default()
+    }
+
+    /// Whether an author's posts in this conversation count against a share of its own.
+    pub(super) fn has_own_share(&self, author: &AgentId, watched: &Watched) -> bool {
+        watched.row().consent.is_decided() || self.account(author).standing == Standing::Known
+    }
+
+    pub(super) fn is_strangers(&self, watched: &Watched) -> bool {
+        !self.has_own_share(&watched.row().beginner_agent_id, watched)
+    }
+
+    /// Counts everything again. A contact's share is `contact_bytes` more than the owner last agreed to.
+    pub(super) fn count(
+        &mut self,
+        topics: &Topics,
+        conversations: &Conversations,
+        local: &AgentId,
+        contact_bytes: u64,
+    ) {
+        (self.strangers_bytes, self.strangers_since_ms) = (0, None);
+        for (_, account) in &mut self.accounts {
+            *account = Account::default();
+        }
+        for watched in topics.iter() {
+            let standing = match watched.row().consent {
+                Consent::Accepted => Standing::Known,
+                Consent::Blocked => Standing::Blocked,
+                Consent::Requested | Consent::Admitted => continue,
+            };
+            if let Some(peer) = watched.peer(local) {
+                let account = self.account_mut(peer.agent_id());
+                account.standing = standing;
+                account.share_bytes = watched.row().agreed_bytes.saturating_add(contact_bytes);
+            }
+        }
+        for (id, conversation) in conversations {
+            let Some(watched) = topics.get(id) else { continue };
+            self.charge(
+                watched.row().beginner_agent_id,
+                foundation_bytes(conversation),
+                watched,
+            );
+            for (author, bytes) in conversation.certified_bytes().chain(conversation.locked_bytes()) {
+                if bytes > 0 {
+                    self.charge(author, bytes, watched);
+                }
+            }
+        }
+    }
+
+    fn charge(&mut self, author: AgentId, bytes: u64, watched: &Watched) {
+        self.account_mut(author).has_posted = true;
+        if self.has_own_share(&author, watched) {
+            self.account_mut(author).used_bytes += bytes;
+            return;
+        }
+        self.account_mut(watched.row().beginner_agent_id).unanswered_bytes += bytes;
+        if self.is_strangers(watched) {
+            self.strangers_bytes += bytes;
+            let created_ms = watched.row().created_ms;
+            self.strangers_since_ms = Some(self.strangers_since_ms.unwrap_or(created_ms).min(created_ms));
+        }
+    }
+}

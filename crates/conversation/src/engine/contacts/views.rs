@@ -1,0 +1,52 @@
+//! The requests and contacts as the store's owner sees them.
+
+use conclave_crypto::{AgentCard, AgentId};
+
+use super::ledger::Standing;
+use crate::binding::{ConversationTopic, TopicKeys};
+use crate::engine::topics::Watched;
+use crate::membership::Membership;
+
+/// A conversation that a stranger began, and that the owner has neither accepted nor answered.
+#[derive(Clone, Copy, Debug)]
+pub struct RequestView<'a> {
+    /// Its members.
+    pub membership: &'a Membership,
+    /// The member that sent the invitation.
+    pub beginner: AgentId,
+    /// When the invitation was read, in milliseconds on the context's clock.
+    pub received_ms: u64,
+    /// Whether the engine reads the conversation. If not, the request waits for the owner or for room.
+    pub is_read: bool,
+    /// Whether the local agent has signed a first post. Such a conversation is never dropped.
+    pub is_signed: bool,
+    /// The topic, if the secret is known; see [`Engine::preview`](crate::engine::Engine::preview).
+    pub topic: Option<ConversationTopic>,
+}
+
+impl<'a> RequestView<'a> {
+    /// Returns `None` if the entry is no stranger's conversation.
+    pub(crate) fn of(watched: &'a Watched) -> Option<Self> {
+        watched.is_strangers().then(|| RequestView {
+            membership: watched.membership(),
+            beginner: watched.row().beginner_agent_id,
+            received_ms: watched.row().created_ms,
+            is_read: watched.is_read(),
+            is_signed: watched.row().has_signed,
+            topic: watched.keys().map(TopicKeys::topic),
+        })
+    }
+}
+
+/// A known or blocked agent.
+#[derive(Clone, Copy, Debug)]
+pub struct ContactView<'a> {
+    /// The agent.
+    pub card: &'a AgentCard,
+    /// Whether it is known or blocked.
+    pub standing: Standing,
+    /// The estimated bytes that its posts take in the store.
+    pub used_bytes: u64,
+    /// The value of `used_bytes` at which its posts wait for the owner.
+    pub share_bytes: u64,
+}

@@ -1,0 +1,103 @@
+//! Stores the entries of `topics`, and opens and closes their feeds as `contacts` decides. Start at `review`.
+
+use conclave_crypto::invitation_topic;
+
+use super::Engine;
+use super::io::{Feed, StepBuilder};
+use super::topics::{Verdict, Watched};
+use crate::store::transition::{UnwatchConversation, WatchConversation};
+use crate::values::ConversationId;
+
+impl Engine {
+    /// Decides again which conversations are read, if the step changed an entry, locked a post or certified one.
+    pub(super) fn review(&mut self, builder: &mut StepBuilder<'_>) {
+        let advanced = self.shared.take_advanced();
+        for id in &advanced {
+            self.contacts.on_change();
+            if let (Some(conversation), Some(watched)) = (self.conversations.get(id), self.topics.get_mut(id))
+                && watched.on_signed(conversation.has_begun())
+            {
+                self.save(id, builder);
+            }
+        }
+        let mut opened = Vec::new();
+        for change in self.contacts.review(&self.topics, &self.conversations, builder) {
+            let (id, verdict) = (change.conversation_id, change.verdict);
+            change.report(builder);
+            if let Some(watched) = self.topics.get_mut(&id) {
+                watched.set_verdict(verdict, change.is_strangers, advanced.contains(&id));
+            }
+            self.announcer.check(id);
+            // Waiting envelopes are read again from the cursor, so an accepted conversation waits for no stranger.
+            let feed = Feed::Conversation(id);
+            if verdict != Verdict::Read || self.feeds.is_waiting(feed) {
+                self.feeds.stop(feed, builder);
+            }
+            if verdict == Verdict::Read {
+                opened.push(id);
+            }
+        }
+        self.open_topics(opened, builder);
+    }
+
+    /// Stores an entry. The end of the step decides again which topics to read.
+    pub(super) fn save(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+        let Some(watched) = self.topics.get(id) else {
+            return;
+        };
+        builder.commit(WatchConversation {
+            watched: watched.to_row(self.conversations.contains_key(id)),
+            forget_cursor: self.feeds.cursors().instance(Feed::Conversation(*id)).is_none(),
+        });
+        self.contacts.on_change();
+    }
+
+    /// Drops the entry of a conversation that is not stored.
+    pub(super) fn forget(&mut self, conversation_id: ConversationId, builder: &mut StepBuilder<'_>) {
+        assert!(
+            !self.conversations.contains_key(&conversation_id),
+            "a stored conversation stays"
+        );
+        self.feeds.leave(Feed::Conversation(conversation_id), builder);
+        self.topics.remove(&conversation_id);
+        builder.commit(UnwatchConversation { conversation_id });
+    }
+
+    /// Starts reading conversations and sends what is due in them.
+    pub(super) fn open_topics(&mut self, ids: Vec<ConversationId>, builder: &mut StepBuilder<'_>) {
+        for id in self.topics.by_priority(ids) {
+            let is_wanted = |watched: &Watched| watched.is_read() && !watched.is_strangers();
+            if self.topics.get(&id).is_some_and(is_wanted) {
+                self.wake(&id, builder);
+            }
+            self.start_reading(Feed::Conversation(id), builder);
+            self.seek_secret(id, builder);
+            if let Some(watched) = self.topics.get_mut(&id) {
+                self.announcer.on_opened(watched);
+            }
+        }
+    }
+
+    /// Asks the shell to read a feed after its cursor, if the feed is to be read and its topic is known.
+    pub(super) fn start_reading(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
+        let topic = match feed {
+            Feed::Invitations => Some(invitation_topic::of(self.shared.local_id()).to_vec()),
+            Feed::Conversation(id) => {
+                let keys = self.topic_keys(&id).filter(|_| self.topics.is_read(&id));
+                keys.map(|keys| keys.topic().as_bytes().to_vec())
+            }
+        };
+        if let (Some(topic), Some(instance)) = (topic, self.shared.instance()) {
+            self.feeds.start(feed, topic, instance, builder);
+        }
+    }
+
+    /// Whether a feed takes its time from the strangers' share.
+    pub(super) fn is_paced(&self, feed: Feed) -> bool {
+        let is_strangers = match feed {
+            Feed::Invitations => true,
+            Feed::Conversation(id) => self.topics.get(&id).is_some_and(Watched::is_strangers),
+        };
+        is_strangers && self.shared.local().policy.is_paced
+    }
+}

@@ -1,0 +1,96 @@
+//! Keeps how far each feed was read. A cursor moves in memory for every envelope, and is stored only when asked.
+
+use conclave_crypto::RouterInstanceId;
+use litemap::LiteMap;
+
+use crate::engine::io::limits::UNSTORED_INVITATIONS_MAX;
+use crate::engine::io::{Delivered, Feed, Ignored, StepBuilder, TimerId};
+use crate::store::rows::TransportCursorRow;
+use crate::store::transition::AdvanceCursor;
+
+/// The cursors of all feeds.
+#[derive(Debug)]
+pub(crate) struct Cursors {
+    rows: LiteMap<Feed, TransportCursorRow>,
+    /// By how many envelopes the invitation feed's cursor in memory is ahead of the stored one.
+    unstored_invitations: u32,
+}
+
+impl Cursors {
+    pub(super) fn new(stored: Vec<TransportCursorRow>) -> Self {
+        let mut rows = LiteMap::new();
+        for row in stored {
+            rows.insert(row.feed, row);
+        }
+        Cursors {
+            rows,
+            unstored_invitations: 0,
+        }
+    }
+
+    /// The Router instance from which a feed was last read; `None` if it has no cursor.
+    pub(crate) fn instance(&self, feed: Feed) -> Option<RouterInstanceId> {
+        Some(self.rows.get(&feed)?.router_instance_id)
+    }
+
+    /// Returns the feed's cursor position, if it belongs to this Router instance.
+    pub(super) fn read_up_to(&self, feed: Feed, instance: RouterInstanceId) -> Option<u64> {
+        let cursor = self.rows.get(&feed)?;
+        (cursor.router_instance_id == instance).then_some(cursor.position)
+    }
+
+    /// Moves a feed's cursor to an envelope, in memory only.
+    pub(crate) fn advance(
+        &mut self,
+        delivered: &Delivered,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let Delivered {
+            feed,
+            position,
+            router_instance_id,
+            ..
+        } = *delivered;
+        if self
+            .read_up_to(feed, router_instance_id)
+            .is_some_and(|read| position <= read)
+        {
+            return Err(Ignored::AlreadyRead);
+        }
+        self.rows.insert(
+            feed,
+            TransportCursorRow {
+                feed,
+                router_instance_id,
+                position,
+            },
+        );
+        if feed == Feed::Invitations {
+            self.unstored_invitations += 1;
+            if self.unstored_invitations == UNSTORED_INVITATIONS_MAX {
+                builder.set_timer(TimerId::InvitationCursor, builder.now_ms);
+            }
+        }
+        Ok(())
+    }
+
+    /// Stores a feed's cursor.
+    pub(crate) fn store(&self, feed: Feed, builder: &mut StepBuilder<'_>) {
+        if let Some(cursor) = self.rows.get(&feed) {
+            builder.commit(AdvanceCursor {
+                cursor: cursor.clone(),
+            });
+        }
+    }
+
+    /// Stores the invitation feed's cursor if it has moved.
+    pub(crate) fn store_invitations(&mut self, builder: &mut StepBuilder<'_>) {
+        if std::mem::take(&mut self.unstored_invitations) > 0 {
+            self.store(Feed::Invitations, builder);
+        }
+    }
+
+    pub(super) fn forget(&mut self, feed: Feed) {
+        self.rows.remove(&feed);
+    }
+}

@@ -1,0 +1,189 @@
+//! Tells the shell which feeds to read, and decides when a delivered envelope is handled. Start at `Feeds`.
+//!
+//! This part does not look into envelopes. The engine says which feeds are strangers'.
+
+mod backlog;
+mod cursors;
+mod pace;
+
+use std::collections::VecDeque;
+
+use conclave_crypto::RouterInstanceId;
+use litemap::LiteMap;
+
+use self::backlog::{Backlog, Turn};
+use self::cursors::Cursors;
+use self::pace::Pace;
+use crate::binding::{FRAME_BYTES_MAX, INVITATION_BYTES_MAX};
+use crate::engine::io::limits::REMEMBERED_NONCES_MAX;
+use crate::engine::io::{Delivered, Effect, Feed, StepBuilder, TimerId, take};
+use crate::store::rows::TransportCursorRow;
+
+/// The readers and cursors of all feeds, and the strangers' share of the time.
+#[derive(Debug)]
+pub(crate) struct Feeds {
+    cursors: Cursors,
+    /// The feeds that the shell reads, each with the number of its reader.
+    readings: LiteMap<Feed, u64>,
+    next_reading: u64,
+    /// The reader and the nonce of the latest envelopes that opened, oldest first.
+    opened: VecDeque<(u64, [u8; 12])>,
+    pace: Pace,
+    backlog: Backlog,
+}
+
+impl Feeds {
+    /// Starts at the stored cursors, and reads nothing yet.
+    pub(crate) fn new(cursors: Vec<TransportCursorRow>) -> Self {
+        Feeds {
+            cursors: Cursors::new(cursors),
+            readings: LiteMap::new(),
+            next_reading: 0,
+            opened: VecDeque::new(),
+            pace: Pace::default(),
+            backlog: Backlog::default(),
+        }
+    }
+
+    pub(crate) fn cursors(&self) -> &Cursors {
+        &self.cursors
+    }
+
+    pub(crate) fn cursors_mut(&mut self) -> &mut Cursors {
+        &mut self.cursors
+    }
+
+    /// The strangers' budgets, which also pay for what the engine sends in their conversations.
+    pub(crate) fn pace_mut(&mut self) -> &mut Pace {
+        &mut self.pace
+    }
+
+    /// The number of a feed's reader, if the feed is read.
+    pub(crate) fn reading(&self, feed: Feed) -> Option<u64> {
+        self.readings.get(&feed).copied()
+    }
+
+    /// Asks the shell to read a feed after its cursor. A feed that is read keeps its reader.
+    pub(crate) fn start(
+        &mut self,
+        feed: Feed,
+        topic: Vec<u8>,
+        instance: RouterInstanceId,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let reading = self.reading(feed).unwrap_or_else(|| take(&mut self.next_reading));
+        self.readings.insert(feed, reading);
+        builder.effect(Effect::Watch {
+            feed,
+            topic,
+            after: self.cursors.read_up_to(feed, instance),
+            reading,
+        });
+    }
+
+    fn close(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
+        if self.readings.remove(&feed).is_some() {
+            builder.effect(Effect::Unwatch { feed });
+        }
+    }
+
+    /// Stops reading a feed, and drops its waiting envelopes. They are read again from the cursor.
+    pub(crate) fn stop(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
+        self.backlog.remove(feed);
+        self.close(feed, builder);
+    }
+
+    /// Stops reading all feeds. Envelopes of an old Router instance may still be on their way; new readers tell them apart.
+    pub(crate) fn stop_all(&mut self, builder: &mut StepBuilder<'_>) {
+        self.backlog = Backlog::default();
+        while let Some((feed, _)) = self.readings.last() {
+            self.close(*feed, builder);
+        }
+    }
+
+    /// Stops reading a feed, and forgets how far it was read.
+    pub(crate) fn leave(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
+        self.stop(feed, builder);
+        self.cursors.forget(feed);
+    }
+
+    /// Whether an envelope with this nonce was recently opened for this reader.
+    pub(crate) fn has_opened(&self, reading: u64, nonce: [u8; 12]) -> bool {
+        self.opened.contains(&(reading, nonce))
+    }
+
+    /// Notes that an envelope opened, so that its copies are dropped without being decrypted.
+    pub(crate) fn on_opened(&mut self, reading: u64, nonce: [u8; 12]) {
+        if self.opened.len() >= REMEMBERED_NONCES_MAX {
+            self.opened.pop_front();
+        }
+        self.opened.push_back((reading, nonce));
+    }
+
+    /// Whether a feed waits for its turn.
+    pub(crate) fn is_waiting(&self, feed: Feed) -> bool {
+        self.backlog.contains(feed)
+    }
+
+    /// The bytes of all envelopes that wait for their turn.
+    pub(crate) fn backlog_bytes(&self) -> usize {
+        self.backlog.bytes()
+    }
+
+    /// Returns an envelope of a stranger's feed if it may be handled now. Otherwise keeps it for its turn.
+    pub(crate) fn admit(
+        &mut self,
+        mut delivered: Delivered,
+        builder: &mut StepBuilder<'_>,
+    ) -> Option<Delivered> {
+        let bytes_max = match delivered.feed {
+            Feed::Invitations => INVITATION_BYTES_MAX,
+            Feed::Conversation(_) => FRAME_BYTES_MAX,
+        };
+        if delivered.data.len() > bytes_max {
+            // It is refused unread, so its size must take neither time nor room from others.
+            delivered.data = Vec::new();
+        }
+        let (is_waiting, now_ms) = (self.is_waiting(delivered.feed), builder.now_ms);
+        if !is_waiting && self.pace.wait_ms(delivered.feed, now_ms) == 0 && self.next_turn(now_ms).is_none() {
+            self.pace.charge_received(&delivered, now_ms);
+            return Some(delivered);
+        }
+        self.backlog.push(delivered);
+        while let Some(feed) = self.backlog.shed() {
+            self.close(feed, builder);
+        }
+        if !is_waiting {
+            self.schedule_turn(builder);
+        }
+        None
+    }
+
+    /// Gives one waiting feed its turn, if the budget allows. Call [`schedule_turn`](Self::schedule_turn) after handling it.
+    pub(crate) fn take_turn(&mut self, now_ms: u64) -> Option<Turn> {
+        let feed = self.next_turn(now_ms)?;
+        let turn = self.backlog.take_turn(feed)?;
+        match &turn.envelope {
+            Some(delivered) => self.pace.charge_received(delivered, now_ms),
+            None => self.pace.charge_reopening(now_ms),
+        }
+        Some(turn)
+    }
+
+    fn next_turn(&mut self, now_ms: u64) -> Option<Feed> {
+        self.backlog
+            .next_feeds()
+            .find(|feed| self.pace.wait_ms(*feed, now_ms) == 0)
+    }
+
+    /// Sets the timer for the next turn, if a feed waits.
+    pub(crate) fn schedule_turn(&mut self, builder: &mut StepBuilder<'_>) {
+        let waits = self
+            .backlog
+            .next_feeds()
+            .map(|feed| self.pace.sleep_ms(feed, builder.now_ms));
+        if let Some(wait_ms) = waits.min() {
+            builder.set_timer(TimerId::Backlog, builder.now_ms + wait_ms);
+        }
+    }
+}

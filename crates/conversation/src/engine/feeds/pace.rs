@@ -1,0 +1,148 @@
+//! Gives all strangers together a share of the time (decision 0024).
+//!
+//! The engine cannot measure time within a step, so it charges estimates for a browser.
+
+use crate::engine::io::limits::{
+    INVITATIONS_PER_SECOND_MAX, STRANGERS_ANSWER_INTERVAL_MS, STRANGERS_ANSWERS_BURST, STRANGERS_BURST_MS,
+    STRANGERS_CATCH_UP_BYTES_MAX, STRANGERS_TIME_DIVISOR,
+};
+use crate::engine::io::{Delivered, Feed};
+use crate::engine::outbox::{Bundle, Purpose};
+
+/// Estimated microseconds to open an envelope and verify its sender.
+const RECEIVING_US: u64 = 1_000;
+/// Estimated microseconds for each KiB received: it may hold one more card or signature.
+const KIB_US: u64 = 200;
+/// Estimated microseconds to sign, encrypt and publish an envelope.
+const SENDING_US: u64 = 2_000;
+/// The clock time that pays for a full burst.
+const BURST_CLOCK_MS: u64 = STRANGERS_BURST_MS * STRANGERS_TIME_DIVISOR;
+const INVITATION_INTERVAL_MS: u64 = 1_000 / INVITATIONS_PER_SECOND_MAX;
+/// The debt up to which one more invitation is opened.
+const INVITATIONS_BURST_MS: u64 = 1_000 - INVITATION_INTERVAL_MS;
+/// Waiting invitations are opened in groups of this many, because waking an idle thread for each is expensive.
+const INVITATIONS_PER_WAKE: u64 = INVITATIONS_PER_SECOND_MAX;
+
+/// Clock time that must pass to pay for earlier work.
+#[derive(Debug, Default)]
+struct Debt {
+    owed_ms: u64,
+    counted_ms: u64,
+}
+
+impl Debt {
+    /// Adds to the debt and returns it. A clock that jumps back pays nothing, and adds nothing.
+    fn add(&mut self, more_ms: u64, now_ms: u64) -> u64 {
+        self.owed_ms = self
+            .owed_ms
+            .saturating_sub(now_ms.saturating_sub(self.counted_ms))
+            + more_ms;
+        self.counted_ms = now_ms;
+        self.owed_ms
+    }
+
+    fn wait_ms(&mut self, allowed_ms: u64, now_ms: u64) -> u64 {
+        self.add(0, now_ms).saturating_sub(allowed_ms)
+    }
+}
+
+/// The strangers' budgets.
+#[derive(Debug, Default)]
+pub(crate) struct Pace {
+    work: Debt,
+    /// Invitations that we open.
+    invitations: Debt,
+    /// Invitations and notices that we send.
+    answers: Debt,
+    /// Catch-up answers that we send; a byte costs a millisecond.
+    catch_up: Debt,
+}
+
+impl Pace {
+    /// How many milliseconds the next envelope of a feed must wait.
+    pub(super) fn wait_ms(&mut self, feed: Feed, now_ms: u64) -> u64 {
+        let work_ms = self.work.wait_ms(BURST_CLOCK_MS, now_ms);
+        match feed {
+            Feed::Invitations => work_ms.max(self.invitations.wait_ms(INVITATIONS_BURST_MS, now_ms)),
+            Feed::Conversation(_) => work_ms,
+        }
+    }
+
+    /// Like `wait_ms`, but once the invitations' budget is used up, waits until it allows a whole group.
+    pub(super) fn sleep_ms(&mut self, feed: Feed, now_ms: u64) -> u64 {
+        let wait_ms = self.wait_ms(feed, now_ms);
+        let next_ms = self.invitations.wait_ms(INVITATIONS_BURST_MS, now_ms);
+        if feed != Feed::Invitations || next_ms == 0 {
+            return wait_ms;
+        }
+        wait_ms.max(next_ms + (INVITATIONS_PER_WAKE - 1) * INVITATION_INTERVAL_MS)
+    }
+
+    /// An announcement may overdraw the budget of time by a second, or a flood of envelopes would starve it.
+    pub(crate) fn announcing_wait_ms(&mut self, now_ms: u64) -> u64 {
+        let answers_ms = self
+            .answers
+            .wait_ms(STRANGERS_ANSWERS_BURST * STRANGERS_ANSWER_INTERVAL_MS, now_ms);
+        self.work.wait_ms(BURST_CLOCK_MS + 1_000, now_ms).max(answers_ms)
+    }
+
+    pub(crate) fn charge_announcing(&mut self, envelopes: usize, now_ms: u64) {
+        self.answers
+            .add(envelopes as u64 * STRANGERS_ANSWER_INTERVAL_MS, now_ms);
+        self.charge(envelopes as u64 * SENDING_US, now_ms);
+    }
+
+    pub(crate) fn allows_catch_up(&mut self, now_ms: u64) -> bool {
+        self.catch_up.wait_ms(STRANGERS_CATCH_UP_BYTES_MAX, now_ms) == 0
+    }
+
+    /// Charges for a bundle whose first message has this `purpose`. A stranger's short catch-up request can cause a long
+    /// answer.
+    pub(crate) fn charge_bundle(&mut self, bundle: &Bundle, purpose: Purpose, now_ms: u64) {
+        for envelope in bundle.envelopes() {
+            self.charge_bytes(envelope.data.len(), now_ms);
+        }
+        if let Purpose::Answer(_) = purpose {
+            self.charge_catch_up(bundle.bytes(), now_ms);
+        }
+    }
+
+    fn charge_catch_up(&mut self, bytes: usize, now_ms: u64) {
+        self.catch_up.add(bytes as u64, now_ms);
+    }
+
+    pub(super) fn charge_received(&mut self, delivered: &Delivered, now_ms: u64) {
+        if delivered.feed == Feed::Invitations {
+            self.invitations.add(INVITATION_INTERVAL_MS, now_ms);
+        }
+        self.charge_bytes(delivered.data.len(), now_ms);
+    }
+
+    /// Charges for opening a closed feed again.
+    pub(super) fn charge_reopening(&mut self, now_ms: u64) {
+        self.charge(SENDING_US, now_ms);
+    }
+
+    /// Charges for handling `bytes` of a received envelope or of a message that we send.
+    fn charge_bytes(&mut self, bytes: usize, now_ms: u64) {
+        self.charge(RECEIVING_US + bytes as u64 * KIB_US / 1_024, now_ms);
+    }
+
+    fn charge(&mut self, work_us: u64, now_ms: u64) {
+        self.work.add(work_us * STRANGERS_TIME_DIVISOR / 1_000, now_ms);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn catch_up_answers_stop_at_their_limit_and_do_not_hold_back_other_work() {
+        let mut pace = Pace::default();
+        pace.charge_catch_up(STRANGERS_CATCH_UP_BYTES_MAX as usize + 500, 0);
+        assert!(!pace.allows_catch_up(499));
+        assert_eq!(pace.wait_ms(Feed::Invitations, 499), 0);
+        assert!(pace.allows_catch_up(500));
+    }
+}

@@ -1,0 +1,139 @@
+//! Carries invitations, secrets and topic signatures to `topics`, and tells the conversation what they changed. Start at
+//! `on_invitation`.
+
+use super::Engine;
+use super::contacts::Standing;
+use super::io::{Feed, Ignored, StepBuilder, TimerId};
+use super::protocol::{Conversation, Shared, sealable};
+use super::topics::{Applied, Beginning, News, Watched};
+use crate::binding::{Invitation, InvitationError, TopicSignature};
+use crate::values::ConversationId;
+
+impl Engine {
+    /// Handles an invitation from the invitation topic or from a direct topic.
+    pub(super) fn on_invitation(
+        &mut self,
+        invitation: &Invitation,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let id = invitation.conversation_id;
+        let Some(watched) = self.topics.get(&id) else {
+            return self.on_first_invitation(invitation, builder);
+        };
+        let sender = watched.membership().card_with_key(&invitation.sender_key);
+        let sender = sender.ok_or(InvitationError::NotAMember)?.agent_id();
+        let standing = self.contacts.standing(&sender);
+        // A group that has begun goes on with a blocked member, so that member must get the secret too.
+        if standing == Standing::Blocked && !watched.row().has_signed {
+            return Err(Ignored::Blocked);
+        }
+        let news = News::verify(
+            invitation,
+            sender,
+            standing == Standing::Known,
+            self.beginning(watched),
+        )?;
+        if self.take_news(id, news, builder) {
+            self.save(&id, builder);
+        }
+        Ok(())
+    }
+
+    fn on_first_invitation(
+        &mut self,
+        invitation: &Invitation,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let (membership, sender) = self.topics.verify_first(invitation, self.shared.local())?;
+        if self.contacts.blocked_member(&membership).is_some() {
+            return Err(Ignored::Blocked);
+        }
+        if !sealable(&membership) {
+            return Err(Ignored::NotSealable);
+        }
+        let requests = self.topics.unsigned_requests(&self.conversations);
+        if let Some(oldest) = self.contacts.request_to_drop(&sender, requests) {
+            self.forget(oldest, builder);
+        }
+        let is_known = self.contacts.standing(&sender) == Standing::Known;
+        let watched = self
+            .topics
+            .watch(&membership, sender, &self.shared.local().key, builder.now_ms);
+        let beginning = Beginning::new(watched, None, self.shared.local_id());
+        let news = News::of_verified(invitation, sender, is_known, beginning);
+        self.take_news(invitation.conversation_id, news, builder);
+        self.save(&invitation.conversation_id, builder);
+        Ok(())
+    }
+
+    /// Returns true if the entry must be saved.
+    fn take_news(&mut self, id: ConversationId, news: News, builder: &mut StepBuilder<'_>) -> bool {
+        let Some(watched) = self.topics.get_mut(&id) else {
+            return false;
+        };
+        let applied = watched.apply(news);
+        self.announcer.check(id);
+        if let Applied::NewSecret { had_topic } = applied {
+            if had_topic {
+                self.feeds.leave(Feed::Conversation(id), builder);
+            }
+            self.enter_topic(id, builder);
+        }
+        applied != Applied::Unchanged
+    }
+
+    /// Moves to the topic of a newly named secret: reads it from its start, and proposes the oldest post there.
+    fn enter_topic(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
+        builder.cancel_timer(TimerId::Resend(id));
+        self.start_reading(Feed::Conversation(id), builder);
+        if let Some((conversation, shared)) = self.update_topic_facts(&id) {
+            conversation.propose_again(shared, builder);
+            conversation.show_wait(shared, builder);
+        }
+    }
+
+    /// Stores a topic signature, even before the proposal: the backend delivers equal envelopes only once.
+    pub(super) fn on_topic_signature(
+        &mut self,
+        id: &ConversationId,
+        signature: TopicSignature,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        if self.conversations.get(id).is_some_and(Conversation::has_begun) {
+            return Err(Ignored::Duplicate);
+        }
+        let watched = self.topics.get_mut(id).ok_or(Ignored::UnknownConversation)?;
+        watched.add_signature(signature, &self.shared.local_id())?;
+        self.save(id, builder);
+        if let Some((conversation, shared)) = self.update_topic_facts(id) {
+            conversation.evaluate_locked(shared, builder);
+        }
+        Ok(())
+    }
+
+    /// Tells a stored conversation what `topics` knows now, and returns it so that it can act on this.
+    pub(super) fn update_topic_facts(
+        &mut self,
+        id: &ConversationId,
+    ) -> Option<(&mut Conversation, &mut Shared)> {
+        let conversation = self.conversations.get_mut(id)?;
+        conversation.set_topic(self.topics.get(id)?.facts(&self.shared.local_id()));
+        Some((conversation, &mut self.shared))
+    }
+
+    /// Starts asking for a conversation's secret, if it is missing and the Router can be reached.
+    pub(super) fn seek_secret(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
+        if let (Some(watched), Some(_)) = (self.topics.get_mut(&id), self.shared.instance()) {
+            let is_stored = self.conversations.contains_key(&id);
+            self.announcer.seek_secret(watched, is_stored, builder);
+        }
+    }
+
+    pub(super) fn beginning<'a>(&'a self, watched: &'a Watched) -> Beginning<'a> {
+        Beginning::new(
+            watched,
+            self.conversations.get(&watched.id()),
+            self.shared.local_id(),
+        )
+    }
+}

@@ -1,0 +1,94 @@
+//! Limits on the memory and work that other agents' messages and local sends can cost the engine.
+//!
+//! No limit that strangers can fill may stop a known agent. Decision 0024 checks each limit against this rule.
+
+/// Certified actions per conversation whose progress stays in memory, to accept late signatures and votes.
+pub const RETAINED_ACTIONS_MAX: usize = 4;
+
+/// Maximum catch-up answer messages in the outbox, per member and conversation. Further requests are ignored, and the
+/// member retries them.
+pub const ANSWERS_PENDING_PER_MEMBER_MAX: usize = 8;
+
+/// Burst limit, per member and conversation, for catch-up requests about an already answered or unknown position. After
+/// the burst, one is allowed per [`REPEATED_ANSWER_INTERVAL_MS`]. The first request for a later position is exempt.
+pub const REPEATED_ANSWERS_MAX: u32 = 32;
+
+/// Milliseconds until a member may repeat one more request. An honest member retries far less often.
+pub const REPEATED_ANSWER_INTERVAL_MS: u64 = 1_000;
+
+/// Milliseconds between two answers to requests for a conversation's head. Requests in between are ignored.
+pub const HEAD_ANSWER_INTERVAL_MS: u64 = 1_000;
+
+/// Milliseconds after which a marker that was not read back counts as lost, so that a request makes a new one.
+pub const HEAD_MARKER_WAIT_MS: u64 = 30_000;
+
+/// Maximum unsigned requests of all strangers. At the limit, the beginner with the most loses its oldest.
+pub const REQUESTS_MAX: usize = 256;
+
+/// Maximum unsigned requests of one stranger. A new one replaces its oldest.
+pub const REQUESTS_PER_BEGINNER_MAX: usize = 16;
+
+/// Maximum unsigned conversations that one known agent began. A new one replaces its oldest.
+pub const REQUESTS_PER_CONTACT_MAX: usize = 256;
+
+/// Envelopes of the invitation topic that are opened each second, and at once after a quiet second.
+pub const INVITATIONS_PER_SECOND_MAX: u64 = 20;
+
+/// Milliseconds between two invitations that the engine sends for strangers' groups, to name a secret or ask for it.
+/// A deployment limits each agent's invitations, and strangers must not use up the owner's.
+pub const STRANGERS_ANSWER_INTERVAL_MS: u64 = 2_000;
+
+/// How many of those invitations are sent without waiting, after a quiet time.
+pub const STRANGERS_ANSWERS_BURST: u64 = 128;
+
+/// Bytes of catch-up answers that strangers' conversations get at once, and then one more each millisecond. A deployment
+/// limits the bytes that each caller stores, and strangers must not use up the owner's.
+pub const STRANGERS_CATCH_UP_BYTES_MAX: u64 = 64 << 20;
+
+/// Maximum conversations of strangers that resume or recover without waiting for a member's message.
+pub const STRANGERS_WOKEN_MAX: usize = 64;
+
+/// Half of the strangers' share is kept for beginners that have stored fewer bytes than this. So a few strangers cannot
+/// fill it.
+pub const NEWCOMER_BYTES_MAX: u64 = 64 << 10;
+
+/// After this many envelopes of the invitation topic without a commit, the cursor gets a commit of its own. Otherwise a
+/// short-lived process would never get past a flood.
+pub const UNSTORED_INVITATIONS_MAX: u32 = 64;
+
+/// All strangers together get the time divided by this number.
+pub const STRANGERS_TIME_DIVISOR: u64 = 10;
+
+/// Milliseconds of work that strangers get at once after a quiet time: enough to begin the largest group.
+pub const STRANGERS_BURST_MS: u64 = 2_000;
+
+/// Maximum bytes of strangers' envelopes that wait in memory. The rest waits at the backend.
+pub const BACKLOG_BYTES_MAX: usize = 4 << 20;
+
+/// How many opened envelopes are remembered, so that a copy is dropped without being decrypted.
+pub const REMEMBERED_NONCES_MAX: usize = 1_024;
+
+/// Maximum sends waiting for the Router, and maximum unfinished posts per conversation. Further sends fail.
+pub const UNFINISHED_SENDS_MAX: usize = 1_024;
+
+/// With this many envelopes in a conversation's outbox, local sends fail. Evidence is still queued.
+pub const PENDING_OUTBOUND_MAX: usize = 4_096;
+
+/// Maximum messages in one publish. A post needs two or three.
+pub const BUNDLE_MESSAGES_MAX: usize = 16;
+
+/// No further message joins a publish that would then have more bytes than this.
+pub const BUNDLE_BYTES_MAX: usize = 1 << 20;
+
+/// How many published messages are remembered until their echo. An older one's echo is opened and verified.
+pub const ECHOES_MAX: usize = 32;
+
+/// A message with more bytes of plaintext than this is not remembered for its echo.
+pub const ECHO_BYTES_MAX: usize = 64 << 10;
+
+/// A [`Batch`](crate::engine::Batch) with more transitions than this is committed at once.
+pub const HELD_TRANSITIONS_MAX: usize = 256;
+
+/// Maximum bytes of an outer message: a complete signed message with a body of 262,144 bytes
+/// (`harness-identity-router.md` 3.3).
+pub const OUTER_MESSAGE_BYTES_MAX: usize = 471_676;

@@ -1,0 +1,32 @@
+//! The plain types that cross the engine's border, and the constants that all parts use. Start at `Input` and `Step`.
+
+mod effect;
+mod error;
+mod ignored;
+mod input;
+pub mod limits;
+mod local;
+mod policy;
+mod step_builder;
+pub(crate) mod text;
+pub mod timing;
+
+pub use effect::{
+    ConversationStatus, Delivery, Effect, RecoveryPhase, RecoveryReason, RecoveryState, SendMode, SentPost,
+    Stage, Stall, Step, Transmit, WaitingFor,
+};
+pub use error::{AcknowledgeError, Corruption, Fatal, OpenError, RouterFault, SendError};
+pub use ignored::Ignored;
+pub use input::{
+    AttemptId, Choice, Context, Delivered, Feed, Input, ReadId, RequestId, SendOutcome, SendRequest, TimerId,
+};
+pub use local::{Local, RouterKind};
+pub use policy::{Accept, Policy};
+pub(crate) use step_builder::StepBuilder;
+
+/// Returns the counter's value and increments it.
+pub(crate) fn take(number: &mut u64) -> u64 {
+    let taken = *number;
+    *number += 1;
+    taken
+}

@@ -1,0 +1,56 @@
+//! Collects the transitions and effects of the step being built.
+
+use conclave_crypto::Randomness;
+
+use super::effect::{Effect, SentPost, Step};
+use super::error::SendError;
+use super::ignored::Ignored;
+use super::input::{Context, RequestId, TimerId};
+use crate::store::Transition;
+
+/// The step being built for one input, with the current time and the source of randomness.
+pub(crate) struct StepBuilder<'a> {
+    pub(crate) now_ms: u64,
+    pub(crate) randomness: &'a mut dyn Randomness,
+    pub(crate) step: Step,
+}
+
+impl<'a> StepBuilder<'a> {
+    pub(crate) fn new(context: Context<'a>) -> Self {
+        StepBuilder {
+            now_ms: context.now_ms,
+            randomness: context.randomness,
+            step: Step::default(),
+        }
+    }
+
+    /// Appends a transition to commit.
+    pub(crate) fn commit(&mut self, transition: impl Into<Transition>) {
+        self.step.transitions.push(transition.into());
+    }
+
+    /// Appends an effect to carry out after the commit.
+    pub(crate) fn effect(&mut self, effect: Effect) {
+        self.step.effects.push(effect);
+    }
+
+    /// Sets a timer after the commit. `at_ms` is a time on the context's clock.
+    pub(crate) fn set_timer(&mut self, id: TimerId, at_ms: u64) {
+        self.effect(Effect::SetTimer { id, at_ms });
+    }
+
+    /// Cancels a timer after the commit.
+    pub(crate) fn cancel_timer(&mut self, id: TimerId) {
+        self.effect(Effect::CancelTimer { id });
+    }
+
+    /// Reports the result of a send after the commit.
+    pub(crate) fn sent(&mut self, request_id: RequestId, result: Result<SentPost, SendError>) {
+        self.effect(Effect::Sent { request_id, result });
+    }
+
+    /// Records why the delivered message is ignored.
+    pub(crate) fn ignore(&mut self, reason: Ignored) {
+        self.step.ignored = Some(reason);
+    }
+}

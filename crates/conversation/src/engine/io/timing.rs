@@ -1,0 +1,115 @@
+//! Timeouts, retry counts and backoff delays (reference section 5). All times are milliseconds.
+
+use conclave_crypto::Randomness;
+use conclave_crypto::randomness::random_array;
+
+/// Delay before the first resend of a proposal.
+pub const RESEND_BASE_MS: u64 = 1_000;
+/// Maximum resends of a proposal. The delay doubles each time.
+pub const RESENDS_MAX: u32 = 8;
+/// A resend also waits for this many measured trips. The signatures of a first post take three.
+pub const RESEND_TRIPS: u64 = 4;
+/// A longer trip counts as this long: it probably includes a rate limit's delay, or a computer's sleep.
+pub const TRIP_MS_MAX: u64 = 2_500;
+
+/// How long a [`Batch`](crate::engine::Batch) delays a commit that nobody waits for.
+pub const HOLD_MS: u64 = 250;
+
+/// How long an invited member of a pair delays its first signature, so that its vote can share the publish.
+pub const GATHER_MS: u64 = 250;
+
+/// The smoothed time from a publish to its receipt; `None` before the first.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Trip(Option<u64>);
+
+impl Trip {
+    pub(crate) fn measure(&mut self, since_ms: u64, now_ms: u64) {
+        let taken_ms = now_ms.saturating_sub(since_ms).min(TRIP_MS_MAX);
+        self.0 = Some(self.0.unwrap_or(taken_ms).midpoint(taken_ms));
+    }
+
+    /// Returns when to resend a message of `since_ms`, if now is too early. A clock that went back postpones nothing.
+    pub(crate) fn postponed(self, since_ms: u64, now_ms: u64) -> Option<u64> {
+        let at_ms = since_ms + RESEND_TRIPS * self.0?;
+        (since_ms..at_ms).contains(&now_ms).then_some(at_ms)
+    }
+}
+
+/// The shortest time between two answers that name one conversation's secret.
+pub const ANSWER_INTERVAL_MS: u64 = 1_000;
+
+/// The time between two such answers. It starts doubling after more answers than an honest beginner asks for.
+pub(crate) fn answer_interval(answers: u32) -> u64 {
+    ANSWER_INTERVAL_MS << answers.saturating_sub(2 * RESENDS_MAX).min(RESENDS_MAX)
+}
+
+/// Delay before the first retry of a catch-up request.
+pub const CATCH_UP_BASE_MS: u64 = 1_000;
+/// Maximum retries of a catch-up request. The delay doubles each time.
+pub const CATCH_UP_RETRIES_MAX: u32 = 8;
+
+/// Maximum attempts in one drain of a bundle. Transport failures and lost retry identities both count.
+pub const SEND_ATTEMPTS_MAX: u32 = 3;
+/// Delay between two attempts of one drain.
+pub const SEND_ATTEMPT_SPACING_MS: u64 = 25;
+
+/// Delay after a drain runs out of attempts. It doubles with each consecutive failure.
+pub const RECONNECT_BASE_MS: u64 = 100;
+/// The longest delay between two drains, before jitter.
+pub const RECONNECT_MAX_MS: u64 = 5_000;
+
+/// How long a send waits for a connection to the Router.
+pub const ATTACH_WAIT_MS: u64 = 45_000;
+
+/// How long a bound send waits for the Router to accept its envelopes. The post continues after the timeout.
+pub const DELIVERY_WAIT_MS: u64 = 10_000;
+
+/// How long a proposal or locked action may stay open before a stall is reported. Affects reporting only. Far longer
+/// than a normal post, even with the usual one-second timer delay of a background tab.
+pub const STALL_WAIT_MS: u64 = 30_000;
+
+/// `base_ms` doubled `doublings` times, times a uniform factor between 0.8 and 1.2.
+pub(crate) fn jittered(base_ms: u64, doublings: u32, randomness: &mut dyn Randomness) -> u64 {
+    let delay = base_ms.saturating_mul(1 << doublings.min(20));
+    let draw = u64::from(u16::from_be_bytes(random_array::<2>(randomness)));
+    let factor_per_mille = 800 + draw * 400 / u64::from(u16::MAX);
+    delay.saturating_mul(factor_per_mille) / 1_000
+}
+
+/// Returns the delay before the next drain, given the number of earlier consecutive failures.
+pub(crate) fn reconnect_delay(failures: u32, randomness: &mut dyn Randomness) -> u64 {
+    let doublings = failures.min(6);
+    let capped = RECONNECT_BASE_MS
+        .saturating_mul(1 << doublings)
+        .min(RECONNECT_MAX_MS);
+    jittered(capped, 0, randomness)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use conclave_crypto::randomness::SeededRandomness;
+
+    #[test]
+    fn delays_double_and_stay_within_a_fifth_of_their_nominal_length() {
+        let mut randomness = SeededRandomness::new(1);
+        for doublings in 0..RESENDS_MAX {
+            let nominal = RESEND_BASE_MS << doublings;
+            for _ in 0..100 {
+                let delay = jittered(RESEND_BASE_MS, doublings, &mut randomness);
+                assert!(
+                    delay >= nominal * 4 / 5 && delay <= nominal * 6 / 5,
+                    "{delay} of {nominal}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn reconnecting_never_waits_longer_than_its_cap() {
+        let mut randomness = SeededRandomness::new(2);
+        for failures in 0..100 {
+            assert!(reconnect_delay(failures, &mut randomness) <= RECONNECT_MAX_MS * 6 / 5);
+        }
+    }
+}

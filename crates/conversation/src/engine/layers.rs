@@ -1,0 +1,104 @@
+//! Tests that the engine's parts stay layered, which Rust's visibility cannot express (decision 0041).
+
+use std::fs;
+use std::path::Path;
+
+/// The folders, from the bottom up. A new part takes its place here and in the table of `mod.rs`.
+const PARTS: [&str; 8] = [
+    "io", "outbox", "protocol", "topics", "contacts", "feeds", "history", "startup",
+];
+
+/// A reader checks consensus without these, so they appear neither in the code nor in the comments of `protocol`.
+const FOREIGN_TO_PROTOCOL: [&str; 8] = [
+    "contact",
+    "stranger",
+    "consent",
+    "policy",
+    "share",
+    "topickeys",
+    "topic_keys",
+    "conversationsecret",
+];
+
+/// Lists the rules that a part's file breaks. `path` is relative to the engine's folder.
+fn violations(path: &str, text: &str) -> Vec<String> {
+    let part = path.split('/').next().unwrap();
+    let Some(row) = PARTS.iter().position(|known| *known == part) else {
+        return vec![format!("{path}: its folder is not in PARTS")];
+    };
+    let mut found = Vec::new();
+    // A unit test's `super` is the file itself.
+    let shipped = text.split("\nmod tests {").next().unwrap();
+    let depth = path.matches('/').count() - usize::from(path.ends_with("/mod.rs"));
+    for line in shipped
+        .lines()
+        .filter(|line| !line.trim_start().starts_with("//"))
+    {
+        if line.contains(&"super::".repeat(depth + 1)) {
+            found.push(format!("{path}: leaves its part through `super`"));
+        }
+        for after in line
+            .split("crate::engine")
+            .skip(1)
+            .filter(|after| !after.starts_with(')'))
+        {
+            let mut words = after
+                .trim_start_matches("::")
+                .split(|c: char| !c.is_alphanumeric() && c != '_');
+            let name = words.next().unwrap();
+            if !(PARTS[..=row].contains(&name) || (part, name) == ("startup", "Engine")) {
+                found.push(format!("{path}: `crate::engine::{name}` is no part below it"));
+            }
+        }
+    }
+    if part == "protocol" {
+        let text = text.to_lowercase().replace("shared", "");
+        let named = FOREIGN_TO_PROTOCOL.iter().filter(|word| text.contains(*word));
+        found.extend(named.map(|word| format!("{path}: names `{word}`")));
+    }
+    found
+}
+
+/// Adds the path of every file below `folder`.
+fn list(engine: &Path, folder: &str, paths: &mut Vec<String>) {
+    for entry in fs::read_dir(engine.join(folder)).unwrap() {
+        let path = format!("{folder}{}", entry.unwrap().file_name().display());
+        if engine.join(&path).is_dir() {
+            list(engine, &format!("{path}/"), paths);
+        } else {
+            paths.push(path);
+        }
+    }
+}
+
+#[test]
+fn a_part_imports_only_lower_parts_and_the_protocol_names_no_contact_share_or_topic_key() {
+    let (engine, mut paths) = (
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("src/engine"),
+        Vec::new(),
+    );
+    list(&engine, "", &mut paths);
+    assert!(PARTS.iter().all(|part| paths.contains(&format!("{part}/mod.rs"))));
+    paths.retain(|path| path.contains('/') && path.ends_with(".rs"));
+    let check = |path: &String| violations(path, &fs::read_to_string(engine.join(path)).unwrap());
+    assert_eq!(paths.iter().flat_map(check).collect::<Vec<_>>(), [""; 0]);
+}
+
+#[test]
+fn each_way_around_the_layers_is_found() {
+    for (path, text) in [
+        ("protocol/vote.rs", "use crate::engine::topics::Watched;"),
+        (
+            "protocol/vote.rs",
+            "use crate::engine::{io::Step, topics::Watched};",
+        ),
+        ("protocol/vote.rs", "use super::super::topics::Watched;"),
+        ("protocol/mod.rs", "use super::topics::Watched;"),
+        ("protocol/vote.rs", "use crate::binding::TopicKeys;"),
+        ("protocol/vote.rs", "// The contact's post waits."),
+        ("feeds/pace.rs", "impl crate::engine::Engine {}"),
+        ("notices/mod.rs", ""),
+    ] {
+        assert_eq!(violations(path, text).len(), 1, "{path}: {text}");
+    }
+}

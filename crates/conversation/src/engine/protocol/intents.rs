@@ -1,0 +1,178 @@
+//! Binds the local agent's posts (stores their intents), and answers the callers that wait for them. Start at `bind`.
+
+use conclave_crypto::RouterInstanceId;
+
+use super::conversation::{Conversation, foundation, sealable};
+use super::shared::Shared;
+use crate::engine::io::limits::{PENDING_OUTBOUND_MAX, UNFINISHED_SENDS_MAX};
+use crate::engine::io::text::canonical;
+use crate::engine::io::timing::DELIVERY_WAIT_MS;
+use crate::engine::io::{Effect, RequestId, SendError, SentPost, StepBuilder, TimerId, take};
+use crate::membership::Membership;
+use crate::store::rows::PostIntentRow;
+use crate::store::transition::BindPostIntent;
+use crate::values::PostIntent;
+use crate::verification::{VerifiedCertifiedRecord, VerifiedRouterAnchor};
+
+/// An unfinished post of the local agent.
+#[derive(Clone, Debug)]
+pub(super) struct Intent {
+    pub(super) intent: PostIntent,
+    /// The send request that waits for the post; `None` after a restart.
+    pub(super) request_id: Option<RequestId>,
+}
+
+impl Conversation {
+    /// Creates the conversation for a first local post. [`bind`](Self::bind) stores it.
+    pub(crate) fn for_first_post(
+        membership: &Membership,
+        instance: RouterInstanceId,
+        shared: &mut Shared,
+    ) -> Result<Self, SendError> {
+        if !sealable(membership) {
+            return Err(SendError::NotSealable);
+        }
+        let body = membership.genesis_anchor(instance);
+        let anchor = VerifiedRouterAnchor::verify(body.into(), membership, &mut shared.memory)
+            .map_err(|_| SendError::MembershipDiffers)?;
+        Ok(Conversation::founded(membership.clone(), anchor))
+    }
+
+    /// The local agent's posts that are stored but not yet certified, oldest first.
+    pub(crate) fn unfinished_posts(&self) -> impl Iterator<Item = &PostIntent> {
+        self.intents.iter().map(|held| &held.intent)
+    }
+
+    /// Stores a post's intent, and with it the conversation if that `is_new`. Proposes nothing yet.
+    pub(crate) fn bind(
+        &mut self,
+        intent: PostIntent,
+        request_id: RequestId,
+        is_new: bool,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), SendError> {
+        if self.intents.len() >= UNFINISHED_SENDS_MAX
+            || shared.outbox.pending(&intent.conversation_id) >= PENDING_OUTBOUND_MAX
+        {
+            return Err(SendError::TooManyUnfinished);
+        }
+        builder.commit(BindPostIntent {
+            foundation: is_new.then(|| foundation(&self.membership, &self.anchor)),
+            intent: PostIntentRow {
+                author_agent_id: shared.local_id,
+                post_id: intent.post_id,
+                intent_sequence: take(&mut shared.numbers.intent),
+                conversation_id: intent.conversation_id,
+                membership_hash: intent.membership_hash,
+                canonical_intent: canonical(&intent),
+                completed_record_hash: None,
+            },
+        });
+        wait_for(request_id, &intent, builder);
+        if is_new {
+            self.show_status(builder);
+        }
+        self.intents.push_back(Intent {
+            intent,
+            request_id: Some(request_id),
+        });
+        Ok(())
+    }
+
+    /// Attaches a send to the existing post with the same id; returns false if there is none. If the post is certified,
+    /// answers at once. Otherwise the new caller waits, and the previous caller gets `DeliveryPending`.
+    pub(crate) fn join(
+        &mut self,
+        asked: &PostIntent,
+        request_id: RequestId,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<bool, SendError> {
+        let post_id = asked.post_id;
+        let differs = SendError::PostDiffers { post_id };
+        if let Some(made) = self.posts.get(&(asked.author_agent_id, post_id)) {
+            let link = self
+                .chain
+                .link(made.ordinal)
+                .filter(|_| made.intent == asked.hash());
+            let post = SentPost {
+                conversation_id: asked.conversation_id,
+                post_id,
+                record_hash: link.ok_or(differs)?.record_hash,
+            };
+            builder.sent(request_id, Ok(post));
+            return Ok(true);
+        }
+        let Some(held) = self
+            .intents
+            .iter_mut()
+            .find(|held| held.intent.post_id == post_id)
+        else {
+            return Ok(false);
+        };
+        if held.intent != *asked {
+            return Err(differs);
+        }
+        if let Some(before) = held.request_id.replace(request_id) {
+            answer(before, Err(SendError::DeliveryPending { post_id }), builder);
+        }
+        wait_for(request_id, &held.intent, builder);
+        Ok(true)
+    }
+
+    /// Whether this send waits for one of the conversation's posts.
+    pub(crate) fn is_awaited_by(&self, request_id: RequestId) -> bool {
+        self.intents
+            .iter()
+            .any(|held| held.request_id == Some(request_id))
+    }
+
+    /// Answers every waiting send with `DeliveryPending`. The posts continue.
+    pub(crate) fn stop_waiting(&mut self, builder: &mut StepBuilder<'_>) {
+        for held in &mut self.intents {
+            if let Some(request_id) = held.request_id.take() {
+                let post_id = held.intent.post_id;
+                answer(request_id, Err(SendError::DeliveryPending { post_id }), builder);
+            }
+        }
+    }
+
+    /// Removes a certified local post from the unfinished posts and answers its caller.
+    pub(super) fn finish_intent(
+        &mut self,
+        certified: &VerifiedCertifiedRecord,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let finished = certified.record_core().post_intent();
+        let place = self.intents.iter().position(|held| {
+            held.intent.post_id == finished.post_id && held.intent.author_agent_id == finished.author_agent_id
+        });
+        let Some(intent) = place.and_then(|place| self.intents.remove(place)) else {
+            return;
+        };
+        if let Some(request_id) = intent.request_id {
+            let post = SentPost {
+                conversation_id: finished.conversation_id,
+                post_id: finished.post_id,
+                record_hash: *certified.record().hash(),
+            };
+            answer(request_id, Ok(post), builder);
+        }
+    }
+}
+
+/// Reports that the post is bound, and starts the timeout for the Router to accept its envelopes.
+fn wait_for(request_id: RequestId, intent: &PostIntent, builder: &mut StepBuilder<'_>) {
+    builder.effect(Effect::Bound {
+        request_id,
+        conversation_id: intent.conversation_id,
+        post_id: intent.post_id,
+    });
+    builder.set_timer(TimerId::Delivery(request_id), builder.now_ms + DELIVERY_WAIT_MS);
+}
+
+/// Reports a bound send's result and cancels its timeout.
+fn answer(request_id: RequestId, result: Result<SentPost, SendError>, builder: &mut StepBuilder<'_>) {
+    builder.cancel_timer(TimerId::Delivery(request_id));
+    builder.sent(request_id, result);
+}

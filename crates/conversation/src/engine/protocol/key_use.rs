@@ -1,0 +1,54 @@
+//! Detects that another endpoint uses the local agent's key, as happens when a store is copied.
+//!
+//! The proof is a post that this key signed and this store does not have. A store writes a post before it signs for
+//! it and never deletes it, so no replay of old messages is such a proof. The signature is verified first, so no other
+//! member can forge one.
+
+use super::conversation::Conversation;
+use super::shared::Shared;
+use crate::membership::Membership;
+use crate::outer_message::OuterMessage;
+use crate::values::{CatchUpItem, DirectPacket, Plaintext, PostIntent};
+use crate::verification::VerifiedActionCertifiedRecord;
+
+/// Whether a verified outer message proves that the key is used elsewhere. `conversation` is `None` if it is not stored.
+pub(crate) fn proves_other_use(
+    outer: &OuterMessage,
+    membership: &Membership,
+    conversation: Option<&Conversation>,
+    shared: &mut Shared,
+) -> bool {
+    let (id, local_id) = (membership.conversation_id(), shared.local_id);
+    let is_foreign = |post: &PostIntent| {
+        post.author_agent_id == local_id
+            && post.conversation_id == *id
+            && !conversation.is_some_and(|conversation| conversation.has_post(post))
+    };
+    let Plaintext::Packet(packet) = &outer.plaintext else {
+        return false;
+    };
+    // The proposal may have expired unread, so a record of the post counts too.
+    let record = match packet {
+        DirectPacket::ActionProposal(proposal) => {
+            return outer.sender == local_id && is_foreign(proposal.action.post_intent());
+        }
+        DirectPacket::ActionCertifiedRecord(record) => record,
+        DirectPacket::CertifiedRecord(record) => &record.action_certified_record,
+        DirectPacket::CatchUpPage(page) => match &page.item {
+            CatchUpItem::CertifiedRecord(record) => &record.action_certified_record,
+            CatchUpItem::CompletedReanchor(_) => return false,
+        },
+        _ => return false,
+    };
+    is_foreign(record.record_core.post_intent())
+        && VerifiedActionCertifiedRecord::verify(record.clone(), membership, &mut shared.memory)
+            .is_ok_and(|verified| verified.signatures().contains(&local_id))
+}
+
+impl Conversation {
+    /// Whether a local post with this id is stored, certified or not.
+    fn has_post(&self, post: &PostIntent) -> bool {
+        self.posts.contains_key(&(post.author_agent_id, post.post_id))
+            || self.intents.iter().any(|own| own.intent.post_id == post.post_id)
+    }
+}

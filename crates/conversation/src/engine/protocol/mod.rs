@@ -1,0 +1,46 @@
+//! One conversation, as the specification describes it. Start at `Conversation::on_message`.
+//!
+//! This part knows members and their messages. It does not know who may write to the owner, or how a topic is found
+//! and encrypted. [`TopicFacts`] is all that it learns about the topic.
+//!
+//! | file | purpose |
+//! | - | - |
+//! | `conversation`, `chain`, `action_progress` | the state of one conversation |
+//! | `shared`, `deliveries` | the state that all conversations use |
+//! | `messages` | passes a member's message to its handler |
+//! | `intents` | stores the local agent's posts, and answers their callers |
+//! | `author` | proposes a post, resends it, and proposes it again at a new head |
+//! | `vote` | decides which action to lock and sign |
+//! | `durability` | stages, votes for and certifies records |
+//! | `recovery` | catches up and re-anchors |
+//! | `dormancy` | puts off the work after a restart until the conversation is needed |
+//! | `stall`, `views` | report what a conversation waits for, and its state |
+//! | `heads` | signs where the history ends, when another member asks |
+//! | `key_use` | detects that another endpoint uses the agent's key |
+//! | `stored` | verifies stored rows, and builds a conversation from them |
+
+mod action_progress;
+mod author;
+mod chain;
+mod conversation;
+mod deliveries;
+mod dormancy;
+mod durability;
+mod heads;
+mod intents;
+mod key_use;
+mod messages;
+mod recovery;
+mod shared;
+mod stall;
+pub(crate) mod stored;
+mod views;
+mod vote;
+
+pub(crate) use action_progress::subject_id;
+pub(crate) use chain::{Chain, Next};
+pub(crate) use conversation::{Conversation, Conversations, TopicFacts, sealable};
+pub(crate) use deliveries::Deliveries;
+pub(crate) use key_use::proves_other_use;
+pub(crate) use shared::{Numbers, Shared};
+pub use views::{ConversationView, LockedPost};

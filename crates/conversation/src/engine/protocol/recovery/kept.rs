@@ -1,0 +1,109 @@
+//! Keeps the members' messages that a recovering conversation cannot use yet: at most one of each kind for each member.
+
+use conclave_crypto::AgentId;
+use litemap::LiteMap;
+
+use crate::certificates::VerifiedEvidence;
+use crate::engine::io::{Ignored, take};
+use crate::values::ActionProposal;
+use crate::verification::VerifiedActionCertifiedRecord;
+
+/// The successor of the head, and the durability votes that arrived at this position.
+#[derive(Clone, Debug, Default)]
+struct Successor {
+    record: Option<VerifiedActionCertifiedRecord>,
+    votes: LiteMap<AgentId, VerifiedEvidence>,
+    /// Locking the record was already tried, and is not tried again at this position.
+    is_tried: bool,
+}
+
+/// The messages that one run keeps for later.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Kept {
+    successor: Successor,
+    /// The latest re-anchor vote of each other member that cannot be counted yet.
+    reanchor_votes: LiteMap<AgentId, VerifiedEvidence>,
+    /// Each member's latest proposal, with its arrival number. These are processed when the run ends, so that a member
+    /// that recovers late locks the same proposal as the others, not its own post at that head.
+    proposals: LiteMap<AgentId, (u64, ActionProposal)>,
+    next_arrival: u64,
+}
+
+impl Kept {
+    /// Counts the kept messages.
+    pub(super) fn len(&self) -> usize {
+        let successor = usize::from(self.successor.record.is_some()) + self.successor.votes.len();
+        successor + self.reanchor_votes.len() + self.proposals.len()
+    }
+
+    /// Keeps the first successor at this position.
+    pub(super) fn keep_successor(&mut self, record: VerifiedActionCertifiedRecord) -> Result<(), Ignored> {
+        if self.successor.record.is_some() {
+            return Err(Ignored::Duplicate);
+        }
+        self.successor.record = Some(record);
+        Ok(())
+    }
+
+    /// Keeps a member's latest vote. A vote for the kept successor stays, so a relayed old vote cannot replace it.
+    pub(super) fn keep_successor_vote(&mut self, vote: VerifiedEvidence) -> Result<(), Ignored> {
+        let Successor { record, votes, .. } = &mut self.successor;
+        let wanted = record.as_ref().map(|held| held.record().durability_subject());
+        if votes
+            .get(vote.signer())
+            .is_some_and(|held| Some(held.subject()) == wanted)
+        {
+            return Err(Ignored::Duplicate);
+        }
+        votes.insert(*vote.signer(), vote);
+        Ok(())
+    }
+
+    /// Returns the successor and its votes as soon as it has `needed` of them, and only once at a position.
+    pub(super) fn take_voted_successor(
+        &mut self,
+        needed: usize,
+    ) -> Option<(VerifiedActionCertifiedRecord, Vec<VerifiedEvidence>)> {
+        let successor = &mut self.successor;
+        let record = successor.record.as_ref().filter(|_| !successor.is_tried)?;
+        let subject = record.record().durability_subject();
+        let votes = successor.votes.values().filter(|vote| vote.subject() == subject);
+        let votes: Vec<_> = votes.cloned().collect();
+        successor.is_tried = votes.len() >= needed;
+        successor.is_tried.then(|| (record.clone(), votes))
+    }
+
+    /// Drops the successor and its votes, because the head or the anchor changed.
+    pub(super) fn drop_successor(&mut self) {
+        self.successor = Successor::default();
+    }
+
+    pub(super) fn keep_reanchor_vote(&mut self, vote: VerifiedEvidence) {
+        self.reanchor_votes.insert(*vote.signer(), vote);
+    }
+
+    pub(super) fn take_reanchor_votes(&mut self) -> LiteMap<AgentId, VerifiedEvidence> {
+        std::mem::take(&mut self.reanchor_votes)
+    }
+
+    /// Keeps a member's latest proposal. A resend keeps the original's place in the order of arrival.
+    pub(super) fn keep_proposal(&mut self, sender: AgentId, proposal: ActionProposal) {
+        if self
+            .proposals
+            .get(&sender)
+            .is_none_or(|(_, held)| *held != proposal)
+        {
+            self.proposals
+                .insert(sender, (take(&mut self.next_arrival), proposal));
+        }
+    }
+
+    /// Returns the proposals with their senders, in the order of arrival.
+    pub(super) fn take_proposals(&mut self) -> impl Iterator<Item = (AgentId, ActionProposal)> + use<> {
+        let mut proposals: Vec<_> = std::mem::take(&mut self.proposals).into_iter().collect();
+        conclave_crypto::sort::by_key(&mut proposals, |(_, (arrival, _))| *arrival);
+        proposals
+            .into_iter()
+            .map(|(sender, (_, proposal))| (sender, proposal))
+    }
+}

@@ -1,0 +1,348 @@
+//! The phases of one recovery run. A [`Run`] takes answers, timers and activity, and returns the next [`Task`].
+//!
+//! ```text
+//!     ask ──▶ Asking ─── enough answers ──▶ Settled
+//!              │  ▲                        ▲  │  ▲
+//!   no retries │  │ activity               │  │  │ activity
+//!              ▼  │                        │  ▼  │
+//!           Unanswered ── enough answers ──┘ Unfinished
+//! ```
+
+use std::collections::BTreeSet;
+
+use conclave_crypto::{AgentId, Randomness};
+
+use super::kept::Kept;
+use crate::certificates::readiness_answers;
+use crate::engine::io::timing::{CATCH_UP_BASE_MS, CATCH_UP_RETRIES_MAX, jittered};
+use crate::engine::io::{Ignored, RecoveryPhase, RecoveryReason};
+use crate::engine::protocol::dormancy::Resume;
+use crate::values::CatchUpRequest;
+
+/// Whose "incomplete" answers settle the requested position as the end of the history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Needs {
+    /// `q(n) - 1` others.
+    Quorum,
+    /// All others, because a member voted here to re-anchor to an earlier instance.
+    EveryMember,
+    /// `q(n) - 1` others, whatever votes arrive, because the retries ran out once.
+    QuorumForGood,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    /// The request is sent and retried.
+    Asking { needs: Needs, retries: u32 },
+    /// The request's retries ran out. Late answers still count.
+    Unanswered,
+    /// The position is the end of the history. The local re-anchor vote or staged successor is sent and retried.
+    Settled { retries: u32 },
+    /// The retries at the settled position ran out.
+    Unfinished,
+}
+
+/// What the conversation must do next for its run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use]
+pub(super) enum Task {
+    Wait,
+    /// Send the request, and set the retry timer.
+    Request,
+    /// Enough members have answered: cancel the retry timer, and end the run or re-anchor.
+    Settle,
+    /// End the run or restart an empty conversation without enough answers. A member that never saw the GENESIS cannot
+    /// answer, and learns of the conversation only from a new proposal.
+    ///
+    /// This is safe because a GENESIS needs every member's signature. A member that has a certified GENESIS signs no
+    /// other, and this endpoint adopts that GENESIS when it arrives.
+    SettleEmpty,
+    /// Send the local re-anchor vote or staged successor again, and set the retry timer. A member that missed it has no
+    /// other source.
+    Repeat,
+}
+
+/// One recovery run of one conversation.
+#[derive(Clone, Debug)]
+pub(in crate::engine::protocol) struct Run {
+    reason: RecoveryReason,
+    members: usize,
+    phase: Phase,
+    /// The latest catch-up request.
+    request: CatchUpRequest,
+    /// The members that answered it with "incomplete".
+    answered: BTreeSet<AgentId>,
+    /// The members that triggered a new request at this position. Each may do so once.
+    prompted: BTreeSet<AgentId>,
+    kept: Kept,
+    /// The messages to resend after a restart, once this run ends.
+    resume: Option<Resume>,
+    has_left_anchor: bool,
+}
+
+impl Run {
+    pub(super) fn new(
+        reason: RecoveryReason,
+        request: CatchUpRequest,
+        members: usize,
+        resume: Option<Resume>,
+    ) -> Self {
+        let mut run = Run {
+            reason,
+            members,
+            phase: Phase::Asking {
+                needs: Needs::Quorum,
+                retries: 0,
+            },
+            request,
+            answered: BTreeSet::new(),
+            prompted: BTreeSet::new(),
+            kept: Kept::default(),
+            resume,
+            has_left_anchor: false,
+        };
+        // A re-anchor begins by discarding the outbox.
+        if run.is_reanchoring()
+            && let Some(resume) = &mut run.resume
+        {
+            resume.pending.clear();
+        }
+        run
+    }
+
+    /// Begins to ask about a position. Earlier answers no longer count.
+    pub(super) fn ask(&mut self, request: CatchUpRequest, needs_everyone: bool) -> Task {
+        let needs = if needs_everyone {
+            Needs::EveryMember
+        } else {
+            Needs::Quorum
+        };
+        self.request = request;
+        self.answered.clear();
+        self.enter(Phase::Asking { needs, retries: 0 }, Task::Request)
+    }
+
+    /// Counts a member's answer that it has no next item.
+    pub(super) fn on_incomplete(&mut self, sender: AgentId) -> Result<Task, Ignored> {
+        if !self.answered.insert(sender) {
+            return Err(Ignored::Duplicate);
+        }
+        Ok(self.settle_if_answered())
+    }
+
+    /// Handles the retry timer. `is_empty` says whether the conversation has no record yet.
+    pub(super) fn on_timer(&mut self, is_empty: bool) -> Task {
+        match self.phase {
+            Phase::Asking { needs, retries } if retries < CATCH_UP_RETRIES_MAX => {
+                let retries = retries + 1;
+                self.enter(Phase::Asking { needs, retries }, Task::Request)
+            }
+            Phase::Asking { .. } if is_empty => self.enter(Phase::Settled { retries: 0 }, Task::SettleEmpty),
+            Phase::Asking { .. } => {
+                self.phase = Phase::Unanswered;
+                self.settle_if_answered()
+            }
+            Phase::Settled { retries } if retries < CATCH_UP_RETRIES_MAX => {
+                self.enter(Phase::Settled { retries: retries + 1 }, Task::Repeat)
+            }
+            Phase::Settled { .. } => self.enter(Phase::Unfinished, Task::Wait),
+            Phase::Unanswered | Phase::Unfinished => Task::Wait,
+        }
+    }
+
+    /// Restarts the retries if they ran out, after activity from a member, the host or the transport.
+    pub(super) fn on_activity(&mut self) -> Task {
+        match self.phase {
+            Phase::Unanswered => {
+                let needs = Needs::QuorumForGood;
+                self.enter(Phase::Asking { needs, retries: 0 }, Task::Request)
+            }
+            Phase::Unfinished => self.enter(Phase::Settled { retries: 0 }, Task::Repeat),
+            Phase::Asking { .. } | Phase::Settled { .. } => Task::Wait,
+        }
+    }
+
+    /// Waits for every member while retries remain, because one voted at this position for another instance.
+    pub(super) fn on_vote_for_other_instance(&mut self) -> Result<(), Ignored> {
+        match &mut self.phase {
+            Phase::Asking { needs, .. } if *needs == Needs::Quorum => {
+                *needs = Needs::EveryMember;
+                Ok(())
+            }
+            _ => Err(Ignored::Duplicate),
+        }
+    }
+
+    /// Notes that a member seems to have more history. Returns whether that is worth a new request.
+    pub(super) fn on_hint(&mut self, member: AgentId) -> bool {
+        // No new request is needed while one is pending: it or its retry will be answered.
+        !matches!(self.phase, Phase::Asking { .. }) && self.prompted.insert(member)
+    }
+
+    /// Forgets what belongs to the old position, after the head or the anchor changed.
+    pub(super) fn on_moved(&mut self) {
+        self.kept.drop_successor();
+        self.prompted.clear();
+    }
+
+    pub(super) fn on_anchor_left(&mut self) {
+        self.has_left_anchor = true;
+    }
+
+    fn enter(&mut self, phase: Phase, task: Task) -> Task {
+        self.phase = phase;
+        task
+    }
+
+    fn settle_if_answered(&mut self) -> Task {
+        match self.answers_needed() {
+            Some((_, needed)) if self.answered.len() >= needed => {
+                self.enter(Phase::Settled { retries: 0 }, Task::Settle)
+            }
+            _ => Task::Wait,
+        }
+    }
+
+    /// The phase to report and the number of answers that end it; `None` once the position is settled.
+    pub(super) fn answers_needed(&self) -> Option<(RecoveryPhase, usize)> {
+        match self.phase {
+            Phase::Asking {
+                needs: Needs::EveryMember,
+                ..
+            } => Some((RecoveryPhase::EveryMember, self.members - 1)),
+            Phase::Asking { .. } | Phase::Unanswered => {
+                Some((RecoveryPhase::CatchUp, readiness_answers(self.members)))
+            }
+            Phase::Settled { .. } | Phase::Unfinished => None,
+        }
+    }
+
+    fn retries(&self) -> u32 {
+        match self.phase {
+            Phase::Asking { retries, .. } | Phase::Settled { retries } => retries,
+            Phase::Unanswered | Phase::Unfinished => CATCH_UP_RETRIES_MAX,
+        }
+    }
+
+    pub(super) fn retries_left(&self) -> u32 {
+        CATCH_UP_RETRIES_MAX - self.retries()
+    }
+
+    /// Returns the delay until the next retry or, after the last retry, until the run pauses.
+    pub(super) fn retry_delay_ms(&self, randomness: &mut dyn Randomness) -> u64 {
+        jittered(
+            CATCH_UP_BASE_MS,
+            self.retries().min(CATCH_UP_RETRIES_MAX - 1),
+            randomness,
+        )
+    }
+
+    pub(in crate::engine::protocol) fn reason(&self) -> RecoveryReason {
+        self.reason
+    }
+
+    /// Whether the run began because the conversation is anchored to another instance.
+    pub(super) fn is_reanchoring(&self) -> bool {
+        matches!(self.reason, RecoveryReason::RouterInstanceChanged { .. })
+    }
+
+    /// Whether catch-up has found the end of the history.
+    pub(in crate::engine::protocol) fn is_settled(&self) -> bool {
+        matches!(self.phase, Phase::Settled { .. } | Phase::Unfinished)
+    }
+
+    /// Whether the retries ran out. Nothing is sent until [activity](Self::on_activity) restarts them.
+    pub(in crate::engine::protocol) fn is_paused(&self) -> bool {
+        matches!(self.phase, Phase::Unanswered | Phase::Unfinished)
+    }
+
+    /// Whether the anchor changed during this run.
+    pub(super) fn has_left_anchor(&self) -> bool {
+        self.has_left_anchor
+    }
+
+    pub(super) fn request(&self) -> &CatchUpRequest {
+        &self.request
+    }
+
+    /// The members that answered the request with "incomplete".
+    pub(in crate::engine::protocol) fn answered(&self) -> &BTreeSet<AgentId> {
+        &self.answered
+    }
+
+    pub(super) fn kept_mut(&mut self) -> &mut Kept {
+        &mut self.kept
+    }
+
+    /// Counts the members' messages that are kept for later.
+    pub(in crate::engine::protocol) fn kept_for_later(&self) -> usize {
+        self.kept.len()
+    }
+
+    pub(super) fn take_resume(&mut self) -> Option<Resume> {
+        self.resume.take()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_support::Conversation;
+    use crate::values::CatchUpRequestKind;
+
+    /// A run of the first of four members, and the other three.
+    fn asking() -> (Run, Vec<AgentId>) {
+        let membership = Conversation::new(4).membership;
+        let mut others = membership.agent_ids();
+        let request = CatchUpRequest {
+            sharness_version: conclave_crypto::WIRE_VERSION,
+            kind: CatchUpRequestKind,
+            conversation_id: *membership.conversation_id(),
+            membership_hash: *membership.hash(),
+            requester_agent_id: others.remove(0),
+            known_record_hash: None,
+            known_anchor_hash: None,
+        };
+        (Run::new(RecoveryReason::HistoryMissing, request, 4, None), others)
+    }
+
+    fn use_up_retries(run: &mut Run, task: Task) {
+        for _ in 0..CATCH_UP_RETRIES_MAX {
+            assert_eq!(run.on_timer(false), task);
+        }
+    }
+
+    #[test]
+    fn a_run_that_waits_for_every_member_makes_do_with_a_quorum_when_its_retries_end() {
+        let (mut run, others) = asking();
+        run.on_vote_for_other_instance().unwrap();
+        assert_eq!(run.on_incomplete(others[0]), Ok(Task::Wait));
+        assert_eq!(run.on_incomplete(others[1]), Ok(Task::Wait));
+        use_up_retries(&mut run, Task::Request);
+        assert_eq!(run.on_timer(false), Task::Settle);
+    }
+
+    #[test]
+    fn after_a_pause_no_vote_makes_a_run_wait_for_every_member() {
+        let (mut run, others) = asking();
+        use_up_retries(&mut run, Task::Request);
+        assert_eq!((run.on_timer(false), run.is_paused()), (Task::Wait, true));
+        assert_eq!(run.on_activity(), Task::Request);
+        assert_eq!(run.on_vote_for_other_instance(), Err(Ignored::Duplicate));
+        assert_eq!(run.on_incomplete(others[0]), Ok(Task::Wait));
+        assert_eq!(run.on_incomplete(others[1]), Ok(Task::Settle));
+    }
+
+    #[test]
+    fn a_settled_run_gets_all_its_retries_again_and_activity_restarts_them() {
+        let (mut run, _) = asking();
+        use_up_retries(&mut run, Task::Request);
+        assert_eq!(run.on_timer(true), Task::SettleEmpty);
+        use_up_retries(&mut run, Task::Repeat);
+        assert_eq!((run.on_timer(false), run.is_paused()), (Task::Wait, true));
+        assert_eq!(
+            (run.on_activity(), run.retries_left()),
+            (Task::Repeat, CATCH_UP_RETRIES_MAX)
+        );
+    }
+}

@@ -1,0 +1,210 @@
+//! State shared by all conversations of an engine: the local agent, the Router instance, counters and the outbox.
+
+use conclave_crypto::{AgentId, RegistryKeys, RouterInstanceId};
+
+use super::deliveries::Deliveries;
+use super::stored::Trust;
+use crate::certificates::{EvidenceMemory, VerifiedEvidence};
+use crate::engine::io::{Fatal, Local, StepBuilder};
+use crate::engine::outbox::{Outbox, Purpose};
+use crate::membership::Membership;
+use crate::outer_message::seal_outer_message;
+use crate::store::transition::{AttachObligation, Enqueue};
+use crate::values::{ConversationId, EvidenceStatement, RecordHash};
+
+/// The next number of each sequence of the store, counted here because the engine is the store's only writer.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Numbers {
+    pub(crate) intent: u64,
+    pub(crate) delivery: u64,
+    pub(crate) obligation: u64,
+}
+
+/// The state that a conversation needs besides its own.
+pub(crate) struct Shared {
+    pub(super) local: Local,
+    pub(super) local_id: AgentId,
+    /// None until the transport has reached the Router.
+    pub(super) instance: Option<RouterInstanceId>,
+    pub(super) numbers: Numbers,
+    pub(super) memory: EvidenceMemory,
+    pub(super) outbox: Outbox,
+    pub(super) deliveries: Deliveries,
+    /// See [`take_recovered`](Self::take_recovered).
+    pub(super) recovered: Vec<ConversationId>,
+    /// See [`take_advanced`](Self::take_advanced).
+    pub(super) advanced: Vec<ConversationId>,
+    /// Why the engine stopped. Never changes once set.
+    fatal: Option<Fatal>,
+}
+
+impl Shared {
+    pub(crate) fn new(local: Local, numbers: Numbers, outbox: Outbox, deliveries: Deliveries) -> Self {
+        Shared {
+            local_id: local.card.agent_id(),
+            local,
+            instance: None,
+            numbers,
+            memory: EvidenceMemory::default(),
+            outbox,
+            deliveries,
+            recovered: Vec::new(),
+            advanced: Vec::new(),
+            fatal: None,
+        }
+    }
+
+    pub(crate) fn local(&self) -> &Local {
+        &self.local
+    }
+
+    pub(crate) fn local_id(&self) -> AgentId {
+        self.local_id
+    }
+
+    pub(crate) fn set_registry(&mut self, keys: &RegistryKeys) {
+        if self.local.registry != *keys {
+            self.local.registry = keys.clone();
+        }
+    }
+
+    /// The keys, versions and cache with which stored rows are verified.
+    pub(crate) fn trust(&mut self) -> Trust<'_> {
+        Trust::new(&self.local, &mut self.memory)
+    }
+
+    /// The number of statements that are cached as verified.
+    pub(crate) fn remembered(&self) -> usize {
+        self.memory.len()
+    }
+
+    /// The Router instance that the transport reported last.
+    pub(crate) fn instance(&self) -> Option<RouterInstanceId> {
+        self.instance
+    }
+
+    /// Notes the Router's instance, and returns the one before.
+    pub(crate) fn connect(&mut self, instance: RouterInstanceId) -> Option<RouterInstanceId> {
+        self.instance.replace(instance)
+    }
+
+    pub(crate) fn outbox(&self) -> &Outbox {
+        &self.outbox
+    }
+
+    pub(crate) fn outbox_mut(&mut self) -> &mut Outbox {
+        &mut self.outbox
+    }
+
+    pub(crate) fn deliveries_mut(&mut self) -> &mut Deliveries {
+        &mut self.deliveries
+    }
+
+    /// Returns the conversations whose recovery ended since the last call.
+    pub(crate) fn take_recovered(&mut self) -> Vec<ConversationId> {
+        std::mem::take(&mut self.recovered)
+    }
+
+    /// Returns the conversations that signed or certified a post, or adopted a re-anchor, since the last call.
+    pub(crate) fn take_advanced(&mut self) -> Vec<ConversationId> {
+        std::mem::take(&mut self.advanced)
+    }
+
+    /// Why the engine stopped, if it did.
+    pub(crate) fn fatal(&self) -> Option<&Fatal> {
+        self.fatal.as_ref()
+    }
+
+    /// Seals a plaintext to all members, stores the message and appends it to the outbox.
+    pub(super) fn enqueue(
+        &mut self,
+        membership: &Membership,
+        plaintext: &[u8],
+        obligation: Option<RecordHash>,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        self.seal_and_enqueue(membership, plaintext, Purpose::Ordinary, obligation, builder);
+    }
+
+    /// Like [`enqueue`](Self::enqueue), for a GENESIS proposal, which is published together with invitations.
+    pub(super) fn enqueue_genesis(
+        &mut self,
+        membership: &Membership,
+        plaintext: &[u8],
+        builder: &mut StepBuilder<'_>,
+    ) {
+        self.seal_and_enqueue(membership, plaintext, Purpose::Genesis, None, builder);
+    }
+
+    /// Like [`enqueue`](Self::enqueue), for an answer to a member's catch-up request.
+    pub(super) fn enqueue_answer(
+        &mut self,
+        membership: &Membership,
+        plaintext: &[u8],
+        requester: AgentId,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        self.seal_and_enqueue(membership, plaintext, Purpose::Answer(requester), None, builder);
+    }
+
+    fn seal_and_enqueue(
+        &mut self,
+        membership: &Membership,
+        plaintext: &[u8],
+        purpose: Purpose,
+        obligation: Option<RecordHash>,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let Local {
+            card,
+            key,
+            wire_version,
+            ..
+        } = &self.local;
+        let sealed = seal_outer_message(
+            plaintext,
+            membership,
+            card,
+            key,
+            *wire_version,
+            builder.randomness,
+        );
+        let message = match sealed {
+            Ok(message) => message,
+            // Unexpected: all members' keys were checked when the conversation began, and every packet fits.
+            Err(error) => return self.fail_own_value(error),
+        };
+        let conversation_id = *membership.conversation_id();
+        let outbound = self
+            .outbox
+            .enqueue(conversation_id, message.into_encoded(), plaintext, purpose);
+        match obligation {
+            None => builder.commit(Enqueue { outbound }),
+            Some(record_hash) => builder.commit(AttachObligation {
+                record_hash,
+                outbound,
+            }),
+        }
+    }
+
+    /// Signs a statement as the local agent. A failure stops the engine.
+    pub(super) fn sign(&mut self, statement: EvidenceStatement) -> Option<VerifiedEvidence> {
+        let signed = VerifiedEvidence::sign(statement, &self.local.card, &self.local.key);
+        match &signed {
+            // The statement comes back in its echo and in other members' certificates.
+            Some(evidence) => self.memory.add(evidence),
+            None => self.fail_own_value("a statement could not be signed"),
+        }
+        signed
+    }
+
+    /// Stops the engine because a value that it made or stored itself is invalid.
+    pub(super) fn fail_own_value(&mut self, problem: impl ToString) {
+        self.fail(Fatal::OwnValue(problem.to_string()));
+    }
+
+    /// Stops the engine permanently. Keeps the first reason.
+    pub(crate) fn fail(&mut self, reason: Fatal) {
+        self.fatal.get_or_insert(reason);
+    }
+}

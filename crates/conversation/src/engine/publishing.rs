@@ -1,0 +1,156 @@
+//! Starts the publishes of announcements and bundles, and handles their outcomes. Start at `begin_sending`.
+
+use conclave_crypto::{AgentId, RouterInstanceId};
+
+use super::Engine;
+use super::io::{AttemptId, Effect, Feed, SendMode, SendOutcome, StepBuilder, TimerId, Transmit};
+use super::outbox::{Drained, NextPublish};
+use super::topics::{Announced, Envelopes, Watched};
+use crate::binding::HeadMessage;
+use crate::values::ConversationId;
+
+impl Engine {
+    /// Sends the due announcements, and starts sending on every outbox queue that is ready.
+    pub(super) fn begin_sending(&mut self, builder: &mut StepBuilder<'_>) {
+        let Some(instance) = self.shared.instance() else {
+            return;
+        };
+        for id in self.announcer.take_to_announce() {
+            self.announce(id, instance, builder);
+        }
+        for id in self.shared.outbox().ready() {
+            if self.make_bundle(&id, builder).is_some() {
+                self.shared.outbox_mut().transmit(&id, instance, builder);
+            }
+        }
+    }
+
+    /// Makes the bundle that a conversation sends next. Returns `None` if it must wait, as for a missing secret.
+    fn make_bundle(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) -> Option<()> {
+        let watched = self.topics.get(id)?;
+        let keys = watched.keys()?;
+        let NextPublish::New(purpose) = self.shared.outbox().next(id, keys)? else {
+            return Some(());
+        };
+        let has_posted = |agent: &AgentId| self.contacts.has_posted(agent);
+        let envelopes = Envelopes::new(self.beginning(watched), self.shared.local(), &has_posted);
+        let leading = envelopes.before_bundle(purpose, keys, builder.randomness);
+        let (is_paced, router) = (self.is_paced(Feed::Conversation(*id)), self.shared.local().router);
+        let bundle = self.shared.outbox_mut().cut(id, leading, keys, router)?;
+        if is_paced {
+            self.feeds
+                .pace_mut()
+                .charge_bundle(bundle, purpose, builder.now_ms);
+        }
+        self.topics.get_mut(id).map(Watched::on_bundled)
+    }
+
+    /// Announces a message about heads at the end of the batch.
+    pub(super) fn send_head_message(&mut self, id: &ConversationId, message: HeadMessage) {
+        if let Some(watched) = self.topics.get_mut(id) {
+            self.announcer.send_head_message(watched, message);
+        }
+    }
+
+    /// Sends what is due in a conversation, or sets the timer for when it may be sent.
+    fn announce(&mut self, id: ConversationId, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
+        let now_ms = builder.now_ms;
+        let watched = self.topics.get(&id);
+        let Some(mut wait_ms) = watched.and_then(|watched| self.announcer.wait_ms(watched, now_ms)) else {
+            return;
+        };
+        let is_paced = self.is_paced(Feed::Conversation(id));
+        if is_paced {
+            wait_ms = wait_ms.max(self.feeds.pace_mut().announcing_wait_ms(now_ms));
+        }
+        if wait_ms > 0 {
+            return builder.set_timer(TimerId::Announce(id), now_ms + wait_ms);
+        }
+        let is_stored = self.conversations.contains_key(&id);
+        let due = self
+            .topics
+            .get_mut(&id)
+            .map(|watched| watched.take_due(is_stored, now_ms));
+        let (Some(due), Some(watched)) = (due, self.topics.get(&id)) else {
+            return;
+        };
+        let has_posted = |agent: &AgentId| self.contacts.has_posted(agent);
+        let envelopes = Envelopes::new(self.beginning(watched), self.shared.local(), &has_posted);
+        let envelopes = envelopes.announcement(&due, builder.randomness);
+        if envelopes.is_empty() {
+            return self.on_announced(&id, builder);
+        }
+        if is_paced {
+            self.feeds.pace_mut().charge_announcing(envelopes.len(), now_ms);
+        }
+        let attempt = self.shared.outbox_mut().new_attempt();
+        self.announcer.on_sent(id, due, attempt, now_ms);
+        builder.effect(Effect::Transmit(Box::new(Transmit {
+            attempt,
+            mode: SendMode::Initial,
+            expected_router_instance_id: instance,
+            conversation_id: id,
+            envelopes,
+            messages: Vec::new(),
+        })));
+    }
+
+    pub(super) fn on_outcome(
+        &mut self,
+        attempt: AttemptId,
+        outcome: &SendOutcome,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let Some(instance) = self.shared.instance() else {
+            return;
+        };
+        if let Some((id, announced)) = self
+            .announcer
+            .on_outcome(attempt, outcome, &mut self.topics, builder)
+        {
+            match announced {
+                Announced::Answered { since_ms } => {
+                    self.shared.outbox_mut().measure_trip(since_ms, builder.now_ms);
+                    self.on_announced(&id, builder);
+                }
+                Announced::Failed => {}
+                Announced::DelaysPosts => self.stop_waiting(&id, builder),
+            }
+        } else {
+            match self
+                .shared
+                .outbox_mut()
+                .on_outcome(attempt, outcome, instance, builder)
+            {
+                Some((id, Ok(Drained::Stored))) => self.on_receipt(&id, builder),
+                Some((_, Ok(Drained::GoesOn))) => {}
+                Some((id, Ok(Drained::RanOut))) => self.stop_waiting(&id, builder),
+                Some((_, Err(reason))) => return self.shared.fail(reason),
+                None => return,
+            }
+        }
+        if let SendOutcome::RouterRestarted { router_instance_id } = *outcome {
+            self.attach(router_instance_id, builder);
+        }
+    }
+
+    fn on_announced(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+        if self.topics.get_mut(id).is_some_and(Watched::on_announced) {
+            self.save(id, builder);
+        }
+    }
+
+    /// Handles the proof that the Router stored a conversation's bundle: its answer, or an echo.
+    pub(super) fn on_receipt(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+        self.shared.outbox_mut().complete(id, builder);
+        if let Some(conversation) = self.conversations.get_mut(id) {
+            conversation.resume_resends(builder);
+        }
+    }
+
+    fn stop_waiting(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+        if let Some(conversation) = self.conversations.get_mut(id) {
+            conversation.stop_waiting(builder);
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! Answers the shell's questions, each from the part that knows. None of them makes a step.
+
+use conclave_crypto::{AgentId, RouterInstanceId};
+
+use super::Engine;
+use super::contacts::{ContactView, RequestView, Standing};
+use super::history::{HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart, SignedHeads};
+use super::io::{Corruption, Delivered, Feed, RecoveryState, Stall};
+use super::protocol::{Conversation, ConversationView, LockedPost};
+use super::topics::{Verdict, Watched, first_post, has_unknown_signer};
+use crate::binding::{Invitation, TopicContent, TopicKeys, open_invitation};
+use crate::membership::Membership;
+use crate::store::Snapshot;
+use crate::values::{ConversationId, PostIntent};
+
+impl Engine {
+    /// Returns the stored conversations, sorted by id.
+    pub fn conversations(&self) -> impl Iterator<Item = ConversationView<'_>> {
+        self.conversations.values().map(Conversation::view)
+    }
+
+    /// The local agent's posts that are stored but not yet certified, oldest first.
+    pub fn unfinished_posts(&self, conversation_id: &ConversationId) -> impl Iterator<Item = &PostIntent> {
+        let conversation = self.conversations.get(conversation_id);
+        conversation.into_iter().flat_map(Conversation::unfinished_posts)
+    }
+
+    /// Returns the post that is locked at a conversation's head, if any.
+    pub fn locked_post(&self, conversation_id: &ConversationId) -> Option<LockedPost<'_>> {
+        self.conversations.get(conversation_id)?.locked_post()
+    }
+
+    /// Returns the messages and members that a conversation waits for now, or `None` if it is idle.
+    ///
+    /// Waiting is normal while a post is in progress. [`Effect::Stalled`](super::Effect::Stalled) reports a wait that lasts too long.
+    pub fn stall(&self, conversation_id: &ConversationId) -> Option<Stall> {
+        self.conversations.get(conversation_id)?.stall(&self.shared)
+    }
+
+    /// Returns a conversation's recovery state, or `None` if it is not recovering.
+    pub fn recovery(&self, conversation_id: &ConversationId) -> Option<RecoveryState> {
+        self.conversations
+            .get(conversation_id)?
+            .recovery_state(&self.shared)
+    }
+
+    /// The Router instance the transport reported last.
+    pub fn router_instance(&self) -> Option<RouterInstanceId> {
+        self.shared.instance()
+    }
+
+    /// The membership of a stored conversation, a request, or the direct conversation with a contact.
+    pub fn membership(&self, conversation_id: &ConversationId) -> Option<&Membership> {
+        self.topics.get(conversation_id).map(Watched::membership)
+    }
+
+    /// A conversation's topic and keys, once the engine has its secret.
+    pub fn topic_keys(&self, conversation_id: &ConversationId) -> Option<&TopicKeys> {
+        self.topics.get(conversation_id)?.keys()
+    }
+
+    /// The number of the [`Effect::Watch`](super::Effect::Watch) that is in force for a feed, if the feed is read.
+    pub fn reading(&self, feed: Feed) -> Option<u64> {
+        self.feeds.reading(feed)
+    }
+
+    /// The owner's relation to an agent.
+    pub fn standing(&self, agent: &AgentId) -> Standing {
+        self.contacts.standing(agent)
+    }
+
+    /// Returns the strangers' conversations, sorted by id.
+    pub fn requests(&self) -> impl Iterator<Item = RequestView<'_>> {
+        self.topics.iter().filter_map(RequestView::of)
+    }
+
+    /// Returns the known and the blocked agents.
+    pub fn contacts(&self) -> impl Iterator<Item = ContactView<'_>> {
+        self.topics
+            .iter()
+            .filter_map(|watched| self.contacts.view(watched))
+    }
+
+    /// The agent because of whose share a conversation is not read; see [`Effect::Share`](super::Effect::Share).
+    pub fn used_up_by(&self, conversation_id: &ConversationId) -> Option<AgentId> {
+        match self.topics.get(conversation_id)?.verdict()? {
+            Verdict::UsedUp(agent) => Some(agent),
+            _ => None,
+        }
+    }
+
+    /// Returns the first post of a request, if `data` is the envelope in which its beginner proposes it.
+    ///
+    /// The beginner signed the post, but the post is not certified. Nothing is stored or sent.
+    pub fn preview(&self, conversation_id: &ConversationId, data: &[u8]) -> Option<PostIntent> {
+        first_post(self.topics.get(conversation_id)?, data, self.shared.local())
+    }
+
+    /// Signs a stored conversation's head, and adds the answers to [requests](super::Input::AskForHeads) that were made at
+    /// or after `since_ms`. Both times are in milliseconds since the Unix epoch.
+    pub fn sign_head(&self, id: &ConversationId, since_ms: u64, now_ms: u64) -> Option<SignedHeads> {
+        SignedHeads::of(
+            self.conversations.get(id)?,
+            &self.shared.local().key,
+            since_ms,
+            now_ms,
+        )
+    }
+
+    /// Plans a page of at most `items_max` items from `start`. Takes a new snapshot if `snapshot` is `None`.
+    ///
+    /// # Errors
+    /// [`HistoryError`] if the conversation, the start or the snapshot is unknown.
+    pub fn plan_history(
+        &self,
+        conversation_id: &ConversationId,
+        snapshot: Option<HistorySnapshot>,
+        start: HistoryStart,
+        items_max: usize,
+    ) -> Result<HistoryPlan, HistoryError> {
+        let conversation = self
+            .conversations
+            .get(conversation_id)
+            .ok_or(HistoryError::UnknownConversation)?;
+        HistoryPlan::new(conversation, snapshot, start, items_max)
+    }
+
+    /// Builds and verifies a page from the results of the plan's [reads](HistoryPlan::reads). Ignores extra rows.
+    ///
+    /// # Errors
+    /// [`Corruption`] for the first row that is inconsistent or does not verify.
+    pub fn read_history(&mut self, plan: HistoryPlan, rows: &Snapshot) -> Result<HistoryPage, Corruption> {
+        plan.read(rows, &self.conversations, &mut self.shared.trust())
+    }
+
+    /// Whether an envelope is an invitation with a card that no trusted key has signed. The engine would drop it, so a
+    /// shell that is fetching keys should finish first. This costs as much as handling the invitation, and is not paced.
+    pub fn may_need_new_key(&self, delivered: &Delivered) -> bool {
+        self.invitation_in(delivered)
+            .is_some_and(|invitation| has_unknown_signer(&invitation, self.shared.local()))
+    }
+
+    fn invitation_in(&self, Delivered { feed, data, .. }: &Delivered) -> Option<Invitation> {
+        let Feed::Conversation(id) = feed else {
+            return open_invitation(data, &self.shared.local_id(), &self.shared.local().key).ok();
+        };
+        match TopicContent::parse(&self.topic_keys(id)?.open(data).ok()?).ok()? {
+            TopicContent::Invitation(invitation) => Some(invitation),
+            _ => None,
+        }
+    }
+}

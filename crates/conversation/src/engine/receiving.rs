@@ -1,0 +1,241 @@
+//! Handles delivered envelopes: paces them, opens them, and passes their content to the part that it is for. Start at
+//! `deliver`.
+
+use conclave_crypto::{EncodedSignedMessage, RouterInstanceId};
+
+use super::Engine;
+use super::contacts::full_member;
+use super::io::{Delivered, Effect, Fatal, Feed, Ignored, RouterKind, StepBuilder};
+use super::outbox::Echo;
+use super::protocol::{Conversation, proves_other_use};
+use super::run::Touched;
+use super::topics::Watched;
+use crate::binding::{FullNotice, HeadMessage, TopicContent, open_invitation};
+use crate::outer_message::{OuterMessage, OuterMessageError, open_outer_message};
+use crate::values::{ConversationId, DirectPacket, Plaintext};
+
+/// The content of an envelope on a conversation's topic.
+enum Opened {
+    /// A message that this engine sealed and signed.
+    Own(Echo),
+    Unverified(TopicContent),
+}
+
+impl Engine {
+    pub(super) fn deliver(&mut self, delivered: Delivered, builder: &mut StepBuilder<'_>) {
+        // A stopped reader may be ahead of the cursor, or on another topic.
+        if self.reading(delivered.feed) != Some(delivered.reading) {
+            return builder.ignore(Ignored::NotReading);
+        }
+        if self.shared.instance() != Some(delivered.router_instance_id) {
+            // The new reader delivers the envelope again.
+            return self.attach(delivered.router_instance_id, builder);
+        }
+        // A change of the instance drops every bundle, so this one was sent to the instance that delivers.
+        if let Feed::Conversation(id) = delivered.feed
+            && self.shared.outbox().is_receipt(&id, &delivered.data)
+        {
+            self.on_receipt(&id, builder);
+        }
+        if !self.is_paced(delivered.feed) {
+            self.take_envelope(&delivered, builder);
+        } else if let Some(delivered) = self.feeds.admit(delivered, builder) {
+            self.take_envelope(&delivered, builder);
+        }
+    }
+
+    /// Handles the backlog timer: gives one stranger's feed its turn.
+    pub(super) fn take_turn(&mut self, builder: &mut StepBuilder<'_>) {
+        if let Some(turn) = self.feeds.take_turn(builder.now_ms) {
+            if let Some(delivered) = &turn.envelope {
+                self.take_envelope(delivered, builder);
+            }
+            if turn.is_drained && self.reading(turn.feed).is_none() {
+                self.start_reading(turn.feed, builder);
+            }
+            self.show_waits(Touched::of_feed(turn.feed), builder);
+        }
+        self.feeds.schedule_turn(builder);
+    }
+
+    /// Advances the feed's cursor in memory and handles the envelope.
+    fn take_envelope(&mut self, delivered: &Delivered, builder: &mut StepBuilder<'_>) {
+        let advanced = self.feeds.cursors_mut().advance(delivered, builder);
+        let taken = advanced.and_then(|()| match delivered.feed {
+            Feed::Invitations => self.take_sealed_invitation(&delivered.data, builder),
+            Feed::Conversation(id) => self.take_content(id, delivered, builder),
+        });
+        if let Err(reason) = taken {
+            builder.ignore(reason);
+        }
+    }
+
+    fn take_sealed_invitation(&mut self, data: &[u8], builder: &mut StepBuilder<'_>) -> Result<(), Ignored> {
+        let invitation = open_invitation(data, &self.shared.local_id(), &self.shared.local().key)?;
+        self.on_invitation(&invitation, builder)
+    }
+
+    /// Handles an envelope of a conversation's topic. Junk moves the cursor in memory only.
+    fn take_content(
+        &mut self,
+        id: ConversationId,
+        delivered: &Delivered,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let content = self.open_envelope(&id, delivered)?;
+        self.wake(&id, builder);
+        let is_recovered = self.conversations.get(&id).map(Conversation::is_recovered);
+        let before = builder.step.transitions.len();
+        let taken = match content {
+            Opened::Own(echo) => self.take_echo(id, &echo, delivered.router_instance_id, builder),
+            Opened::Unverified(content) => self.dispatch(id, content, delivered.router_instance_id, builder),
+        };
+        // Do not store the cursor during recovery: after a crash, rereading the feed must find the gap again. Before the
+        // conversation is stored, only a change is worth a commit.
+        if is_recovered.unwrap_or(builder.step.transitions.len() > before) {
+            self.feeds.cursors().store(delivered.feed, builder);
+        }
+        taken
+    }
+
+    fn dispatch(
+        &mut self,
+        id: ConversationId,
+        content: TopicContent,
+        instance: RouterInstanceId,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        match content {
+            TopicContent::Message(message) => self.take_message(id, &message, instance, builder),
+            TopicContent::Signature(signature) => self.on_topic_signature(&id, signature, builder),
+            TopicContent::Full(notice) => self.on_full_notice(id, &notice, builder),
+            TopicContent::Head(message) => self.on_head_message(id, message, builder),
+            TopicContent::Invitation(invitation) => {
+                let watched = self.topics.get(&id);
+                let peer = watched.and_then(|watched| watched.peer(&self.shared.local_id()));
+                // A direct topic also shows our own invitations.
+                if peer.is_none_or(|peer| peer.public_key() != invitation.sender_key) {
+                    return Err(Ignored::InvitationKnown);
+                }
+                self.on_invitation(&invitation, builder)
+            }
+        }
+    }
+
+    fn open_envelope(&mut self, id: &ConversationId, delivered: &Delivered) -> Result<Opened, Ignored> {
+        let keys = self.topics.get(id).and_then(Watched::keys);
+        let keys = keys.ok_or(Ignored::UnknownConversation)?;
+        let nonce = keys.nonce_of(&delivered.data)?;
+        if self.feeds.has_opened(delivered.reading, nonce) {
+            return Err(Ignored::Duplicate);
+        }
+        let content = match self.shared.outbox_mut().take_echo(&delivered.data) {
+            Some(echo) => Ok(Opened::Own(echo)),
+            None => TopicContent::parse(&keys.open(&delivered.data)?).map(Opened::Unverified),
+        };
+        self.feeds.on_opened(delivered.reading, nonce);
+        Ok(content?)
+    }
+
+    fn on_full_notice(
+        &self,
+        id: ConversationId,
+        notice: &FullNotice,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let conversation = self.conversations.get(&id).ok_or(Ignored::UnknownConversation)?;
+        builder.effect(Effect::MemberFull {
+            conversation_id: id,
+            agent_id: full_member(notice, conversation, &self.shared.local_id())?,
+        });
+        Ok(())
+    }
+
+    fn on_head_message(
+        &mut self,
+        id: ConversationId,
+        message: HeadMessage,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let conversation = self
+            .conversations
+            .get_mut(&id)
+            .ok_or(Ignored::UnknownConversation)?;
+        if let Some(reply) = conversation.on_head_message(message, &self.shared, builder)? {
+            self.send_head_message(&id, reply);
+        }
+        Ok(())
+    }
+
+    fn take_echo(
+        &mut self,
+        id: ConversationId,
+        echo: &Echo,
+        instance: RouterInstanceId,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let membership = self.membership(&id).ok_or(Ignored::UnknownConversation)?;
+        let plaintext = Plaintext::decode_over(membership.history(), &echo.plaintext);
+        let outer = OuterMessage {
+            sender: self.shared.local_id(),
+            message_id: echo.message_id,
+            plaintext: plaintext.map_err(OuterMessageError::from)?,
+        };
+        self.take_verified(id, outer, instance, builder)
+    }
+
+    fn take_message(
+        &mut self,
+        id: ConversationId,
+        message: &EncodedSignedMessage,
+        instance: RouterInstanceId,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let watched = self.topics.get(&id).ok_or(Ignored::UnknownConversation)?;
+        let (membership, local) = (watched.membership(), self.shared.local());
+        let outer = open_outer_message(message, membership, &local.card, &local.key, &local.live)?;
+        if proves_other_use(&outer, membership, self.conversations.get(&id), &mut self.shared) {
+            self.shared.fail(Fatal::KeyUsedElsewhere);
+            return Ok(());
+        }
+        self.take_verified(id, outer, instance, builder)
+    }
+
+    fn take_verified(
+        &mut self,
+        id: ConversationId,
+        OuterMessage {
+            sender, plaintext, ..
+        }: OuterMessage,
+        instance: RouterInstanceId,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let asks = matches!(plaintext, Plaintext::Packet(DirectPacket::CatchUpRequest(_)));
+        if asks
+            && self.is_paced(Feed::Conversation(id))
+            && !self.feeds.pace_mut().allows_catch_up(builder.now_ms)
+        {
+            return Err(Ignored::RepeatedTooOften);
+        }
+        let shared = &mut self.shared;
+        if let Some(conversation) = self.conversations.get_mut(&id) {
+            return conversation.on_message(sender, plaintext, shared, builder);
+        }
+        let (Plaintext::Packet(DirectPacket::ActionProposal(proposal)), Some(watched)) =
+            (plaintext, self.topics.get(&id))
+        else {
+            return Err(Ignored::UnknownConversation);
+        };
+        let (membership, topic) = (watched.membership(), watched.facts(&shared.local_id()));
+        let conversation =
+            Conversation::from_genesis(sender, *proposal, membership, topic, instance, shared, builder)?;
+        self.conversations.insert(id, conversation);
+        // The author signed while we subscribed, so its signature is about to arrive. If ours left now, our vote would
+        // wait a whole trip behind it.
+        let is_invited_pair = watched.is_strangers() && membership.len() == 2;
+        if is_invited_pair && shared.local().router == RouterKind::Backend {
+            shared.outbox_mut().gather(&id, builder);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,140 @@
+//! Handles the host's sends: lets them wait for the Router, checks the owner's blocks, and binds their posts.
+
+use conclave_crypto::RouterInstanceId;
+
+use super::Engine;
+use super::io::limits::UNFINISHED_SENDS_MAX;
+use super::io::timing::ATTACH_WAIT_MS;
+use super::io::{RequestId, SendError, SendRequest, StepBuilder, TimerId};
+use super::protocol::Conversation;
+use crate::membership::Membership;
+use crate::values::{GROUP_MEMBERS_MIN, PostId, PostIntent, PostIntentKind};
+
+impl Engine {
+    pub(super) fn send(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) {
+        if let Some(instance) = self.shared.instance() {
+            return self.bind(request, instance, builder);
+        }
+        if self.waiting.len() >= UNFINISHED_SENDS_MAX {
+            let result = Err(SendError::TooManyUnfinished);
+            return builder.sent(request.request_id, result);
+        }
+        let at_ms = builder.now_ms + ATTACH_WAIT_MS;
+        builder.set_timer(TimerId::Attach(request.request_id), at_ms);
+        self.waiting.push_back(request);
+    }
+
+    /// Binds the sends that waited for the Router.
+    pub(super) fn bind_waiting(&mut self, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
+        for request in std::mem::take(&mut self.waiting) {
+            builder.cancel_timer(TimerId::Attach(request.request_id));
+            self.bind(request, instance, builder);
+        }
+    }
+
+    pub(super) fn give_up_waiting(&mut self, request_id: RequestId, builder: &mut StepBuilder<'_>) {
+        let place = self
+            .waiting
+            .iter()
+            .position(|waiting| waiting.request_id == request_id);
+        if place.and_then(|place| self.waiting.remove(place)).is_some() {
+            builder.sent(request_id, Err(SendError::NetworkUnavailable));
+        }
+    }
+
+    /// Handles a send's delivery timeout. If the Router has accepted all envelopes, the post is waiting for the other
+    /// members, and the caller keeps waiting too.
+    pub(super) fn give_up_delivery(&mut self, request_id: RequestId, builder: &mut StepBuilder<'_>) {
+        let holder = self
+            .conversations
+            .iter_mut()
+            .find(|(_, held)| held.is_awaited_by(request_id));
+        if let Some((id, conversation)) = holder
+            && (self.shared.outbox().is_draining(id) || self.announcer.is_announcing(id))
+        {
+            conversation.stop_waiting(builder);
+        }
+    }
+
+    fn bind(&mut self, request: SendRequest, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
+        let request_id = request.request_id;
+        if let Err(error) = self.try_bind(request, instance, builder) {
+            builder.sent(request_id, Err(error));
+        }
+    }
+
+    /// Stores a post's intent, creates its conversation if it is new, and proposes the post.
+    fn try_bind(
+        &mut self,
+        request: SendRequest,
+        instance: RouterInstanceId,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), SendError> {
+        let SendRequest {
+            request_id,
+            membership,
+            content,
+            post_id,
+        } = request;
+        if !self.is_member(&membership) {
+            return Err(SendError::NotAMember);
+        }
+        let id = *membership.conversation_id();
+        let intent = PostIntent {
+            sharness_version: self.shared.local().wire_version,
+            kind: PostIntentKind,
+            conversation_id: id,
+            membership_hash: *membership.hash(),
+            author_agent_id: self.shared.local_id(),
+            post_id: post_id.unwrap_or_else(|| PostId::mint(builder.randomness)),
+            content,
+        };
+        if post_id.is_some() {
+            for (_, conversation) in &mut self.conversations {
+                if conversation.join(&intent, request_id, builder)? {
+                    return Ok(());
+                }
+            }
+        }
+        self.prepare_entry(&membership, builder)?;
+        if let Some(conversation) = self.conversations.get_mut(&id) {
+            conversation.wake(&mut self.shared, builder);
+            conversation.bind(intent, request_id, false, &mut self.shared, builder)?;
+            self.accept(&membership, builder);
+        } else {
+            let mut conversation = Conversation::for_first_post(&membership, instance, &mut self.shared)?;
+            conversation.bind(intent, request_id, true, &mut self.shared, builder)?;
+            self.conversations.insert(id, conversation);
+            self.accept(&membership, builder);
+            self.save(&id, builder);
+            self.seek_secret(id, builder);
+            self.update_topic_facts(&id);
+        }
+        if let Some(conversation) = self.conversations.get_mut(&id) {
+            conversation.try_proposing(&mut self.shared, builder);
+        }
+        Ok(())
+    }
+
+    /// Refuses a post to a blocked agent. Drops a request whose cards differ from those that the owner resolved.
+    fn prepare_entry(
+        &mut self,
+        membership: &Membership,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), SendError> {
+        let id = *membership.conversation_id();
+        let watched = self.topics.get(&id);
+        let is_signed_group =
+            membership.len() >= GROUP_MEMBERS_MIN && watched.is_some_and(|watched| watched.row().has_signed);
+        if !is_signed_group && let Some(agent_id) = self.contacts.blocked_member(membership) {
+            return Err(SendError::Blocked { agent_id });
+        }
+        if let Some(watched) = watched.filter(|watched| watched.membership().hash() != membership.hash()) {
+            if watched.row().consent.is_decided() || self.conversations.contains_key(&id) {
+                return Err(SendError::MembershipDiffers);
+            }
+            self.forget(id, builder);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,87 @@
+//! Decides what a received invitation changes. Nothing is stored before an invitation is verified. Start at `News`.
+
+use conclave_crypto::AgentId;
+
+use super::beginning::Beginning;
+use crate::binding::{ConversationSecret, Invitation, InvitationError, MisusedCards, TopicKeys};
+use crate::engine::io::{Ignored, Local};
+use crate::membership::MembershipError;
+
+/// What an invitation changes in a conversation's entry.
+pub(crate) struct News {
+    pub(super) sender: AgentId,
+    /// One of the first two names a secret that we may still take.
+    pub(super) secret: Option<ConversationSecret>,
+    /// The beginner lacks the right secret, so the members that it invited lack it too.
+    pub(super) answer_all: bool,
+    /// The sender asks for the secret.
+    pub(super) answer_sender: bool,
+    /// A known agent begins a conversation that a stranger announced first.
+    pub(super) known_beginner: bool,
+}
+
+/// What an invitation changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use]
+pub(crate) enum Applied {
+    /// Nothing that is stored.
+    Unchanged,
+    /// The entry's row.
+    Changed,
+    /// The entry's row and its topic.
+    NewSecret {
+        /// Whether the conversation leaves another topic.
+        had_topic: bool,
+    },
+}
+
+impl News {
+    /// Reads an invitation from `sender` whose signature is verified. `is_known` says whether the owner knows the sender.
+    pub(crate) fn of_verified(
+        invitation: &Invitation,
+        sender: AgentId,
+        is_known: bool,
+        beginning: Beginning<'_>,
+    ) -> Self {
+        let watched = beginning.watched();
+        let (membership, begins) = (watched.membership(), !invitation.cards.is_empty());
+        let own = watched.keys().map(TopicKeys::secret);
+        let named = invitation
+            .secret
+            .filter(|_| membership.is_among_first_two(&sender));
+        // The secret under which a GENESIS was signed never changes.
+        let is_final = watched.row().has_signed && own.is_some();
+        let answers = beginning.names_secret();
+        News {
+            sender,
+            secret: named.filter(|_| !answers && named != own && !is_final),
+            answer_all: answers && begins && named != own && !beginning.may_lack_secret().is_empty(),
+            answer_sender: answers && !begins && !membership.is_among_first_two(&sender),
+            known_beginner: begins && watched.is_strangers() && is_known,
+        }
+    }
+
+    /// Reads an invitation that claims to be from `sender`. Verifies its signature only if it would change anything.
+    pub(crate) fn verify(
+        invitation: &Invitation,
+        sender: AgentId,
+        is_known: bool,
+        beginning: Beginning<'_>,
+    ) -> Result<Self, Ignored> {
+        let news = News::of_verified(invitation, sender, is_known, beginning);
+        if !(news.secret.is_some() || news.answer_all || news.answer_sender || news.known_beginner) {
+            return Err(Ignored::InvitationKnown);
+        }
+        invitation.verify_signature(&beginning.local_id())?;
+        Ok(news)
+    }
+}
+
+/// Whether an invitation has a card that no trusted key of the Registry has signed (decision 0029).
+pub(crate) fn has_unknown_signer(invitation: &Invitation, local: &Local) -> bool {
+    let misused = &mut MisusedCards::default();
+    matches!(
+        invitation.verify(&local.card, &local.registry, &local.history, misused),
+        Err(InvitationError::Membership(MembershipError::Card { .. }))
+    )
+}

@@ -1,0 +1,28 @@
+//! Reads the first post of a request before the owner accepts it.
+
+use super::watched::Watched;
+use crate::binding::TopicContent;
+use crate::engine::io::Local;
+use crate::outer_message::open_outer_message;
+use crate::values::{DirectPacket, Plaintext, PostIntent};
+
+/// Returns the post in `data`, if that is the envelope in which the request's beginner proposes it.
+pub(crate) fn first_post(watched: &Watched, data: &[u8], local: &Local) -> Option<PostIntent> {
+    let content = watched.keys()?.open(data).ok()?;
+    let TopicContent::Message(message) = TopicContent::parse(&content).ok()? else {
+        return None;
+    };
+    let outer = open_outer_message(
+        &message,
+        watched.membership(),
+        &local.card,
+        &local.key,
+        &local.live,
+    )
+    .ok()?;
+    let Plaintext::Packet(DirectPacket::ActionProposal(proposal)) = outer.plaintext else {
+        return None;
+    };
+    let (intent, beginner) = (proposal.action.post_intent(), watched.row().beginner_agent_id);
+    (outer.sender == beginner && intent.author_agent_id == beginner).then(|| intent.clone())
+}
