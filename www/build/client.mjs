@@ -1,6 +1,6 @@
 // Publishes the client at `/client/`: the package's files, with each entry point replaced by a bundle.
 //
-// Without bundles a page asks for about 60 scripts, and the worker of each endpoint asks for most of them again.
+// Without bundles a page asks for about 90 scripts, and the worker of each endpoint for about 70.
 
 import fs from "node:fs";
 import path from "node:path";
