@@ -5,7 +5,10 @@ use std::{ffi::OsString, fmt, os::unix::process::CommandExt as _, path::PathBuf,
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use crate::{
-    bench, children, dev, docs, doctor, fuzz, gateway_build, parts, release, sim, test, tools::Tools,
+    bench,
+    build::{self, gateway},
+    children, dev, docs, doctor, fuzz, release, sim, test,
+    tools::Tools,
     workspace::Workspace,
 };
 
@@ -329,13 +332,13 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
             }
         }
         Command::Build(arguments) => {
-            let options = parts::Options {
+            let options = build::Options {
                 test_build: arguments.test_build,
                 debug: arguments.debug,
             };
-            parts::build(&workspace, &Tools::ready(&workspace)?, &arguments.parts, options)?;
+            build::parts(&workspace, &Tools::ready(&workspace)?, &arguments.parts, options)?;
             if arguments.parts.is_empty() {
-                gateway_build::for_dev(&workspace)?;
+                gateway::for_dev(&workspace)?;
             }
         }
         Command::Test(arguments) => {

@@ -3,9 +3,9 @@
 //! Tests run the same scripts with `--check`.
 
 use crate::{
+    build::{self, Options},
     children,
     cli::Part,
-    parts::{self, Options},
     tools::Tools,
     workspace::Workspace,
 };
@@ -16,7 +16,7 @@ const SCRIPTS: &[&str] = &["web-client/tools/sizes.mjs", "web-client/tools/error
 /// Builds the client and its reference, and writes the pages. Fails if a build or script fails.
 pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<()> {
     let tools = Tools::ready(workspace)?;
-    parts::build(
+    build::parts(
         workspace,
         &tools,
         &[Part::Client, Part::Reference],

@@ -3,27 +3,19 @@
 //! Each command has its own module. This crate is not part of the product. Keep its dependencies few, because it is the
 //! first thing a fresh machine compiles.
 
-mod agent_build;
 mod bench;
 mod build;
 mod children;
 mod cli;
-mod client_build;
-mod descriptors;
 mod dev;
 mod docs;
 mod doctor;
 mod folders;
 mod fuzz;
-mod gateway_build;
-mod parts;
 mod progress;
-mod reference_build;
 mod release;
 mod sim;
-mod site_build;
 mod stamp;
-mod store_suite_build;
 mod test;
 mod tools;
 mod workspace;

@@ -6,10 +6,9 @@ use anyhow::{Context as _, ensure};
 use clap::Args;
 
 use crate::{
+    build::{self, Options, gateway},
     children,
     cli::Part,
-    gateway_build,
-    parts::{self, Options},
     progress,
     tools::Tools,
     workspace::Workspace,
@@ -54,17 +53,17 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Resul
     }
     let mut gateways = Vec::new();
     for (platform, target) in targets {
-        gateways.push((platform, gateway_build::optimised(workspace, target)?));
+        gateways.push((platform, gateway::optimised(workspace, target)?));
     }
-    parts::build(workspace, &tools, SHIPPED, Options::default())?;
+    build::parts(workspace, &tools, SHIPPED, Options::default())?;
     pack(&tools, FOLDER, &gateways, arguments.for_npm)
 }
 
 /// Builds the release that tests and benchmarks install.
 pub(crate) fn for_tests(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
-    parts::build(workspace, tools, SHIPPED, options)?;
-    gateway_build::for_tests(workspace)?;
-    let gateway = (host_platform()?, gateway_build::unoptimised(workspace));
+    build::parts(workspace, tools, SHIPPED, options)?;
+    gateway::for_tests(workspace)?;
+    let gateway = (host_platform()?, gateway::unoptimised(workspace));
     pack(tools, TEST_FOLDER, &[gateway], false)
 }
 

@@ -21,11 +21,9 @@ use anyhow::Context as _;
 use figure::Figure;
 
 use crate::{
-    build::WasmCrate,
+    build::{self, Options, WasmCrate, gateway},
     children,
     cli::{BenchArguments, Family, Part},
-    gateway_build,
-    parts::{self, Options},
     progress, release,
     tools::{
         Tools,
@@ -90,14 +88,14 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
     let tools = Tools::ready_for_all_tests(workspace)?;
     for family in &arguments.families {
         if !family.parts().is_empty() {
-            parts::build(workspace, &tools, family.parts(), Options::default())?;
-            gateway_build::for_dev(workspace)?;
+            build::parts(workspace, &tools, family.parts(), Options::default())?;
+            gateway::for_dev(workspace)?;
         }
         if *family == Family::Start {
             release::for_tests(workspace, &tools, Options::default())?;
         }
         if family.needs_test_worker() {
-            parts::build(workspace, &tools, &[Part::Worker], Options::TEST_BUILD)?;
+            build::parts(workspace, &tools, &[Part::Worker], Options::TEST_BUILD)?;
         }
     }
     let mut are_met = true;

@@ -1,17 +1,26 @@
-//! Builds the WebAssembly modules and their JavaScript into `target/`. See docs/decisions/0001-worker-build.md.
+//! Builds everything into `target/`, with tools from package registries. Start at [`parts()`]. Each part has a module.
 //!
-//! All tools come from package registries. The steps are:
+//! A WebAssembly module takes these steps (docs/decisions/0001-worker-build.md):
 //!
 //! 1. cargo compiles the crate ([`wasm`]);
 //! 2. `wasm-bindgen-cli-support`, linked into xtask, generates the JavaScript glue;
 //! 3. [`glue`] patches it to guard the instance (worker only);
-//! 4. binaryen's `wasm-opt` shrinks the module;
-//! 5. [`worker`] adds the JavaScript entry point and bundles the scripts.
+//! 4. binaryen's `wasm-opt` shrinks the module (release builds only).
 
+mod agent;
+mod client;
+mod descriptors;
+pub(crate) mod gateway;
 mod glue;
+mod options;
+mod parts;
+mod reference;
+pub(crate) mod site;
+mod store_suite;
 pub(crate) mod test_program;
 mod wasm;
 mod worker;
 
-pub(crate) use wasm::{Bindings, WasmCrate, optimise};
-pub(crate) use worker::worker;
+pub(crate) use options::Options;
+pub(crate) use parts::{is_building, parts};
+pub(crate) use wasm::WasmCrate;

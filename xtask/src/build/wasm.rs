@@ -4,10 +4,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
+use super::Options;
 use crate::{
-    children, folders,
-    parts::Options,
-    progress,
+    children, folders, progress,
     tools::{Tools, WASM_TARGET},
     workspace::Workspace,
 };

@@ -5,12 +5,10 @@ use std::path::Path;
 use fs_err as fs;
 
 use super::{
-    glue,
+    Options, glue,
     wasm::{self, Bindings, WasmCrate},
 };
-use crate::{
-    children, folders::empty, parts::Options, progress, stamp::Stamp, tools::Tools, workspace::Workspace,
-};
+use crate::{children, folders::empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The hand-written scripts in `edge/js`. The first is the entry point.
 const SCRIPTS: [&str; 9] = [
@@ -32,14 +30,9 @@ const ENTRY: &str = "entry.js";
 const MODULE: &str = "index_bg.wasm";
 
 /// Builds the worker unless its inputs are unchanged. An error names the step that failed.
-pub(crate) fn worker(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
+pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
     let root = workspace.root();
-    // The test build has its own folder, so that it is never deployed.
-    let folder = if options.test_build {
-        "worker-test"
-    } else {
-        "worker"
-    };
+    let folder = options.worker_folder();
     let artifacts = workspace.target().join(folder);
     let compiled = WasmCrate::WORKER.compile(workspace, options)?;
 

@@ -16,11 +16,10 @@ use std::{
 use anyhow::Context as _;
 
 use crate::{
+    build::{self, Options, gateway, site},
     children,
     cli::DevArguments,
-    gateway_build,
-    parts::{self, Options},
-    progress, site_build,
+    progress,
     tools::Tools,
     workspace::Workspace,
 };
@@ -92,8 +91,7 @@ impl Session {
         node.args(["--port", &arguments.port.to_string()]);
         node.arg("--worker").arg(self.worker());
         if !arguments.direct {
-            node.arg("--gateway")
-                .arg(gateway_build::unoptimised(&self.workspace));
+            node.arg("--gateway").arg(gateway::unoptimised(&self.workspace));
         }
         if !arguments.fresh {
             let usual = self.workspace.target().join("state");
@@ -120,17 +118,19 @@ impl Session {
 
     /// The folder of the built worker.
     fn worker(&self) -> PathBuf {
-        let name = if self.arguments.test_build {
-            "worker-test"
-        } else {
-            "worker"
-        };
-        self.workspace.target().join(name)
+        self.workspace.target().join(self.options().worker_folder())
+    }
+
+    fn options(&self) -> Options {
+        Options {
+            test_build: self.arguments.test_build,
+            debug: !self.arguments.release,
+        }
     }
 
     /// Reports the result of the first build to `finished`, and then each later build that succeeds.
     fn build_and_watch(&self, finished: &Sender<anyhow::Result<()>>) {
-        let sources = [SOURCES, site_build::SOURCES].concat();
+        let sources = [SOURCES, site::SOURCES].concat();
         if self.arguments.no_build {
             let _ = finished.send(self.find_build());
             return;
@@ -153,30 +153,26 @@ impl Session {
     }
 
     fn build(&self) -> anyhow::Result<()> {
-        let options = Options {
-            test_build: self.arguments.test_build,
-            debug: !self.arguments.release,
-        };
-        parts::build(&self.workspace, &self.tools, &[], options)
+        build::parts(&self.workspace, &self.tools, &[], self.options())
     }
 
     fn build_gateway(&self) -> anyhow::Result<()> {
         if self.arguments.direct {
             return Ok(());
         }
-        gateway_build::for_dev(&self.workspace)
+        gateway::for_dev(&self.workspace)
     }
 
     /// For `--no-build`: waits if another process is making the first build. Builds the gateway only if there is none.
     fn find_build(&self) -> anyhow::Result<()> {
-        let must_wait = || anyhow::Ok(!self.worker().exists() && parts::is_building(&self.workspace)?);
+        let must_wait = || anyhow::Ok(!self.worker().exists() && build::is_building(&self.workspace)?);
         if must_wait()? {
             progress::step("waiting for the build of the worker");
         }
         while must_wait()? {
             thread::sleep(LOOK_EVERY);
         }
-        if gateway_build::unoptimised(&self.workspace).exists() {
+        if gateway::unoptimised(&self.workspace).exists() {
             return Ok(());
         }
         self.build_gateway()

@@ -4,10 +4,8 @@ use std::{collections::BTreeSet, path::PathBuf, process::Command};
 
 use super::{plan::Plan, summary::Summary};
 use crate::{
-    build::test_program,
+    build::{self, Options, gateway, test_program},
     cli::{Layer, Part},
-    gateway_build,
-    parts::{self, Options},
     release,
     tools::{
         Tools,
@@ -66,11 +64,11 @@ impl Need {
         tools: &Tools,
         options: Options,
     ) -> anyhow::Result<Option<Variable>> {
-        let build = |part, options| parts::build(workspace, tools, &[part], options);
+        let build = |part, options| build::parts(workspace, tools, &[part], options);
         match self {
             Self::Chromium => return Ok(Some((CHROMIUM_VARIABLE, chromium::find_or_install()?))),
             Self::Python => python::install(workspace)?,
-            Self::Gateway => gateway_build::for_tests(workspace)?,
+            Self::Gateway => gateway::for_tests(workspace)?,
             Self::Agent => build(Part::Agent, options)?,
             Self::StoreSuite => build(Part::StoreSuite, options)?,
             Self::TestWorker => build(Part::Worker, Options::QUICK_TEST_BUILD)?,
@@ -126,11 +124,11 @@ pub(super) fn prepare(workspace: &Workspace, plan: &Plan, summary: &Summary) -> 
     };
     if !layers.is_empty() {
         summary.prepare("building the Worker, the client and the site", || {
-            parts::build(workspace, &tools, &[], options)
+            build::parts(workspace, &tools, &[], options)
         })?;
     } else if plan.has_quick_checks() {
         summary.prepare("building the client", || {
-            parts::build(workspace, &tools, &[Part::Client], options)
+            build::parts(workspace, &tools, &[Part::Client], options)
         })?;
     }
 

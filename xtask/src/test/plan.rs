@@ -13,16 +13,22 @@ use crate::{
 const MAIN_PATHS: &[&str] = &[
     "platform/durability",
     "platform/transport",
+    "clients/backend_client",
     "clients/publish",
     "clients/registry",
     "clients/subscribe",
-    "browser/reload",
+    "browser/demo",
     "browser/verify_page",
-    "agents/commands",
+    "agents/ask",
+    "agents/evidence",
 ];
 
 /// The longest files start first, so that none of them runs alone at the end.
-const LONGEST: &[&str] = &["browser/demo", "browser/demo_playground"];
+const LONGEST: &[&str] = &[
+    "browser/reload",
+    "browser/demo_playground",
+    "browser/demo_restarts",
+];
 
 /// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes release builds.
 const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];

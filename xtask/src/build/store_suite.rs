@@ -2,24 +2,23 @@
 //!
 //! The module, always a quick build, and its glue go to `target/store-suite`. They are not part of the npm package.
 
-use crate::{
-    build::{Bindings, WasmCrate},
-    parts::Options,
-    stamp::Stamp,
-    workspace::Workspace,
+use super::{
+    Options,
+    wasm::{Bindings, WasmCrate},
 };
+use crate::{stamp::Stamp, workspace::Workspace};
 
 /// The folder below the target folder, and the stamp's name. `tests/browser/store_suite.test.mjs` serves it.
 const FOLDER: &str = "store-suite";
 
 /// Builds the suite unless its inputs are unchanged. An error names the step that failed.
-pub(crate) fn store_suite(workspace: &Workspace) -> anyhow::Result<()> {
+pub(super) fn build(workspace: &Workspace) -> anyhow::Result<()> {
     let compiled = WasmCrate::CLIENT.compile(workspace, Options::QUICK_TEST_BUILD)?;
     let folder = workspace.target().join(FOLDER);
     let compiled_name = compiled.to_string_lossy();
     let inputs = [
         &*compiled_name,
-        "xtask/src/store_suite_build.rs",
+        "xtask/src/build/store_suite.rs",
         "xtask/src/build/wasm.rs",
     ];
     let stamp = Stamp::new(workspace, FOLDER, &inputs, &[])?.inside(&folder);

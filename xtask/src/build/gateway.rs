@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use crate::{build::test_program, children, progress, workspace::Workspace};
+use super::test_program;
+use crate::{children, progress, workspace::Workspace};
 
 /// The name of the gateway's package and binary.
 const GATEWAY: &str = "conclave-gateway";

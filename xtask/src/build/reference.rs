@@ -20,7 +20,7 @@ const INPUTS: &[&str] = &[
 ///
 /// # Errors
 /// Fails if TypeDoc is missing, or reports an undocumented item or a broken link.
-pub(crate) fn reference(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
+pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
     let folder = workspace.target().join(REFERENCE_FOLDER);
     let stamp = Stamp::new(workspace, "reference", INPUTS, &[])?;
     if stamp.holds(&[&folder]) {

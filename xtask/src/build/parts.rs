@@ -8,10 +8,8 @@ use std::{
 
 use anyhow::Context as _;
 
-use crate::{
-    agent_build, build, cli::Part, client_build, descriptors, progress, reference_build, site_build,
-    stamp::Stamp, store_suite_build, tools::Tools, workspace::Workspace,
-};
+use super::{Options, agent, client, descriptors, reference, site, store_suite, worker};
+use crate::{cli::Part, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The sources of the WebAssembly modules.
 const MODULE_SOURCES: &[&str] = &[
@@ -26,31 +24,8 @@ const MODULE_SOURCES: &[&str] = &[
     "xtask/src",
 ];
 
-/// How parts are built.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Options {
-    /// With test-only features.
-    pub(crate) test_build: bool,
-    /// A quick build: without link-time optimisation and `wasm-opt`, and with debug assertions.
-    pub(crate) debug: bool,
-}
-
-impl Options {
-    /// A release build with test-only features, for benchmarks.
-    pub(crate) const TEST_BUILD: Self = Self {
-        test_build: true,
-        debug: false,
-    };
-
-    /// A quick build with test-only features, for tests.
-    pub(crate) const QUICK_TEST_BUILD: Self = Self {
-        test_build: true,
-        debug: true,
-    };
-}
-
 /// Builds `parts`, or all served parts if the list is empty. An error names the step that failed.
-pub(crate) fn build(
+pub(crate) fn parts(
     workspace: &Workspace,
     tools: &Tools,
     parts: &[Part],
@@ -59,14 +34,9 @@ pub(crate) fn build(
     let _turn = take_turn(workspace)?;
     // Linking and `wasm-opt` take minutes on one core each, so the Worker is built beside the other parts.
     thread::scope(|scope| {
-        let name = if options.test_build {
-            "worker-test"
-        } else {
-            "worker"
-        };
         let worker = move || {
-            keeping_release(workspace, name, options, |options| {
-                build::worker(workspace, tools, options)
+            keeping_release(workspace, options.worker_folder(), options, |options| {
+                worker::build(workspace, tools, options)
             })
         };
         let worker = is_wanted(parts, Part::Worker).then(|| scope.spawn(worker));
@@ -115,20 +85,20 @@ fn build_client_parts(
         keeping_release(workspace, "client", options, |mut options| {
             // Only a quick build shares its command with the Worker's. A release build never has the store suite.
             options.test_build &= options.debug;
-            client_build::client(workspace, tools, options)
+            client::build(workspace, tools, options)
         })?;
     }
     if parts.contains(&Part::Agent) {
-        agent_build::agent(workspace, tools)?;
+        agent::build(workspace, tools)?;
     }
     if wanted(Part::Reference) {
-        reference_build::reference(workspace, tools)?;
+        reference::build(workspace, tools)?;
     }
     if wanted(Part::Site) {
-        site_build::site(workspace, tools)?;
+        site::build(workspace, tools)?;
     }
     if parts.contains(&Part::StoreSuite) {
-        store_suite_build::store_suite(workspace)?;
+        store_suite::build(workspace)?;
     }
     Ok(())
 }

@@ -2,7 +2,8 @@
 
 use fs_err as fs;
 
-use crate::{children, client_build, folders, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
+use super::client;
+use crate::{children, folders, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The unpacked package, below the target folder. `apps/agent/tsconfig.json` names it too.
 const PACKAGE_FOLDER: &str = "agent-package";
@@ -10,10 +11,10 @@ const PACKAGE_FOLDER: &str = "agent-package";
 /// Where the archive goes, below the target folder.
 const PACKED_FOLDER: &str = "npm-agent";
 
-const INPUTS: &[&str] = &["target/stamps/client", "apps/agent", "xtask/src/agent_build.rs"];
+const INPUTS: &[&str] = &["target/stamps/client", "apps/agent", "xtask/src/build/agent.rs"];
 
 /// Builds the package unless its inputs are unchanged. The client must be built first.
-pub(crate) fn agent(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
+pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
     let package = workspace.target().join(PACKAGE_FOLDER);
     let packed = workspace.target().join(PACKED_FOLDER);
     let stamp = Stamp::new(workspace, "agent", INPUTS, &[])?;
@@ -23,7 +24,7 @@ pub(crate) fn agent(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     stamp.forget()?;
     progress::step("compiling the agent's TypeScript");
     folders::empty(&package)?;
-    let client = workspace.target().join(client_build::PACKAGE_FOLDER);
+    let client = workspace.target().join(client::PACKAGE_FOLDER);
     folders::copy(&client, &package.join("node_modules/@conclave/client"), &[])?;
     fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
     for name in ["package.json", "README.md", "CHANGELOG.md"] {
@@ -34,7 +35,7 @@ pub(crate) fn agent(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
         "the TypeScript compiler",
         tools.tsc()?.arg("--project").arg(project),
     )?;
-    client_build::pack(workspace, &package, &packed)?;
+    client::pack(workspace, &package, &packed)?;
     progress::step(format_args!("agent built and packed in target/{PACKED_FOLDER}"));
     stamp.keep()
 }

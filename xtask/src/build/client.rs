@@ -6,11 +6,13 @@ use std::path::{Path, PathBuf};
 
 use fs_err as fs;
 
+use super::{
+    Options,
+    wasm::{self, Bindings, WasmCrate},
+};
 use crate::{
-    build::{self, Bindings, WasmCrate},
     children,
     folders::empty,
-    parts::Options,
     progress,
     stamp::{self, Stamp},
     tools::Tools,
@@ -40,7 +42,7 @@ const COMPRESSIBLE: &[&str] = &[
 /// The inputs of the module and its glue, in addition to cargo's output.
 const MODULE_INPUTS: &[&str] = &[
     "node_modules/binaryen/package.json",
-    "xtask/src/client_build.rs",
+    "xtask/src/build/client.rs",
     "xtask/src/build/wasm.rs",
 ];
 
@@ -54,11 +56,11 @@ const PACKAGE_INPUTS: &[&str] = &[
     "web-client/README.md",
     "web-client/CHANGELOG.md",
     "LICENSE",
-    "xtask/src/client_build.rs",
+    "xtask/src/build/client.rs",
 ];
 
 /// Builds the package unless its inputs are unchanged. An error names the step that failed.
-pub(crate) fn client(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
+pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
     let package = workspace.target().join(PACKAGE_FOLDER);
     let packed = workspace.target().join(PACKED_FOLDER);
     let module = module(workspace, tools, options)?;
@@ -160,7 +162,7 @@ fn module(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Res
     if !options.debug {
         let plain = folder.join("plain.wasm");
         fs::rename(&module, &plain)?;
-        build::optimise(tools, &plain, &module, COMPRESSIBLE)?;
+        wasm::optimise(tools, &plain, &module, COMPRESSIBLE)?;
     }
     stamp.keep()?;
     Ok(folder)

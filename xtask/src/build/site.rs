@@ -33,11 +33,11 @@ const INPUTS: &[&str] = &[
     "package-lock.json",
     "target/stamps/client",
     "target/stamps/reference",
-    "xtask/src/site_build.rs",
+    "xtask/src/build/site.rs",
 ];
 
 /// Builds the site unless its inputs are unchanged. Build the client first. An error names the step that failed.
-pub(crate) fn site(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
+pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
     let site = workspace.target().join(SITE_FOLDER);
     let stamp = Stamp::new(workspace, "site", &[SOURCES, INPUTS].concat(), &[])?;
     if stamp.holds(&[&site]) {
