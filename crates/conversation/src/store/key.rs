@@ -46,7 +46,8 @@ impl PartialOrd for KeyPart {
 
 impl From<u64> for KeyPart {
     fn from(number: u64) -> Self {
-        debug_assert!(number <= Self::NUMBER_MAX);
+        #[cfg(feature = "test-support")]
+        assert!(number <= Self::NUMBER_MAX);
         KeyPart::Number(number)
     }
 }
