@@ -37,7 +37,7 @@ pub(crate) struct WholeResponse {
     http_status: u16,
     fields: Vec<(String, String)>,
     parts: Vec<Uint8Array>,
-    /// What a large response counts as until it is sent.
+    /// The memory lease of a large response, held until it is sent.
     memory: Option<Lease>,
 }
 

@@ -14,7 +14,7 @@ use crate::{
     SERVER_VERSION,
     activity::Count,
     archive::report::ShardStorage,
-    command::{Body, Command, RestorePlan, Step, invalid},
+    command::{Body, Command, RestorePlan, Step, no_such_object},
     deployment_record,
     host::{self, Layout},
     platform::{ObjectName, Platform},
@@ -303,7 +303,7 @@ impl<P: Platform> Backend<P> {
 
     fn check_has(&self, object: ObjectName) -> Result<(), Status> {
         if !self.objects().contains(&object) {
-            return Err(invalid("object", &format!("this deployment has no \"{object}\"")));
+            return Err(no_such_object(&object.to_string()));
         }
         Ok(())
     }

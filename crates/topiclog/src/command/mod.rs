@@ -13,6 +13,7 @@ use conclave_limits::CallerId;
 use crate::platform::ObjectName;
 pub(crate) use body::invalid;
 pub use body::{Body, REQUEST_BYTES_MAX};
+pub(crate) use wire::no_such_object;
 
 /// A command with its arguments. Every command except [`Command::RotateKey`] is safe to retry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -166,7 +167,7 @@ pub struct RestorePlan {
 }
 
 impl Command {
-    /// Whether the command line sends this call as one of many for the same order.
+    /// Whether the command line repeats this call, for example once for each page of a backup.
     #[must_use]
     pub const fn is_one_of_many(&self) -> bool {
         matches!(

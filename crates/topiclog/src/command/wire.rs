@@ -238,7 +238,14 @@ impl RestorePlan {
 
 fn object_in(body: &Body) -> Result<ObjectName, Status> {
     let name = body.text("object")?;
-    ObjectName::parse(&name).ok_or_else(|| invalid("object", &format!("this deployment has no {name:?}")))
+    // `parse` also reads other spellings of a number, such as `shard-01`.
+    let object = ObjectName::parse(&name).filter(|object| object.to_string() == name);
+    object.ok_or_else(|| no_such_object(&name))
+}
+
+/// The error for a command that names an object which the deployment does not have.
+pub(crate) fn no_such_object(name: &str) -> Status {
+    invalid("object", &format!("this deployment has no {name:?}"))
 }
 
 fn shards_in(body: &Body) -> Result<u32, Status> {
@@ -286,6 +293,15 @@ mod tests {
             let (sent_method, request) = command.to_call();
             assert_eq!(sent_method, method);
             assert_eq!(Command::from_call(&method, &request.into()), Ok(Some(command)));
+        }
+    }
+
+    #[test]
+    fn an_object_has_one_spelling() {
+        for (name, is_accepted) in [("shard-1", true), ("shard-01", false), ("shard-+1", false)] {
+            let mut body = body_for("backup-page");
+            body.fields["object"] = json!(name);
+            assert_eq!(object_in(&body).is_ok(), is_accepted, "{name}");
         }
     }
 
