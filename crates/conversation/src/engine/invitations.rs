@@ -60,7 +60,7 @@ impl Engine {
             .topics
             .watch(&membership, sender, &self.shared.local().key, builder.now_ms);
         let beginning = Beginning::new(watched, None, self.shared.local_id());
-        let news = News::of_verified(invitation, sender, is_known, beginning);
+        let news = News::read(invitation, sender, is_known, beginning);
         self.take_news(invitation.conversation_id, news, builder);
         self.save(&invitation.conversation_id, builder);
         Ok(())

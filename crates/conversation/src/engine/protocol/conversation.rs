@@ -130,7 +130,8 @@ impl Conversation {
         }
     }
 
-    /// Replaces the facts about the topic. Call this when the conversation is new, and whenever they change.
+    /// Replaces the facts about the topic. Call this when the conversation is new, and whenever they change before
+    /// the first record.
     pub(crate) fn set_topic(&mut self, topic: TopicFacts) {
         self.topic = topic;
     }

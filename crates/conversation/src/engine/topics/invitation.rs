@@ -36,8 +36,10 @@ pub(crate) enum Applied {
 }
 
 impl News {
-    /// Reads an invitation from `sender` whose signature is verified. `is_known` says whether the owner knows the sender.
-    pub(crate) fn of_verified(
+    /// Works out what an invitation from `sender` would change. `is_known` says whether the owner knows the sender.
+    ///
+    /// This checks no signature. Use [`News::verify`] unless the invitation is verified already.
+    pub(crate) fn read(
         invitation: &Invitation,
         sender: AgentId,
         is_known: bool,
@@ -68,7 +70,7 @@ impl News {
         is_known: bool,
         beginning: Beginning<'_>,
     ) -> Result<Self, Ignored> {
-        let news = News::of_verified(invitation, sender, is_known, beginning);
+        let news = News::read(invitation, sender, is_known, beginning);
         if !(news.secret.is_some() || news.answer_all || news.answer_sender || news.known_beginner) {
             return Err(Ignored::InvitationKnown);
         }
