@@ -166,3 +166,12 @@ test("xtask starts the command line, whose help and docs list every command", ()
   for (const name of Object.keys(COMMANDS))
     assert.ok(help.includes(`\n  ${name} `) && docs.includes(`\`${name}`), name);
 });
+
+test("the status shows a boundary that no object could tell as unknown, not as zero", async () => {
+  const report = async (closedBoundary) => {
+    const deployment = { call: async () => ({ error: null, objects: [], closedBoundary }) };
+    return (await COMMANDS.status.run({ deployment })).text;
+  };
+  assert.match(await report(null), /Closed boundary +unknown/);
+  assert.match(await report(0), /Closed boundary +0/);
+});

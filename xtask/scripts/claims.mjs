@@ -53,7 +53,7 @@ export function scan(file, text) {
     if (line.startsWith("//")) {
       const comment = line.replace(/^[/!]+/, "");
       above.ids.push(...idsIn(comment));
-      if (isOnlyIds(comment)) above.claimedAt ??= place;
+      if (isOnlyIds(comment) && !line.startsWith("//!")) above.claimedAt ??= place;
     } else if (line.startsWith("#[")) {
       above.isTest ||= TEST_ATTRIBUTE.test(line);
     } else {

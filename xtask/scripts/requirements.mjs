@@ -4,8 +4,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
-import { parse } from "smol-toml";
-import { idsIn, scan } from "./claims.mjs";
+import { scan } from "./claims.mjs";
+import { differences, listedIn } from "./list.mjs";
 
 const ROOT = path.join(import.meta.dirname, "../..");
 const LIST_FILE = "tests/requirements.toml";
@@ -31,30 +31,20 @@ function sourcesIn(folder) {
 }
 
 function readList() {
-  const ranges = /** @type {string[]} */ (parse(read(LIST_FILE)).held);
-  const ids = ranges.flatMap(idsIn).sort();
-  const wrong = ranges.find((range) => idsIn(range).length === 0) ?? ids.find((id, at) => id === ids[at + 1]);
-  if (wrong !== undefined) fail(`${LIST_FILE}: \`${wrong}\` stands twice, or is not an id or a range of ids`);
-  if (ids.length === 0) fail(`${LIST_FILE} lists no id`);
-  return ids;
+  try {
+    return listedIn(read(LIST_FILE));
+  } catch (error) {
+    return fail(`${LIST_FILE}: ${/** @type {Error} */ (error).message}`);
+  }
 }
 
 /** @param {string[]} listed */
-function differencesFromTables(listed) {
-  return Object.entries(TABLES).flatMap(([prefix, table]) => {
-    if (!fs.existsSync(path.join(ROOT, table))) return [];
-    const theirs = read(table)
-      .split("\n")
-      .flatMap((row) => idsIn(row.split("\t")[0]));
-    const ours = listed.filter((id) => id.startsWith(prefix));
-    return [
-      ...theirs.filter((id) => !ours.includes(id)).map((id) => `${id} is not listed`),
-      ...ours.filter((id) => !theirs.includes(id)).map((id) => `${id} is listed and does not exist`),
-    ];
-  });
-}
+const differencesFromTables = (listed) =>
+  Object.entries(TABLES)
+    .filter(([, table]) => fs.existsSync(path.join(ROOT, table)))
+    .flatMap(([prefix, table]) => differences(listed, prefix, read(table)));
 
-/** @param {string} message */
+/** @param {string} message @returns {never} */
 function fail(message) {
   console.error(`error: ${message}`);
   process.exit(1);
