@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::test_program;
+use super::{COMMON_FEATURES, test_program};
 use crate::{children, progress, workspace::Workspace};
 
 /// The name of the gateway's package and binary.
@@ -33,7 +33,7 @@ pub(crate) fn for_dev(workspace: &Workspace) -> anyhow::Result<()> {
     let what = "building the gateway";
     progress::step(what);
     let arguments = ["build", "--quiet", "--package", GATEWAY, "--no-default-features"];
-    children::run(what, workspace.cargo().args(arguments))
+    children::run(what, workspace.cargo().args(arguments).arg(COMMON_FEATURES))
 }
 
 /// Builds the gateway without optimisation, as its own tests do.
