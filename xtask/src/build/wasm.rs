@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
-use super::{COMMON_FEATURES, Options};
+use super::{COMMON_FEATURES, Options, UNOPTIMISED_ENGINE};
 use crate::{
     children, folders, progress,
     tools::{Tools, WASM_TARGET},
@@ -66,7 +66,7 @@ impl WasmCrate {
         let (folder, crates) = if options.debug {
             // The profile `dev` shares macros and build scripts with the native builds. Both crates are named, because
             // each alone turns on other features of their common dependencies, which cargo would compile again.
-            cargo.arg(COMMON_FEATURES);
+            cargo.args([COMMON_FEATURES, UNOPTIMISED_ENGINE]);
             ("debug", &[Self::WORKER, Self::CLIENT][..])
         } else {
             cargo.args(["--profile", self.profile]);

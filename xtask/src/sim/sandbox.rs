@@ -13,13 +13,14 @@ use std::{
 };
 
 use super::PROGRAM;
-use crate::{build::test_program::AS_FOR_UNIT_TESTS, children, workspace::Workspace};
+use crate::{
+    build::{UNOPTIMISED_ENGINE, test_program::AS_FOR_UNIT_TESTS},
+    children,
+    workspace::Workspace,
+};
 
 const VERSION: &str = "\nversion.workspace = true";
 const MUTANT_VERSION: &str = "\nversion = \"0.0.0-mutant\"";
-
-/// The crates that are rebuilt for each mutant. Optimising them takes much longer than it saves in a run of a few seeds.
-const UNOPTIMISED: [&str; 3] = [PROGRAM, "conclave-topiclog", "conclave-conversation"];
 
 pub(super) struct Sandbox<'a> {
     workspace: &'a Workspace,
@@ -63,8 +64,7 @@ impl<'a> Sandbox<'a> {
             .current_dir(&self.root)
             .env("CARGO_BUILD_BUILD_DIR", self.workspace.target())
             .env("CARGO_TARGET_DIR", self.root.join("target"))
-            .args([command, "--quiet"])
-            .args(UNOPTIMISED.map(|name| format!("--config=profile.dev.package.{name}.opt-level=0")));
+            .args([command, "--quiet", UNOPTIMISED_ENGINE]);
         cargo
     }
 

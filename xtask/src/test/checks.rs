@@ -4,13 +4,20 @@ use std::process::Command;
 
 use super::outcome::Outcome;
 use crate::{
+    build::COMMON_FEATURES,
     children, progress,
     tools::{Tools, WASM_TARGET, install_component},
     workspace::Workspace,
 };
 
-/// The crates that are linted for the wasm target. Their native tests run with all the others.
-const WASM_PACKAGES: [&str; 2] = ["conclave-edge", "conclave-web-client"];
+/// The crates that are also linted for the wasm target.
+const WASM_SELECTION: [&str; 5] = [
+    "--target",
+    WASM_TARGET,
+    "--package=conclave-edge",
+    "--package=conclave-web-client",
+    COMMON_FEATURES,
+];
 
 /// The projects whose types no build checks.
 const TYPED_PROJECTS: &[&str] = &[
@@ -56,14 +63,13 @@ pub(super) fn requirements(tools: &Tools) -> Outcome {
 /// Runs clippy. Fails if it cannot be installed.
 pub(super) fn lints(workspace: &Workspace) -> anyhow::Result<Outcome> {
     install_component(workspace, "clippy")?;
-    let clippy = |what, selection: [&str; 2], package_flag| {
+    let clippy = |what, selection: &[&str]| {
         let mut cargo = workspace.cargo();
         cargo.args(["clippy", "--quiet"]).args(selection);
-        cargo.args(WASM_PACKAGES.map(|package| format!("{package_flag}={package}")));
         check(what, cargo.args(["--", "-D", "warnings"]))
     };
-    let native = clippy("native lints", ["--workspace", "--all-targets"], "--exclude");
-    let wasm = clippy("wasm lints", ["--target", WASM_TARGET], "--package");
+    let native = clippy("native lints", &["--workspace", "--all-targets"]);
+    let wasm = clippy("wasm lints", &WASM_SELECTION);
     Ok([native, wasm].into_iter().collect())
 }
 
