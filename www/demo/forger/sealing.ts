@@ -8,11 +8,14 @@ import { sha256 } from "@noble/hashes/sha2";
 import { randomBytes } from "@noble/hashes/utils";
 
 import type { Member } from "../../../web-client/ts/api/certified.js";
+import { fromBase64url } from "../../../web-client/ts/util/base64url.js";
 import { agree, encode, join, keyInfo, uint32 } from "./bytes.js";
 
 const KEY_WRAP = "ECDH-ES+A256KW";
 const TAG_BYTES = 16;
 const BLOCK_BYTES = 256;
+/** The first byte of a packed message. */
+const PACKED = 0x80;
 
 /** Encrypts a text to two or more members, in the format of `crates/crypto/src/sealed_body`. */
 export function sealBody(text: string, members: readonly Member[], senderId: string, messageId: string): string {
@@ -40,8 +43,17 @@ export function sealBody(text: string, members: readonly Member[], senderId: str
   return JSON.stringify({ ciphertext, iv: encode(iv), protected: header, recipients, tag });
 }
 
+/** Writes each layer of JSON without its `member`, whose base64url is the next layer (`binding/packing.rs`). */
+function pack(layer: Uint8Array, [member, ...inner]: readonly string[]): Uint8Array {
+  if (member === undefined) return layer;
+  const object = JSON.parse(new TextDecoder().decode(layer));
+  const emptied = join(JSON.stringify({ ...object, [member]: "" }));
+  return join(uint32(emptied.length).subarray(2), emptied, pack(fromBase64url(object[member]), inner));
+}
+
 /** Encrypts up to 15 KiB as an envelope of the conversation's topic, in the format of `crates/conversation/src/binding/framing.rs`. */
-export function sealEnvelope(content: Uint8Array, secret: Uint8Array, conversationId: string): Uint8Array {
+export function sealEnvelope(message: Uint8Array, secret: Uint8Array, conversationId: string): Uint8Array {
+  const content = join([PACKED], pack(message, ["payload", "body", "ciphertext"]));
   const keys = expand(sha256, secret, keyInfo("conversation-keys", conversationId), 80);
   const [groupId, cipherKey, nonceKey] = [keys.slice(0, 16), keys.slice(16, 48), keys.slice(48)];
   const mlsPrefix = join([0, 1, 0, 2, groupId.length], groupId, new Uint8Array(8), [1, 0, 0]);
