@@ -102,7 +102,7 @@ describe("the monitoring files", () => {
     for (const rule of rules) {
       const [, name, expression] = /^(\w+)\n +expr: (.+)\n +for:/.exec(rule);
       assertExposed(expression);
-      assert.ok(read("../docs/monitoring.md").includes(`\`${name}\``), name);
+      assert.ok(read("../../../docs/monitoring.md").includes(`\`${name}\``), name);
     }
   });
 

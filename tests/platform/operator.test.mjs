@@ -48,7 +48,7 @@ describe("the operator's commands", () => {
     const { stdout } = await runOperator(url, ["status"]);
     assert.match(stdout, /^Health check +passes$/m);
     assert.match(stdout, /^Sequencer epoch +\d/m);
-    assert.match(stdout, /^Credentials +API keys: app, other; tokens: none$/m);
+    assert.match(stdout, /^Credentials +API keys: app, other, operator; tokens: none$/m);
     assert.match(stdout, /^Registration +any free name$/m);
     assert.ok(!stdout.includes(KEYS.app) && !stdout.includes("Unsafe"), stdout);
 
