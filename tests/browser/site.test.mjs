@@ -47,6 +47,13 @@ describe("the site", () => {
     });
   }
 
+  test("a link to an agent leads to the demo", async () => {
+    const page = await visit("about:blank");
+    await page.route("**/demo/main.js", (route) => route.abort());
+    await page.goto("/?agent=alice#agent:bob", { waitUntil: "commit" });
+    await page.waitForURL("/demo/?agent=alice#agent:bob");
+  });
+
   test("the picture moves, can be paused, and shows its last step under reduced motion", async () => {
     const page = await visit("/", { reducedMotion: "no-preference" });
     const states = () => page.evaluate(() => [...new Set(document.getAnimations().map(({ playState }) => playState))]);

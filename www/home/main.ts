@@ -2,6 +2,9 @@
 import { addCopyButtons } from "../shared/copy.js";
 import { byId } from "../shared/dom.js";
 
+// A link that names an agent means the demo, also without its path.
+if (new URLSearchParams(location.search).has("agent")) location.replace(`/demo/${location.search}${location.hash}`);
+
 addCopyButtons();
 
 const pause = byId("pause");
