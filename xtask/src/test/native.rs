@@ -47,7 +47,12 @@ pub(super) fn run(workspace: &Workspace, plan: &Plan) -> anyhow::Result<Outcome>
         Scope::Rest => cargo.arg(THOROUGH),
         Scope::All => cargo.args(plan.filter()),
     };
-    counted(cargo)
+    let mut outcome = counted(cargo)?;
+    if plan.scope() != Scope::All || plan.filter().is_some() {
+        // Nextest also calls a test skipped that was not chosen.
+        outcome.counts.skipped = 0;
+    }
+    Ok(outcome)
 }
 
 /// Runs the examples in doc comments.

@@ -23,12 +23,8 @@ const MAIN_PATHS: &[&str] = &[
     "agents/evidence",
 ];
 
-/// The longest files start first, so that none of them runs alone at the end.
-const LONGEST: &[&str] = &[
-    "browser/reload",
-    "browser/demo_playground",
-    "browser/demo_restarts",
-];
+/// The long files of the last layer start first, so that none of them runs alone at the end.
+const LONGEST: &[&str] = &["release/deploy", "release/quick_start"];
 
 /// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes release builds.
 const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];
