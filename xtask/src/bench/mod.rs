@@ -95,7 +95,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
             release::for_tests(workspace, &tools, Options::default())?;
         }
         if family.needs_test_worker() {
-            build::parts(workspace, &tools, &[Part::Worker], Options::TEST_BUILD)?;
+            build::parts(workspace, &tools, &[Part::Worker], Options::default().for_tests())?;
         }
     }
     let mut are_met = true;

@@ -26,7 +26,7 @@ pub(crate) use parts::{is_building, parts};
 pub(crate) use wasm::WasmCrate;
 
 /// Makes a cargo command reuse the macros that other commands in the profile `dev` compiled. See `xtask/features`.
-pub(crate) const COMMON_FEATURES: &str = "--package=xtask-features";
+const COMMON_FEATURES: &str = "--package=xtask-features";
 
 /// Makes a cargo command compile the engine in a third of the time. Only runs of many seeds need it optimised.
 pub(crate) const UNOPTIMISED_ENGINE: &str = "--config=profile.dev.package.conclave-conversation.opt-level=0";

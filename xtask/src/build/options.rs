@@ -10,17 +10,13 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    /// A release build with test-only features, for benchmarks.
-    pub(crate) const TEST_BUILD: Self = Self {
-        test_build: true,
-        debug: false,
-    };
-
-    /// A quick build with test-only features, for tests.
-    pub(crate) const QUICK_TEST_BUILD: Self = Self {
-        test_build: true,
-        debug: true,
-    };
+    /// The same kind of build, with test-only features.
+    pub(crate) fn for_tests(self) -> Self {
+        Self {
+            test_build: true,
+            ..self
+        }
+    }
 
     /// The Worker's folder in `target`. The test build has its own, so that it is never deployed.
     pub(crate) fn worker_folder(self) -> &'static str {

@@ -8,21 +8,8 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::{Options, agent, client, descriptors, reference, site, store_suite, worker};
-use crate::{cli::Part, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
-
-/// The sources of the WebAssembly modules.
-const MODULE_SOURCES: &[&str] = &[
-    "Cargo.toml",
-    "Cargo.lock",
-    "package-lock.json",
-    "crates",
-    "edge",
-    "proto",
-    "web-client/Cargo.toml",
-    "web-client/src",
-    "xtask/src",
-];
+use super::{Options, agent, client, descriptors, reference, site, store_suite, wasm, worker};
+use crate::{cli::Part, progress, tools::Tools, workspace::Workspace};
 
 /// Builds `parts`, or all served parts if the list is empty. An error names the step that failed.
 pub(crate) fn parts(
@@ -59,7 +46,7 @@ fn keeping_release(
     mut options: Options,
     build: impl FnOnce(Options) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
-    let released = Stamp::new(workspace, &format!("{name}-released"), MODULE_SOURCES, &[])?;
+    let released = wasm::stamp_of_sources(workspace, &format!("{name}-released"))?;
     options.debug &= !released.holds(&[]);
     released.forget()?;
     build(options)?;
@@ -98,7 +85,7 @@ fn build_client_parts(
         site::build(workspace, tools)?;
     }
     if parts.contains(&Part::StoreSuite) {
-        store_suite::build(workspace)?;
+        store_suite::build(workspace, options)?;
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! Builds the browser store together with the shared store suite, for the browser tests.
 //!
-//! The module, always a quick build, and its glue go to `target/store-suite`. They are not part of the npm package.
+//! The module and its glue go to `target/store-suite`. They are not part of the npm package.
 
 use super::{
     Options,
@@ -12,8 +12,8 @@ use crate::{stamp::Stamp, workspace::Workspace};
 const FOLDER: &str = "store-suite";
 
 /// Builds the suite unless its inputs are unchanged. An error names the step that failed.
-pub(super) fn build(workspace: &Workspace) -> anyhow::Result<()> {
-    let compiled = WasmCrate::CLIENT.compile(workspace, Options::QUICK_TEST_BUILD)?;
+pub(super) fn build(workspace: &Workspace, options: Options) -> anyhow::Result<()> {
+    let compiled = WasmCrate::CLIENT.compile(workspace, options.for_tests())?;
     let folder = workspace.target().join(FOLDER);
     let compiled_name = compiled.to_string_lossy();
     let inputs = [

@@ -1,12 +1,17 @@
 //! Compiles a crate to a WebAssembly module, generates its JavaScript glue, and shrinks it.
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 use anyhow::Context as _;
+use fs_err as fs;
 
 use super::{COMMON_FEATURES, Options, UNOPTIMISED_ENGINE};
 use crate::{
     children, folders, progress,
+    stamp::Stamp,
     tools::{Tools, WASM_TARGET},
     workspace::Workspace,
 };
@@ -23,6 +28,26 @@ const WASM_FEATURES: &[&str] = &[
     "--enable-reference-types",
     "--enable-sign-ext",
 ];
+
+/// The sources of the WebAssembly modules.
+const SOURCES: &[&str] = &[
+    "Cargo.toml",
+    "Cargo.lock",
+    "package-lock.json",
+    "crates",
+    "edge",
+    "proto",
+    "tests/bench/verification",
+    "web-client/Cargo.toml",
+    "web-client/src",
+    "xtask/src",
+];
+
+/// A stamp that holds until a source of the modules, or the compiler, changes.
+pub(super) fn stamp_of_sources(workspace: &Workspace, name: &str) -> anyhow::Result<Stamp> {
+    let compiler = children::output(Command::new("rustc").arg("--version")).unwrap_or_default();
+    Stamp::new(workspace, name, SOURCES, &[&compiler])
+}
 
 /// A crate of this workspace that is compiled to WebAssembly.
 #[derive(Clone, Copy, Debug)]
@@ -59,6 +84,26 @@ impl WasmCrate {
 
     /// Compiles the crate and returns the module's path. Fails if cargo cannot start or reports errors.
     pub(crate) fn compile(self, workspace: &Workspace, options: Options) -> anyhow::Result<PathBuf> {
+        if options.debug {
+            return self.run_cargo(workspace, options);
+        }
+        // Cargo keeps one module of a crate. It would link again at every change between the test build and the other.
+        let name = self.package.to_owned() + if options.test_build { "-test" } else { "" };
+        let folder = workspace.target().join("modules");
+        let (kept, stamp) = (
+            folder.join(format!("{name}.wasm")),
+            stamp_of_sources(workspace, &name)?,
+        );
+        if !stamp.holds(&[&kept]) {
+            stamp.forget()?;
+            fs::create_dir_all(folder)?;
+            fs::copy(self.run_cargo(workspace, options)?, &kept)?;
+            stamp.keep()?;
+        }
+        Ok(kept)
+    }
+
+    fn run_cargo(self, workspace: &Workspace, options: Options) -> anyhow::Result<PathBuf> {
         let what = format!("compiling {} for {WASM_TARGET}", self.package);
         progress::step(&what);
         let mut cargo = workspace.cargo();

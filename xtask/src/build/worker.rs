@@ -58,7 +58,8 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
     empty(&next)?;
     bundle(tools, &parts.join(SCRIPTS[0]), &next.join(ENTRY), options.debug)?;
     let module = parts.join(MODULE);
-    if options.debug {
+    // Nobody uploads a test build, so its size does not matter.
+    if options.debug || options.test_build {
         fs::copy(&module, next.join(MODULE))?;
     } else {
         wasm::optimise(tools, &module, &next.join(MODULE), &[])?;

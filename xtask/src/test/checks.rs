@@ -4,20 +4,10 @@ use std::process::Command;
 
 use super::outcome::Outcome;
 use crate::{
-    build::COMMON_FEATURES,
     children, progress,
-    tools::{Tools, WASM_TARGET, install_component},
+    tools::{Tools, install_component},
     workspace::Workspace,
 };
-
-/// The crates that are also linted for the wasm target.
-const WASM_SELECTION: [&str; 5] = [
-    "--target",
-    WASM_TARGET,
-    "--package=conclave-edge",
-    "--package=conclave-web-client",
-    COMMON_FEATURES,
-];
 
 /// The projects whose types no build checks.
 const TYPED_PROJECTS: &[&str] = &[
@@ -60,17 +50,20 @@ pub(super) fn requirements(tools: &Tools) -> Outcome {
     .collect()
 }
 
-/// Runs clippy. Fails if it cannot be installed.
+/// Runs clippy for this machine's target. That covers the wasm crates, because no shipped code depends on the target.
+/// Fails if clippy cannot be installed.
 pub(super) fn lints(workspace: &Workspace) -> anyhow::Result<Outcome> {
     install_component(workspace, "clippy")?;
-    let clippy = |what, selection: &[&str]| {
-        let mut cargo = workspace.cargo();
-        cargo.args(["clippy", "--quiet"]).args(selection);
-        check(what, cargo.args(["--", "-D", "warnings"]))
-    };
-    let native = clippy("native lints", &["--workspace", "--all-targets"]);
-    let wasm = clippy("wasm lints", &WASM_SELECTION);
-    Ok([native, wasm].into_iter().collect())
+    let arguments = [
+        "clippy",
+        "--quiet",
+        "--workspace",
+        "--all-targets",
+        "--",
+        "-D",
+        "warnings",
+    ];
+    Ok(check("clippy", workspace.cargo().args(arguments)))
 }
 
 fn check(what: &str, command: &mut Command) -> Outcome {

@@ -71,7 +71,7 @@ impl Need {
             Self::Gateway => gateway::for_tests(workspace)?,
             Self::Agent => build(Part::Agent, options)?,
             Self::StoreSuite => build(Part::StoreSuite, options)?,
-            Self::TestWorker => build(Part::Worker, Options::QUICK_TEST_BUILD)?,
+            Self::TestWorker => build(Part::Worker, options.for_tests())?,
             Self::HistoryChecker => test_program::build(workspace, "conclave-sim")?,
             Self::TonicClient => test_program::build(workspace, "conclave-tonic-caller")?,
             Self::Release => release::for_tests(workspace, tools, options)?,

@@ -47,6 +47,7 @@ pub(crate) fn install(workspace: &Workspace) -> anyhow::Result<()> {
                 "--quiet",
                 "--disable-pip-version-check",
                 "--only-binary=:all:",
+                "--no-compile",
             ])
             .arg("--requirement")
             .arg(workspace.path(REQUIREMENTS)),
