@@ -12,6 +12,7 @@ mod docs;
 mod doctor;
 mod folders;
 mod fuzz;
+mod lock;
 mod progress;
 mod release;
 mod sim;

@@ -1,15 +1,12 @@
 //! Builds the parts in dependency order. The site includes the client, and its API reference if that was built.
 
-use std::{
-    fs::{self, File, TryLockError},
-    panic::resume_unwind,
-    thread,
-};
-
-use anyhow::Context as _;
+use std::{panic::resume_unwind, thread};
 
 use super::{Options, agent, client, descriptors, reference, site, store_suite, wasm, worker};
-use crate::{cli::Part, progress, tools::Tools, workspace::Workspace};
+use crate::{cli::Part, lock, progress, tools::Tools, workspace::Workspace};
+
+/// Two builds at once would write the same files.
+const LOCK: &str = "build";
 
 /// Builds `parts`, or all served parts if the list is empty. An error names the step that failed.
 pub(crate) fn parts(
@@ -18,7 +15,7 @@ pub(crate) fn parts(
     parts: &[Part],
     options: Options,
 ) -> anyhow::Result<()> {
-    let _turn = take_turn(workspace)?;
+    let _turn = lock::wait_for(workspace, LOCK)?;
     // Linking and `wasm-opt` take minutes on one core each, so the Worker is built beside the other parts.
     thread::scope(|scope| {
         let worker = move || {
@@ -92,25 +89,5 @@ fn build_client_parts(
 
 /// Whether a build is running in this checkout. Fails if the lock file cannot be opened.
 pub(crate) fn is_building(workspace: &Workspace) -> anyhow::Result<bool> {
-    Ok(matches!(
-        lock_file(workspace)?.try_lock_shared(),
-        Err(TryLockError::WouldBlock)
-    ))
-}
-
-fn lock_file(workspace: &Workspace) -> anyhow::Result<File> {
-    let folder = workspace.target();
-    fs::create_dir_all(&folder)?;
-    let path = folder.join("build.lock");
-    File::create(&path).with_context(|| format!("making {}", path.display()))
-}
-
-/// Waits for the checkout's build lock. Concurrent builds would write the same files.
-fn take_turn(workspace: &Workspace) -> anyhow::Result<File> {
-    let lock = lock_file(workspace)?;
-    if let Err(TryLockError::WouldBlock) = lock.try_lock() {
-        progress::step("waiting for another build in this checkout");
-        lock.lock().context("waiting for another build")?;
-    }
-    Ok(lock)
+    lock::is_held(workspace, LOCK)
 }

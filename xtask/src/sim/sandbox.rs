@@ -15,7 +15,7 @@ use std::{
 use super::PROGRAM;
 use crate::{
     build::{UNOPTIMISED_ENGINE, test_program::AS_FOR_UNIT_TESTS},
-    children,
+    children, lock,
     workspace::Workspace,
 };
 
@@ -34,8 +34,7 @@ impl<'a> Sandbox<'a> {
     pub(super) fn create(workspace: &'a Workspace, crates: &BTreeSet<&Path>) -> anyhow::Result<Self> {
         let root = workspace.target().join("mutants");
         fs::create_dir_all(&root)?;
-        let lock = File::create(root.with_extension("lock"))?;
-        lock.lock()?;
+        let lock = lock::wait_for(workspace, "mutant-run")?;
         fs::remove_dir_all(&root)?;
         // Cargo writes the new version numbers into the lock file.
         let copied = crates.iter().copied().chain([Path::new("Cargo.lock")]);

@@ -16,7 +16,7 @@ use node::Node;
 use npm::Packages;
 pub(crate) use rust::install_component;
 
-use crate::workspace::Workspace;
+use crate::{lock, workspace::Workspace};
 
 /// The minimum Node version for wrangler and the tests. With an older one, the npm package `node` is used.
 pub(crate) const NODE_AT_LEAST: Version = Version(22, 12, 0);
@@ -71,6 +71,8 @@ impl Tools {
     }
 
     fn with(workspace: &Workspace, packages: Packages) -> anyhow::Result<Self> {
+        // A second npm would delete the files that the first is unpacking.
+        let _turn = lock::wait_for(workspace, "installation")?;
         rust::install_target(workspace)?;
         npm::install(workspace, packages)?;
         Ok(Self {
