@@ -1,4 +1,4 @@
-//! Starts child processes and kills them when xtask exits: normally, on an error, on Ctrl-C or on SIGTERM.
+//! Starts child processes and kills them when xtask exits: normally, on an error, on Ctrl-C, on SIGTERM or on SIGKILL.
 //!
 //! Each child has its own process group, and the whole group is killed.
 
@@ -6,7 +6,7 @@ use std::{
     collections::BTreeMap,
     io,
     os::unix::process::CommandExt as _,
-    process::{Child, Command, ExitStatus},
+    process::{Child, Command, ExitStatus, Stdio},
     sync::{Mutex, MutexGuard, PoisonError},
     thread,
     time::{Duration, Instant},
@@ -84,6 +84,7 @@ fn end_group(group: i32, ending: Ending) {
 pub(crate) struct Guarded {
     child: Child,
     group: i32,
+    watchdog: Option<Child>,
 }
 
 impl Guarded {
@@ -106,6 +107,7 @@ impl Drop for Guarded {
         }
         drop(running);
         let _ = self.child.wait();
+        let _ = self.watchdog.as_mut().map(Child::wait);
     }
 }
 
@@ -128,7 +130,25 @@ fn start_with(command: &mut Command, ending: Ending) -> anyhow::Result<Guarded> 
         .with_context(|| format!("cannot start `{name}`"))?;
     let group = child.id().cast_signed();
     running.insert(group, ending);
-    Ok(Guarded { child, group })
+    // A child that cleans up must notice by itself that xtask is gone, as the local server does when its input ends.
+    let watchdog = (ending == Ending::AtOnce).then(|| watchdog(group)).flatten();
+    Ok(Guarded {
+        child,
+        group,
+        watchdog,
+    })
+}
+
+/// Starts a member of `group` that kills the group when its input ends. That happens even if xtask gets SIGKILL.
+/// Returns nothing if the group has ended already.
+fn watchdog(group: i32) -> Option<Child> {
+    let mut shell = Command::new("sh");
+    shell.args(["-c", "read -r _; kill -KILL 0"]).process_group(group);
+    shell
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null());
+    shell.spawn().ok()
 }
 
 /// Runs `command` to completion. Its output goes to standard error, to keep standard output machine-readable.
@@ -177,4 +197,19 @@ fn line(command: &Command) -> String {
         .map(|word| word.to_string_lossy())
         .collect::<Vec<_>>()
         .join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::process::ExitStatusExt as _;
+
+    use super::*;
+
+    #[test]
+    fn a_child_is_killed_when_the_pipe_from_this_process_closes() -> anyhow::Result<()> {
+        let mut guarded = start(Command::new("sleep").arg("60"))?;
+        drop(guarded.watchdog.as_mut().context("a watchdog")?.stdin.take());
+        assert_eq!(guarded.child().wait()?.signal(), Some(Signal::KILL.as_raw()));
+        Ok(())
+    }
 }

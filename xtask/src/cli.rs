@@ -105,7 +105,7 @@ pub(crate) struct DevArguments {
     #[arg(long)]
     pub(crate) test_build: bool,
     /// Serve release builds: minutes to build after each change in Rust, but smaller and faster.
-    #[arg(long)]
+    #[arg(long, conflicts_with = "no_build")]
     pub(crate) release: bool,
     /// Serve quick builds, unless release builds of the same sources exist. This is the default.
     #[arg(long, conflicts_with = "release")]

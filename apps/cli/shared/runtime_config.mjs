@@ -47,7 +47,7 @@ export function writeRuntime(folder, config, options) {
 /** Identifies the build that has the entry point `main`. In a checkout, a new build replaces the whole folder. */
 export function buildOf(/** @type {string} */ main) {
   const file = fs.statSync(main, { throwIfNoEntry: false });
-  if (!file) throw new Failure(`${main} is missing; in a checkout, run \`cargo xtask build worker\``);
+  if (!file) throw new Failure(`${main} is missing; in a checkout, run \`cargo xtask dev\` without --no-build`);
   return `${file.ino} ${file.mtimeMs}`;
 }
 

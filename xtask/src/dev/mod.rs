@@ -42,7 +42,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// Serves until a signal stops the process. Returns `false` if the server fails; it prints the reason itself.
 ///
 /// # Errors
-/// A tool is missing, or the first build fails.
+/// A tool is missing, the first build fails, or a signal kills the server.
 pub(crate) fn run(workspace: &Workspace, arguments: DevArguments) -> anyhow::Result<bool> {
     if !arguments.no_build {
         progress::step("building the backend, the client and the site: a few minutes the first time");
@@ -70,6 +70,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: DevArguments) -> anyhow::Res
             Err(RecvTimeoutError::Disconnected) => thread::sleep(LOOK_EVERY),
         }
         if let Some(status) = server.try_wait()? {
+            anyhow::ensure!(status.code().is_some(), "the server was killed ({status})");
             return Ok(status.success());
         }
     }
@@ -138,7 +139,7 @@ impl Session {
         let mut seen = watch::look(&self.workspace, &sources);
         let first = self.build().and_then(|()| self.build_gateway());
         if first.is_ok() {
-            progress::step("watching the sources; press Ctrl-C to stop");
+            progress::step("watching the sources; the demo is at /demo/, and Ctrl-C stops the server");
         }
         // Sending fails only while xtask exits.
         let _ = finished.send(first);
