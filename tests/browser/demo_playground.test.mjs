@@ -109,7 +109,12 @@ describe("the demo's playground", () => {
       for (const role of ["guest", "tally"]) await shows(`verdict-${role}`, reason);
     }
     assert.deepEqual(await byId("verdict-ada").allTextContents(), ["no answer yet", "no answer yet"]);
+    // Only a reader that is already there gets a refusal event. So Ada returns before the forgeries can reach her.
+    await click("cut-link");
+    await shows("member-guest", "offline");
     await click("away-ada");
+    await shows("member-ada", "offline");
+    await click("end-experiment");
     for (const reason of Object.values(reasons)) await shows("verdict-ada", reason);
     await guest.say("after the lies");
     await guest.holds([...texts, "after the lies"]);
