@@ -57,16 +57,11 @@ impl Need {
         }
     }
 
-    /// Builds or installs it. Returns the variable that tells the tests its path, if they do not know the path.
-    fn meet(
-        self,
-        workspace: &Workspace,
-        tools: &Tools,
-        options: Options,
-    ) -> anyhow::Result<Option<Variable>> {
+    /// Builds or installs it. Returns a path only for Chromium: the tests know where everything else is.
+    fn meet(self, workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<Option<PathBuf>> {
         let build = |part, options| build::parts(workspace, tools, &[part], options);
         match self {
-            Self::Chromium => return Ok(Some((CHROMIUM_VARIABLE, chromium::find_or_install()?))),
+            Self::Chromium => return chromium::find_or_install().map(Some),
             Self::Python => python::install(workspace)?,
             Self::Gateway => gateway::for_tests(workspace)?,
             Self::Agent => build(Part::Agent, options)?,
@@ -80,12 +75,10 @@ impl Need {
     }
 }
 
-type Variable = (&'static str, PathBuf);
-
 /// The tools and builds that exist for the tests.
 pub(super) struct Ready {
     tools: Tools,
-    variables: Vec<Variable>,
+    chromium: Option<PathBuf>,
     layers: Vec<Layer>,
 }
 
@@ -99,10 +92,12 @@ impl Ready {
         self.layers.contains(&layer)
     }
 
-    /// A command that runs Node with the variables that the tests read.
+    /// A command that runs Node, and tells the tests where Chromium is.
     pub(super) fn node(&self) -> Command {
         let mut node = self.tools.node();
-        node.envs(self.variables.iter().cloned());
+        if let Some(path) = &self.chromium {
+            node.env(CHROMIUM_VARIABLE, path);
+        }
         node
     }
 }
@@ -137,16 +132,16 @@ pub(super) fn prepare(workspace: &Workspace, plan: &Plan, summary: &Summary) -> 
         (main, _) => main.to_vec(),
     };
     let needs: BTreeSet<_> = layers.iter().copied().flat_map(needs_here).collect();
-    let mut variables = Vec::new();
+    let mut chromium = None;
     for need in needs {
         match summary.prepare(need.name(), || need.meet(workspace, &tools, options)) {
-            Some(variable) => variables.extend(variable),
+            Some(path) => chromium = chromium.or(path),
             None => layers.retain(|layer| !needs_here(*layer).contains(&need)),
         }
     }
     Some(Ready {
         tools,
-        variables,
+        chromium,
         layers,
     })
 }
