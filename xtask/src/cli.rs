@@ -5,7 +5,7 @@ use std::{ffi::OsString, fmt, os::unix::process::CommandExt as _, path::PathBuf,
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use crate::{
-    bench,
+    audit, bench,
     build::{self, gateway},
     children, dev, docs, doctor, fuzz, release, sim, test,
     tools::Tools,
@@ -58,6 +58,8 @@ pub(crate) enum Command {
     Bench(BenchArguments),
     /// Fuzz the decoders.
     Fuzz(FuzzArguments),
+    /// Check the locked crates for security advisories. Needs cargo-deny and access to GitHub.
+    Audit,
     /// List the installed tools, and how to get a missing one.
     Doctor,
     /// Inspect, repair, back up and restore a running deployment. `--help` lists its commands.
@@ -369,6 +371,11 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
         }
         Command::Fuzz(arguments) => {
             if !fuzz::run(&workspace, &arguments)? {
+                return Ok(ExitCode::FAILURE);
+            }
+        }
+        Command::Audit => {
+            if !audit::run(&workspace)? {
                 return Ok(ExitCode::FAILURE);
             }
         }

@@ -3,6 +3,7 @@
 //! Each command has its own module. This crate is not part of the product. Keep its dependencies few, because it is the
 //! first thing a fresh machine compiles.
 
+mod audit;
 mod bench;
 mod build;
 mod children;
