@@ -1,7 +1,7 @@
 //! Finds the client's address, also behind trusted proxies (RATE-002, RATE-003).
 
 use std::{
-    net::{IpAddr, Ipv6Addr},
+    net::{IpAddr, Ipv6Addr, SocketAddr},
     str::FromStr,
 };
 
@@ -51,13 +51,21 @@ impl TrustedProxies {
         while self.contains(client)
             && let Some(entry) = entries.next_back()
         {
-            match str::from_utf8(entry.trim_ascii()).map(str::parse) {
-                Ok(Ok(address)) => client = address,
-                _ => return peer.to_canonical(),
+            match forwarded_address(entry) {
+                Some(address) => client = address,
+                None => return peer.to_canonical(),
             }
         }
         client.to_canonical()
     }
+}
+
+/// Reads an entry of `X-Forwarded-For`. Some load balancers add the port, or put brackets around IPv6.
+fn forwarded_address(entry: &[u8]) -> Option<IpAddr> {
+    let text = str::from_utf8(entry.trim_ascii()).ok()?;
+    let bare = text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
+    let with_port = || text.parse().ok().map(|socket: SocketAddr| socket.ip());
+    bare.unwrap_or(text).parse().ok().or_else(with_port)
 }
 
 /// The unit that limits count: an IPv4 address, or the first 64 bits of an IPv6 address.
@@ -107,7 +115,10 @@ mod tests {
             ("::1", &["3.3.3.3, 2.2.2.2", "10.0.0.2"], "2.2.2.2"),
             ("10.0.0.1", &["10.0.0.3,10.0.0.2"], "10.0.0.3"),
             ("10.0.0.1", &["2.2.2.2, unknown, 10.0.0.2"], "10.0.0.1"),
-            ("10.0.0.1", &["2.2.2.2:80"], "10.0.0.1"),
+            ("10.0.0.1", &["2.2.2.2:80, 10.0.0.2:443"], "2.2.2.2"),
+            ("10.0.0.1", &["[2001:db8::1]:80"], "2001:db8::1"),
+            ("10.0.0.1", &["[2001:db8::1]"], "2001:db8::1"),
+            ("10.0.0.1", &["2.2.2.2:http"], "10.0.0.1"),
             ("10.0.0.1", &["ü, 2.2.2.2"], "2.2.2.2"),
         ] {
             let mut headers = HeaderMap::new();

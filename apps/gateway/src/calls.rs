@@ -26,6 +26,7 @@ use crate::{
     response_body::{Ending, Form, ResponseBody, deadline_exceeded, shutting_down},
     settings::{ANSWER_WITHIN, BIDIRECTIONAL_PATH, CALLS_PER_TURN, DEADLINE_GRACE, Settings},
     share::{Permit, Pool},
+    socket_messages::Messages,
     tunnel, upload,
     upstream::Backend,
 };
@@ -103,6 +104,12 @@ impl Calls {
             _call: call,
             _connection: peer,
         })
+    }
+
+    /// Starts to collect the messages of the WebSocket at `place`. They use the same memory as request bodies.
+    pub(crate) fn socket_messages(&self, place: &Place) -> Messages {
+        let max_bytes = self.settings.max_socket_message_bytes;
+        Messages::new(self.upload_bytes.clone(), place.address.into(), max_bytes)
     }
 
     /// Sends a request to the backend when it is the client's turn.

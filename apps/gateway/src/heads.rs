@@ -4,8 +4,8 @@ use conclave_grpc_web::{Trailers, server::ENDS_AT_TRAILERS_HEADER};
 use hyper::{
     HeaderMap, Uri, Version,
     header::{
-        ACCEPT, CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, EXPECT, HOST, HeaderName, HeaderValue, TE, TRAILER,
-        TRANSFER_ENCODING, UPGRADE,
+        ACCEPT, CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, EXPECT, HOST, HeaderName, HeaderValue,
+        SEC_WEBSOCKET_EXTENSIONS, TE, TRAILER, TRANSFER_ENCODING, UPGRADE, VIA,
     },
     http::{
         request,
@@ -65,10 +65,18 @@ pub(crate) fn to_upstream(parts: &mut request::Parts, kind: Kind, upstream: &Aut
         // An upgrade is forwarded without a body. Given a length, the backend would mistake the next bytes on the
         // connection for the body.
         parts.headers.remove(CONTENT_LENGTH);
+        // A compressed message of 30 KiB could grow to 30 MiB in the backend.
+        parts.headers.remove(SEC_WEBSOCKET_EXTENSIONS);
         parts
             .headers
             .insert(CONNECTION, HeaderValue::from_static("upgrade"));
         parts.headers.insert(UPGRADE, upgrade);
+    }
+    if parts.version == Version::HTTP_10 {
+        // A bare `proxy_pass` of nginx adds no header, and only its HTTP/1.0 shows that the caller may be far away.
+        parts
+            .headers
+            .append(VIA, HeaderValue::from_static("1.0 conclave-gateway"));
     }
     if kind == Kind::Native {
         parts.headers.insert(CONTENT_TYPE, WEB_CONTENT_TYPE);

@@ -9,7 +9,8 @@
 //! - [`server`]: accepts HTTP/1.1 and HTTP/2 connections, using [`tls`] and [`protocol`] detection;
 //! - [`calls`]: handles a request (start here); [`kind`] classifies it and [`heads`] rewrites its headers;
 //! - [`request_body`], [`response_body`]: the two directions of a call; [`tunnel`]: WebSockets;
-//! - [`upload`]: reads a request completely before it is forwarded;
+//! - [`upload`]: reads a request completely before it is forwarded; [`socket_messages`] does so for a WebSocket's
+//!   messages, which [`socket_frames`] finds;
 //! - [`address`]: identifies a client; [`share`] and [`pace`] limit it; [`descriptors`] sets the totals;
 //! - [`upstream`]: the connection pool to the backend;
 //! - [`reply`]: responses that the gateway generates itself;
@@ -33,6 +34,8 @@ mod response_body;
 mod server;
 pub mod settings;
 mod share;
+mod socket_frames;
+mod socket_messages;
 #[cfg(feature = "tls")]
 mod tls;
 mod tunnel;

@@ -6,8 +6,8 @@ use clap::Parser;
 use conclave_gateway::{
     Drain, Settings,
     settings::{
-        DRAIN_WITHIN, MAX_CALLS, MAX_CONNECTIONS, MAX_MESSAGE_BYTES, MAX_PER_ADDRESS, MAX_UPLOAD_BYTES,
-        TrustedProxies, Upstream,
+        DRAIN_WITHIN, MAX_CALLS, MAX_CONNECTIONS, MAX_MESSAGE_BYTES, MAX_PER_ADDRESS,
+        MAX_SOCKET_MESSAGE_BYTES, MAX_UPLOAD_BYTES, TrustedProxies, Upstream,
     },
 };
 use tokio::{
@@ -63,6 +63,10 @@ struct Arguments {
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_MESSAGE_BYTES", default_value_t = MAX_MESSAGE_BYTES, value_name = "N",
           value_parser = bounded::<MAX_MESSAGE_BYTES>)]
     max_message_bytes: usize,
+    /// Maximum size of a client's message on a WebSocket, in bytes. A longer one closes the socket.
+    #[arg(long, env = "CONCLAVE_GATEWAY_MAX_SOCKET_MESSAGE_BYTES", default_value_t = MAX_SOCKET_MESSAGE_BYTES, value_name = "N",
+          value_parser = bounded::<MAX_MESSAGE_BYTES>)]
+    max_socket_message_bytes: usize,
     /// Maximum open connections. Further connections are closed.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CONNECTIONS", default_value_t = MAX_CONNECTIONS, value_name = "N",
           value_parser = bounded::<MOST_AT_ONCE>)]
@@ -79,7 +83,7 @@ struct Arguments {
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CALLS_PER_ADDRESS", default_value_t = MAX_PER_ADDRESS, value_name = "N",
           value_parser = bounded::<MOST_AT_ONCE>)]
     max_calls_per_address: usize,
-    /// Maximum memory for request bodies, in bytes. One address may use half.
+    /// Maximum memory for request bodies and WebSocket messages, in bytes. One address may use half.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_UPLOAD_BYTES", default_value_t = MAX_UPLOAD_BYTES, value_name = "N",
           value_parser = bounded::<{ usize::MAX / 2 }>)]
     max_upload_bytes: usize,
@@ -120,6 +124,7 @@ async fn run(arguments: Arguments) -> Result<(), String> {
     let mut settings = Settings {
         upstream: arguments.upstream,
         max_message_bytes: arguments.max_message_bytes,
+        max_socket_message_bytes: arguments.max_socket_message_bytes,
         max_connections: arguments.max_connections,
         max_calls: arguments.max_calls,
         max_connections_per_address: arguments.max_connections_per_address,

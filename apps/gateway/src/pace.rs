@@ -2,6 +2,8 @@
 //!
 //! Only some of a client's calls wait for the backend at once; the rest wait here. A client is also *slowed* while it
 //! wastes many calls. A call is wasted if a rate limit refuses it, or if the client cancels it before the response.
+//!
+//! An IPv6 /48 network has a lane too, of twice the size. So a new /64 for each call gains little.
 
 use std::{
     collections::HashMap,
@@ -14,7 +16,10 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::address::Client;
+use crate::{
+    address::Client,
+    share::{Holder, SHARES_PER_SITE},
+};
 
 /// The debt for one wasted call. Time pays debts off, so a client may waste two calls a second for ever.
 const DEBT_PER_CALL: Duration = Duration::from_millis(500);
@@ -40,7 +45,7 @@ pub(crate) struct Lanes {
 
 #[derive(Debug, Default)]
 struct Table {
-    lanes: HashMap<Client, Arc<Lane>>,
+    lanes: HashMap<Holder, Arc<Lane>>,
     sweep_at: usize,
 }
 
@@ -60,6 +65,11 @@ impl Lane {
         lock(&self.paid_off_at).duration_since(Instant::now())
     }
 
+    fn add_debt(&self, debt: Duration) {
+        let (now, mut paid_off_at) = (Instant::now(), lock(&self.paid_off_at));
+        *paid_off_at = (now.max(*paid_off_at) + debt).min(now + DEBT_MAX);
+    }
+
     fn is_slowed(&self) -> bool {
         self.debt() > SLOWED_ABOVE
     }
@@ -75,27 +85,36 @@ impl Lanes {
 
     /// Waits until `client` may send a request of `bytes` to the backend.
     pub(crate) async fn turn(&self, client: Client, bytes: u64) -> Turn {
-        let lane = self.lane(client);
-        let permit = lane
-            .turns
-            .clone()
-            .acquire_owned()
-            .await
-            .expect("the semaphore is never closed");
-        if lane.is_slowed() {
-            let _first = lane.slow_queue.lock().await;
-            if lane.is_slowed() {
+        let own = self.enter(Holder::Client(client), 1).await;
+        let site = match client.site() {
+            Some(site) => Some(self.enter(Holder::Site(site), SHARES_PER_SITE).await),
+            None => None,
+        };
+        let permits = Permits { own, site };
+        if permits.is_slowed() {
+            // The slowed clients of one site wait in one queue.
+            let widest = permits.site.as_ref().unwrap_or(&permits.own);
+            let _first = widest.lane.slow_queue.lock().await;
+            if permits.is_slowed() {
                 sleep(SLOWED_PAUSE + SLOWED_PAUSE_PER_BYTE * u32::try_from(bytes).unwrap_or(u32::MAX)).await;
             }
         }
         Turn {
-            lane,
+            permits,
             is_wasted: true,
-            _permit: permit,
         }
     }
 
-    fn lane(&self, client: Client) -> Arc<Lane> {
+    async fn enter(&self, holder: Holder, shares: u32) -> LanePermit {
+        let lane = self.lane(holder, shares);
+        let permit = lane.turns.clone().acquire_owned().await;
+        LanePermit {
+            lane,
+            _permit: permit.expect("the semaphore is never closed"),
+        }
+    }
+
+    fn lane(&self, holder: Holder, shares: u32) -> Arc<Lane> {
         let mut table = lock(&self.table);
         if table.lanes.len() >= table.sweep_at {
             table
@@ -103,9 +122,9 @@ impl Lanes {
                 .retain(|_, lane| Arc::strong_count(lane) > 1 || !lane.debt().is_zero());
             table.sweep_at = SWEEP_FROM.max(2 * table.lanes.len());
         }
-        let lane = table.lanes.entry(client).or_insert_with(|| {
+        let lane = table.lanes.entry(holder).or_insert_with(|| {
             Arc::new(Lane {
-                turns: Arc::new(Semaphore::new(self.turns_per_client)),
+                turns: Arc::new(Semaphore::new(self.turns_per_client * shares as usize)),
                 slow_queue: FairMutex::default(),
                 paid_off_at: Mutex::new(Instant::now()),
             })
@@ -114,18 +133,43 @@ impl Lanes {
     }
 }
 
+/// One of a lane's turns.
+struct LanePermit {
+    lane: Arc<Lane>,
+    _permit: OwnedSemaphorePermit,
+}
+
+/// A call's turns in the lane of its client, and in that of its site.
+struct Permits {
+    own: LanePermit,
+    site: Option<LanePermit>,
+}
+
+impl Permits {
+    fn is_slowed(&self) -> bool {
+        self.own.lane.is_slowed() || self.site.as_ref().is_some_and(|site| site.lane.is_slowed())
+    }
+
+    fn count_wasted_call(&self) {
+        // A client that is slowed already costs its site nothing, so one client alone cannot slow its neighbours.
+        if let Some(site) = self.site.as_ref().filter(|_| !self.own.lane.is_slowed()) {
+            site.lane.add_debt(DEBT_PER_CALL / SHARES_PER_SITE);
+        }
+        self.own.lane.add_debt(DEBT_PER_CALL);
+    }
+}
+
 /// A call that waits for the backend's response head. Dropping it counts the call as wasted.
 pub(crate) struct Turn {
-    lane: Arc<Lane>,
+    permits: Permits,
     is_wasted: bool,
-    _permit: OwnedSemaphorePermit,
 }
 
 impl Turn {
     /// Ends the turn, and waits until the response may go to the client.
     pub(crate) async fn finish(mut self, is_rate_limited: bool) {
         self.is_wasted = is_rate_limited;
-        let is_delayed = is_rate_limited && self.lane.is_slowed();
+        let is_delayed = is_rate_limited && self.permits.is_slowed();
         drop(self);
         if is_delayed {
             sleep(REFUSAL_DELAY).await;
@@ -136,8 +180,7 @@ impl Turn {
 impl Drop for Turn {
     fn drop(&mut self) {
         if self.is_wasted {
-            let (now, mut paid_off_at) = (Instant::now(), lock(&self.lane.paid_off_at));
-            *paid_off_at = (now.max(*paid_off_at) + DEBT_PER_CALL).min(now + DEBT_MAX);
+            self.permits.count_wasted_call();
         }
     }
 }
@@ -193,5 +236,20 @@ mod tests {
         }
         assert!(lock(&lanes.table).lanes.len() <= SWEEP_FROM);
         assert!(timeout(DEBT_MAX, lanes.turn(client(0), 0)).await.is_err());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_site_is_slowed_by_the_waste_of_many_networks_but_not_by_that_of_one() {
+        let network = |site, subnet| IpAddr::from([0x2001, 0xdb8, site, subnet, 0, 0, 0, 1_u16]).into();
+        let lanes = Lanes::new(1);
+        for subnet in 0..200 {
+            drop(lanes.turn(network(1, subnet), 0).await);
+            drop(lanes.turn(network(2, 0), 0).await);
+        }
+        for (site, expected) in [(1, SLOWED_PAUSE), (2, Duration::ZERO)] {
+            let start = Instant::now();
+            lanes.turn(network(site, 999), 0).await.finish(false).await;
+            assert_eq!(start.elapsed(), expected);
+        }
     }
 }

@@ -8,6 +8,9 @@ pub use crate::address::{InvalidNetwork, TrustedProxies};
 
 /// The default and highest limit on message size in either direction, in bytes (API-282).
 pub const MAX_MESSAGE_BYTES: usize = 26_214_400;
+/// Default limit on a client's message on a WebSocket, in bytes. It is a little above the backend's default for a request,
+/// so that the backend can name its own limit.
+pub const MAX_SOCKET_MESSAGE_BYTES: usize = 5 * 1024 * 1024;
 /// Default time that running calls get to finish during shutdown.
 pub const DRAIN_WITHIN: Duration = Duration::from_secs(10);
 /// Default limit on open connections. Further ones are closed.
@@ -16,7 +19,7 @@ pub const MAX_CONNECTIONS: usize = 10_000;
 pub const MAX_CALLS: usize = 10_000;
 /// Default limit on the connections of one address, and on its calls.
 pub const MAX_PER_ADDRESS: usize = 1_024;
-/// Default limit on the memory for request bodies, in bytes. One address may use half of it.
+/// Default limit on the memory for request bodies and WebSocket messages, in bytes. One address may use half of it.
 pub const MAX_UPLOAD_BYTES: usize = 256 * 1024 * 1024;
 
 /// The only RPC whose request is forwarded before it is complete.
@@ -71,6 +74,8 @@ pub struct Settings {
     pub upstream: Upstream,
     /// Maximum message size in either direction, in bytes; at most [`MAX_MESSAGE_BYTES`].
     pub max_message_bytes: usize,
+    /// Maximum size of a client's message on a WebSocket, in bytes.
+    pub max_socket_message_bytes: usize,
     /// Maximum open connections.
     pub max_connections: usize,
     /// Maximum concurrent calls across all connections.
@@ -79,7 +84,7 @@ pub struct Settings {
     pub max_connections_per_address: usize,
     /// Maximum concurrent calls of one address.
     pub max_calls_per_address: usize,
-    /// Maximum memory for request bodies, in bytes.
+    /// Maximum memory for request bodies and WebSocket messages, in bytes.
     pub max_upload_bytes: usize,
     /// The proxies that may name a client's address.
     pub trusted_proxies: TrustedProxies,
@@ -94,6 +99,7 @@ impl Settings {
         Settings {
             upstream,
             max_message_bytes: MAX_MESSAGE_BYTES,
+            max_socket_message_bytes: MAX_SOCKET_MESSAGE_BYTES,
             max_connections: MAX_CONNECTIONS,
             max_calls: MAX_CALLS,
             max_connections_per_address: MAX_PER_ADDRESS,

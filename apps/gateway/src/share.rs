@@ -12,10 +12,11 @@ use std::{
 use crate::address::Client;
 
 /// All clients of one IPv6 /48 network together get this many shares.
-const SHARES_PER_SITE: usize = 2;
+pub(crate) const SHARES_PER_SITE: u32 = 2;
 
+/// A client, or the IPv6 /48 network around it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Holder {
+pub(crate) enum Holder {
     Client(Client),
     Site(Ipv6Addr),
 }
@@ -24,7 +25,7 @@ enum Holder {
 fn holders(client: Option<Client>) -> impl Iterator<Item = (Holder, usize)> {
     let site = client
         .and_then(Client::site)
-        .map(|site| (Holder::Site(site), SHARES_PER_SITE));
+        .map(|site| (Holder::Site(site), SHARES_PER_SITE as usize));
     client
         .map(|client| (Holder::Client(client), 1))
         .into_iter()

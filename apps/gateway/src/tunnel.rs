@@ -1,6 +1,9 @@
-//! Proxies WebSockets: forwards the upgrade request, then copies bytes in both directions.
+//! Proxies WebSockets: forwards the upgrade request, then the client's whole messages and all of the backend's bytes.
 
-use std::io;
+use std::{
+    io,
+    sync::atomic::{AtomicBool, Ordering},
+};
 
 use http_body_util::BodyExt as _;
 use hyper::{
@@ -11,8 +14,10 @@ use hyper::{
 };
 use hyper_util::rt::TokioIo;
 use tokio::{
-    io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, copy, split},
-    time::timeout,
+    io::{
+        AsyncBufRead, AsyncBufReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader, copy_buf, sink, split,
+    },
+    time::{timeout, timeout_at},
 };
 
 use crate::{
@@ -25,6 +30,8 @@ use crate::{
     reply,
     response_body::deadline_exceeded,
     settings::{ANSWER_WITHIN, REST_WITHIN},
+    socket_frames::{Frames, Opcode, close_frame},
+    socket_messages::{Complete, Messages, Violation},
 };
 
 /// Forwards the upgrade request, and joins the two connections if the backend accepts.
@@ -65,24 +72,37 @@ pub(crate) async fn open(
         .headers
         .insert(CONNECTION, HeaderValue::from_static("upgrade"));
     parts.headers.insert(UPGRADE, protocol);
-    tokio::spawn(join(caller, backend, calls.drain.clone(), place));
+    let messages = calls.socket_messages(&place);
+    tokio::spawn(join(caller, backend, messages, calls.drain.clone(), place));
     Response::from_parts(parts, reply::empty())
 }
 
 /// Copies both ways until a connection fails, shutdown begins, or one direction has ended and the other has had time to
 /// finish.
-async fn join(caller: OnUpgrade, backend: OnUpgrade, drain: DrainWatch, _place: Place) {
+async fn join(caller: OnUpgrade, backend: OnUpgrade, messages: Messages, drain: DrainWatch, _place: Place) {
     let (Ok(caller), Ok(backend)) = tokio::join!(caller, backend) else {
         return;
     };
-    let (mut from_caller, mut to_caller) = split(TokioIo::new(caller));
-    let (mut from_backend, mut to_backend) = split(TokioIo::new(backend));
+    let (from_caller, to_caller) = split(TokioIo::new(caller));
+    let (from_backend, mut to_backend) = split(TokioIo::new(backend));
+    let has_backend_closed = AtomicBool::new(false);
     let up = async {
-        let _ = pass(&mut from_caller, &mut to_backend).await;
-        // If the backend has closed, discard the rest. Unread input would reset the client's connection.
-        let _ = copy(&mut from_caller, &mut tokio::io::sink()).await;
+        let mut from_caller = BufReader::new(from_caller);
+        let passed = pass_messages(&mut from_caller, &mut to_backend, messages, &has_backend_closed).await;
+        // Both branches discard the rest. Unread input would reset the client's connection.
+        if let Err(violation) = passed {
+            // The backend ends the stream, and repeats the code to the client after the frame that it is sending.
+            let refuse = async {
+                let _ = to_backend.write_all(&close_frame(violation.close_code())).await;
+                copy_buf(&mut from_caller, &mut sink()).await
+            };
+            let _ = timeout(REST_WITHIN, refuse).await;
+        } else {
+            let _ = to_backend.shutdown().await;
+            let _ = copy_buf(&mut from_caller, &mut sink()).await;
+        }
     };
-    let down = pass(&mut from_backend, &mut to_caller);
+    let down = pass_bytes(BufReader::new(from_backend), to_caller, &has_backend_closed);
     tokio::pin!(up, down);
     // Both peers see any error themselves. Limit the wait for the second direction, or a peer that never closes would
     // keep the permit forever.
@@ -94,8 +114,54 @@ async fn join(caller: OnUpgrade, backend: OnUpgrade, drain: DrainWatch, _place: 
     }
 }
 
-/// Copies one direction, then shuts down the writer.
-async fn pass(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> io::Result<()> {
-    let copied = copy(&mut from, &mut to).await;
-    copied.and(to.shutdown().await)
+/// Forwards the client's messages until either connection ends.
+async fn pass_messages(
+    mut from: impl AsyncBufRead + Unpin,
+    mut to: impl AsyncWrite + Unpin,
+    mut messages: Messages,
+    has_backend_closed: &AtomicBool,
+) -> Result<(), Violation> {
+    loop {
+        let read = match messages.deadline() {
+            Some(deadline) => timeout_at(deadline, from.fill_buf()).await,
+            None => Ok(from.fill_buf().await),
+        };
+        let mut input = match read.map_err(|_| Violation::TooSlow)? {
+            Ok([]) | Err(_) => return Ok(()),
+            Ok(input) => input,
+        };
+        let length = input.len();
+        while let Some(complete) = messages.next(&mut input)? {
+            let bytes = match &complete {
+                // workerd would read on, and copy each message for a Worker that has refused this client.
+                Complete::Message(_) if has_backend_closed.load(Ordering::Relaxed) => continue,
+                Complete::Message(bytes) => &bytes[..],
+                Complete::Control(bytes) => &bytes[..],
+            };
+            if to.write_all(bytes).await.is_err() {
+                return Ok(());
+            }
+        }
+        from.consume(length);
+    }
+}
+
+/// Forwards the backend's bytes and notes its Close frame. Then shuts down the writer.
+async fn pass_bytes(
+    mut from: impl AsyncBufRead + Unpin,
+    mut to: impl AsyncWrite + Unpin,
+    has_closed: &AtomicBool,
+) -> io::Result<()> {
+    let mut frames = Frames::new();
+    while let Ok(bytes @ [_, ..]) = from.fill_buf().await {
+        let (mut rest, length) = (bytes, bytes.len());
+        while let Some(piece) = frames.next(&mut rest) {
+            has_closed.fetch_or(piece.head.opcode() == Opcode::Close, Ordering::Relaxed);
+        }
+        to.write_all(bytes).await?;
+        // TLS keeps bytes back until it is flushed.
+        to.flush().await?;
+        from.consume(length);
+    }
+    to.shutdown().await
 }

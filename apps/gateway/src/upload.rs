@@ -17,10 +17,48 @@ use crate::{
 /// More than the frame header and the padding of one message.
 const FRAMING_BYTES: usize = 64;
 
-/// A body that counts towards its client's share until the backend has read it.
-struct Upload {
+/// A request body or a WebSocket message that is arriving. It counts towards its client's share until the backend has
+/// read it.
+pub(crate) struct Upload {
     bytes: Vec<u8>,
     memory: Permit,
+    began_at: Instant,
+    grew_at: Instant,
+}
+
+impl Upload {
+    pub(crate) fn begin(memory: Permit) -> Upload {
+        let now = Instant::now();
+        Upload {
+            bytes: Vec::new(),
+            memory,
+            began_at: now,
+            grew_at: now,
+        }
+    }
+
+    /// When more bytes must have arrived.
+    pub(crate) fn deadline(&self) -> Instant {
+        let earned = Duration::from_secs(self.bytes.len() as u64 / UPLOAD_BYTES_PER_SECOND_MIN);
+        (self.began_at + UPLOAD_WITHIN + earned).min(self.grew_at + UPLOAD_PAUSE_MAX)
+    }
+
+    /// Adds `data`. Returns `false` if the client's share has no room for it.
+    #[must_use]
+    pub(crate) fn push(&mut self, data: &[u8]) -> bool {
+        let has_room = self.memory.grow(data.len());
+        if has_room {
+            // Copied, because a tiny frame would keep its whole read buffer alive.
+            self.bytes.extend_from_slice(data);
+            self.grew_at = Instant::now();
+        }
+        has_room
+    }
+
+    /// The bytes. Dropping them returns the memory.
+    pub(crate) fn finish(self) -> Bytes {
+        Bytes::from_owner(self)
+    }
 }
 
 impl AsRef<[u8]> for Upload {
@@ -41,16 +79,10 @@ pub(crate) async fn read(
 ) -> Result<Bytes, (Status, StatusCode)> {
     // The message may be in base64.
     let max_bytes = max_message_bytes.div_ceil(3) * 4 + FRAMING_BYTES;
-    let mut upload = Upload {
-        bytes: Vec::new(),
-        memory,
-    };
-    let start = Instant::now();
+    let mut upload = Upload::begin(memory);
     loop {
-        let earned = Duration::from_secs(upload.bytes.len() as u64 / UPLOAD_BYTES_PER_SECOND_MIN);
-        let deadline = (start + UPLOAD_WITHIN + earned).min(Instant::now() + UPLOAD_PAUSE_MAX);
-        let data = match timeout_at(deadline, body.frame()).await {
-            Ok(None) => return Ok(Bytes::from_owner(upload)),
+        let data = match timeout_at(upload.deadline(), body.frame()).await {
+            Ok(None) => return Ok(upload.finish()),
             Ok(Some(Ok(frame))) => frame.into_data().unwrap_or_default(),
             Ok(Some(Err(_))) => {
                 return Err((
@@ -69,13 +101,11 @@ pub(crate) async fn read(
             let status = Status::out_of_range(format!("the request has more than {max_message_bytes} bytes"));
             return Err((status, StatusCode::PAYLOAD_TOO_LARGE));
         }
-        if !upload.memory.grow(data.len()) {
+        if !upload.push(&data) {
             return Err((
                 Status::unavailable("too many large requests at once"),
                 StatusCode::SERVICE_UNAVAILABLE,
             ));
         }
-        // Copied, because a tiny frame would keep its whole read buffer alive.
-        upload.bytes.extend_from_slice(&data);
     }
 }

@@ -3,6 +3,7 @@
 mod bounds;
 mod endings;
 mod shares;
+mod sockets;
 mod support;
 #[cfg(feature = "tls")]
 mod tls;

@@ -306,7 +306,7 @@ async fn grpc_web_and_the_site_pass_through_unchanged_on_the_same_port() {
 }
 
 #[tokio::test]
-async fn a_websocket_passes_byte_by_byte_and_ends_with_either_end() {
+async fn a_websocket_passes_unchanged_and_ends_with_either_end() {
     let gateway = Gateway::start().await;
     let upgrade = b"GET /a.B/C HTTP/1.1\r\nhost: a\r\nconnection: Upgrade\r\nupgrade: websocket\r\n\
                     sec-websocket-key: k\r\nsec-websocket-version: 13\r\n\r\n";
@@ -334,12 +334,12 @@ async fn a_websocket_passes_byte_by_byte_and_ends_with_either_end() {
             head.starts_with("HTTP/1.1 101 ") && head.contains("sec-websocket-accept: s\r\n"),
             "{head}"
         );
-        caller.write_all(b"ping").await.expect("sent");
+        caller.write_all(b"\x82\x02hi").await.expect("sent");
         let mut four = [0; 4];
-        soon("ping", backend.stream.read_exact(&mut four))
+        soon("a message", backend.stream.read_exact(&mut four))
             .await
             .expect("open");
-        assert_eq!(&four, b"ping");
+        assert_eq!(&four, b"\x82\x02hi");
         if is_caller_first {
             drop(caller);
             assert_eq!(

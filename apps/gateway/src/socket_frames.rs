@@ -1,0 +1,129 @@
+//! Finds the frames in one direction of a WebSocket (RFC 6455, section 5.2). It keeps no payload and unmasks nothing.
+
+/// Two fixed bytes, a length of eight, and a mask of four.
+const HEAD_BYTES_MAX: usize = 14;
+
+/// What a frame carries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Opcode {
+    /// The first part of a text or binary message.
+    First,
+    /// A later part of a message.
+    Continuation,
+    Close,
+    PingOrPong,
+    /// An undefined opcode, or any frame with a bit of an extension, such as compression.
+    Reserved,
+}
+
+/// The complete head of a frame.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct FrameHead {
+    bytes: [u8; HEAD_BYTES_MAX],
+}
+
+impl FrameHead {
+    /// The head as it arrived.
+    pub(crate) fn as_bytes(&self) -> &[u8] {
+        let mask_bytes = if self.bytes[1] & 0x80 == 0 { 0 } else { 4 };
+        &self.bytes[..2 + self.length_bytes().len() + mask_bytes]
+    }
+
+    pub(crate) fn opcode(&self) -> Opcode {
+        match self.bytes[0] & 0x7f {
+            0 => Opcode::Continuation,
+            1 | 2 => Opcode::First,
+            8 => Opcode::Close,
+            9 | 10 => Opcode::PingOrPong,
+            _ => Opcode::Reserved,
+        }
+    }
+
+    /// Whether the frame is the last of its message.
+    pub(crate) fn is_final(&self) -> bool {
+        self.bytes[0] & 0x80 != 0
+    }
+
+    /// The announced length of the payload.
+    pub(crate) fn payload_bytes(&self) -> u64 {
+        match self.length_bytes() {
+            [] => u64::from(self.bytes[1] & 0x7f),
+            bytes => bytes
+                .iter()
+                .fold(0, |length, byte| (length << 8) | u64::from(*byte)),
+        }
+    }
+
+    fn length_bytes(&self) -> &[u8] {
+        match self.bytes[1] & 0x7f {
+            126 => &self.bytes[2..4],
+            127 => &self.bytes[2..10],
+            _ => &[],
+        }
+    }
+}
+
+/// A frame's head, or some of its payload.
+#[derive(Debug)]
+pub(crate) struct Piece<'a> {
+    pub(crate) head: FrameHead,
+    /// `None` for the head itself.
+    pub(crate) payload: Option<&'a [u8]>,
+    pub(crate) ends_frame: bool,
+}
+
+#[derive(Debug)]
+enum Position {
+    Head { received: usize },
+    Payload { left: u64 },
+}
+
+/// Follows a stream of frames, which may be cut anywhere.
+#[derive(Debug)]
+pub(crate) struct Frames {
+    head: FrameHead,
+    position: Position,
+}
+
+impl Frames {
+    pub(crate) fn new() -> Frames {
+        Frames {
+            head: FrameHead::default(),
+            position: Position::Head { received: 0 },
+        }
+    }
+
+    /// Takes the next piece from `input`. Returns `None` when `input` is used up.
+    pub(crate) fn next<'a>(&mut self, input: &mut &'a [u8]) -> Option<Piece<'a>> {
+        let (payload, left) = match &mut self.position {
+            Position::Head { received } => {
+                // The second byte tells the length of the head.
+                while *received < 2 || *received < self.head.as_bytes().len() {
+                    self.head.bytes[*received] = *input.split_off_first()?;
+                    *received += 1;
+                }
+                (None, self.head.payload_bytes())
+            }
+            Position::Payload { left } => {
+                let length = input.len().min(usize::try_from(*left).unwrap_or(usize::MAX));
+                let payload = input.split_off(..length).filter(|payload| !payload.is_empty())?;
+                (Some(payload), *left - length as u64)
+            }
+        };
+        self.position = match left {
+            0 => Position::Head { received: 0 },
+            left => Position::Payload { left },
+        };
+        Some(Piece {
+            head: self.head,
+            payload,
+            ends_frame: left == 0,
+        })
+    }
+}
+
+/// A client's Close frame with `code`. Its mask is zero, because only the backend reads it.
+pub(crate) fn close_frame(code: u16) -> [u8; 8] {
+    let [high, low] = code.to_be_bytes();
+    [0x88, 0x82, 0, 0, 0, 0, high, low]
+}

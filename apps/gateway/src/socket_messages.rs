@@ -1,0 +1,221 @@
+//! Collects each message of a WebSocket's client before the backend sees it. Start at `Messages::next`.
+//!
+//! workerd keeps an unfinished message of up to 32 MiB where no limit counts it, even on a socket that the Worker has
+//! refused. So a message waits here, under the rules of a request body.
+
+use bytes::Bytes;
+use tokio::time::Instant;
+
+use crate::{
+    address::Client,
+    share::Pool,
+    socket_frames::{FrameHead, Frames, Opcode},
+    upload::Upload,
+};
+
+/// The most frames in one message. workerd keeps a record of each, even of an empty one.
+const FRAMES_MAX: usize = 4_096;
+/// The longest payload of a Close, a Ping or a Pong (RFC 6455, section 5.5).
+const CONTROL_BYTES_MAX: u64 = 125;
+
+/// Why the gateway closes a WebSocket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Violation {
+    Malformed,
+    TooSlow,
+    TooLong,
+    /// The client has used its share of the memory for uploads.
+    NoRoom,
+}
+
+impl Violation {
+    /// The registered close code (RFC 6455, section 11.7).
+    pub(crate) fn close_code(self) -> u16 {
+        match self {
+            Violation::Malformed => 1002,
+            Violation::TooSlow => 1008,
+            Violation::TooLong => 1009,
+            Violation::NoRoom => 1013,
+        }
+    }
+}
+
+/// Frames that the backend can handle without waiting for more, as they arrived.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Complete {
+    Message(Bytes),
+    Control(Vec<u8>),
+}
+
+struct Unfinished {
+    upload: Upload,
+    frames: usize,
+    announced_bytes: u64,
+}
+
+/// The frames that one client has sent and the backend has not seen.
+pub(crate) struct Messages {
+    frames: Frames,
+    message: Option<Unfinished>,
+    /// A control frame may come between the frames of a message.
+    control: Vec<u8>,
+    memory: Pool,
+    client: Client,
+    max_message_bytes: usize,
+}
+
+impl Messages {
+    pub(crate) fn new(memory: Pool, client: Client, max_message_bytes: usize) -> Messages {
+        Messages {
+            frames: Frames::new(),
+            message: None,
+            control: Vec::new(),
+            memory,
+            client,
+            max_message_bytes,
+        }
+    }
+
+    /// When more of the unfinished message must have arrived, if there is one.
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        self.message.as_ref().map(|message| message.upload.deadline())
+    }
+
+    /// Takes bytes from `input` until something is complete. Returns `None` when `input` is used up.
+    ///
+    /// # Errors
+    /// A message that is too long is refused at the head that announces it. Close the socket after any error.
+    pub(crate) fn next(&mut self, input: &mut &[u8]) -> Result<Option<Complete>, Violation> {
+        while let Some(piece) = self.frames.next(input) {
+            if piece.payload.is_none() {
+                self.begin_frame(&piece.head)?;
+            }
+            let bytes = piece.payload.unwrap_or(piece.head.as_bytes());
+            let is_data = matches!(piece.head.opcode(), Opcode::First | Opcode::Continuation);
+            let Some(message) = self.message.as_mut().filter(|_| is_data) else {
+                self.control.extend_from_slice(bytes);
+                if piece.ends_frame {
+                    return Ok(Some(Complete::Control(std::mem::take(&mut self.control))));
+                }
+                continue;
+            };
+            if !message.upload.push(bytes) {
+                return Err(Violation::NoRoom);
+            }
+            if let Some(message) = self
+                .message
+                .take_if(|_| piece.ends_frame && piece.head.is_final())
+            {
+                return Ok(Some(Complete::Message(message.upload.finish())));
+            }
+        }
+        Ok(None)
+    }
+
+    fn begin_frame(&mut self, head: &FrameHead) -> Result<(), Violation> {
+        let is_short = head.is_final() && head.payload_bytes() <= CONTROL_BYTES_MAX;
+        let message = match (head.opcode(), &mut self.message) {
+            (Opcode::Close | Opcode::PingOrPong, _) if is_short => return Ok(()),
+            (Opcode::Continuation, Some(message)) => message,
+            (Opcode::First, none @ None) => none.insert(Unfinished {
+                upload: Upload::begin(self.memory.permit(Some(self.client))),
+                frames: 0,
+                announced_bytes: 0,
+            }),
+            _ => return Err(Violation::Malformed),
+        };
+        message.frames += 1;
+        message.announced_bytes = message.announced_bytes.saturating_add(head.payload_bytes());
+        if message.frames > FRAMES_MAX || message.announced_bytes > self.max_message_bytes as u64 {
+            return Err(Violation::TooLong);
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::IpAddr;
+
+    use super::*;
+
+    const MAX: usize = 70_000;
+
+    fn messages(memory: &Pool) -> Messages {
+        Messages::new(memory.clone(), IpAddr::from([192, 0, 2, 1]).into(), MAX)
+    }
+
+    fn head(first: u8, length: u64) -> Vec<u8> {
+        let bytes = length.to_be_bytes();
+        let length = match length {
+            0..126 => vec![0x80 | bytes[7]],
+            126..65_536 => [&[0xfe], &bytes[6..]].concat(),
+            _ => [&[0xff], &bytes[..]].concat(),
+        };
+        [&[first], &length[..], b"mask"].concat()
+    }
+
+    fn frame(first: u8, length: usize) -> Vec<u8> {
+        [head(first, length as u64), vec![0x88; length]].concat()
+    }
+
+    fn feed(messages: &mut Messages, mut input: &[u8]) -> Result<Vec<Complete>, Violation> {
+        std::iter::from_fn(|| messages.next(&mut input).transpose()).collect()
+    }
+
+    #[test]
+    fn only_whole_messages_pass_wherever_the_bytes_are_cut() {
+        let (first, ping, last) = (frame(0x02, 300), frame(0x89, 5), frame(0x80, MAX - 300));
+        let (empty, close) = (frame(0x81, 0), frame(0x88, 0));
+        let stream = [&first[..], &ping, &last, &empty, &close].concat();
+        for cut in [1, 3, 13, 4_096, stream.len()] {
+            let mut messages = messages(&Pool::new(1 << 20, 1 << 20));
+            let pieces = stream.chunks(cut).map(|piece| feed(&mut messages, piece));
+            let passed: Vec<_> = pieces.flat_map(|piece| piece.expect("allowed")).collect();
+            let expected = [
+                Complete::Control(ping.clone()),
+                Complete::Message([&first[..], &last].concat().into()),
+                Complete::Message(empty.clone().into()),
+                Complete::Control(close.clone()),
+            ];
+            assert!(passed == expected, "cut every {cut} bytes");
+            assert_eq!(messages.deadline(), None);
+        }
+    }
+
+    #[test]
+    fn a_frame_is_refused_at_its_head() {
+        let empty_parts = frame(0x00, 0).repeat(FRAMES_MAX);
+        for (stream, violation) in [
+            (head(0x82, MAX as u64 + 1), Violation::TooLong),
+            (
+                [frame(0x02, 1), head(0x80, MAX as u64)].concat(),
+                Violation::TooLong,
+            ),
+            (
+                [frame(0x02, 1), head(0x80, u64::MAX)].concat(),
+                Violation::TooLong,
+            ),
+            ([frame(0x02, 0), empty_parts].concat(), Violation::TooLong),
+            // Compressed.
+            (head(0xc2, 10), Violation::Malformed),
+            (head(0x89, 126), Violation::Malformed),
+            (head(0x09, 1), Violation::Malformed),
+            (head(0x80, 1), Violation::Malformed),
+            ([frame(0x02, 1), head(0x82, 1)].concat(), Violation::Malformed),
+        ] {
+            let mut messages = messages(&Pool::new(1 << 20, 1 << 20));
+            assert_eq!(feed(&mut messages, &stream), Err(violation));
+        }
+    }
+
+    #[test]
+    fn the_unfinished_messages_of_one_client_share_its_memory() {
+        let (memory, message) = (Pool::new(4_000, 1_000), frame(0x82, 600));
+        let mut first = messages(&memory);
+        assert_eq!(feed(&mut first, &message[..600]), Ok(Vec::new()));
+        assert_eq!(feed(&mut messages(&memory), &message), Err(Violation::NoRoom));
+        drop(first);
+        assert!(feed(&mut messages(&memory), &message).is_ok());
+    }
+}

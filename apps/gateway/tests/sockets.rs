@@ -1,0 +1,78 @@
+//! Tests what the backend sees of a WebSocket's client. `src/socket_messages.rs` tests the rules for frames.
+
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpStream,
+    time::pause,
+};
+
+use crate::support::{Gateway, soon};
+
+const PING: &[u8] = b"\x89\x80mask";
+const MESSAGE: &[u8] = b"\x82\x81mask!";
+
+/// Opens a WebSocket that asks for compression, and waits for the `greeting`. Returns the caller's end and the backend's.
+async fn open(gateway: &Gateway, greeting: &[u8]) -> (TcpStream, TcpStream) {
+    let mut caller = TcpStream::connect(gateway.address).await.expect("connected");
+    let upgrade = "GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
+                   sec-websocket-extensions: permessage-deflate\r\n\r\n";
+    caller.write_all(upgrade.as_bytes()).await.expect("sent");
+    let mut backend = gateway.backend().await;
+    assert_eq!(backend.head().await.get("sec-websocket-extensions"), None);
+    backend
+        .send("HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n")
+        .await;
+    backend.stream.write_all(greeting).await.expect("sent");
+    let mut answer = Vec::new();
+    while !answer.ends_with(greeting) {
+        answer.push(soon("the greeting", caller.read_u8()).await.expect("open"));
+    }
+    (caller, backend.stream)
+}
+
+async fn assert_next(backend: &mut TcpStream, expected: &[u8]) {
+    let mut bytes = vec![0; expected.len()];
+    backend.read_exact(&mut bytes).await.expect("open");
+    assert_eq!(bytes, expected);
+}
+
+fn close(code: u16) -> Vec<u8> {
+    [&b"\x88\x82\0\0\0\0"[..], &code.to_be_bytes()].concat()
+}
+
+#[tokio::test]
+async fn the_backend_gets_a_close_in_place_of_a_message_that_is_too_long() {
+    let gateway = Gateway::start().await;
+    let (mut caller, mut backend) = open(&gateway, b"\x82\x00").await;
+    let sent = [MESSAGE, b"\x82\xff", &(31_u64 << 20).to_be_bytes(), b"mask"].concat();
+    caller.write_all(&sent).await.expect("sent");
+    soon(
+        "the close",
+        assert_next(&mut backend, &[MESSAGE, &close(1009)].concat()),
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn an_unfinished_message_never_reaches_the_backend_and_expires() {
+    let gateway = Gateway::start().await;
+    let (mut caller, mut backend) = open(&gateway, b"\x82\x00").await;
+    caller
+        .write_all(&[&b"\x02\x81mask!"[..], PING].concat())
+        .await
+        .expect("sent");
+    soon("the ping", assert_next(&mut backend, PING)).await;
+    pause();
+    assert_next(&mut backend, &close(1008)).await;
+}
+
+#[tokio::test]
+async fn a_backend_that_has_sent_its_close_gets_no_more_messages() {
+    let gateway = Gateway::start().await;
+    let (mut caller, mut backend) = open(&gateway, b"\x82\x01!\x88\x00").await;
+    caller
+        .write_all(&[MESSAGE, &close(1000)].concat())
+        .await
+        .expect("sent");
+    soon("the close", assert_next(&mut backend, &close(1000))).await;
+}
