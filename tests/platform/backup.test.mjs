@@ -7,6 +7,7 @@ import http from "node:http";
 import path from "node:path";
 import { buffer } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
+import { registerAgent } from "../support/agents.mjs";
 import { Code, connect, failure } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
@@ -73,6 +74,16 @@ describe("backup and restore", () => {
     assert.deepEqual(await restored.registry.getSigner({}), await old.registry.getSigner({}));
     assert.equal((await restored.router.getInstance({})).routerInstanceId, routerInstance);
     assert.notEqual((await old.router.getInstance({})).routerInstanceId, routerInstance);
+  });
+
+  test("a backup does not show which address has registered or published", async () => {
+    const place = path.join(folder.path, "private");
+    await registerAgent(deployment.url, "alice");
+    assert.equal((await operate(deployment.url, "callers")).callers[0].caller, "ip:127.0.0.1");
+    await operate(deployment.url, "backup", place);
+    const pages = fs.globSync("*/*.page", { cwd: place });
+    const having = (text) => pages.filter((page) => fs.readFileSync(path.join(place, page)).includes(text));
+    assert.deepEqual([having("alice"), having("127.0.0.1")], [["registry/000000.page"], []]);
   });
 
   test("a backup is never overwritten, and a damaged or unconfirmed one is never restored", async () => {

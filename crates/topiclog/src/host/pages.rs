@@ -33,7 +33,7 @@ pub(super) fn read(sql: &impl Sql, cursor: &mut BackupCursor) -> Result<BackupPa
         rows: PAGE_ROWS,
         bytes: PAGE_BYTES,
     };
-    for name in tables::names(sql)?.into_iter().skip(cursor.table as usize) {
+    for name in tables::copied(sql)?.into_iter().skip(cursor.table as usize) {
         let table = Table::describe(sql, name)?;
         let rows = read_rows(sql, &table, &from_wire(&cursor.after)?, &mut room)?;
         let values: Vec<SqlValue> = rows.into_iter().flat_map(Row::into_values).map(to_wire).collect();

@@ -9,7 +9,7 @@ use super::tables::{self, Table, list, parameters, quote};
 
 /// Starts recording changes. Call it in a transaction.
 pub(super) fn take(sql: &impl Sql) -> Result<(), SqlError> {
-    for name in tables::names(sql)? {
+    for name in tables::copied(sql)? {
         for statement in recording(&Table::describe(sql, name)?) {
             sql.execute(&statement, &[])?;
         }

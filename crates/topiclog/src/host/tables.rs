@@ -1,10 +1,14 @@
-//! Reads an object's schema from SQLite, so that a backup includes every table without naming any.
+//! Reads an object's schema from SQLite, so that a backup includes every table unless it is named here.
 
 use conclave_sql::{Sql, SqlError};
 use sha2::{Digest as _, Sha256};
 
 /// Selects the program's schema. The other names belong to SQLite, the runtime and the host.
 const OF_PROGRAM: &str = "name NOT GLOB 'sqlite_*' AND name NOT GLOB '_*' AND name NOT GLOB 'maintenance*'";
+
+/// The tables that count what callers have done. Their rows show addresses, and who writes where. So a backup has these
+/// tables without rows, and a restore gives every caller a full budget.
+const OF_CALLERS: [&str; 2] = ["registration_rate", "usage"];
 
 pub(super) struct Table {
     pub(super) name: String,
@@ -52,6 +56,13 @@ pub(super) fn names(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
         sql,
         &format!("SELECT name FROM sqlite_master WHERE type = 'table' AND {OF_PROGRAM} ORDER BY name"),
     )
+}
+
+/// The names of the tables whose rows a backup contains, in order.
+pub(super) fn copied(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
+    let mut names = names(sql)?;
+    names.retain(|name| !OF_CALLERS.contains(&name.as_str()));
+    Ok(names)
 }
 
 /// The statements that create the program's schema entries of one `kind`: `table`, `index` or `trigger`.
