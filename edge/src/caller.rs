@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use conclave_credentials::{Caller as Credential, Rejection, bearer, public_path};
 use conclave_grpc_web::{Code, Status, cors::AGENT_HEADER};
 use conclave_limits::{Caller, CallerId, rate_limited, retry_delay_ms};
-use conclave_operations::configuration::{Arrival, OPERATOR, Settings};
+use conclave_operations::configuration::{Arrival, OPERATOR, Privilege, Settings, is_forwarded};
 
 use crate::{
     authentication::{self, Refusal},
@@ -28,6 +28,7 @@ impl Call {
             url: &url,
             origin: origin.as_deref(),
             address,
+            is_forwarded: is_forwarded(|name| self.head.header(name)),
         };
         environment::warn_of_address(settings, &arrival);
         settings.check_arrival(&arrival)?;
@@ -44,7 +45,9 @@ impl Call {
             return Ok(());
         }
         let backend = self.platform.backend(&settings.backend);
-        let admitted = backend.admit(&mut self.caller, proof.as_deref()).await;
+        let admitted = backend
+            .admit(&self.path, &mut self.caller, proof.as_deref())
+            .await;
         if admitted
             .as_ref()
             .is_err_and(|status| status.code == Code::Unauthenticated)
@@ -68,7 +71,12 @@ impl Call {
     /// Checks the credential. Returns `None` if the request needs none.
     async fn authenticate(&self, settings: &Settings, has_proof: bool) -> Result<Option<Credential>, Status> {
         let Some(credentials) = &settings.credentials else {
-            return Ok(None);
+            let authorization = self.head.header("authorization");
+            let is_operator = settings
+                .operations
+                .tokens
+                .grant(Privilege::Operator, authorization.as_deref());
+            return Ok(is_operator.then(|| Credential::ApiKey(OPERATOR.into())));
         };
         let is_optional =
             credentials.accepts_agents && (has_proof || public_path::is_for_joining(&self.path));
@@ -88,7 +96,7 @@ impl Call {
             && let Some(account) = self.caller.account()
             && let Ok(limiter) = self.platform.env.rate_limiter(LOCATION_LIMITER)
             && limiter
-                .limit(account.to_string())
+                .limit(account.whole_site().to_string())
                 .await
                 .is_ok_and(|outcome| !outcome.success)
         {

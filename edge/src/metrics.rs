@@ -1,11 +1,11 @@
 //! Serves this process's counters and the deployment's state as Prometheus text.
 //!
-//! The path exists only if the operator's token is set, and requires that token. Other credentials are not accepted.
+//! The path exists only if the metrics token or the operator's is set, and requires one of them. Other credentials are not accepted.
 
 use std::cell::RefCell;
 
 use bytes::Bytes;
-use conclave_operations::configuration::Settings;
+use conclave_operations::configuration::{Privilege, Settings};
 use conclave_operations::telemetry::{Gauges, exposition};
 use conclave_proto::{
     Rpc,
@@ -33,7 +33,7 @@ thread_local! {
 
 /// Answers a request for the metrics.
 pub(crate) async fn answer(request: &Request, platform: &WorkerPlatform) -> Response {
-    let settings = match operator::admit(request, "GET", platform) {
+    let settings = match operator::admit(request, Privilege::Metrics, "GET", platform) {
         Ok(settings) => settings,
         Err(refusal) => return refusal,
     };

@@ -4,9 +4,11 @@
 
 use std::rc::Rc;
 
-use conclave_credentials::bearer;
 use conclave_grpc_web::{Code, Status};
-use conclave_operations::{configuration::Settings, registry_commands};
+use conclave_operations::{
+    configuration::{Privilege, Settings},
+    registry_commands,
+};
 use conclave_topiclog::command::{Body, Command, REQUEST_BYTES_MAX};
 use worker::{Request, console_log, web_sys::Response};
 
@@ -20,19 +22,19 @@ use crate::{
 
 pub(crate) const PATH_PREFIX: &str = "/operator/";
 
-/// Checks that a request has the operator's token and the HTTP `method`. Without a configured token, nothing is found.
+/// Checks that a request has a token with `privilege`, and the HTTP `method`. If no such token is set, nothing is found.
 pub(crate) fn admit(
     request: &Request,
+    privilege: Privilege,
     method: &str,
     platform: &WorkerPlatform,
 ) -> Result<Rc<Settings>, Response> {
     let settings = environment::settings(&platform.env).map_err(|_| plain(503, &[], &[]))?;
-    let Some(operator) = &settings.operations.token else {
+    let tokens = &settings.operations.tokens;
+    if !tokens.offer(privilege) {
         return Err(plain(404, &[], &[]));
-    };
-    let credential = header(request, "authorization");
-    let token = bearer::from_header(credential.as_deref());
-    if token.ok().and_then(|token| operator.name_of(token)).is_none() {
+    }
+    if !tokens.grant(privilege, header(request, "authorization").as_deref()) {
         return Err(plain(401, &[("www-authenticate", "Bearer")], &[]));
     }
     if request.inner().method() != method {
@@ -43,7 +45,7 @@ pub(crate) fn admit(
 
 /// Answers a command. HTTP status 503 means that a retry may succeed, and 400 that it cannot.
 pub(crate) async fn answer(name: &str, request: &Request, platform: &WorkerPlatform) -> Response {
-    let settings = match admit(request, "POST", platform) {
+    let settings = match admit(request, Privilege::Operator, "POST", platform) {
         Ok(settings) => settings,
         Err(refusal) => return refusal,
     };

@@ -7,6 +7,7 @@ use std::cell::RefCell;
 
 use conclave_grpc_web::{Encoding, Frame, FrameDecoder, FrameError, Status, frame};
 use conclave_topiclog::Requests;
+use js_sys::Uint8Array;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::{platform::WorkerPlatform, recording::ReceivedBytes};
@@ -79,9 +80,20 @@ impl RequestSink {
     }
 
     /// Handles a binary WebSocket message.
-    pub fn message(&self, message: Vec<u8>) {
-        self.received.add(message.len());
-        self.take(frame::decode_single(message, self.max_request_bytes));
+    pub fn message(&self, message: &Uint8Array) {
+        let length = message.length();
+        self.received.add(length as usize);
+        // WebAssembly memory never shrinks, and the runtime accepts 32 MiB. The header is enough to refuse such a message.
+        let is_too_long = length as usize > self.max_request_bytes.saturating_add(frame::HEADER_BYTES);
+        let end = if is_too_long {
+            frame::HEADER_BYTES as u32
+        } else {
+            length
+        };
+        self.take(frame::decode_single(
+            message.subarray(0, end).to_vec(),
+            self.max_request_bytes,
+        ));
     }
 
     /// Fails the stream because the client sent a text message.

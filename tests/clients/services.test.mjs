@@ -6,6 +6,7 @@ import { after, before, describe, test } from "node:test";
 import { Code, connect, failure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
+import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
 import { frame, request, trailersOf } from "../support/raw.mjs";
 import { contractServices } from "../support/wire.mjs";
 
@@ -14,7 +15,7 @@ describe("the other services", () => {
   let client;
 
   before(async () => {
-    deployment = await Deployment.start({ variables: { CONCLAVE_IDENTIFIER: "a-deployment-under-test" } });
+    deployment = await Deployment.start({ variables: { ...OPERATOR, CONCLAVE_IDENTIFIER: "a-deployment-under-test" } });
     client = connect(deployment.url);
   });
   after(() => deployment?.stop());
@@ -49,7 +50,7 @@ describe("the other services", () => {
   test("the router names its instance, and the same one stands in the operator's status and in headers", async () => {
     const { routerInstanceId } = await client.router.getInstance({});
     assert.match(routerInstanceId, /^rti_[A-Za-z0-9_-]{22}$/);
-    const status = await client.operator.getStatus({});
+    const status = await client.operator.getStatus({}, AS_OPERATOR);
     assert.equal(status.routerInstanceId, routerInstanceId);
     assert.equal(status.shardCount, 16);
     let named;
@@ -65,14 +66,20 @@ describe("the other services", () => {
     assert.equal(named, routerInstanceId);
   });
 
+  test("the status needs the operator's token, even where no other call needs a credential", async () => {
+    for (const headers of [{}, { authorization: `Bearer ${"x".repeat(32)}` }]) {
+      assert.equal((await failure(() => client.operator.getStatus({}, { headers }))).code, Code.PermissionDenied);
+    }
+  });
+
   // API-203, API-291
   test("the closed boundary reaches the newest envelope and never falls", async () => {
     const group = envelopes.groupId();
     const { envelopeMetas } = await client.publish.publish({ envelopes: [envelopes.groupMessage(group, "hello")] });
-    const first = await client.operator.getStatus({});
+    const first = await client.operator.getStatus({}, AS_OPERATOR);
     assert.ok(first.closedAllocationBoundary >= envelopeMetas[0].cursor.sequenceId);
     await client.publish.publish({ envelopes: [envelopes.groupMessage(group, "again")] });
-    const second = await client.operator.getStatus({});
+    const second = await client.operator.getStatus({}, AS_OPERATOR);
     assert.ok(second.closedAllocationBoundary >= first.closedAllocationBoundary);
   });
 

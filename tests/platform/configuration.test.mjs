@@ -5,6 +5,7 @@ import { describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { addressOf, startEmulator } from "../support/emulator.mjs";
+import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
 import { frame, grpcStatus, request } from "../support/raw.mjs";
 import { until } from "../support/until.mjs";
 import { contractServices } from "../support/wire.mjs";
@@ -24,13 +25,19 @@ const serve = async (variables, use) => {
 describe("variables", () => {
   test("numbers and booleans may be written without quotes", () =>
     serve(
-      { ...NAME, CONCLAVE_SHARDS: 3, CONCLAVE_MAX_QUERY_LIMIT: 777, CONCLAVE_MLS_COMMIT_LOG_ENABLED: false },
+      {
+        ...NAME,
+        ...OPERATOR,
+        CONCLAVE_SHARDS: 3,
+        CONCLAVE_MAX_QUERY_LIMIT: 777,
+        CONCLAVE_MLS_COMMIT_LOG_ENABLED: false,
+      },
       async (url) => {
         const client = connect(url);
         const { limits, mls } = await client.configuration.getConfiguration({});
         assert.equal(limits.maxQueryLimit, 777);
         assert.equal(mls.commitLogEnabled, false);
-        assert.equal((await client.operator.getStatus({})).shardCount, 3);
+        assert.equal((await client.operator.getStatus({}, AS_OPERATOR)).shardCount, 3);
       },
     ));
 

@@ -5,6 +5,7 @@ import { describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
+import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
 import { until } from "../support/until.mjs";
 
 const publish = async (client, envelope) => (await client.publish.publish({ envelopes: [envelope] })).envelopeMetas[0];
@@ -17,7 +18,7 @@ async function publishUntilAnswered(client, envelope) {
 }
 
 async function withDeployment(options, body) {
-  const deployment = await Deployment.start(options);
+  const deployment = await Deployment.start({ variables: OPERATOR, ...options });
   try {
     await body(deployment, connect(deployment.url));
   } finally {
@@ -78,12 +79,12 @@ describe("durability", () => {
       let status;
       await withDeployment({ state }, async (_, client) => {
         stored = await publish(client, envelopes.groupMessage(group, "kept"));
-        status = await client.operator.getStatus({});
+        status = await client.operator.getStatus({}, AS_OPERATOR);
       });
       await withDeployment({ state }, async (_, client) => {
         const [envelope] = await read(client, group);
         assert.deepEqual(envelope.meta, stored);
-        const later = await client.operator.getStatus({});
+        const later = await client.operator.getStatus({}, AS_OPERATOR);
         assert.equal(later.routerInstanceId, status.routerInstanceId);
         assert.ok(later.closedAllocationBoundary >= status.closedAllocationBoundary);
         const next = await publish(client, envelopes.groupMessage(group, "later"));
@@ -148,10 +149,19 @@ describe("durability", () => {
             await publish(client, envelopes.groupMessage(group, "added"));
             assert.equal((await read(client, group)).length, 2);
           }
-          assert.equal((await client.operator.getStatus({})).shardCount, created);
+          assert.equal((await client.operator.getStatus({}, AS_OPERATOR)).shardCount, created);
         });
       });
     }
+  });
+
+  test("a deployment whose Registry cannot open does not pass its health check, and the reason is named", async () => {
+    const seeded = (fill) => ({ CONCLAVE_REGISTRY_SEED: Buffer.alloc(32, fill).toString("base64url") });
+    await withState(async (state) => {
+      await withDeployment({ state, shards: 1, variables: seeded(1) }, (_, client) => client.registry.getSigner({}));
+      const started = withDeployment({ state, shards: 1, variables: seeded(2) }, () => {});
+      await assert.rejects(started, /does not serve: .*Registry/);
+    });
   });
 
   test("a configuration with a bad value serves nothing, and its key is named", async () => {

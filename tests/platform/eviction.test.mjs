@@ -6,6 +6,7 @@ import { connect } from "../support/clients.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { SCRIPT, addressOf, startEmulator } from "../support/emulator.mjs";
 import * as envelopes from "../support/envelopes.mjs";
+import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
 import { TRANSPORTS } from "../support/subscriber.mjs";
 
 const SHARDS = 4;
@@ -18,7 +19,7 @@ describe("eviction", () => {
 
   before(async () => {
     state = temporaryFolder();
-    const variables = { CONCLAVE_IDENTIFIER: "eviction", CONCLAVE_SHARDS: String(SHARDS) };
+    const variables = { ...OPERATOR, CONCLAVE_IDENTIFIER: "eviction", CONCLAVE_SHARDS: String(SHARDS) };
     runtime = startEmulator({ state: state.path, variables });
     url = await addressOf(runtime);
     client = connect(url);
@@ -55,7 +56,7 @@ describe("eviction", () => {
       stored.push(await publish(group, `${round}`), await publish(envelopes.groupId(), `${round}`));
       assert.ok((await evictAll("close")) >= 2, "a shard and the Sequencer");
       assert.deepEqual(await publish(group, `${round}`), stored.at(-2));
-      const status = await client.operator.getStatus({});
+      const status = await client.operator.getStatus({}, AS_OPERATOR);
       assert.equal(status.routerInstanceId, routerInstanceId);
       assert.ok(status.closedAllocationBoundary >= boundary);
       boundary = status.closedAllocationBoundary;

@@ -6,6 +6,7 @@ import { describe, test } from "node:test";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { History, check, keyOf } from "../support/history/history.mjs";
 import { Workload, randomFrom } from "../support/history/workload.mjs";
+import { OPERATOR } from "../support/operator.mjs";
 
 const SEED = Number(process.env.CONCLAVE_HISTORY_SEED ?? 1);
 const KILLS = Number(process.env.CONCLAVE_HISTORY_KILLS ?? 20);
@@ -21,7 +22,7 @@ describe("a history", () => {
   // API-201, API-202, API-203, API-220, API-222, API-224, API-254, API-284, API-287, API-288, API-289, API-291
   test(`of clients whose runtime is killed ${KILLS} times loses, renumbers, reorders and tears nothing`, async () => {
     const state = temporaryFolder();
-    const deployment = await Deployment.start({ state: state.path, shards: SHARDS });
+    const deployment = await Deployment.start({ state: state.path, shards: SHARDS, variables: OPERATOR });
     const history = new History();
     const random = randomFrom(SEED);
     const kill = async () => {

@@ -11,6 +11,7 @@ import { until } from "../support/until.mjs";
 
 const API_KEY = "an-api-key-of-32-bytes-and-more-than-that";
 const OPERATOR_TOKEN = "an-operators-token-of-32-bytes-and-more";
+const METRICS_TOKEN = "a-metrics-token-of-32-bytes-and-more";
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/;
 const TRACE_ID = "4bf92f3577b34da6a3ce929d0e0e4736";
 const QUERY = "/xmtp.backend.v1.QueryService/Query";
@@ -38,6 +39,7 @@ describe("a deployment that is watched", () => {
         CONCLAVE_AUTH_API_KEY_app: API_KEY,
         CONCLAVE_AUTH_JWKS_URL: issuer.url,
         CONCLAVE_OPERATOR_TOKEN: OPERATOR_TOKEN,
+        CONCLAVE_METRICS_TOKEN: METRICS_TOKEN,
         CONCLAVE_REQUEST_LOGGER: "true",
       },
     });
@@ -223,7 +225,7 @@ describe("a deployment that is watched", () => {
   });
 
   // OPS-016, OPS-017
-  test("the counters are read with the operator's token alone", async () => {
+  test("the counters are read with the operator's tokens alone", async () => {
     const read = (headers, method = "GET") => request(deployment.url, "/metrics", { method, headers });
     const token = await sign(pair, { exp: now() + 300 });
     for (const headers of [
@@ -270,7 +272,16 @@ describe("a deployment that is watched", () => {
     assert.deepEqual(unknown, [], "a caller makes no labels");
   });
 
-  test("an operator may ask for the status too", async () => {
+  test("the metrics token reads the metrics and allows nothing else", async () => {
+    const headers = bearer(METRICS_TOKEN);
+    assert.equal((await request(deployment.url, "/metrics", { method: "GET", headers })).status, 200);
+    assert.equal((await request(deployment.url, "/operator/status", { headers })).status, 401);
+    assert.equal((await failure(() => client.operator.getStatus({}, { headers }))).code, Code.Unauthenticated);
+  });
+
+  test("only the operator may ask for the status", async () => {
+    const refused = await failure(() => client.operator.getStatus({}, { headers: bearer(API_KEY) }));
+    assert.equal(refused.code, Code.PermissionDenied);
     const status = await client.operator.getStatus({}, { headers: bearer(OPERATOR_TOKEN) });
     assert.equal(status.identifier, "a-watched-deployment");
   });

@@ -96,7 +96,10 @@ describe("the operator's commands", () => {
       `warning: ${topics[0].shard} has used half or more of its 4.0 MiB`,
       `warning: ${topics[0].shard} is filling up; shorten retention or plan for more shards (docs/archive.md)`,
     ]);
-    assert.match((await runOperator(url, ["callers", "--limit", "1"])).stdout, /^CALLER.*\napi_key:app .* MiB\n$/);
+    assert.match(
+      (await runOperator(url, ["callers", "--limit", "1"])).stdout,
+      /^CALLER.*\napi_key:app@127\.0\.0\.1 .* MiB\n$/,
+    );
 
     assert.match((await runOperator(url, ["delete-topic", hexOf(large)])).stderr, /needs confirmation/);
     assert.deepEqual(await operate(url, "delete-topic", hexOf(groupId()), hexOf(large)), { deleted: 150 });

@@ -2,16 +2,19 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import net from "node:net";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { Code } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { grpcStatus, request } from "../support/raw.mjs";
 
 const OK = 0;
+const QUERY = "/xmtp.backend.v1.QueryService/Query";
 
 async function callStatus(url, headers) {
   const options = { headers: { "content-type": "application/grpc-web", ...headers }, body: Buffer.alloc(5) };
-  return grpcStatus(await request(url, "/xmtp.backend.v1.QueryService/Query", options));
+  return grpcStatus(await request(url, QUERY, options));
 }
 
 async function socketStatus(url, headers) {
@@ -29,12 +32,20 @@ async function assertOrigins(url, expected) {
   }
 }
 
-test("by default a local deployment serves only local pages, and nothing under a public name", async (t) => {
+test("by default a local deployment serves only local pages, and nothing under a public name or through a proxy", async (t) => {
   const deployment = await Deployment.start({ shards: 1 });
   t.after(() => deployment.stop());
   const { url } = deployment;
   await assertOrigins(url, { [url]: OK, "http://localhost:5173": OK, "https://app.example": Code.PermissionDenied });
   assert.equal(await callStatus(url, { host: "rebound.example", origin: "http://rebound.example" }), Code.Unavailable);
+  assert.equal(await callStatus(url, { "x-forwarded-for": "192.0.2.1:50000" }), Code.Unavailable);
+
+  // What nginx sends after a bare `proxy_pass`.
+  const { hostname, port, host } = new URL(url);
+  const proxy = net.connect(Number(port), hostname);
+  const head = [`POST ${QUERY} HTTP/1.0`, `host: ${host}`, "content-type: application/grpc-web", "content-length: 5"];
+  proxy.write(`${head.join("\r\n")}\r\n\r\n\0\0\0\0\0`);
+  assert.match(await text(proxy), /grpc-status: ?14/);
 });
 
 test("an open deployment with a list serves its own pages, the listed origins, and programs", async (t) => {
@@ -46,4 +57,6 @@ test("an open deployment with a list serves its own pages, the listed origins, a
   const { url } = deployment;
   await assertOrigins(url, { [url]: OK, "https://app.example": OK, "http://localhost:5173": Code.PermissionDenied });
   assert.equal(await callStatus(url, { host: "talk.example" }), OK);
+  const rebound = { host: "rebound.example", origin: "http://rebound.example" };
+  assert.equal(await callStatus(url, rebound), Code.PermissionDenied);
 });

@@ -70,6 +70,11 @@ describe("rate limits by address and agent", () => {
     assert.deepEqual(counts, [9, 0, 9, 0, Infinity]);
   });
 
+  test("a caller whose reads have used up its requests can still publish", async () => {
+    await requests("192.0.2.5");
+    await client.publish.publish({ envelopes: [groupMessage(groupId(), "served")] }, from("192.0.2.5"));
+  });
+
   test("an agent and its address must both have room, and the metrics say which had none", async () => {
     const [alice, bob] = [await registerAgent(deployment.url, "alice"), await registerAgent(deployment.url, "bob")];
     assert.deepEqual(

@@ -9,6 +9,9 @@ const script = fileURLToPath(new URL("../../apps/cli/conclave.mjs", import.meta.
 /** The variable that enables the operator's commands. */
 export const OPERATOR = { CONCLAVE_OPERATOR_TOKEN: "an-operators-token-of-32-bytes-and-more" };
 
+/** The options of an RPC that only the operator may call. */
+export const AS_OPERATOR = { headers: { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` } };
+
 /**
  * Runs the command line, and resolves to its exit code and output.
  * @param {string} url @param {string[]} words @returns {Promise<{ code: unknown, stdout: string, stderr: string }>}
@@ -37,7 +40,7 @@ export async function operate(url, ...words) {
  * @param {string} url
  */
 export async function shardReport(url) {
-  const headers = { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` };
+  const { headers } = AS_OPERATOR;
   /** @type {{ objects: { name: string }[] }} */
   const { objects } = await (await fetch(`${url}/operator/status`, { method: "POST", headers })).json();
   return objects.find(({ name }) => name === "shard-0");

@@ -8,6 +8,7 @@ const http = process.getBuiltinModule("node:http");
 
 const CHECK = "/grpc.health.v1.Health/Check";
 const GET_INSTANCE = "/conclave.router.v1.RouterService/GetInstance";
+const GET_SIGNER = "/conclave.registry.v1.RegistryService/GetSigner";
 
 /** The gRPC-Web frames of an empty request, and of the answer SERVING. */
 const EMPTY = Buffer.of(0, 0, 0, 0, 0);
@@ -35,7 +36,7 @@ export async function whyNotServing(/** @type {string} */ origin, /** @type {Abo
   }
   // A health response has no field for the reason, but a call to the objects fails with it.
   const { message } = await call(origin + GET_INSTANCE, signal);
-  return message ?? "its health check fails";
+  return message ?? (await call(origin + GET_SIGNER, signal)).message ?? "its health check fails";
 }
 
 /** Makes a call with an empty request. `message` is the text of an error status. */

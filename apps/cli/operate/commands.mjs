@@ -45,7 +45,8 @@ export const OPTIONS = /** @type {const} */ ({
 
 export const COMMON_OPTIONS = /** @type {const} */ (["url", "json", "yes", "help"]);
 
-const CALLER = "CALLER is api_key:NAME, jwt:ISSUER#SUBJECT, agent:AGENT_ID or ip:ADDRESS, as `callers` prints it.";
+const CALLER =
+  "CALLER is api_key:NAME[@ADDRESS], jwt:ISSUER#SUBJECT, agent:AGENT_ID or ip:ADDRESS, as `callers` prints it.";
 const PLACE = `PLACE is a folder, or r2://BUCKET/PREFIX. A bucket needs the environment variables R2_ACCESS_KEY_ID,
 R2_SECRET_ACCESS_KEY and R2_ENDPOINT (https://ACCOUNT_ID.r2.cloudflarestorage.com).`;
 

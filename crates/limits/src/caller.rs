@@ -47,7 +47,7 @@ impl CallerKind {
 /// One caller that limits count.
 ///
 /// Its text has at most 140 visible ASCII characters: `api_key:app`, `jwt:<issuer>#<subject>`, `agent:agt_…`,
-/// `ip:192.0.2.1` or `ip:2001:db8::/64`. A long or unusual issuer or subject appears as `~` and its hash.
+/// `ip:192.0.2.1`, `ip:2001:db8::/64`, or `api_key:app@192.0.2.1` for the users of a key at one address. A long or unusual issuer or subject appears as `~` and its hash.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallerId {
     kind: CallerKind,
@@ -87,10 +87,58 @@ impl CallerId {
         }
     }
 
+    /// The users of this API key at `address`. A caller of another kind stays as it is.
+    fn at(self, address: &Self) -> Self {
+        match (self.kind, address.text.strip_prefix("ip:")) {
+            (CallerKind::ApiKey, Some(address)) => Self {
+                kind: self.kind,
+                text: format!("{self}@{address}").into(),
+            },
+            _ => self,
+        }
+    }
+
+    /// The two parts of `api_key:app@192.0.2.1`.
+    fn key_and_address(&self) -> Option<(Self, &str)> {
+        let (name, address) = self.text.strip_prefix("api_key:")?.split_once('@')?;
+        Some((Self::new(CallerKind::ApiKey, &name), address))
+    }
+
+    /// The API key at all addresses, if this caller is its users at one.
+    #[must_use]
+    pub fn whole_key(&self) -> Option<Self> {
+        self.key_and_address().map(|(key, _)| key)
+    }
+
     /// The /48 network around an IPv6 caller, such as `ip:2001:db8::/48`. One customer may own all of it.
     #[must_use]
     pub fn site(&self) -> Option<Self> {
-        Self::site_of(self.text.strip_prefix("ip:")?.strip_suffix("/64")?)
+        let rest = self.text.strip_suffix("/64")?;
+        match self.key_and_address() {
+            Some((key, address)) => Some(key.at(&Self::site_of(address.strip_suffix("/64")?)?)),
+            None => Self::site_of(rest.strip_prefix("ip:")?),
+        }
+    }
+
+    /// The [site](Self::site), or else this caller. Use it for a limit that has only one count for each caller.
+    #[must_use]
+    pub fn whole_site(&self) -> Self {
+        self.site().unwrap_or_else(|| self.clone())
+    }
+
+    /// Each name by which an operator can mean this caller: its own, its site's and its API key's.
+    pub fn names(&self) -> impl Iterator<Item = Self> + use<> {
+        [Some(self.clone()), self.site(), self.whole_key()]
+            .into_iter()
+            .flatten()
+    }
+
+    fn parse_address(text: &str) -> Option<Self> {
+        match text.split_once('/') {
+            Some((site, "48")) => Self::site_of(site),
+            Some((network, "64")) => network.parse().ok().map(IpAddr::V6).map(Self::address),
+            _ => text.parse().ok().map(Self::address),
+        }
     }
 
     fn site_of(address: &str) -> Option<Self> {
@@ -147,7 +195,9 @@ impl fmt::Display for CallerId {
 
 /// A text does not name a caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a caller is api_key:<name>, jwt:<issuer>#<subject>, agent:<agent id> or ip:<address>")]
+#[error(
+    "a caller is api_key:<name>, api_key:<name>@<address>, jwt:<issuer>#<subject>, agent:<agent id> or ip:<address>"
+)]
 pub struct CallerIdError;
 
 impl FromStr for CallerId {
@@ -155,8 +205,14 @@ impl FromStr for CallerId {
 
     fn from_str(text: &str) -> Result<Self, CallerIdError> {
         let id = match text.split_once(':') {
-            Some(("api_key", name)) if !name.is_empty() => {
-                Some(Self::new(CallerKind::ApiKey, &read_part(name)))
+            Some(("api_key", name)) if !name.is_empty() && !name.starts_with('@') => {
+                let key = |name| Self::new(CallerKind::ApiKey, &read_part(name));
+                match name.split_once('@') {
+                    Some((name, address)) => {
+                        Self::parse_address(address).map(|address| key(name).at(&address))
+                    }
+                    None => Some(key(name)),
+                }
             }
             Some(("jwt", name)) => name.split_once('#').map(|(issuer, subject)| {
                 Self::new(
@@ -165,11 +221,7 @@ impl FromStr for CallerId {
                 )
             }),
             Some(("agent", agent)) => agent.parse().ok().map(Self::agent),
-            Some(("ip", address)) => match address.split_once('/') {
-                Some((site, "48")) => Self::site_of(site),
-                Some((network, "64")) => network.parse().ok().map(IpAddr::V6).map(Self::address),
-                _ => address.parse().ok().map(Self::address),
-            },
+            Some(("ip", address)) => Self::parse_address(address),
             _ => None,
         };
         id.ok_or(CallerIdError)
@@ -209,9 +261,14 @@ impl Caller {
         Self::with_account(address.clone(), Some(address))
     }
 
-    /// A client that is charged as `account`, such as the holder of an API key.
+    /// A client that is charged as `account`. An API key is charged at each address apart: all users of an app may share
+    /// the key, and one of them must not use up the others' limits.
     #[must_use]
     pub fn with_account(account: CallerId, address: Option<CallerId>) -> Self {
+        let account = match &address {
+            Some(address) => account.at(address),
+            None => account,
+        };
         Self::client(account, address, Vec::new())
     }
 
@@ -239,6 +296,12 @@ impl Caller {
         Self { role, agent: None }
     }
 
+    /// Whether this is [the operator](Self::operator).
+    #[must_use]
+    pub const fn is_operator(&self) -> bool {
+        matches!(self.role, Role::Operator)
+    }
+
     /// Records that the request has a valid proof of `agent`.
     pub fn set_proven_agent(&mut self, agent: AgentId) {
         self.agent = Some(agent);
@@ -250,7 +313,7 @@ impl Caller {
         self.agent
     }
 
-    /// The request's API key, or else its token's subject, or else its address. `None` for the operator.
+    /// The request's API key at its address, or else its token's subject, or else its address. `None` for the operator.
     #[must_use]
     pub const fn account(&self) -> Option<&CallerId> {
         match &self.role {
@@ -304,6 +367,24 @@ mod tests {
     }
 
     #[test]
+    fn an_api_key_is_charged_at_its_address_and_each_of_its_names_parses_back() {
+        let caller = Caller::with_account(CallerId::api_key("app"), "ip:2001:db8:1:2::3".parse().ok());
+        let names = Vec::from_iter(caller.account().expect("an account").names());
+        assert_eq!(
+            Vec::from_iter(names.iter().map(CallerId::as_str)),
+            [
+                "api_key:app@2001:db8:1:2::/64",
+                "api_key:app@2001:db8:1::/48",
+                "api_key:app"
+            ]
+        );
+        for name in names {
+            assert_eq!(name.as_str().parse(), Ok(name.clone()));
+        }
+        assert_eq!(CallerId::jwt("", "a@2001:db8::/64").names().count(), 1);
+    }
+
+    #[test]
     fn a_subject_cannot_pose_as_another() {
         assert_ne!(CallerId::jwt("a#b", "c"), CallerId::jwt("a", "b#c"));
         assert_ne!(CallerId::jwt("", "é"), CallerId::jwt("", &shorten("é")));
@@ -339,6 +420,8 @@ mod tests {
             "jwt:x",
             "agent:alice",
             "api_key:",
+            "api_key:@192.0.2.1",
+            "api_key:app@home",
             "user:x",
         ] {
             assert_eq!(text.parse::<CallerId>(), Err(CallerIdError), "{text}");

@@ -7,6 +7,8 @@ use crate::{CallerKind, Rate, Rates};
 pub enum Category {
     /// Calls, catch-up reads, and stream updates that add a topic.
     Request,
+    /// Calls of Publish. They have the name and the rates of [`Category::Request`], and a count of their own (see [`Flow`]).
+    PublishRequest,
     /// Published envelopes.
     Publish,
     /// Published identity updates.
@@ -23,14 +25,28 @@ pub enum Category {
     Invitation,
     /// Agent proofs that must be verified. Not in the published specification.
     Proof,
-    /// KiB that are published or read, and topics that are queried. Not in the published specification.
-    Transfer,
+    /// KiB that are moved, and topics that are queried. Not in the published specification.
+    Transfer(Flow),
     /// Timestamps that the Registry signs. Not in the published specification.
     Timestamp,
 }
 
+/// A way in which bytes move. All have the same rates, and each has its own count. Others decide how much a caller must
+/// read, so reading must not use up its room to publish, nor old envelopes its room for new ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Flow {
+    /// The requests of Publish.
+    Published,
+    /// Queries, and the stored envelopes that a stream reads.
+    Read,
+    /// New envelopes that a stream delivers at once.
+    Live,
+    /// New envelopes that a shard sends to a stream, and that the stream does not deliver at once.
+    Skipped,
+}
+
 impl Category {
-    /// Every category.
+    /// Every category that has a name of its own.
     pub const ALL: [Self; 11] = [
         Self::Request,
         Self::Publish,
@@ -41,7 +57,7 @@ impl Category {
         Self::StreamRent,
         Self::Invitation,
         Self::Proof,
-        Self::Transfer,
+        Self::Transfer(Flow::Published),
         Self::Timestamp,
     ];
 
@@ -49,7 +65,7 @@ impl Category {
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
-            Self::Request => "request",
+            Self::Request | Self::PublishRequest => "request",
             Self::Publish => "publish",
             Self::IdentityUpdate => "identity_update",
             Self::ChainVerify => "chain_verify",
@@ -58,7 +74,7 @@ impl Category {
             Self::StreamRent => "stream_rent",
             Self::Invitation => "invitation",
             Self::Proof => "proof",
-            Self::Transfer => "transfer",
+            Self::Transfer(_) => "transfer",
             Self::Timestamp => "timestamp",
         }
     }
@@ -72,6 +88,7 @@ impl Category {
         let minute = |count| Rates::of(&[Rate::new(count, 60)]);
         let minute_and_hour = |minute, hour| Rates::of(&[Rate::new(minute, 60), Rate::new(hour, 3_600)]);
         match (self, kind) {
+            (Self::PublishRequest, _) => Self::Request.default_rates(kind),
             (Self::Request | Self::Publish, CallerKind::Agent) => minute_and_hour(12_000, 360_000),
             (Self::Request | Self::Publish, _) => minute_and_hour(60_000, 1_800_000),
             (Self::IdentityUpdate, _) => minute_and_hour(60, 600),
@@ -86,9 +103,9 @@ impl Category {
             (Self::Timestamp, CallerKind::Agent) => minute(120),
             (Self::Timestamp, _) => minute(600),
             // A short window: with a minute's bytes at once, a stranger would keep the runtime busy for that long.
-            (Self::Transfer, CallerKind::Ip) => Rates::of(&[Rate::new(64_000, 8)]),
-            (Self::Transfer, CallerKind::Agent) => Rates::of(&[Rate::new(32_000, 16)]),
-            (Self::Transfer, _) => minute_and_hour(1_000_000, 30_000_000),
+            (Self::Transfer(_), CallerKind::Ip | CallerKind::ApiKey) => Rates::of(&[Rate::new(64_000, 8)]),
+            (Self::Transfer(_), CallerKind::Agent) => Rates::of(&[Rate::new(32_000, 16)]),
+            (Self::Transfer(_), CallerKind::Jwt) => minute_and_hour(1_000_000, 30_000_000),
         }
     }
 }

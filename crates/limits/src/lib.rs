@@ -23,7 +23,7 @@ mod status;
 mod table;
 
 pub use caller::{Caller, CallerId, CallerIdError, CallerKind, network_of};
-pub use category::Category;
+pub use category::{Category, Flow};
 pub use limiter::{LimitCounters, Limiter, Rejections};
 pub use pool::{Lease, Pool};
 pub use rate::{Rate, Rates, RatesError};

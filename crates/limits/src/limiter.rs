@@ -62,7 +62,8 @@ impl Limiter {
     ) -> Result<(), u64> {
         let spends = self.spends(callers, category, cost);
         self.table.spend(&spends, now_ns).map_err(|denied| {
-            self.count(category.name(), callers[denied.index].kind());
+            let ((_, caller), ..) = &spends[denied.index];
+            self.count(category.name(), caller.kind());
             denied.delay_ms
         })
     }
@@ -104,11 +105,12 @@ impl Limiter {
         category: Category,
         cost: u64,
     ) -> Vec<((Category, CallerId), Rates, u64)> {
-        let spend = |caller: &CallerId| {
-            let rates = self.scale.rates(self.settings.rates(category, caller));
-            ((category, caller.clone()), rates, cost)
-        };
-        callers.iter().map(spend).collect()
+        let counts = callers
+            .iter()
+            .flat_map(|caller| self.settings.counts(category, caller));
+        counts
+            .map(|(counted, rates)| ((category, counted), self.scale.rates(rates), cost))
+            .collect()
     }
 
     fn count(&mut self, category: &str, kind: CallerKind) {
@@ -181,5 +183,45 @@ mod tests {
             let spends = (0..10).map(|_| limiter.spend(&agent_in_the_office(0), Category::Upload, 120, 0));
             assert_eq!(spends.flatten().count(), admitted);
         }
+    }
+
+    /// How many of `callers` can each spend the whole default rate of one, after each other.
+    fn admitted(overrides: &str, callers: impl Iterator<Item = String>) -> usize {
+        let mut settings = RateSettings::default();
+        settings.set_overrides(overrides).unwrap();
+        let mut limiter = Limiter::new(settings, Scale::default());
+        let spend = |caller: &String| {
+            limiter
+                .spend(&[caller.parse().unwrap()], Category::Upload, 120, 0)
+                .is_ok()
+        };
+        callers.filter(spend).count()
+    }
+
+    #[test]
+    fn the_networks_of_one_ipv6_site_get_twice_the_rates_of_one() {
+        for kind in ["ip:", "api_key:app@"] {
+            let networks = || (0..10).map(|subnet| format!("{kind}2001:db8:1:{subnet}::1"));
+            assert_eq!(admitted("", networks()), 2);
+            assert_eq!(
+                admitted(&format!("{kind}2001:db8:1::/48 upload=600/60"), networks()),
+                5
+            );
+            assert_eq!(
+                admitted(&format!("{kind}2001:db8:1:9::/64 upload=120/60"), networks()),
+                3
+            );
+            assert_eq!(
+                admitted("", (0..10).map(|site| format!("{kind}2001:db8:{site}::1"))),
+                10
+            );
+        }
+    }
+
+    #[test]
+    fn the_addresses_of_an_api_key_share_a_count_only_if_an_override_names_the_key() {
+        let users = || (0..10).map(|host| format!("api_key:app@192.0.2.{host}"));
+        assert_eq!(admitted("", users()), 10);
+        assert_eq!(admitted("api_key:app upload=360/60", users()), 3);
     }
 }

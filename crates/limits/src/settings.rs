@@ -2,10 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::{CallerId, CallerKind, Category, Rates};
+use crate::{CallerId, CallerKind, Category, Flow, Rates};
 
 /// The issuer in an override that matches a subject of every issuer.
 const ANY_ISSUER: &str = "*";
+
+/// An IPv6 /48 network may spend this many times the rates of one /64, so that one /64 cannot stop its neighbours.
+const SHARES_PER_SITE: u64 = 2;
 
 /// The rates that differ from the defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,9 +63,6 @@ impl RateSettings {
             let mut words = entry.split_whitespace();
             let Some(name) = words.next() else { continue };
             let caller: CallerId = name.parse().map_err(|error| format!("{name}: {error}"))?;
-            if caller.kind() == CallerKind::Ip && name.ends_with("/48") {
-                return Err(format!("{name}: rates count IPv6 callers by /64"));
-            }
             let rates = parse_override(words).map_err(|error| format!("{name}: {error}"))?;
             if self.overrides.insert(caller.to_string(), rates).is_some() {
                 return Err(format!("{name}: this caller has two entries"));
@@ -71,25 +71,53 @@ impl RateSettings {
         Ok(())
     }
 
-    /// The caller's override, or else the rates of its kind, or else those of the category, or else the default.
-    pub(crate) fn rates(&self, category: Category, caller: &CallerId) -> Rates {
+    /// Who is counted when `caller` spends in `category`, and at which rates.
+    ///
+    /// An override counts exactly the caller that it names, even a whole site or API key. Without one, the caller is
+    /// counted, and so is its site.
+    pub(crate) fn counts(
+        &self,
+        category: Category,
+        caller: &CallerId,
+    ) -> impl Iterator<Item = (CallerId, Rates)> + use<> {
+        let overridden = |name: CallerId| self.override_of(category, &name).map(|rates| (name, rates));
+        // An agent's rate is below a stranger's, who could then end the agent's stream by flooding one topic.
+        let counts = if (category, caller.kind()) == (Category::Transfer(Flow::Skipped), CallerKind::Agent) {
+            [None, None]
+        } else if !self.overrides.is_empty()
+            && let Some(count) = caller.names().find_map(overridden)
+        {
+            [Some(count), None]
+        } else {
+            let rates = self.of_kind(category, caller.kind());
+            let site = caller.site().map(|site| (site, rates.times(SHARES_PER_SITE)));
+            [Some((caller.clone(), rates)), site]
+        };
+        counts.into_iter().flatten()
+    }
+
+    fn override_of(&self, category: Category, caller: &CallerId) -> Option<Rates> {
         let of_caller = |caller: &str| {
             let mut rates = self.overrides.get(caller)?.iter();
-            rates.find_map(|(other, rates)| (*other == category).then_some(*rates))
+            rates.find_map(|(other, rates)| (other.name() == category.name()).then_some(*rates))
         };
-        let of_subject = || {
+        of_caller(caller.as_str()).or_else(|| {
             let (_, subject) = caller.as_str().split_once('#')?;
             of_caller(&format!("jwt:{ANY_ISSUER}#{subject}"))
-        };
-        let of_kind = |kind| {
+        })
+    }
+
+    /// The rates of the kind, or else those of the category, or else the default.
+    fn of_kind(&self, category: Category, kind: CallerKind) -> Rates {
+        let set_for = |kind| {
             let mut rates = self.rates.iter();
-            rates.find_map(|(other, of, rates)| ((*other, *of) == (category, kind)).then_some(*rates))
+            rates.find_map(|(other, of, rates)| {
+                ((other.name(), *of) == (category.name(), kind)).then_some(*rates)
+            })
         };
-        of_caller(caller.as_str())
-            .or_else(of_subject)
-            .or_else(|| of_kind(Some(caller.kind())))
-            .or_else(|| of_kind(None))
-            .unwrap_or_else(|| category.default_rates(caller.kind()))
+        set_for(Some(kind))
+            .or_else(|| set_for(None))
+            .unwrap_or_else(|| category.default_rates(kind))
     }
 }
 
@@ -133,7 +161,13 @@ mod tests {
         settings
             .set_overrides("jwt:*#ann upload=3/1; jwt:a#ann upload=4/1\njwt:a#bob push=5/1;")
             .unwrap();
-        let rates = |category, caller: &str| settings.rates(category, &caller.parse().unwrap()).to_string();
+        let rates = |category, caller: &str| {
+            let (_, rates) = settings
+                .counts(category, &caller.parse().unwrap())
+                .next()
+                .unwrap();
+            rates.to_string()
+        };
         let callers = [
             "ip:192.0.2.1",
             "jwt:a#bob",

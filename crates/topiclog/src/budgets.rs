@@ -23,7 +23,7 @@ pub struct Budgets {
     pub permanent: Budget,
     /// How much of each budget a caller may spend on one topic, 1 to 100.
     pub topic_percent: u32,
-    /// Accounts without a budget. A call's agent is charged instead, or else its address.
+    /// Accounts without a budget. A call's address is charged instead, unless it is listed too.
     pub exempt: Vec<CallerId>,
     /// Limits the topics of publishes that have many.
     pub wide_publish: Rates,
@@ -56,26 +56,21 @@ impl Default for Budgets {
     }
 }
 
-/// Who may pay for a call, in order: its account, its agent, its address.
+/// Who may pay for a call, in order: its account, then its address. Never its agent, because a new agent costs nothing.
 pub(crate) fn payers(caller: &Caller) -> impl Iterator<Item = CallerId> {
     let address = caller
         .address()
         .filter(|address| caller.account() != Some(address));
-    caller.charged().chain(address.cloned())
-}
-
-/// Widens an IPv6 caller to its /48. One home connection has hundreds of /64 networks, enough to take every share.
-pub(crate) fn whole_site(caller: &CallerId) -> CallerId {
-    caller.site().unwrap_or_else(|| caller.clone())
+    caller.account().into_iter().chain(address).cloned()
 }
 
 impl Budgets {
-    /// The first of `payers` that is not exempt.
+    /// The first of `payers` that is not exempt. An IPv6 caller pays as its whole site.
     pub(crate) fn payer(&self, mut payers: impl Iterator<Item = CallerId>) -> Option<CallerId> {
         payers
-            .find(|caller| !self.exempt.contains(caller))
+            .find(|caller| !caller.names().any(|name| self.exempt.contains(&name)))
             .as_ref()
-            .map(whole_site)
+            .map(CallerId::whole_site)
     }
 
     /// The size at which a shard refuses new envelopes, in bytes.
@@ -106,14 +101,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_exempt_key_without_an_agent_charges_the_site_of_its_address() {
+    fn an_exempt_key_charges_the_site_of_its_address_unless_that_is_exempt_too() {
         let caller = Caller::with_account(CallerId::api_key("app"), "ip:2001:db8:1:2::3".parse().ok());
-        let mut budgets = Budgets::default();
-        assert_eq!(budgets.payer(payers(&caller)).as_ref(), caller.account());
-        budgets.exempt.extend(caller.account().cloned());
-        assert_eq!(
-            budgets.payer(payers(&caller)).expect("a payer").as_str(),
-            "ip:2001:db8:1::/48"
-        );
+        for (exempt, expected) in [
+            (&[][..], Some("api_key:app@2001:db8:1::/48")),
+            (&["api_key:app"], Some("ip:2001:db8:1::/48")),
+            (&["api_key:app", "ip:2001:db8:1::/48"], None),
+        ] {
+            let budgets = Budgets {
+                exempt: exempt
+                    .iter()
+                    .map(|name| name.parse().expect("a caller"))
+                    .collect(),
+                ..Budgets::default()
+            };
+            assert_eq!(
+                budgets.payer(payers(&caller)).as_ref().map(CallerId::as_str),
+                expected
+            );
+        }
     }
 }

@@ -7,6 +7,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { connect } from "../clients.mjs";
 import * as envelopes from "../envelopes.mjs";
+import { AS_OPERATOR } from "../operator.mjs";
 import { SOON_MS, until } from "../until.mjs";
 import { keyOf, plainMeta } from "./history.mjs";
 
@@ -207,7 +208,7 @@ export class Workload {
     return this.#again("the boundary", async () => {
       const invoked = this.#history.tick();
       try {
-        const status = await this.#client().operator.getStatus({}, { timeoutMs: ATTEMPT_MS });
+        const status = await this.#client().operator.getStatus({}, { ...AS_OPERATOR, timeoutMs: ATTEMPT_MS });
         this.#history.statuses.push({
           invoked,
           returned: this.#history.tick(),

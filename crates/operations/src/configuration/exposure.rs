@@ -11,7 +11,7 @@ use crate::configuration::{Settings, Warning};
 pub struct Exposure {
     /// Whether other machines are served although credentials are off.
     pub(super) is_open: bool,
-    /// If unset, a public request may come from any page, and a local request only from a local page.
+    /// If unset, a public request may come from any page, and a request from this machine only from a local page.
     pub(super) origins: Option<Vec<Allowed>>,
 }
 
@@ -34,22 +34,46 @@ pub struct Arrival<'a> {
     pub origin: Option<&'a str>,
     /// The client's address, if the platform reports it.
     pub address: Option<IpAddr>,
+    /// The result of [`is_forwarded`].
+    pub is_forwarded: bool,
+}
+
+/// Whether a request's headers show that a proxy has passed it on. `header` returns the value for a name in lower case.
+pub fn is_forwarded(header: impl Fn(&str) -> Option<String>) -> bool {
+    // Development servers name the host that they serve, and no client.
+    let is_public = |host: String| !is_loopback(&format!("//{host}"));
+    ["forwarded", "via", "x-forwarded-for", "x-real-ip"]
+        .into_iter()
+        .any(|name| header(name).is_some())
+        || header("x-forwarded-host").is_some_and(is_public)
+        || header("x-forwarded-proto").is_some_and(|scheme| scheme != "http")
 }
 
 impl Arrival<'_> {
-    /// A stranger can send `host: localhost`, and a hostile page can point its own name at this machine. So the host
-    /// and the address must both be local.
+    /// A stranger can send `host: localhost`, a hostile page can point its own name at this machine, and a proxy on this
+    /// machine calls for anybody. So the host and the address must both be local, and no proxy may show.
     fn is_local(&self) -> bool {
-        is_loopback(self.url)
-            && self
-                .address
-                .is_none_or(|address| address.to_canonical().is_loopback())
+        is_loopback(self.url) && self.has_local_address() && !self.is_forwarded
     }
 
-    /// Behind a proxy that ends TLS, an `https` page calls an `http` URL.
+    fn has_local_address(&self) -> bool {
+        self.address
+            .is_none_or(|address| address.to_canonical().is_loopback())
+    }
+
+    /// Whether a browser on this machine may have sent the request. A page chooses the host and can add forwarding
+    /// headers, so those prove nothing. Only a certificate proves a public name.
+    fn may_be_from_local_browser(&self) -> bool {
+        self.has_local_address() && (self.url.starts_with("http:") || is_loopback(self.url))
+    }
+
+    /// Whether the deployment itself served the page. A hostile page can point its own name at the deployment (DNS
+    /// rebinding), so a name counts only with a certificate. Behind a proxy that ends TLS, an `https` page calls an
+    /// `http` URL.
     fn is_own(&self, origin: &str) -> bool {
+        let needs_no_dns = is_loopback(origin) || host(origin).parse::<IpAddr>().is_ok();
         authority(origin) == authority(self.url)
-            && (origin.starts_with("https:") || self.url.starts_with("http:"))
+            && (origin.starts_with("https:") || needs_no_dns && self.url.starts_with("http:"))
     }
 }
 
@@ -79,7 +103,7 @@ impl Settings {
         };
         let is_allowed = match &self.exposure.origins {
             Some(allowed) => allowed.iter().any(|allowed| allowed.matches(origin)),
-            None => !arrival.is_local() || is_loopback(origin),
+            None => !arrival.may_be_from_local_browser() || is_loopback(origin),
         };
         if !is_allowed {
             return Err(Status::permission_denied(
@@ -91,7 +115,7 @@ impl Settings {
 }
 
 impl Allowed {
-    /// Parses a comma-separated list. `self` adds nothing, because the deployment's own origin is always allowed.
+    /// Parses a comma-separated list. `self` adds nothing, because the deployment's own origin is allowed anyway.
     pub(super) fn parse_list(text: &str) -> Result<Vec<Self>, String> {
         let parse = |entry: &str| {
             Self::parse(&entry.to_ascii_lowercase()).ok_or_else(|| {
@@ -143,15 +167,19 @@ fn authority(url: &str) -> &str {
     url.split('/').nth(2).unwrap_or_default()
 }
 
-fn is_loopback(url: &str) -> bool {
+fn host(url: &str) -> &str {
     let host = match authority(url).strip_prefix('[') {
         Some(ipv6) => ipv6.split(']').next(),
         None => authority(url).split(':').next(),
     };
-    host.is_some_and(|host| {
-        host.rsplit('.').next() == Some("localhost")
-            || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
-    })
+    host.unwrap_or_default()
+}
+
+fn is_loopback(url: &str) -> bool {
+    host(url).rsplit('.').next() == Some("localhost")
+        || host(url)
+            .parse::<IpAddr>()
+            .is_ok_and(|address| address.is_loopback())
 }
 
 #[cfg(test)]
@@ -172,6 +200,7 @@ mod tests {
             url,
             origin,
             address: address.parse().ok(),
+            is_forwarded: false,
         };
         let checked = Settings::from_variables(variables, 0)
             .unwrap()
@@ -235,6 +264,50 @@ mod tests {
                 Code::PermissionDenied,
                 "{origin}"
             );
+        }
+    }
+
+    #[test]
+    fn a_page_gains_nothing_by_pointing_its_own_name_at_the_deployment() {
+        const REBOUND: &str = "http://rebound.example:8787/a";
+        let listed = [OPEN, ("CONCLAVE_ALLOWED_ORIGINS", "self")];
+        for (variables, origin, address) in [
+            (&listed[..], "http://rebound.example:8787", "192.168.0.7"),
+            (&[OPEN], "http://rebound.example:8787", "127.0.0.1"),
+            (&[OPEN], "https://other.example", "127.0.0.1"),
+        ] {
+            assert_eq!(
+                code(variables, REBOUND, Some(origin), address),
+                Code::PermissionDenied,
+                "{origin}"
+            );
+        }
+        for (url, origin) in [
+            ("http://192.168.0.2:8787/a", "http://192.168.0.2:8787"),
+            ("http://talk.example/a", "https://talk.example"),
+        ] {
+            assert_eq!(
+                code(&listed, url, Some(origin), "192.168.0.7"),
+                Code::Ok,
+                "{origin}"
+            );
+        }
+    }
+
+    #[test]
+    fn each_forwarding_header_shows_a_proxy_unless_it_only_names_a_local_server() {
+        for (name, value, expected) in [
+            ("forwarded", "for=192.0.2.1", true),
+            ("via", "1.1 proxy", true),
+            ("x-forwarded-for", "127.0.0.1", true),
+            ("x-real-ip", "192.0.2.1", true),
+            ("x-forwarded-host", "talk.example", true),
+            ("x-forwarded-proto", "https", true),
+            ("x-forwarded-host", "localhost:5173", false),
+            ("x-forwarded-proto", "http", false),
+        ] {
+            let header = |asked: &str| (asked == name).then(|| value.to_owned());
+            assert_eq!(is_forwarded(header), expected, "{name}: {value}");
         }
     }
 

@@ -6,6 +6,7 @@
 //! - [`variables`]: the list of variables, and the setting that each controls;
 //! - [`Warning`]: settings that work but are unsafe;
 //! - [`Exposure`]: which pages and machines may call;
+//! - [`Tokens`]: who may read the metrics and run commands;
 //! - [`Settings::summary`]: what the operator is shown;
 //! - `parse`: parsers for values.
 //!
@@ -15,6 +16,7 @@ mod exposure;
 mod parse;
 mod placement;
 mod summary;
+mod tokens;
 pub mod variables;
 mod warnings;
 
@@ -23,7 +25,6 @@ use std::rc::Rc;
 use conclave_credentials::{
     CredentialConfiguration,
     algorithm::Algorithm,
-    api_key::ApiKeys,
     configuration::SigningKeys,
     key_set::{KEY_COUNT_MAX, KID_BYTES_MAX},
 };
@@ -32,8 +33,9 @@ use conclave_registry::RegistryConfiguration;
 use conclave_topiclog::Configuration;
 use prost::Message as _;
 
-pub use exposure::{Arrival, Exposure};
+pub use exposure::{Arrival, Exposure, is_forwarded};
 pub use placement::Placement;
+pub use tokens::{OPERATOR, Privilege, Tokens};
 use variables::SettingsBuilder;
 pub use warnings::Warning;
 
@@ -65,21 +67,18 @@ pub struct Settings {
 pub struct Operations {
     /// Whether a line is written to the log for each request (OPS-018).
     pub request_logger: bool,
-    /// The API key, named [`OPERATOR`], for the metrics and the operator's commands. If unset, both are off.
-    pub token: Option<ApiKeys>,
+    /// The tokens for the metrics and the operator's commands. Each is off without its token.
+    pub tokens: Tokens,
 }
 
 impl Default for Operations {
     fn default() -> Self {
         Self {
             request_logger: true,
-            token: None,
+            tokens: Tokens::default(),
         }
     }
 }
-
-/// The name of the operator's token in logs. No other API key may use this name.
-pub const OPERATOR: &str = "operator";
 
 /// Why a deployment's configuration is invalid (CONF-065).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

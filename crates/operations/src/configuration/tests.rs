@@ -198,26 +198,33 @@ fn what_would_be_too_long_to_publish_is_refused_as_such() {
 }
 
 const OPERATOR_TOKEN: &str = "an-operators-token-of-32-bytes-and-more";
+const METRICS_TOKEN: &str = "a-metrics-token-of-32-bytes-and-more";
 const API_KEY: &str = "an-api-key-of-32-bytes-and-more-than-that";
 
 #[test]
-fn an_operators_token_reads_the_counters_and_may_call() {
+fn the_operators_token_allows_everything_and_the_metrics_token_only_the_metrics() {
     let settings = read(&[
         ("CONCLAVE_AUTH_ENABLED", "true"),
         ("CONCLAVE_AUTH_API_KEY_app", API_KEY),
         ("CONCLAVE_OPERATOR_TOKEN", OPERATOR_TOKEN),
+        ("CONCLAVE_METRICS_TOKEN", METRICS_TOKEN),
         ("CONCLAVE_REQUEST_LOGGER", "false"),
     ])
     .expect("usable");
     let credentials = settings.credentials.as_ref().expect("asked for");
     assert_eq!(credentials.api_keys.name_of(OPERATOR_TOKEN), Some(OPERATOR));
-    let operators = settings.operations.token.as_ref().expect("set");
-    assert_eq!(operators.name_of(OPERATOR_TOKEN), Some(OPERATOR));
+    let grants = |token| {
+        let header = format!("Bearer {token}");
+        [Privilege::Metrics, Privilege::Operator]
+            .map(|privilege| settings.operations.tokens.grant(privilege, Some(&header)))
+    };
     assert_eq!(
-        operators.name_of(API_KEY),
-        None,
-        "who may call is not an operator for it"
+        [OPERATOR_TOKEN, METRICS_TOKEN, API_KEY].map(grants),
+        [[true, true], [true, false], [false, false]]
     );
+    assert_eq!(credentials.api_keys.name_of(METRICS_TOKEN), None);
+    let same = ["CONCLAVE_OPERATOR_TOKEN", "CONCLAVE_METRICS_TOKEN"].map(|name| (name, OPERATOR_TOKEN));
+    assert!(read(&same).is_err());
     assert!(!settings.operations.request_logger);
     assert!(!format!("{settings:?}").contains(OPERATOR_TOKEN));
     assert_eq!(read(&[]).expect("usable").operations, Operations::default());
@@ -339,6 +346,7 @@ fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
             url,
             origin: None,
             address: None,
+            is_forwarded: false,
         })
     };
     let open = read(&[("CONCLAVE_OPEN", "true")]).expect("usable");

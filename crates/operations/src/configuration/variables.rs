@@ -4,7 +4,6 @@ use std::rc::Rc;
 
 use conclave_credentials::{
     Credentials,
-    api_key::ApiKeys,
     configuration::{self as credentials, SigningKeys},
     key_set::KeySet,
 };
@@ -24,7 +23,7 @@ use conclave_topiclog::{
 };
 
 use crate::configuration::{
-    ConfigurationError, Exposure, OPERATOR, Operations, PREFIX, Placement, Settings, Value,
+    ConfigurationError, Exposure, OPERATOR, Operations, PREFIX, Placement, Privilege, Settings, Value,
     exposure::Allowed, parse,
 };
 
@@ -40,7 +39,7 @@ const IDENTIFIER: &str = "IDENTIFIER";
 /// Must exceed the keepalive interval, or a stream would end before its second Ping.
 const MAX_PONG_WAIT_MS: &str = "MAX_PONG_WAIT_MS";
 
-/// The secret token that is required to read the metrics.
+/// The secret token for the operator's commands.
 const OPERATOR_TOKEN: &str = "OPERATOR_TOKEN";
 
 /// The error message for a variable whose value is a list or an object.
@@ -265,10 +264,13 @@ const NAMED: &[(&str, Set)] = &[
         set(&mut builder.operations.request_logger, parse::boolean(value))
     }),
     (OPERATOR_TOKEN, |builder, value| {
-        let mut token = ApiKeys::default();
-        let added = token.add(OPERATOR, value).map_err(|error| error.to_string());
         builder.operator_token = Some(value.to_owned());
-        set(&mut builder.operations.token, added.map(|()| Some(token)))
+        let added = builder.operations.tokens.set(Privilege::Operator, value);
+        added.map_err(|error| error.to_string())
+    }),
+    ("METRICS_TOKEN", |builder, value| {
+        let added = builder.operations.tokens.set(Privilege::Metrics, value);
+        added.map_err(|error| error.to_string())
     }),
 ];
 

@@ -9,7 +9,10 @@ use conclave_crypto::{
 use conclave_grpc_web::Status;
 use conclave_limits::{Caller, Category, LimitCounters, proof_refused, rate_limited};
 
-use super::{Backend, decode_message};
+use super::{
+    Backend, decode_message,
+    routes::{self, Route},
+};
 use crate::{
     answer,
     callers::{Callers, Meter},
@@ -24,20 +27,24 @@ const UNKNOWN_SIGNER_INTERVAL_MS: u64 = 1_000;
 const ACCESS_DEADLINE_MS: u32 = 5_000;
 
 impl<P: Platform> Backend<P> {
-    /// Checks the agent's `proof` and adds its agent to `caller`. Then charges one request.
+    /// Checks the agent's `proof` and adds its agent to `caller`. Then charges one request for the RPC at `path`.
     ///
     /// # Errors
     /// UNAUTHENTICATED for a bad proof, PERMISSION_DENIED for a suspended caller, RESOURCE_EXHAUSTED at a rate limit, and
     /// UNAVAILABLE for a proof if this process has never reached the Registry.
-    pub async fn admit(&self, caller: &mut Caller, proof: Option<&str>) -> Result<(), Status> {
+    pub async fn admit(&self, path: &str, caller: &mut Caller, proof: Option<&str>) -> Result<(), Status> {
         self.keep_access_list_fresh().await;
         if let Some(proof) = proof {
             let agent = self.proven_agent(proof, caller).await?;
             caller.set_proven_agent(agent);
         }
         let meter = self.meter(caller);
+        let category = match routes::find(path) {
+            Some(Route::Publish) => Category::PublishRequest,
+            _ => Category::Request,
+        };
         // Charge first, so that the calls of a suspended caller are limited too.
-        meter.spend(Category::Request, 1)?;
+        meter.spend(category, 1)?;
         meter.check_not_suspended()
     }
 

@@ -1,19 +1,24 @@
 //! The gRPC health protocol. All services share one status (OPS-004).
 //!
-//! A deployment is healthy if its platform is ready and the Sequencer responds. A response shows that the Sequencer's
-//! storage works, its schema is current and its deployment record matches the configuration.
+//! A deployment is healthy if its platform is ready and both the Sequencer and the Registry respond. A response shows
+//! that the object's storage works, its schema is current, and its deployment record or key matches the configuration.
 
 use std::collections::HashMap;
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_proto::grpc::health::v1::{
-    HealthCheckRequest, HealthCheckResponse, HealthListResponse, health_check_response::ServingStatus,
+use conclave_proto::{
+    Rpc as _,
+    conclave::registry::v1::registry_service::GetSigner,
+    grpc::health::v1::{
+        HealthCheckRequest, HealthCheckResponse, HealthListResponse, health_check_response::ServingStatus,
+    },
 };
+use futures_util::future::join;
 use prost::Message as _;
 
 use super::{Backend, CallContext, decode};
-use crate::platform::Platform;
+use crate::platform::{ObjectName, Platform};
 
 /// The known services. The empty name means the whole deployment.
 const SERVICES: [&str; 11] = [
@@ -35,7 +40,7 @@ pub(super) fn is_known(service: &str) -> bool {
     SERVICES.contains(&service)
 }
 
-/// A check that fails with at least this deadline shows that the Sequencer is down.
+/// A check that fails with at least this deadline shows that an object is down.
 const FAIR_DEADLINE_MS: u32 = 500;
 
 impl<P: Platform> Backend<P> {
@@ -60,12 +65,14 @@ impl<P: Platform> Backend<P> {
         Ok(HealthListResponse { statuses }.encode_to_vec())
     }
 
-    async fn is_sequencer_answering(&self, context: &CallContext) -> bool {
+    async fn are_objects_answering(&self, context: &CallContext) -> bool {
         let callers = self.isolate.callers(&self.configuration);
         if !callers.borrow_mut().health.may_call(self.platform.now_ns()) {
             return !callers.borrow().health.has_failed;
         }
-        let is_answering = self.ask_sequencer("instance", context).await.is_ok();
+        let registry = self.call(ObjectName::Registry, GetSigner::PATH, Vec::new(), context);
+        let (sequencer, registry) = join(self.ask_sequencer("instance", context), registry).await;
+        let is_answering = sequencer.is_ok() && registry.is_ok();
         // A caller's own short deadline must not make the deployment look down to others.
         if is_answering || context.deadline_ms.is_none_or(|ms| ms >= FAIR_DEADLINE_MS) {
             callers.borrow_mut().health.has_failed = !is_answering;
@@ -74,7 +81,7 @@ impl<P: Platform> Backend<P> {
     }
 
     pub(super) async fn is_serving(&self, context: &CallContext) -> bool {
-        self.platform.is_ready().await && self.is_sequencer_answering(context).await
+        self.platform.is_ready().await && self.are_objects_answering(context).await
     }
 
     pub(super) async fn health(&self, context: &CallContext) -> HealthCheckResponse {

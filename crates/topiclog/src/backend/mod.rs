@@ -2,6 +2,7 @@
 //!
 //! - `admission`: checks and charges the caller of each request; `publish_cost` and `transfer` add its other costs;
 //! - [`publish`]: Publish; its [`validation`] reads stored state through [`histories`] and [`finds`];
+//! - `invitations`: limits the size of an invitation;
 //! - [`query`]: Query and QueryNewest;
 //! - [`inboxes`]: serves GetInboxIds;
 //! - `wallets`: VerifySmartContractWalletSignatures;
@@ -19,6 +20,7 @@ mod finds;
 mod health;
 mod histories;
 mod inboxes;
+mod invitations;
 mod notification;
 mod operator;
 mod publish;
@@ -248,6 +250,9 @@ impl<P: Platform> Backend<P> {
                     .await
             }
             Some(Route::GetInstance) => self.ask_sequencer("instance", context).await,
+            Some(Route::GetStatus) if !context.caller.is_operator() => {
+                Err(Status::permission_denied("GetStatus needs the operator's token"))
+            }
             Some(Route::GetStatus) => self.ask_sequencer("status", context).await,
             Some(Route::Registry) => self
                 .call(

@@ -12,7 +12,7 @@ use conclave_proto::{
 };
 use prost::Message as _;
 
-use super::{Backend, CallContext, decode_message, publish_cost, validation::Rejection};
+use super::{Backend, CallContext, decode_message, invitations, publish_cost, validation::Rejection};
 use crate::{
     budgets::payers,
     meta, moved,
@@ -40,6 +40,7 @@ impl<P: Platform> Backend<P> {
         publish_cost::refuse_early(&meter, &message)?;
         let _memory = self.borrow_for_publish(&message, context).await?;
         let (publish, failure) = AdmittedPublish::decode_prefix(message, &self.configuration.limits);
+        let failure = invitations::first_too_large(&publish).or(failure);
         publish_cost::charge(&meter, &context.caller, publish.envelopes())?;
         let validate = async |backend: &Self| match &failure {
             None => backend
@@ -95,8 +96,8 @@ impl<P: Platform> Backend<P> {
             return refusal(failure);
         }
         match self.validate(before, context).await {
-            Err(Rejection::Refused(lower)) => refusal(&lower),
-            Ok(_) | Err(Rejection::Undecided(_)) => refusal(failure),
+            Err(Rejection::Refused(other)) if other.index() < failure.index() => refusal(&other),
+            _ => refusal(failure),
         }
     }
 }

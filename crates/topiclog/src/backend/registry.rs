@@ -1,9 +1,7 @@
 //! Builds the requests for the Registry object.
 
-use std::net::Ipv6Addr;
-
 use bytes::Bytes;
-use conclave_limits::{Caller, CallerId, CallerKind};
+use conclave_limits::Caller;
 use conclave_proto::{
     Rpc as _,
     conclave::{
@@ -33,27 +31,10 @@ pub(super) fn request(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
 
 /// The key of the registration rate. Never the agent: each new agent would bring a new allowance.
 fn charged(caller: &Caller) -> String {
-    let Some(account) = caller.account() else {
-        return String::new();
-    };
-    match (account.kind(), caller.address()) {
-        (CallerKind::Ip, _) => site(account),
-        // All users of an app may share its key.
-        (CallerKind::ApiKey, Some(address)) => format!("{account} {}", site(address)),
-        _ => account.to_string(),
-    }
-}
-
-/// Widens an IPv6 caller to its /48 network, because one customer often owns all of it.
-fn site(address: &CallerId) -> String {
-    let network = address.as_str().trim_start_matches("ip:").trim_end_matches("/64");
-    match network.parse::<Ipv6Addr>() {
-        Ok(network) => format!(
-            "ip:{}/48",
-            Ipv6Addr::from_bits(network.to_bits() & (u128::MAX << 80))
-        ),
-        Err(_) => address.to_string(),
-    }
+    caller
+        .account()
+        .map(|account| account.whole_site().to_string())
+        .unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -64,7 +45,7 @@ mod tests {
     fn registrations_count_by_subject_or_by_site() {
         for (account, address, expected) in [
             ("ip:2001:db8:1:2::3", "ip:2001:db8:1:2::3", "ip:2001:db8:1::/48"),
-            ("api_key:app", "ip:192.0.2.1", "api_key:app ip:192.0.2.1"),
+            ("api_key:app", "ip:192.0.2.1", "api_key:app@192.0.2.1"),
             ("jwt:app#alice", "ip:192.0.2.1", "jwt:app#alice"),
         ] {
             let caller = Caller::with_account(account.parse().expect("a caller"), address.parse().ok());

@@ -11,7 +11,7 @@ use conclave_limits::{CallerId, CallerKind, Lease, Pool, Table, rate_limited};
 
 use super::{Backend, CallContext};
 use crate::{
-    budgets::{payers, whole_site},
+    budgets::payers,
     evm::client::CONCURRENT_REQUESTS,
     platform::Platform,
     session::memory::{Memory, READ_POOL_UNITS},
@@ -61,7 +61,10 @@ fn holder(context: &CallContext) -> Option<CallerId> {
     let (account, address) = (context.caller.account(), context.caller.address());
     // All users of an app may share one API key, and one of them must not take the others' memory.
     let is_shared = account.is_some_and(|account| account.kind() == CallerKind::ApiKey);
-    address.filter(|_| is_shared).or(account).map(whole_site)
+    address
+        .filter(|_| is_shared)
+        .or(account)
+        .map(CallerId::whole_site)
 }
 
 /// The caller that a shard charges for loading archived bodies, as text. Empty for nobody.

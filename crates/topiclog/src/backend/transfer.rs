@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_limits::Category;
+use conclave_limits::{Category, Flow};
 
 use super::{
     Backend, CallContext,
@@ -24,20 +24,21 @@ impl<P: Platform> Backend<P> {
         message: Bytes,
         context: &CallContext,
     ) -> Result<P::Passed, Status> {
-        let is_read = match routes::find(path) {
-            Some(Route::Query | Route::QueryNewest) => true,
-            Some(Route::Publish) => false,
+        let flow = match routes::find(path) {
+            Some(Route::Query | Route::QueryNewest) => Flow::Read,
+            Some(Route::Publish) => Flow::Published,
             _ => return self.dispatch(path, message, context).await,
         };
+        let is_read = flow == Flow::Read;
         let topics = if is_read { message.len() / TOPIC_BYTES } else { 0 };
         let meter = self.meter(&context.caller);
         meter.spend(
-            Category::Transfer,
+            Category::Transfer(flow),
             message.len().div_ceil(1_024) + topics.min(TOPIC_UNITS_MAX),
         )?;
         let response = self.dispatch(path, message, context).await?;
         if is_read {
-            meter.owe_for_read(response.length());
+            meter.owe(flow, response.length() / 1_024);
         }
         Ok(response)
     }

@@ -21,8 +21,7 @@ pub(crate) struct AccessCache {
 
 impl AccessCache {
     pub(crate) fn is_suspended(&self, caller: &CallerId) -> bool {
-        let is_listed = |caller: &CallerId| self.suspended.contains(caller.as_str());
-        !self.suspended.is_empty() && (is_listed(caller) || caller.site().as_ref().is_some_and(is_listed))
+        !self.suspended.is_empty() && caller.names().any(|name| self.suspended.contains(name.as_str()))
     }
 
     /// Returns the number of a new read, unless one began in the last `interval_ms`.

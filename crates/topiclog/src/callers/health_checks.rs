@@ -1,18 +1,18 @@
-//! Limits how often health checks call the Sequencer. They are free for everybody, and every publish needs that object.
+//! Limits how often health checks call the Sequencer and the Registry. The checks are free for everybody.
 
 /// More checks than this in one second get the latest result.
 const CALLS_PER_SECOND_MAX: u32 = 20;
 
 #[derive(Debug, Default)]
 pub(crate) struct HealthChecks {
-    /// Whether the latest call to the Sequencer failed.
+    /// Whether the latest check of the objects failed.
     pub(crate) has_failed: bool,
     second: u64,
     calls: u32,
 }
 
 impl HealthChecks {
-    /// Counts a check, and returns whether it may call the Sequencer.
+    /// Counts a check, and returns whether it may call the objects.
     pub(crate) fn may_call(&mut self, now_ns: u64) -> bool {
         let second = now_ns / 1_000_000_000;
         self.calls = if second == self.second {

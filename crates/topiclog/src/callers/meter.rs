@@ -5,7 +5,7 @@ use std::{cell::RefCell, fmt, rc::Rc};
 use conclave_crypto::{AgentId, invitation_topic};
 use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
-use conclave_limits::{Caller, CallerId, Category, rate_limited};
+use conclave_limits::{Caller, CallerId, Category, Flow, rate_limited};
 
 use super::Callers;
 
@@ -72,14 +72,14 @@ impl Meter {
         })
     }
 
-    /// Charges for `bytes` that were read already. If there was no room for them, the next read waits.
-    pub(crate) fn owe_for_read(&self, bytes: usize) {
+    /// Charges for `kib` that have moved already. If there was no room for them, the next spend in `flow` waits.
+    pub(crate) fn owe(&self, flow: Flow, kib: usize) {
         if let Some(payer) = &self.payer {
             let limiter = &mut payer.callers.borrow_mut().limiter;
             limiter.owe(
                 &payer.charged,
-                Category::Transfer,
-                bytes as u64 / 1_024,
+                Category::Transfer(flow),
+                kib as u64,
                 (payer.now_ns)(),
             );
         }

@@ -2,7 +2,7 @@
 //!
 //! - `meter`: charges one caller, and checks which topics it may read;
 //! - `proofs`: caches verified agent proofs;
-//! - `health_checks`: keeps a flood of health checks away from the Sequencer;
+//! - `health_checks`: keeps a flood of health checks away from the objects;
 //! - `access`: caches the Registry's keys and the suspended callers.
 
 mod access;

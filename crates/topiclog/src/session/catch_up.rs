@@ -1,5 +1,5 @@
 //! Delivers each envelope exactly once: history by reading pages, and new envelopes from the shards' pushes. Start at
-//! `plan_reads` and `take_link`.
+//! `plan_reads` and `take_push`.
 //!
 //! Each registration tracks the last id queued for the client (`delivered`) and the highest id known to exist
 //! (`wanted`). A push includes the previous id on its topic, and is delivered only if it leaves no gap. Otherwise the
@@ -13,9 +13,10 @@
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::{
     StoredEnvelope, TopicPosition,
-    from_shard::{Link, Page, Run},
+    from_shard::{Link, Page, Push, Run},
     to_shard::{Message as Outgoing, Read},
 };
+use prost::Message as _;
 
 use super::{machine::Session, output::FRAME_ENVELOPES_MAX, registrations::RegistrationId};
 use crate::{meta::topic_of, sequencer::SEQUENCE_ID_MAX};
@@ -100,26 +101,40 @@ impl Session {
         Ok(())
     }
 
-    pub(super) fn take_link(&mut self, link: Link) -> Result<(), Status> {
+    /// Takes a shard's new envelopes, and pays for each, whether it is delivered or not.
+    pub(super) fn take_push(&mut self, push: Push) -> Result<(), Status> {
+        let mut skipped_bytes = 0;
+        for link in push.links {
+            let bytes = link.encoded_len();
+            if !self.take_link(link, bytes)? {
+                skipped_bytes += bytes.next_multiple_of(1_024);
+            }
+        }
+        self.charges.pay_skipped(skipped_bytes)
+    }
+
+    /// Returns whether the envelope was delivered.
+    fn take_link(&mut self, link: Link, bytes: usize) -> Result<bool, Status> {
         let stored = link.stored.unwrap_or_default();
         let Some(id) = self.registrations.find(topic_of(&stored)) else {
-            return Ok(());
+            return Ok(false);
         };
         let Some(registration) = self.registrations.get(id) else {
-            return Ok(());
+            return Ok(false);
         };
         let sequence_id = sequence_id_of(&stored);
         if sequence_id <= registration.delivered || self.updates.is_ended {
-            return Ok(());
+            return Ok(false);
         }
         let is_next = !registration.is_behind() && link.previous <= registration.delivered;
-        if registration.is_live && is_next {
+        let is_delivered = registration.is_live && is_next && self.charges.pay_live(bytes);
+        if is_delivered {
             self.output.push_live(stored)?;
             self.registrations.deliver(id, sequence_id);
         } else {
             self.registrations.want(id, sequence_id);
         }
-        Ok(())
+        Ok(is_delivered)
     }
 
     /// Abandons the shard's pending read and puts its topics back at the front of the queue.

@@ -1,11 +1,11 @@
-//! Charges a stream's caller for its rent, its updates and its catch-up reads (RATE-030 to RATE-034). Live delivery is
-//! free.
+//! Charges a stream's caller for its rent, its updates and its catch-up reads (RATE-030 to RATE-034), and for live
+//! delivery (docs/decisions/0047-who-pays.md).
 
 use std::task::Context;
 
 use conclave_envelope::request::TopicPosition;
 use conclave_grpc_web::Status;
-use conclave_limits::Category;
+use conclave_limits::{Category, Flow, rate_limited};
 
 use super::{
     driver::{Timer, start_timer},
@@ -30,11 +30,11 @@ pub(crate) struct Charges {
 impl Charges {
     /// Checks the first `topics` of a stream, and pays the first rent.
     pub(crate) fn open(meter: Meter, topics: &[TopicPosition]) -> Result<Self, Status> {
-        meter.check_may_read(topics.iter().map(|position| &position.topic))?;
         let mut charges = Self {
             meter,
             ..Self::default()
         };
+        charges.check_new(topics)?;
         charges.pay_rent(topics.len())?;
         Ok(charges)
     }
@@ -48,8 +48,7 @@ impl Charges {
 
     /// Checks and pays for an update that adds `new` topics and leaves `topic_count`. An error ends the stream.
     pub(super) fn update(&mut self, new: &[TopicPosition], topic_count: usize) -> Result<(), Status> {
-        self.meter
-            .check_may_read(new.iter().map(|position| &position.topic))?;
+        self.check_new(new)?;
         self.pay_rent(topic_count)?;
         // To retry, the client must open a stream and send the update again.
         self.meter
@@ -58,7 +57,7 @@ impl Charges {
 
     /// Pays for one catch-up read. Otherwise sets `read_delay_ms` and returns `false`.
     pub(super) fn pay_read(&mut self) -> bool {
-        let delay_ms = [Category::Transfer, Category::Request]
+        let delay_ms = [Category::Transfer(Flow::Read), Category::Request]
             .into_iter()
             .find_map(|category| self.meter.try_spend(category, 1).err());
         self.read_delay_ms = delay_ms.map(|delay_ms| u32::try_from(delay_ms).unwrap_or(u32::MAX));
@@ -67,7 +66,36 @@ impl Charges {
 
     /// Pays for the `bytes` that a catch-up read returned.
     pub(super) fn pay_page(&self, bytes: usize) {
-        self.meter.owe_for_read(bytes);
+        self.meter.owe(Flow::Read, bytes / 1_024);
+    }
+
+    /// Pays to deliver a new envelope of `bytes` at once. With `false`, its topic must catch up by reading. A flooded
+    /// topic then stays behind, and leaves this count to the caller's other topics.
+    pub(super) fn pay_live(&self, bytes: usize) -> bool {
+        let paid = self
+            .meter
+            .try_spend(Category::Transfer(Flow::Live), bytes.div_ceil(1_024));
+        paid.is_ok()
+    }
+
+    /// Pays for `bytes` of new envelopes that a shard has sent in vain. An error ends the stream, because nothing else
+    /// stops the shard.
+    pub(super) fn pay_skipped(&self, bytes: usize) -> Result<(), Status> {
+        let (category, kib) = (Category::Transfer(Flow::Skipped), bytes.div_ceil(1_024));
+        self.meter
+            .spend(category, kib)
+            .inspect_err(|_| self.meter.owe(Flow::Skipped, kib))
+    }
+
+    /// Refuses `new` topics while the caller owes for skipped envelopes. Otherwise it could replace each stream that ends.
+    fn check_new(&self, new: &[TopicPosition]) -> Result<(), Status> {
+        self.meter
+            .check_may_read(new.iter().map(|position| &position.topic))?;
+        let category = Category::Transfer(Flow::Skipped);
+        match self.meter.delay_ms(category, usize::from(!new.is_empty())) {
+            0 => Ok(()),
+            delay_ms => Err(rate_limited(category.name(), delay_ms)),
+        }
     }
 
     fn pay_rent(&mut self, topic_count: usize) -> Result<(), Status> {

@@ -211,9 +211,7 @@ impl Session {
                 self.charges.pay_page(page.encoded_len());
                 self.take_page(place, page)?;
             }
-            Incoming::Push(push) => {
-                push.links.into_iter().try_for_each(|link| self.take_link(link))?;
-            }
+            Incoming::Push(push) => self.take_push(push)?,
             Incoming::Reintroduce(_) => self.reintroduce(place),
             Incoming::Failure(failure) => return Err(answer::from_failure(failure)),
         }

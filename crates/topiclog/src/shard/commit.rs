@@ -34,7 +34,7 @@ use super::{
     queue::{Content, Item, Next, Queue, Waiting},
     rows::Found,
 };
-use crate::{budgets::whole_site, placement::Placement, platform::ObjectPlatform, status};
+use crate::{placement::Placement, platform::ObjectPlatform, status};
 
 /// The state of the loop.
 #[derive(Debug, Default)]
@@ -113,7 +113,10 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     fn borrow(&self, pool: &Pool, category: &str, callers: &[CallerId], units: u64) -> Result<Lease, Status> {
-        let mut lease = pool.lease(callers.first().map(whole_site).as_ref(), self.platform.now_ns());
+        let mut lease = pool.lease(
+            callers.first().map(CallerId::whole_site).as_ref(),
+            self.platform.now_ns(),
+        );
         match lease.try_resize(units, 0) {
             true => Ok(lease),
             false => Err(status::busy(category)),

@@ -187,7 +187,7 @@ impl Queue {
         let caller = item
             .content()
             .and_then(|content| content.callers.first())
-            .cloned();
+            .map(CallerId::whole_site);
         let work = (item.envelopes() + bytes / BYTES_PER_WORK).max(1) as u64;
         let previous = self.waiting.iter().rfind(|entry| entry.caller == caller);
         let turn = previous.map_or(0, |entry| entry.turn).max(self.turn) + work;

@@ -170,12 +170,15 @@ impl Client {
     /// Requests the boundary and the last allocated id, without retrying.
     pub(super) async fn status(&self) -> Result<(Option<u64>, u64), Status> {
         let response = self
-            .ask::<GetStatus, _>(Asked::Status, &GetStatusRequest {}, self.context(), |response| {
-                Came::Status {
+            .ask::<GetStatus, _>(
+                Asked::Status,
+                &GetStatusRequest {},
+                CallContext::operator(),
+                |response| Came::Status {
                     boundary: response.closed_allocation_boundary,
                     last_allocated: response.last_allocated_sequence_id,
-                }
-            })
+                },
+            )
             .await?;
         Ok((
             response.closed_allocation_boundary,

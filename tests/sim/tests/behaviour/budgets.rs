@@ -1,6 +1,8 @@
 //! Tests the storage budgets: who is refused, that a refusal stores nothing, and what counting costs.
 
-use conclave_grpc_web::Status;
+use conclave_conversation::binding::INVITATION_BYTES_MAX;
+use conclave_crypto::{AgentId, invitation_topic};
+use conclave_grpc_web::{Code, Status};
 use conclave_limits::{Caller, CallerId, limited_category, retry_delay_ms};
 use conclave_proto::xmtp::backend::v1::{
     ClientEnvelope, PublishRequest, PublishResponse, publish_service::Publish,
@@ -24,11 +26,7 @@ fn world_with(shard_count: u32, change: impl FnOnce(&mut Budgets)) -> World {
 }
 
 fn store(world: &World, name: &str, envelopes: Vec<ClientEnvelope>) -> Result<PublishResponse, Status> {
-    world.run(call::<Publish>(
-        &world.client(),
-        &PublishRequest { envelopes },
-        by(name),
-    ))
+    store_as(world, by(name), envelopes)
 }
 
 /// Publishes `make(0)`, `make(1)` and so on. Returns how many were stored, and the first refusal.
@@ -70,6 +68,63 @@ fn a_stranger_cannot_use_up_the_budget_of_another_callers_topic() {
     assert_eq!((stored, category(&refusal).as_str()), (17, "topic_storage"));
     assert!(store(&world, "alice", vec![welcome([1; 32], "hello")]).is_ok());
     assert!(store(&world, "eve", vec![welcome([2; 32], "hello")]).is_ok());
+}
+
+/// A call with the API key `app` from 192.0.2.`host`, by the agent numbered `agent`.
+fn by_user(host: u8, agent: u32) -> CallContext {
+    let address = CallerId::address([192, 0, 2, host].into());
+    let mut caller = Caller::with_account(CallerId::api_key("app"), Some(address));
+    caller.set_proven_agent(AgentId::from_bytes(u128::from(agent).to_be_bytes()));
+    CallContext::of(caller)
+}
+
+fn store_as(
+    world: &World,
+    context: CallContext,
+    envelopes: Vec<ClientEnvelope>,
+) -> Result<PublishResponse, Status> {
+    world.run(call::<Publish>(
+        &world.client(),
+        &PublishRequest { envelopes },
+        context,
+    ))
+}
+
+#[test]
+fn a_user_of_a_shared_key_spends_only_its_own_budget_and_new_agents_add_nothing_to_it() {
+    for exempt in [Vec::new(), vec![CallerId::api_key("app")]] {
+        let world = world_with(1, |budgets| {
+            (budgets.permanent.envelopes, budgets.exempt) = (16, exempt)
+        });
+        let begin = |host, n| store_as(&world, by_user(host, n), vec![message(&group(n), "a new topic")]);
+        let refusal = (0..40).find_map(|n| begin(1, n).err()).expect("a refusal");
+        assert_eq!(category(&refusal), "permanent_storage");
+        assert!(begin(2, 99).is_ok());
+    }
+}
+
+#[test]
+fn an_invitation_topic_takes_the_largest_invitation_and_no_more() {
+    let world = World::new(1);
+    let topic = invitation_topic::of(AgentId::from_bytes([7; 16]));
+    let invitation = |bytes| welcome(topic[1..].try_into().expect("a key"), &"x".repeat(bytes));
+    let too_large = vec![message(&group(0), "first"), invitation(INVITATION_BYTES_MAX + 64)];
+    let refusal = store_as(&world, by_user(1, 1), too_large).expect_err("too large");
+    assert_eq!(refusal.code, Code::InvalidArgument);
+    assert!(
+        refusal.message.starts_with("envelope 1: an invitation topic"),
+        "{refusal}"
+    );
+    assert_eq!(world.read_all(&group_topic(&group(0))), []);
+    let other_topic = welcome([1; 32], &"x".repeat(2 * INVITATION_BYTES_MAX));
+    assert!(
+        store_as(
+            &world,
+            by_user(1, 1),
+            vec![invitation(INVITATION_BYTES_MAX), other_topic]
+        )
+        .is_ok()
+    );
 }
 
 #[test]

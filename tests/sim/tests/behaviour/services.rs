@@ -99,6 +99,17 @@ fn every_service_shares_one_health() {
 }
 
 #[test]
+fn a_deployment_whose_registry_does_not_answer_is_not_serving() {
+    let world = World::new(1);
+    world.on_call(|to, _| match to {
+        ObjectName::Registry => CallFate::LoseAnswer,
+        _ => CallFate::Answer,
+    });
+    let check = world.call::<health::Check>(&HealthCheckRequest::default());
+    assert_eq!(check.expect("a status").status(), ServingStatus::NotServing);
+}
+
+#[test]
 fn a_watch_reports_the_health_now_and_whenever_it_changes() {
     let world = World::new(1);
     let watch = |service: &str| {

@@ -1,16 +1,21 @@
-//! What a stream's caller pays: rent, updates and catch-up reads (RATE-030 to RATE-034).
+//! What a stream's caller pays: rent, updates and catch-up reads (RATE-030 to RATE-034), and live delivery.
 
 use std::{ops::Range, rc::Rc};
 
+use conclave_crypto::AgentId;
 use conclave_grpc_web::Status;
-use conclave_limits::{Caller, CallerId, rate_limited};
+use conclave_limits::rate_limited;
 use conclave_proto::{
     Rpc as _,
-    xmtp::backend::v1::{TopicQuery, subscribe_response::Response, subscription_service::Subscribe},
+    xmtp::backend::v1::{
+        PublishRequest, QueryRequest, TopicQuery, publish_service::Publish, query_service::Query,
+        subscribe_response::Response, subscription_service::Subscribe,
+    },
 };
-use conclave_topiclog::{Backend, CallContext, Configuration};
+use conclave_topiclog::{Backend, Configuration};
 
 use super::{
+    budgets::{by, category},
     client::*,
     world::{Worker, World},
 };
@@ -30,7 +35,8 @@ fn limited(name: &str, rates: &str) -> (World, Rc<Backend<Worker>>) {
 
 /// Opens a stream and takes its Started frame.
 fn open(world: &World, backend: &Rc<Backend<Worker>>) -> Result<Duplex, Status> {
-    let context = CallContext::of(Caller::with_account(CallerId::api_key("app"), None));
+    let mut context = by("app");
+    context.caller.set_proven_agent(AgentId::from_bytes([1; 16]));
     let backend = Rc::clone(backend);
     let (stream, requests) = world.run(async move { backend.duplex(Subscribe::PATH, &context).await })?;
     let mut duplex = Duplex { stream, requests };
@@ -108,4 +114,70 @@ fn a_denied_read_waits_and_skips_nothing_while_live_delivery_goes_on() {
     assert_eq!(delivered(&world, &mut stream), [live]);
     world.advance_ms(1_000);
     assert_eq!(delivered(&world, &mut stream), [old, behind]);
+}
+
+/// Publishes an envelope that costs 10 KiB to deliver, and returns its id.
+fn say_much(world: &World, topic: u32, n: u32) -> u64 {
+    world.say(&group(topic), &format!("{n:09900}"))
+}
+
+// API-254
+#[test]
+fn a_flooded_topic_falls_behind_and_skips_nothing_while_another_stays_live() {
+    let (world, backend) = limited("TRANSFER_AGENT", "55/55");
+    let mut stream = open(&world, &backend).expect("a stream");
+    stream.update(1, topics(0..2), &[]);
+    stream.frames(&world);
+    let flood = Vec::from_iter((0..13).map(|n| say_much(&world, 0, n)));
+    let mut seen = delivered(&world, &mut stream);
+    assert!(seen.len() < flood.len(), "{seen:?}");
+    let friend = world.say(&group(1), "hello");
+    assert_eq!(delivered(&world, &mut stream), [friend]);
+    world.advance_ms(30_000);
+    seen.extend(delivered(&world, &mut stream));
+    assert_eq!(seen, flood);
+}
+
+#[test]
+fn many_streams_on_one_topic_get_only_their_callers_rate_and_end_when_the_shard_sends_in_vain() {
+    let (world, backend) = limited("TRANSFER", "100/100");
+    let mut streams = [(); 40].map(|()| open(&world, &backend).expect("a stream"));
+    for stream in &mut streams {
+        stream.update(1, topics(0..1), &[]);
+        stream.frames(&world);
+    }
+    say_much(&world, 0, 0);
+    let outcomes = streams.each_mut().map(|stream| stream.frames(&world));
+    let served = outcomes.iter().filter(|(frames, _)| !frames.is_empty()).count();
+    let endings = outcomes
+        .iter()
+        .filter_map(|(_, ended)| ended.as_ref()?.as_ref().err());
+    assert_eq!(served, 17, "ten live, and seven that read at once");
+    assert_eq!(Vec::from_iter(endings.map(category)), ["transfer"; 20]);
+    let mut replacement = open(&world, &backend).expect("a stream");
+    replacement.update(1, topics(0..1), &[]);
+    assert_refused(&world, &mut replacement, "transfer", 201_000);
+}
+
+#[test]
+fn a_caller_that_has_read_too_much_can_still_publish() {
+    let (world, backend) = limited("TRANSFER", "15/15");
+    let _stored = [0, 1].map(|n| say_much(&world, 0, n));
+    let query = QueryRequest {
+        queries: topics(0..1),
+        limit: 2,
+    };
+    let read = || world.run(call::<Query>(&backend, &query, by("app")));
+    assert!(read().is_ok());
+    assert_eq!(category(&read().expect_err("no room")), "transfer");
+    let envelopes = vec![message(&group(1), "to a friend")];
+    assert!(
+        world
+            .run(call::<Publish>(
+                &backend,
+                &PublishRequest { envelopes },
+                by("app")
+            ))
+            .is_ok()
+    );
 }
