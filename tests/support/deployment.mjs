@@ -16,6 +16,7 @@ import { SOON_MS, until } from "./until.mjs";
  * @property {Record<string, string | number | boolean>} [variables] The Worker's variables.
  * @property {boolean} [testBuild] Enables the Worker's test-only features.
  * @property {boolean} [direct] Omits the gateway, to measure the Worker alone.
+ * @property {string} [trustedProxies] The addresses whose `X-Forwarded-For` the gateway believes.
  */
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
@@ -54,20 +55,28 @@ export class Deployment {
    * Starts a deployment and waits until it answers.
    * @param {Options} [options]
    */
-  static async start({ shards = 16, state, port = 0, variables = {}, testBuild = false, direct = false } = {}) {
+  static async start({
+    shards = 16,
+    state,
+    port = 0,
+    variables = {},
+    testBuild = false,
+    direct = false,
+    trustedProxies,
+  } = {}) {
     const flags = ["--port", String(port), "--worker", testBuild ? "target/worker-test" : "target/worker"];
     for (const [name, value] of Object.entries({ ...variables, CONCLAVE_SHARDS: shards }))
       flags.push("--var", `${name}=${value}`);
     if (state) flags.push("--state", state);
     if (!direct) flags.push("--gateway", GATEWAY);
-    const deployment = new Deployment(flags);
+    const deployment = new Deployment(flags, { CONCLAVE_GATEWAY_TRUSTED_PROXIES: trustedProxies });
     await deployment.#waitUntilReady();
     return deployment;
   }
 
-  /** @param {string[]} flags */
-  constructor(flags) {
-    this.#process = spawn(process.execPath, [SERVER, ...flags], { cwd: root });
+  /** @param {string[]} flags @param {NodeJS.ProcessEnv} [env] */
+  constructor(flags, env) {
+    this.#process = spawn(process.execPath, [SERVER, ...flags], { cwd: root, env: { ...process.env, ...env } });
     // The line says that the build is there. The input stays open: the server ends when this process closes it.
     this.#process.stdin.on("error", () => {}).write("\n");
     this.#process.stderr.on("data", (chunk) => this.#log.push(chunk));

@@ -217,15 +217,15 @@ export const TRANSPORTS = {
 
 /** A WebSocket client that sends frames but reads nothing until `read` is called. */
 export class DeafSocket {
-  #connection = new net.Socket();
+  connection = new net.Socket();
 
-  /** @param {string} url @returns {Promise<DeafSocket>} */
-  static open(url) {
+  /** @param {string} url @param {{ address?: string }} [options] @returns {Promise<DeafSocket>} */
+  static open(url, { address } = {}) {
     const deaf = new DeafSocket();
     const { hostname, port, host } = new URL(url);
     return new Promise((resolve, reject) => {
-      const connection = deaf.#connection.connect({ port: Number(port), host: hostname });
-      connection.once("error", reject);
+      const connection = deaf.connection.connect({ port: Number(port), host: hostname, localAddress: address });
+      connection.on("error", reject);
       connection.once("data", (head) => {
         connection.pause();
         if (head.toString("latin1").startsWith("HTTP/1.1 101")) resolve(deaf);
@@ -250,24 +250,24 @@ export class DeafSocket {
   send(request) {
     const message = frame(Buffer.from(encode("xmtp.backend.v1.SubscribeRequest", { request })));
     if (message.length > 125) throw new Error("too long for this client");
-    this.#connection.write(Buffer.concat([Buffer.from([0x82, 0x80 | message.length, 0, 0, 0, 0]), message]));
+    this.connection.write(Buffer.concat([Buffer.from([0x82, 0x80 | message.length, 0, 0, 0, 0]), message]));
   }
 
   /** Reads until a status comes, and resolves with it; with `undefined` when the connection ends without one. */
   read() {
     return new Promise((resolve) => {
       let end = Buffer.alloc(0);
-      this.#connection.on("data", (/** @type {Buffer} */ piece) => {
+      this.connection.on("data", (/** @type {Buffer} */ piece) => {
         end = Buffer.concat([end, piece]).subarray(-512);
         const found = /grpc-status:(\d+)\r\n/.exec(end.toString("latin1"));
         if (found) resolve(Number(found[1]));
       });
-      this.#connection.on("close", () => resolve(undefined));
-      this.#connection.resume();
+      this.connection.on("close", () => resolve(undefined));
+      this.connection.resume();
     });
   }
 
   leave() {
-    this.#connection.destroy();
+    this.connection.destroy();
   }
 }

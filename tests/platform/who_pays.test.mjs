@@ -1,0 +1,71 @@
+// Runs attacks whose cost once fell on somebody else, each beside its victim. tests/sim and the crates test the rules.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { test } from "node:test";
+import { ATTACKER, whileRefused } from "../support/attacked.mjs";
+import * as fillSharedKey from "../support/attacks/fill_shared_key.mjs";
+import * as halfSentMessages from "../support/attacks/half_sent_messages.mjs";
+import * as manyNetworks from "../support/attacks/many_networks.mjs";
+import * as multiplyDelivery from "../support/attacks/multiply_delivery.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { frame } from "../support/raw.mjs";
+import { TRANSPORTS } from "../support/subscriber.mjs";
+import { until } from "../support/until.mjs";
+
+const MIB = 1 << 20;
+const OUT_OF_RANGE = 11;
+const skip = process.platform !== "linux" && "needs /proc and several loopback addresses";
+
+/** Starts the deployment that an attack asks for, and its victim. */
+async function start(t, { variables, trustedProxies, victim: startVictim }, more) {
+  const deployment = await Deployment.start({ shards: 1, trustedProxies, variables: { ...variables, ...more } });
+  t.after(() => deployment.stop());
+  const victim = await startVictim(deployment.url);
+  t.after(() => victim.leave?.());
+  await victim.act();
+  return { deployment, url: deployment.url, victim };
+}
+
+test("unfinished WebSocket messages stay out of the runtime, and long ones close their sockets", {
+  skip,
+}, async (t) => {
+  const { deployment, url, victim } = await start(t, halfSentMessages);
+  const status = `/proc/${deployment.runtimes()[0].pid}/status`;
+  const residentBytes = () => 1024 * Number(/VmRSS:\s*(\d+)/.exec(fs.readFileSync(status, "utf8"))[1]);
+  const [before, stop, counts] = [residentBytes(), new AbortController(), {}];
+  const attacking = halfSentMessages.attack({ url, address: ATTACKER, signal: stop.signal, counts });
+  try {
+    await until("all messages to be written", () => counts.sent === 52);
+    const grown = residentBytes() - before;
+    assert.ok(grown < 80 * MIB, `${grown} bytes`);
+    await until("the sockets with long messages to be closed", () => counts.closed >= 12);
+    await victim.act();
+  } finally {
+    stop.abort();
+    await attacking;
+  }
+
+  const [long, longer] = await Promise.all([1, 2].map(() => TRANSPORTS["a WebSocket"].open(url)));
+  long.sendFrame(frame(Buffer.alloc(4 * MIB + 1)));
+  longer.sendFrame(frame(Buffer.alloc(5 * MIB)));
+  assert.deepEqual([await long.closed(), await longer.closed()], [4000 + OUT_OF_RANGE, 1009]);
+});
+
+test("a user who fills the storage with an app's key does not stop another user", { skip }, async (t) => {
+  const { url, victim } = await start(t, fillSharedKey, { CONCLAVE_BUDGET_PERMANENT_MIB: 2 });
+  await whileRefused(fillSharedKey.attack, url, "permanent_storage", victim.act);
+});
+
+test("an address pays for each delivery to its WebSockets", { skip }, async (t) => {
+  const { url, victim } = await start(t, multiplyDelivery, { CONCLAVE_RATE_TRANSFER: "2000/86400" });
+  const { delivered } = await whileRefused(multiplyDelivery.attack, url, "ended", victim.act);
+  // Each publish would make 10 MB. Live delivery has 2 MB, and so has reading, whose last pages may exceed that.
+  assert.ok(delivered > MIB && delivered < 12 * MIB, `${delivered} bytes`);
+});
+
+test("ten networks of one IPv6 site get the rates of two", { skip }, async (t) => {
+  const { url, victim } = await start(t, manyNetworks, { CONCLAVE_RATE_PUBLISH: "3000/86400" });
+  const { admitted } = await whileRefused(manyNetworks.attack, url, "publish", victim.act);
+  assert.equal(admitted, 6);
+});

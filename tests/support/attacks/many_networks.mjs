@@ -1,0 +1,26 @@
+// Publishes without a pause from ten IPv6 /64 networks of one /56. A trusted proxy's header names them.
+
+/** @import { Attacker } from "../flood.mjs" */
+import { groupId, groupMessage } from "../envelopes.mjs";
+import { PUBLISH, bodyOf, flood } from "../flood.mjs";
+import { beginner } from "../victims.mjs";
+
+export const title = "publish without a pause from ten /64 networks of one /56";
+
+export const variables = { CONCLAVE_OPEN: true };
+export const trustedProxies = "127.0.0.0/8";
+
+/** A caller in the next /48 network. @param {string} url */
+export const victim = (url) => beginner(url, { "x-forwarded-for": "[2001:db8:2::1]:50000" });
+
+/** @param {Attacker} options */
+export async function attack({ counts = {}, ...target }) {
+  // Duplicates store nothing, so only the rate limit stops them.
+  const body = bodyOf("PublishRequest", { envelopes: Array(1_000).fill(groupMessage(groupId(), "again")) });
+  const from = (/** @type {number} */ subnet) => ({ "x-forwarded-for": `[2001:db8:1:${subnet}::1]:50000` });
+  const options = { connections: 2, path: PUBLISH, body: () => body };
+  await Promise.all(
+    Array.from({ length: 10 }, (_, subnet) => flood({ ...target, counts, headers: from(subnet) }, options)),
+  );
+  return counts;
+}

@@ -1,0 +1,42 @@
+// Subscribes to its own topic on many WebSockets, so that the deployment delivers each publish many times.
+
+/** @import { Attacker } from "../flood.mjs" */
+import { setTimeout as pause } from "node:timers/promises";
+import { groupId, groupMessageOf, groupTopic } from "../envelopes.mjs";
+import { PUBLISH, bodyOf, call, variantOf } from "../flood.mjs";
+import { DeafSocket } from "../subscriber.mjs";
+
+export { listener as victim } from "../victims.mjs";
+
+export const title = "have 1.5 MB a second delivered to each of 200 WebSockets";
+
+const SOCKETS = 200;
+const ENVELOPE_BYTES = 50_000;
+const PUBLISH_EVERY_MS = 33;
+
+/**
+ * `published` and `delivered` count bytes, and `ended` the streams that met the limit on transfer.
+ * @param {Attacker} options
+ */
+export async function attack({ counts = {}, ...target }) {
+  Object.assign(counts, { published: 0, delivered: 0 });
+  const group = groupId();
+  const subscribe = async () => {
+    const socket = await DeafSocket.open(target.url, target);
+    socket.send({ case: "update", value: { id: 1n, adds: [{ topic: groupTopic(group) }], removes: [] } });
+    socket.connection.resume().on("data", (/** @type {Buffer} */ bytes) => {
+      counts.delivered += bytes.length;
+      if (bytes.includes("the transfer limit")) counts.ended = (counts.ended ?? 0) + 1;
+    });
+    return socket;
+  };
+  const sockets = await Promise.all(Array.from({ length: SOCKETS }, subscribe));
+  const message = groupMessageOf(ENVELOPE_BYTES, group);
+  while (!target.signal.aborted) {
+    const body = bodyOf("PublishRequest", { envelopes: [variantOf(message)] });
+    const [outcome] = await Promise.all([call(target, PUBLISH, body), pause(PUBLISH_EVERY_MS)]);
+    if (outcome === "ok") counts.published += ENVELOPE_BYTES;
+  }
+  for (const socket of sockets) socket.leave();
+  return counts;
+}

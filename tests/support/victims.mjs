@@ -1,0 +1,44 @@
+// Well-behaved callers that an attack is aimed at. Each `act` is one thing whose time a benchmark measures.
+
+/** @typedef {{ act: () => Promise<unknown>, leave?: () => void }} Victim */
+import { connect } from "./clients.mjs";
+import { groupId, groupMessage, groupTopic } from "./envelopes.mjs";
+import { TRANSPORTS } from "./subscriber.mjs";
+
+/**
+ * Publishes to a new topic each time, as an agent does that begins a conversation.
+ * @param {string} url @param {Record<string, string>} headers @returns {Victim}
+ */
+export function beginner(url, headers) {
+  const { publish } = connect(url);
+  return { act: () => publish.publish({ envelopes: [groupMessage(groupId(), "hello")] }, { headers }) };
+}
+
+/**
+ * Publishes, and waits for the envelope on its WebSocket.
+ * @param {string} url @returns {Promise<Victim>}
+ */
+export async function listener(url) {
+  const [{ publish }, group, stream] = [connect(url), groupId(), await TRANSPORTS["a WebSocket"].open(url)];
+  stream.update(1, [{ topic: groupTopic(group) }]);
+  await stream.next();
+  await stream.next();
+  let [sent, received] = [0, 0];
+  /** @param {number} count */
+  const receive = async (count) => {
+    while (received < count) {
+      const frame = await stream.next();
+      if (frame?.case !== "messages") throw new Error(`the stream has ended: ${JSON.stringify(stream.ended)}`);
+      received += frame.value.envelopes.length;
+    }
+  };
+  let receiving = Promise.resolve();
+  return {
+    act() {
+      const count = ++sent;
+      receiving = receiving.then(() => receive(count));
+      return Promise.all([publish.publish({ envelopes: [groupMessage(group, `${count}`)] }), receiving]);
+    },
+    leave: () => stream.leave(),
+  };
+}
