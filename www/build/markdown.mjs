@@ -36,8 +36,8 @@ const RULES = {
 };
 Object.assign(markdown.renderer.rules, RULES);
 
-/** The comments around generated tables. */
-const MARKERS = /^<!-- (begin|end) .*-->$/gm;
+/** The comments around generated tables, and those that name the tests of a promise. */
+const MARKERS = /^ *<!-- (begin|end|Tests?:) [\s\S]*?-->$/gm;
 
 /** @param {Token} inline */
 const textOf = (inline) =>
