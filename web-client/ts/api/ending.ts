@@ -4,6 +4,7 @@ import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress } from "../types.js";
 import { abortable } from "../util/abort.js";
 import { toBase64url } from "../util/base64url.js";
+import { startTimer } from "../util/timer.js";
 import { addressOf, type HeadLine, type Members, readDescriptor, type TimestampLine } from "./certified.js";
 import { exportHistory, readLines, type SnapshotEnd } from "./history.js";
 
@@ -147,7 +148,9 @@ async function gatherHeads(
     places = toAsk(heads);
     if (places === 0 || waitedMs >= withinMs) return heads;
     await abortable(
-      new Promise((resolve) => setTimeout(resolve, Math.min(bounded(waitedMs / 8, POLL_MS), withinMs - waitedMs))),
+      new Promise<void>((resolve) =>
+        startTimer(resolve, Math.min(bounded(waitedMs / 8, POLL_MS), withinMs - waitedMs)),
+      ),
       signal,
     );
   }

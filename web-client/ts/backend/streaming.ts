@@ -1,6 +1,7 @@
 /** Reads topics from one stream: Subscribe over a WebSocket, or SubscribeStatic over a response body (Backend API, section 5). */
 import { CallFailure, localEnd } from "../transport/status.js";
 import { REOPEN, SILENCE_DEFAULT_MS, type Stream } from "../transport/stream.js";
+import { startTimer } from "../util/timer.js";
 import type { Attempt } from "./attempt.js";
 import * as tables from "./tables.js";
 import type { StoredEnvelope, Topic, TopicCursor } from "./types.js";
@@ -125,6 +126,6 @@ function updateSender(attempt: Attempt, stream: Stream): () => void {
     isScheduled = true;
     // Avoid a timer where the rate allows it: hidden pages run timers late.
     if (sent < limits.maxUpdateBurst / 2) queueMicrotask(send);
-    else setTimeout(send, Math.ceil(1_000 / limits.maxUpdateFramesPerSecond));
+    else startTimer(send, Math.ceil(1_000 / limits.maxUpdateFramesPerSecond));
   };
 }

@@ -1,5 +1,6 @@
 /** Web Lock helpers. A lock is released however its tab ends, so waiting for one detects that a tab has gone. */
 import { StoreError } from "../errors.js";
+import { startTimer } from "../util/timer.js";
 
 /** Acquires a lock and returns its release function. Rejects with the signal's reason if it aborts first. */
 export function hold(name: string, signal: AbortSignal): Promise<() => void> {
@@ -23,14 +24,14 @@ export function onReleased(name: string, signal: AbortSignal, callback: () => vo
 export async function withStoreLock<T>(store: string, action: () => Promise<T>, waitMs = 0): Promise<T> {
   let isAnswered = false;
   const deadline = new AbortController();
-  const timer = setTimeout(() => deadline.abort(locked()), waitMs);
+  const cancel = startTimer(() => deadline.abort(locked()), waitMs);
   try {
     return await navigator.locks.request(
       storeLockName(store),
       waitMs > 0 ? { signal: deadline.signal } : { ifAvailable: true },
       (lock) => {
         isAnswered = true;
-        clearTimeout(timer);
+        cancel();
         if (lock === null) throw locked();
         return action();
       },

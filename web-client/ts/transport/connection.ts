@@ -3,6 +3,7 @@
  * messages as bytes, and runs in windows, workers and Node.
  */
 import { abortable } from "../util/abort.js";
+import { startTimer } from "../util/timer.js";
 import type { ProofSource } from "./agent_proof.js";
 import { type Caller, type Credential, CredentialSource } from "./credential.js";
 import { isProofRefused, limitDelayOf } from "./details.js";
@@ -168,13 +169,13 @@ export class Connection {
   pause(delayMs: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const stop = () => {
-        clearTimeout(timer);
+        cancel();
         signal?.removeEventListener("abort", stop);
         this.#shared.pauses.delete(stop);
         this.#watchNetwork();
         resolve();
       };
-      const timer = setTimeout(stop, delayMs);
+      const cancel = startTimer(stop, delayMs);
       this.#shared.pauses.add(stop);
       this.#watchNetwork();
       if (signal?.aborted === true) stop();
@@ -229,7 +230,7 @@ export class Connection {
     const abort = new AbortController();
     const stop = () => abort.abort(signal?.reason);
     let isLate = false;
-    const deadline = setTimeout(() => {
+    const cancelDeadline = startTimer(() => {
       isLate = true;
       abort.abort();
     }, timeoutMs);
@@ -250,7 +251,7 @@ export class Connection {
       if (isLate) throw new CallFailure(localEnd("deadline-exceeded", `no answer within ${timeoutMs} ms`));
       throw thrown;
     } finally {
-      clearTimeout(deadline);
+      cancelDeadline();
       signal?.removeEventListener("abort", stop);
     }
   }

@@ -1,13 +1,11 @@
 /** Decides which failures are retried, and after what delay (API-284), for calls, subscriptions and the wasm module. */
+import { startTimer } from "../util/timer.js";
 import type { Code, End } from "./status.js";
 
 /** The delay after a first failure, before jitter, in milliseconds. */
 const FIRST_DELAY_MS = 100;
 /** The longest delay, before jitter, in milliseconds. */
 export const LONGEST_DELAY_MS = 5_000;
-
-/** A longer timer overflows and fires at once. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 
 const TRANSIENT: readonly Code[] = ["unavailable", "deadline-exceeded", "resource-exhausted", "cancelled"];
 const REFUSALS: readonly Code[] = [
@@ -51,11 +49,11 @@ export function delayAfter(failures: number, longestMs = LONGEST_DELAY_MS): numb
 export function waitOut(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve) => {
     const stop = () => {
-      clearTimeout(timer);
+      cancel();
       signal?.removeEventListener("abort", stop);
       resolve();
     };
-    const timer = setTimeout(stop, Math.min(delayMs, TIMER_MS_MAX));
+    const cancel = startTimer(stop, delayMs);
     if (signal?.aborted === true) stop();
     else signal?.addEventListener("abort", stop);
   });

@@ -2,6 +2,7 @@
  * Reads a stream's messages and final status over either transport, with a silence timeout and token renewal. Over a
  * WebSocket it can also send.
  */
+import { startTimer } from "../util/timer.js";
 import type { ProofSource } from "./agent_proof.js";
 import type { Caller, CredentialSource } from "./credential.js";
 import type { Arrival } from "./frames.js";
@@ -48,7 +49,7 @@ export class Stream {
   #unconfirmed: Uint8Array[] | undefined = [];
   #isRenewed = false;
   #isClosed = false;
-  #silence: ReturnType<typeof setTimeout> | undefined;
+  #cancelSilenceTimer: (() => void) | undefined;
   #silenceMs = SILENCE_DEFAULT_MS;
   #probe: Uint8Array | undefined;
   #isProbing = false;
@@ -177,15 +178,15 @@ export class Stream {
 
   /** Resolves the pending `next` call, if there is one. */
   #resolveReader(arrival: Arrival): void {
-    clearTimeout(this.#silence);
+    this.#cancelSilenceTimer?.();
     const reader = this.#reader;
     this.#reader = undefined;
     reader?.(arrival);
   }
 
   #restartSilenceTimer(): void {
-    clearTimeout(this.#silence);
+    this.#cancelSilenceTimer?.();
     const silenceMs = this.#isProbing ? PROBE_ANSWER_MS : this.#silenceMs;
-    this.#silence = setTimeout(() => this.#fail("the stream gave no sign of life"), silenceMs);
+    this.#cancelSilenceTimer = startTimer(() => this.#fail("the stream gave no sign of life"), silenceMs);
   }
 }

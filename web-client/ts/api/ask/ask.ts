@@ -6,13 +6,14 @@ import type { Endpoint } from "../../endpoint.js";
 import { SendError } from "../../errors.js";
 import type { AgentAddress, Content } from "../../types.js";
 import { abortable } from "../../util/abort.js";
+import { startTimer } from "../../util/timer.js";
 import { encodeContent } from "../content.js";
 import { questionContent, type QuestionResponse, readResponse } from "./question.js";
 import { type AnswerSchema, type Check, compile, isObject } from "./schema.js";
 
 const AGENTS_MAX = 256;
 const WITHIN_DEFAULT_MS = 30_000;
-/** The longest delay of a timer, almost 25 days. */
+/** Almost 25 days. */
 const WITHIN_MAX_MS = 2 ** 31 - 1;
 
 /** How to ask. */
@@ -64,7 +65,7 @@ export async function ask(
   signal?.throwIfAborted();
   const end = new AbortController();
   const stop = (): void => end.abort();
-  const timer = setTimeout(stop, within);
+  const cancel = startTimer(stop, within);
   try {
     const posts = await abortable(postCounts(endpoint), signal);
     const read = (post: Content): QuestionResponse | undefined => readResponse(post, id, check);
@@ -72,7 +73,7 @@ export async function ask(
     return await abortable(Promise.all(outcomes), signal);
   } finally {
     stop();
-    clearTimeout(timer);
+    cancel();
   }
 }
 

@@ -1,0 +1,74 @@
+// A wait lasts as long as the caller or the deployment says, whatever limits the runtime has.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import http from "node:http";
+import path from "node:path";
+import { test } from "node:test";
+import { Connection } from "../../target/client-package/dist/transport/connection.js";
+import { waitOut } from "../../target/client-package/dist/transport/retry.js";
+import { outlastFetch } from "../support/impatient_fetch.mjs";
+import { listen } from "../support/listen.mjs";
+import { root } from "../support/project.mjs";
+
+const TIMER_MS_MAX = 2 ** 31 - 1;
+const GRPC_WEB = { "content-type": "application/grpc-web+proto" };
+const MESSAGE = Buffer.of(0, 0, 0, 0, 1, 7);
+const OK = Buffer.concat([Buffer.of(0x80, 0, 0, 0, 15), Buffer.from("grpc-status:0\r\n")]);
+
+async function connectTo(t, answer) {
+  const server = http.createServer(answer);
+  t.after(() => server.close().closeAllConnections());
+  return new Connection(await listen(server), undefined, {});
+}
+
+test("a call waits for its own deadline, not for that of the runtime's fetch", async (t) => {
+  const connection = await connectTo(t, async (request, response) => {
+    response.writeHead(200, GRPC_WEB);
+    if (request.url === "/slow.Body/Call") response.flushHeaders();
+    await outlastFetch();
+    response.end(Buffer.concat([MESSAGE, OK]));
+  });
+  const call = (path) => connection.unary(path, Uint8Array.of(), { timeoutMs: 900_000 });
+  for (const { message } of await Promise.all(["/slow.Head/Call", "/slow.Body/Call"].map(call))) {
+    assert.deepEqual([...message], [7]);
+  }
+});
+
+test("a stream may be silent for longer than one timer can wait", async (t) => {
+  const connection = await connectTo(t, (_, response) => {
+    setTimeout(() => response.writeHead(200, GRPC_WEB).end(Buffer.concat([MESSAGE, OK])), 2);
+  });
+  const stream = connection.open("/quiet.Stream/Call", Uint8Array.of());
+  t.after(() => stream.close());
+  // An overflowing timer fires after 1 ms, and so before the server's.
+  stream.expect(3 * TIMER_MS_MAX);
+  assert.deepEqual(Object.keys(await stream.next()), ["message"]);
+});
+
+test("a wait that is longer than one timer ends at its time", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const waiting = waitOut(TIMER_MS_MAX + 5, undefined).then(() => "over");
+  const after = (ms) => {
+    t.mock.timers.tick(ms);
+    return Promise.race([waiting, new Promise((resolve) => setImmediate(resolve))]);
+  };
+  assert.deepEqual([await after(TIMER_MS_MAX), await after(4), await after(1)], [undefined, undefined, "over"]);
+});
+
+test("only util/timer.ts gives the runtime a delay that is not a constant", () => {
+  const folder = path.join(root, "web-client/ts");
+  const found = [];
+  for (const file of fs.readdirSync(folder, { recursive: true })) {
+    // In node/, `setTimeout` is that of `node:timers/promises`.
+    if (!file.endsWith(".ts") || file === "util/timer.ts" || file.startsWith("node/")) continue;
+    const source = fs.readFileSync(path.join(folder, file), "utf8");
+    for (const call of source.matchAll(/\b(setTimeout|setInterval|AbortSignal\.timeout)\(/g)) {
+      let end = call.index + call[0].length;
+      for (let depth = 1; depth > 0; end++) depth += { "(": 1, ")": -1 }[source[end]] ?? 0;
+      const text = source.slice(call.index, end);
+      if (!/[(,]\s*(\w+ \? [A-Z\d_]+ : )?[A-Z\d_]+,?\s*\)$|^\w+\(\w+\)$/.test(text)) found.push(`${file}: ${text}`);
+    }
+  }
+  assert.deepEqual(found, [], "use startTimer");
+});
