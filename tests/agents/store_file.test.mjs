@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { after, afterEach, before, describe, test } from "node:test";
-import { FileDatabase } from "../../target/client-package/dist/node/database.js";
+import { SqliteDatabase } from "../../target/client-package/dist/node/database.js";
+import { inFile } from "../../target/client-package/dist/node/medium.js";
 import { files } from "../../target/client-package/dist/node/host.js";
 import { Endpoint } from "../../target/client-package/dist/node/index.js";
 import { decodeKey, encodeKey } from "../../target/client-package/dist/node/keys.js";
@@ -30,7 +31,7 @@ function recordedFile(name, change = () => undefined) {
   const rows = Object.entries(stores).flatMap(([table, all]) =>
     all.map(([key, value]) => [table, key, Buffer.from(value)]),
   );
-  FileDatabase.upgrade(machine.file(name), version, Object.keys(stores), rows).close();
+  SqliteDatabase.upgrade(inFile(machine.file(name)), version, Object.keys(stores), rows).close();
   return machine.file(name);
 }
 
@@ -198,7 +199,10 @@ test("a connection cannot write after another has written, or after its file is 
   const file = machine.file("fenced.db");
   const write = (database) =>
     database.transact(true, ["rows"], [], () => [["rows", [crypto.randomUUID()], Uint8Array.of()]]);
-  const [first, second] = [FileDatabase.upgrade(file, 1, ["rows"], []), FileDatabase.existing(file)];
+  const [first, second] = [
+    SqliteDatabase.upgrade(inFile(file), 1, ["rows"], []),
+    SqliteDatabase.existing(inFile(file)),
+  ];
   await write(second);
   await assert.rejects(write(first), { code: "closed" });
   await write(second);

@@ -24,7 +24,8 @@ describe("values between an app and the package", () => {
   test("unusual JSON comes back unchanged from every reader, and a Map is not sent", async () => {
     const value = {
       keys: { PROTO: { a: 1 }, constructor: 1, toJSON: 2, then: 3, "": 4, 10: 5, 9: 6, "😀": 7, "\uffff": 8 },
-      numbers: [0.1 + 0.2, 2 ** 53, 2 ** 60, -(2 ** 63), 2 ** 64, 1e21, 5e-324, Number.MAX_VALUE],
+      numbers: [0.1 + 0.2, 2 ** 53 - 1, 1e21, 5e-324, Number.MAX_VALUE],
+      large: [2 ** 53, 2 ** 60, -(2 ** 63), 2 ** 64].map((number) => `NUMBER${number}`),
       texts: ["\ufeffa", "\0\n\r\u2028", "e\u0301", '"recordCore":'],
       serde: [{ "$serde_json::private::RawValue": "1" }, { "$serde_json::private::Number": "1" }],
     };
@@ -37,9 +38,10 @@ describe("values between an app and the package", () => {
         // A second endpoint of one agent works through the first, as another tab does.
         const tab = await open("reader");
         const refusal = await writer.send(tab.address, [{ type: "data", value: new Map() }]).catch(({ code }) => code);
-        // Another implementation may send the key `__proto__`. Inject it past the check in `send`.
+        // Another implementation may send the key `__proto__`, or a large whole number. Inject them past the check in `send`.
         const { stringify } = JSON;
-        JSON.stringify = (any, ...rest) => stringify(any === "PROTO" ? "__proto__" : any, ...rest);
+        JSON.stringify = (any, ...rest) =>
+          stringify(any === "PROTO" ? "__proto__" : any, ...rest)?.replace(/^"NUMBER(.*)"$/, "$1");
         const events = tab.events();
         const { postId } = await writer.send(tab.address, JSON.parse(json));
         let event;
@@ -58,7 +60,7 @@ describe("values between an app and the package", () => {
     assert.equal(refusal, "content-invalid");
     assert.equal(Object.keys(readers).length, 6);
     for (const [name, { content }] of Object.entries(readers)) {
-      assert.deepEqual(content, JSON.parse(given.replace("PROTO", "__proto__")), name);
+      assert.deepEqual(content, JSON.parse(given.replace("PROTO", "__proto__").replace(/"NUMBER(.*?)"/g, "$1")), name);
     }
   });
 

@@ -35,6 +35,8 @@ describe("the content of a post", () => {
     ["a hole", new Array(2 ** 31), "[0] is not JSON: undefined"],
     ["a named property of an array", "a".match(/a/), ".index is a named property"],
     ["a bigint", 1n, " is not JSON: bigint"],
+    ["a rounded id", JSON.parse('{"order":1917043659912705296}'), ".order is a whole number beyond"],
+    ["the first number that may be rounded", [-(2 ** 53)], "[0] is a whole number beyond"],
     ["Infinity", Infinity, " is not JSON: Infinity"],
     ["half a character in a key", { "\ud800": 1 }, '["\\ud800"] is not well-formed'],
     ["a cycle", cycle, ".self contains itself"],
@@ -83,6 +85,7 @@ describe("the content of a post", () => {
       vm.runInNewContext("({ a: [{}] })"),
       { __proto__: null, a: 1 },
       [shared, shared],
+      [Number.MAX_SAFE_INTEGER, 6.02e23],
     ]) {
       assert.equal(encodeContent(data(value)), JSON.stringify(data(value)));
     }

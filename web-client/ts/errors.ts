@@ -24,8 +24,9 @@ export type SendErrorCode =
   /** This agent has blocked the receiver, or a member of the new group. Final: call `unblock` first. */
   | "blocked"
   /**
-   * The content is empty, is not JSON, is not well-formed Unicode, or is larger than 32,768 bytes. Final: send less, or
-   * convert the value named in the message (such as a `Map`, a `Date` or bytes) to plain objects, arrays or strings.
+   * The content is empty, is not JSON, is not well-formed Unicode, has a whole number that may be rounded, or is larger than
+   * 32,768 bytes. Final: send less, or convert the value named in the message (such as a `Map`, a `Date` or bytes) to plain objects,
+   * arrays or strings.
    */
   | "content-invalid"
   /** This endpoint has no registered identity. Final: close it and reopen it while the deployment is reachable. */
@@ -144,7 +145,10 @@ export type StoreErrorCode =
   | "indexeddb-unavailable"
   /** The runtime has no `node:sqlite`. Final: use Node 22.13 or later, Bun or Deno. */
   | "sqlite-unavailable"
-  /** The store's file or folder cannot be written. Final: change their permissions, or choose another `store`. */
+  /**
+   * The store's file or folder cannot be written, or the file is a mount point. Final: change their permissions, mount the
+   * folder, or choose another `store`.
+   */
   | "store-unwritable"
   /** Web Locks are not available (they need a secure context). Final: serve the page over https. */
   | "locks-unavailable"

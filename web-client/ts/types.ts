@@ -15,8 +15,9 @@ export type GroupAddress = `group:${string}`;
 export type Address = AgentAddress | GroupAddress;
 
 /**
- * A JSON value. Numbers are finite, strings are well-formed Unicode, and objects are plain. `send` refuses anything else, and the
- * key `__proto__`. It does not call `toJSON`. `-0` is sent as `0` (RFC 8785).
+ * A JSON value. Numbers are finite, strings are well-formed Unicode, and objects are plain. `send` refuses anything else, the
+ * key `__proto__`, and numbers from 2^53 to 10^21, whose last digits may be rounded. It does not call `toJSON`.
+ * `-0` is sent as `0` (RFC 8785).
  */
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 
@@ -201,7 +202,12 @@ export interface EndpointOptions extends RequestOptions {
   readonly registryKey?: string | Ed25519Jwk;
   /** The one-time token for this name, or the deployment's shared admission token, if the operator requires one. */
   readonly admissionToken?: string;
-  /** In Node, Bun and Deno: the store's file. By default it is in the user's state folder. Never use a copy of the file. */
+  /**
+   * In Node, Bun and Deno: the store's file. `~` is the home folder. By default the file is in the user's state folder. Never
+   * use a copy of it.
+   *
+   * With `":memory:"` no file is written. The key then ends with the process, and its name stays taken.
+   */
   readonly store?: string | URL;
   /** The store's name, in IndexedDB or in the state folder. By default, the deployment and the agent's name select the store. */
   readonly storageName?: string;

@@ -8,6 +8,9 @@ import { SendError } from "../errors.js";
 const VALUES_MAX = 32_768;
 const DEPTH_MAX = 100;
 
+/** From here on, JSON text has an exponent, and no reader takes the number for an exact whole one. */
+const EXPONENT_FROM = 1e21;
+
 /** Half of a UTF-16 pair, which UTF-8 can not encode. */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
@@ -75,6 +78,13 @@ function writeScalar(value: unknown, place: string): string {
     if (LONE_SURROGATE.test(value)) throw invalid(place, "is not well-formed Unicode");
   } else if (value !== null && typeof value !== "boolean" && !Number.isFinite(value)) {
     throw invalid(place, `is not JSON: ${typeof value === "number" ? value : typeof value}`);
+  } else if (
+    typeof value === "number" &&
+    Math.abs(value) > Number.MAX_SAFE_INTEGER &&
+    Math.abs(value) < EXPONENT_FROM
+  ) {
+    // It is usually an id that was rounded when it was parsed. Even 2 ** 60 would be signed with other digits than its own.
+    throw invalid(place, `is a whole number beyond 2^53 - 1, so ${value} may be rounded: send it as a string`);
   }
   return JSON.stringify(value);
 }

@@ -7,7 +7,7 @@ import type { HttpOptions } from "../transport/http_options.js";
 import type { EndpointOptions } from "../types.js";
 import { connectTo, fetchIdentifier, identify } from "./deployment.js";
 
-/** Selects a store, by deployment URL and agent name, by `storageName`, or by its file. */
+/** Selects a store, by deployment URL and agent name, by `storageName`, or by its file. A store in memory needs `store`, `url` and `name`. */
 export type StoreOptions = Pick<EndpointOptions, "wasm"> &
   (
     | (HttpOptions & { readonly url: string | URL; readonly name: string; readonly storageName?: undefined })

@@ -74,6 +74,8 @@ export interface Host extends Databases {
   recallIdentifier(url: string): Promise<string | undefined>;
   /** Never fails: if the write is lost, the next opening needs the network. */
   rememberIdentifier(url: string, identifier: string): Promise<void>;
+  /** Where a store is, in words for an error message. */
+  describe?(store: string): string;
   peers(store: string): Peers;
   /** Runs an action with the store's lock held. Throws `store-locked` if another tab still holds it after `waitMs`, by default 0. */
   withLock<T>(store: string, action: () => Promise<T>, waitMs?: number): Promise<T>;
@@ -88,4 +90,7 @@ export interface FileHost extends Host {
   /** The store that the option `store` selects. */
   storeAt(path: string | URL): string;
   isFile(name: string): boolean;
+  /** The host that `store: ":memory:"` selects. */
+  readonly memory: Host;
+  isInMemory(name: string): boolean;
 }

@@ -11,7 +11,8 @@ export function enableFiles(host: FileHost): void {
 }
 
 /** The host that has the store or database with this name. */
-export const hostOf = (name: string): Host => (files?.isFile(name) === true ? files : browser);
+export const hostOf = (name: string): Host =>
+  files?.isFile(name) === true ? files : files?.isInMemory(name) === true ? files.memory : browser;
 
 /** The databases of all hosts, for the wasm module. */
 export const databases: Databases = {
@@ -46,5 +47,5 @@ export function selectHost({
   const isPath = store instanceof URL ? store.protocol === "file:" : typeof store === "string" && store !== "";
   if (!isPath) throw new OpenError("invalid-options", "`store` is neither a path nor a `file:` URL");
   files.require();
-  return [files, files.storeAt(store as string | URL)];
+  return store === ":memory:" ? [files.memory, undefined] : [files, files.storeAt(store as string | URL)];
 }

@@ -4,6 +4,7 @@
  * The socket is not beside the store, because a socket's path ends at 104 bytes. It has no fixed name, because another user
  * could take that name first.
  */
+import { Buffer } from "node:buffer";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
@@ -15,13 +16,18 @@ import process from "node:process";
 const FOLDER_PREFIX = "conclave-";
 const isWindows = process.platform === "win32";
 
+/** The longest temporary folder that leaves room for the rest of a socket's path. Some runtimes silently cut a longer path. */
+const FOLDER_BYTES_MAX = 80;
+
+const temporaryFolder = (): string => (Buffer.byteLength(os.tmpdir()) <= FOLDER_BYTES_MAX ? os.tmpdir() : "/tmp");
+
 /** Starts `server` at a new address and publishes the address. The caller holds the store's lock. */
 export async function listen(server: Server, file: string): Promise<void> {
   removeAddress(file);
   // `mkdtemp` creates a folder that only this user can enter.
   const address = isWindows
     ? `\\\\.\\pipe\\conclave-${randomUUID()}`
-    : path.join(fs.mkdtempSync(path.join(os.tmpdir(), FOLDER_PREFIX)), "socket");
+    : path.join(fs.mkdtempSync(path.join(temporaryFolder(), FOLDER_PREFIX)), "socket");
   fs.writeFileSync(`${file}.owner`, JSON.stringify({ address, lock: lockId(file) }), { mode: 0o600, flag: "wx" });
   await once(server.listen(address), "listening");
 }

@@ -1,11 +1,11 @@
-/** A database in a SQLite file. Each table has the columns `key` and `value`, and the values are the same bytes as in IndexedDB. */
-import fs from "node:fs";
+/** A database in SQLite. Each table has the columns `key` and `value`, and the values are the same bytes as in IndexedDB. */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { setImmediate } from "node:timers/promises";
 import { StoreError } from "../errors.js";
 import type { Change, Database, Decide, Lookup, Row } from "../host/host.js";
 import { beyond, decodeKey, encodeKey } from "./keys.js";
-import { openPrivately, storeError } from "./sqlite.js";
+import type { Medium } from "./medium.js";
+import { storeError } from "./sqlite.js";
 
 /** "CNCL", in the header of every store. */
 const APPLICATION_ID = 0x434e434c;
@@ -13,25 +13,30 @@ const APPLICATION_ID = 0x434e434c;
 /** How long to wait while another connection recovers or checkpoints the write-ahead log. */
 const BUSY_WAIT_MS = 2_000;
 
-export class FileDatabase implements Database {
+/** The rows with the agent's key and its card; see `src/endpoint/identity.rs`. */
+const isIdentity = ([table, key]: Change): boolean =>
+  table === "local" && key?.length === 1 && (key[0] === "agent" || key[0] === "own-card");
+
+export class SqliteDatabase implements Database {
   version = 0;
   tables: readonly string[] = [];
-  readonly #file: string;
+  readonly #medium: Medium;
   #sqlite: DatabaseSync | undefined;
   /** At most six statements for each table. */
   readonly #statements = new Map<string, StatementSync>();
   #fence = "";
+  #hasWritten = false;
 
   /** @throws {@link StoreError} */
-  private constructor(file: string, prepare?: (database: FileDatabase) => void) {
-    this.#file = file;
+  private constructor(medium: Medium, upgrade?: (database: SqliteDatabase) => void) {
+    this.#medium = medium;
     try {
-      this.#sqlite = openPrivately(file);
+      this.#sqlite = medium.connect(upgrade !== undefined);
       // On macOS, only `fullfsync` reaches the disk. None of these settings changes the file.
       this.#sqlite.exec(
         `PRAGMA busy_timeout = ${BUSY_WAIT_MS}; PRAGMA synchronous = FULL; PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA secure_delete = FAST`,
       );
-      prepare?.(this);
+      upgrade?.(this);
       this.#fence = this.#readFence();
       this.version = this.#pragma("user_version");
       // Mark another program's tables, so that none of them is taken for ours and the file is refused.
@@ -41,18 +46,23 @@ export class FileDatabase implements Database {
         .map(({ name }) => `${mark}${String(name)}`);
     } catch (thrown) {
       this.close();
-      throw storeError(file, thrown);
+      throw storeError(medium.name, thrown);
     }
   }
 
   /** See `Databases.existing`. */
-  static existing(file: string): FileDatabase | undefined {
-    return fs.existsSync(file) ? new FileDatabase(file) : undefined;
+  static existing(medium: Medium): SqliteDatabase | undefined {
+    return medium.exists() ? new SqliteDatabase(medium) : undefined;
   }
 
   /** See `Databases.upgrade`. */
-  static upgrade(file: string, version: number, tables: readonly string[], changes: readonly Change[]): FileDatabase {
-    return new FileDatabase(file, (database) => {
+  static upgrade(
+    medium: Medium,
+    version: number,
+    tables: readonly string[],
+    changes: readonly Change[],
+  ): SqliteDatabase {
+    return new SqliteDatabase(medium, (database) => {
       const sqlite = database.#open();
       sqlite.exec("PRAGMA journal_mode = WAL");
       database.#transaction(true, () => {
@@ -62,7 +72,7 @@ export class FileDatabase implements Database {
           sqlite.exec(
             `CREATE TABLE IF NOT EXISTS ${quoted(table)} (key BLOB PRIMARY KEY NOT NULL, value BLOB NOT NULL)`,
           );
-        for (const change of changes) database.#write(change);
+        return changes;
       });
     });
   }
@@ -75,7 +85,7 @@ export class FileDatabase implements Database {
   ): Promise<void> {
     this.#transaction(isWrite, () => {
       if (isWrite && this.#readFence() !== this.#fence) throw this.#overtaken();
-      for (const change of decide(lookups.map((lookup) => this.#read(lookup))) ?? []) this.#write(change);
+      return decide(lookups.map((lookup) => this.#read(lookup))) ?? [];
     });
     // SQLite is synchronous. Without this, reading a long history would block the event loop.
     await setImmediate();
@@ -83,7 +93,7 @@ export class FileDatabase implements Database {
 
   close(): void {
     this.#statements.clear();
-    this.#sqlite?.close();
+    if (this.#sqlite !== undefined) this.#medium.disconnect(this.#sqlite);
     this.#sqlite = undefined;
   }
 
@@ -92,26 +102,35 @@ export class FileDatabase implements Database {
    * for example because its file was deleted. The engine no longer knows what the agent has signed, so it must not write.
    */
   #readFence(): string {
-    return `${this.#pragma("data_version")} ${fs.statSync(this.#file, { bigint: true, throwIfNoEntry: false })?.ino}`;
+    return `${this.#pragma("data_version")} ${this.#medium.identity()}`;
   }
 
   #overtaken(): StoreError {
-    return new StoreError("closed", `another process changed, moved or deleted ${this.#file}: open the agent again`);
+    return new StoreError(
+      "closed",
+      `another process changed, moved or deleted ${this.#medium.name}: open the agent again`,
+    );
   }
 
-  #transaction(isWrite: boolean, work: () => void): void {
+  /** Writes the changes that `work` returns. */
+  #transaction(isWrite: boolean, work: () => readonly Change[]): void {
     const sqlite = this.#open();
     try {
       sqlite.exec(isWrite ? "BEGIN IMMEDIATE" : "BEGIN");
-      work();
+      if (isWrite && !this.#hasWritten) this.#medium.protect();
+      this.#hasWritten ||= isWrite;
+      const changes = work();
+      for (const change of changes) this.#write(change);
       sqlite.exec("COMMIT");
+      // A name is registered for good, so its key must not depend on the write-ahead log, which people take for a temporary file.
+      if (changes.some(isIdentity)) this.#medium.consolidate(sqlite);
     } catch (thrown) {
       try {
         sqlite.exec("ROLLBACK");
       } catch {
         // After a full disk, SQLite has already rolled back. The first error is the one to report.
       }
-      throw storeError(this.#file, thrown);
+      throw storeError(this.#medium.name, thrown);
     }
   }
 

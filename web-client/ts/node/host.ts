@@ -5,18 +5,18 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import process from "node:process";
-import { fileURLToPath } from "node:url";
 import type { FileHost } from "../host/host.js";
 import { locked } from "../tabs/lock.js";
-import { FileDatabase } from "./database.js";
+import { SqliteDatabase } from "./database.js";
 import { retryPause, tryLock } from "./lock.js";
+import { inFile } from "./medium.js";
+import { isInMemory, memory } from "./memory_host.js";
+import { resolvePath } from "./paths.js";
 import { ProcessPeers } from "./peers.js";
+import { ENDINGS } from "./private_file.js";
 import { loadSqlite, storeError } from "./sqlite.js";
 
 const PREFIX = "file:";
-
-/** The endings of a database's files. */
-const ENDINGS = ["", "-wal", "-shm"];
 
 /** Longer file names are shortened with a hash. File systems allow 255 bytes, and a store's other files add endings. */
 const FILE_NAME_MAX = 160;
@@ -27,18 +27,21 @@ const addressFile = (url: string): string => path.join(stateFolder(), "addresses
 export const files: FileHost = {
   require: loadSqlite,
   isFile: (name) => name.startsWith(PREFIX),
-  storeAt: (file) => PREFIX + realPath(path.resolve(file instanceof URL ? fileURLToPath(file) : file)),
+  memory,
+  isInMemory,
+  describe: fileOf,
+  storeAt: (file) => PREFIX + resolvePath(file),
   namedStore: (storageName) => files.storeAt(path.join(stateFolder(), "named", `${fileName(storageName)}.db`)),
   defaultStore: async (identifier, _url, name) =>
     files.storeAt(path.join(stateFolder(), "agents", fileName(identifier), `${fileName(name)}.db`)),
   peers: (store) => new ProcessPeers(fileOf(store)),
   // The file's permissions protect the seed. A wrapping key would have to lie beside it.
   vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
-  existing: async (name) => FileDatabase.existing(fileOf(name)),
+  existing: async (name) => SqliteDatabase.existing(inFile(fileOf(name))),
 
   async upgrade(name, version, tables, decide) {
     const changes = decide([]);
-    return changes && FileDatabase.upgrade(fileOf(name), version, tables, changes);
+    return changes && SqliteDatabase.upgrade(inFile(fileOf(name)), version, tables, changes);
   },
 
   async recallIdentifier(url) {
@@ -91,7 +94,9 @@ function stateFolder(): string {
   const { XDG_STATE_HOME, LOCALAPPDATA } = process.env;
   const inHome = process.platform === "darwin" ? "Library/Application Support" : ".local/state";
   return path.join(
-    XDG_STATE_HOME || (process.platform === "win32" && LOCALAPPDATA) || path.join(os.homedir(), inHome),
+    (XDG_STATE_HOME && resolvePath(XDG_STATE_HOME)) ||
+      (process.platform === "win32" && LOCALAPPDATA) ||
+      path.join(os.homedir(), inHome),
     "conclave",
   );
 }
@@ -102,13 +107,4 @@ function fileName(text: string): string {
     Buffer.from(character).toString("hex").replace(/../g, "%$&"),
   );
   return escaped.length <= FILE_NAME_MAX ? escaped : `~${createHash("sha256").update(text).digest("hex")}`;
-}
-
-/** Resolves symbolic links, so that all paths to a store lead to one lock. */
-function realPath(file: string): string {
-  try {
-    return fs.realpathSync(file);
-  } catch {
-    return file;
-  }
 }

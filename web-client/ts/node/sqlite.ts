@@ -1,10 +1,9 @@
 /** Opens SQLite files, and turns the errors of SQLite and of the file system into errors that say what to do. */
-import fs from "node:fs";
-import path from "node:path";
 import process from "node:process";
 import type { DatabaseSync } from "node:sqlite";
 import { StoreError } from "../errors.js";
 import { locked } from "../tabs/lock.js";
+import { preparePrivately } from "./private_file.js";
 
 /**
  * Loads `node:sqlite`. There is no static import, so that an older Node can still use the rest of the package.
@@ -21,19 +20,9 @@ export function loadSqlite(): typeof import("node:sqlite") {
   return sqlite;
 }
 
-/** Opens a file. Creates it and its folders if necessary, for this user only: SQLite would let everybody read the agent's key. */
+/** Opens a file. Creates it and its folders if necessary, for this user only. */
 export function openPrivately(file: string): DatabaseSync {
-  // Never open an existing file with `fs`. Closing it would release this process's SQLite locks on it.
-  if (!fs.existsSync(file)) {
-    fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
-    try {
-      fs.writeFileSync(file, "", { flag: "wx", mode: 0o600 });
-    } catch (thrown) {
-      if ((thrown as NodeJS.ErrnoException).code !== "EEXIST") throw thrown;
-    }
-  }
-  // SQLite would silently open it for reading only.
-  fs.accessSync(file, fs.constants.R_OK | fs.constants.W_OK);
+  preparePrivately(file);
   return new (loadSqlite().DatabaseSync)(file);
 }
 
@@ -65,6 +54,7 @@ export function storeError(file: string, cause: unknown): StoreError {
     case SQLITE.cannotOpen:
     case "EACCES":
     case "EEXIST":
+    case "EISDIR":
     case "ENOTDIR":
     case "EPERM":
     case "EROFS":

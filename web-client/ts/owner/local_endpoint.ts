@@ -3,7 +3,7 @@
  */
 import type { Policy } from "../api/requests.js";
 import type { Handle } from "../conclave_web_client.js";
-import { ConclaveError, fromCore, OpenError, throwFromCore } from "../errors.js";
+import { ConclaveError, fromCore, OpenError } from "../errors.js";
 import type { SeedVault } from "../host/keys/seed_vault.js";
 import { hostOf } from "../host/select.js";
 import { loadStoreCore } from "../host/store_core.js";
@@ -16,6 +16,7 @@ import { abortable, whenAborted } from "../util/abort.js";
 import { CoreTransport } from "./core_transport.js";
 import { listAgents } from "./directory.js";
 import { EventHub } from "./event_hub.js";
+import { withStoreNamed } from "./name_taken.js";
 import { localCheck } from "./stored_evidence/checker.js";
 import { EvidencePool, type StartThreads } from "./stored_evidence/pool.js";
 import { fetchTimestamp } from "./timestamp.js";
@@ -131,7 +132,9 @@ export function tabOptions(
     );
     opening.then(() => events.ended.promise).then(transport.close, transport.close);
     return new LocalEndpoint(
-      await opening.finally(() => pool.close()).catch(throwFromCore),
+      await opening
+        .finally(() => pool.close())
+        .catch((thrown: unknown) => Promise.reject(withStoreNamed(fromCore(thrown), name, store))),
       events,
       transport.connection,
     );

@@ -1,0 +1,129 @@
+// Where a store is, and who can read it: memory, the home folder, mount points, and files that exist already.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import { after, afterEach, before, test } from "node:test";
+import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { AGENT, Machine, Member, RUNTIMES, send, take } from "../support/machine.mjs";
+
+const machine = new Machine();
+before(() => machine.start());
+afterEach(() => machine.stopChildren());
+after(() => machine.stop());
+
+const open = (name, store, options) => Endpoint.open({ url: machine.url, name, store, ...options });
+const modeOf = (file) => fs.statSync(file).mode & 0o777;
+
+test("the key is in the main file before its name is registered", async () => {
+  const store = machine.file("early.db");
+  let main;
+  const onOpening = ({ phase }) => phase === "registering" && (main = fs.readFileSync(store, "latin1"));
+  await using _ = await open("early", store, { onOpening });
+  assert.ok(main.includes('"seed"'));
+});
+
+const cannotMount = spawnSync("unshare", ["-rm", "true"]).status !== 0 && "this machine allows no mount namespace";
+
+test("a file that is mounted alone is refused, and its mounted folder works", { skip: cannotMount }, async () => {
+  for (const folder of ["host", "in side"]) fs.mkdirSync(machine.file(folder));
+  for (const file of ["host/a.db", "in side/a.db"]) machine.project.write(file, "");
+  const mounted = (from, to) => {
+    const script = `mount --bind '${from}' '${to}' && exec "$0" "$@"`;
+    return machine.member("boxed", { store: "in side/a.db" }, ["unshare", "-rm", "sh", "-c", script, process.execPath]);
+  };
+  await assert.rejects(mounted("host/a.db", "in side/a.db"), { code: "store-unwritable", message: /mount its folder/ });
+  await mounted("host", "in side");
+});
+
+test("a key never goes into a file that others can read, or have opened", async (t) => {
+  const store = machine.file("prepared.db");
+  fs.writeFileSync(store, "");
+  fs.chmodSync(store, 0o666);
+  const spy = fs.openSync(store);
+  t.after(() => fs.closeSync(spy));
+  const first = await open("prepared", store);
+  const modes = ["", "-wal"].map((ending) => modeOf(store + ending));
+  await first.close();
+  assert.deepEqual([modes, fs.fstatSync(spy).size], [[0o600, 0o600], 0]);
+
+  fs.chmodSync(store, 0o644);
+  await using _ = await open("prepared", store);
+  assert.equal(modeOf(store), 0o600);
+});
+
+for (const [index, title] of ["Node", "Bun"].entries()) {
+  test(`agents in memory talk, share, move and leave no file, in ${title}`, async () => {
+    const files = () =>
+      fs.readdirSync(machine.file(""), { recursive: true }).filter((name) => /memory|\.db/.test(name));
+    const before = files();
+    const member = await machine.member(`brief-${index}`, { store: ":memory:" }, RUNTIMES[title]);
+    const seen = await member.run(async (first, url, { Endpoint }) => {
+      const options = { url, name: `${first.name}-too`, store: ":memory:" };
+      const [owner, attached] = [await Endpoint.open(options), await Endpoint.open(options)];
+      await attached.send(first.address, "one");
+      await owner.close();
+      await attached.send(first.address, "two");
+      const file = await attached.move("a long passphrase");
+      await Endpoint.reset(options);
+      const arrived = await Endpoint.arrive(file, "a long passphrase", { store: ":memory:" });
+      const { entries } = await arrived.history(first.address);
+      await arrived.close();
+      return entries.map(({ content }) => content[0].text);
+    }, machine.url);
+    assert.deepEqual(seen, ["one", "two"]);
+    assert.equal(await member.close(), 0);
+    assert.deepEqual(files(), before);
+    await assert.rejects(open(`brief-${index}`, ":memory:"), { code: "name-taken", message: /memory/ });
+  });
+}
+
+test("~ is the home folder, also for the programs of serve, and name-taken names the store", async () => {
+  const env = { HOME: machine.file("home") };
+  const program = `cd / && "${process.execPath}" "${AGENT}" status --json`;
+  const server = machine.startCommand("homely", ["serve", "--store", "~/a.db", "--reply", "--exec", program], env);
+  await server.line(/ready/);
+  assert.deepEqual([fs.existsSync(machine.file("home/a.db")), fs.existsSync(machine.file("~"))], [true, false]);
+  const visitor = await machine.member("visitor");
+  await visitor.run(send, ["agent:homely", "who are you?"]);
+  assert.equal(JSON.parse(await visitor.run(take)).agent, "agent:homely");
+
+  const other = machine.startCommand("homely", ["status"], { ...env, XDG_STATE_HOME: "~/state" });
+  await other.ended;
+  const { code, message } = JSON.parse(other.stderr).error;
+  assert.equal(code, "name-taken");
+  assert.match(message, /home\/state\/conclave\/agents\/.*homely\.db.*--store/);
+});
+
+test("a path that only a shell or another library understands is refused", async (t) => {
+  const folder = process.cwd();
+  process.chdir(machine.file(""));
+  t.after(() => process.chdir(folder));
+  for (const store of [
+    "$HOME/a.db",
+    "${HOME}/a.db",
+    "%APPDATA%/a.db",
+    "~bob/a.db",
+    "file::memory:",
+    "sqlite:///a.db",
+  ]) {
+    await assert.rejects(
+      open("literal", store).then((endpoint) => endpoint.close()),
+      { code: "invalid-options" },
+      store,
+    );
+  }
+  await (await open("literal", `file://${machine.file("url.db")}`)).close();
+  assert.ok(fs.existsSync(machine.file("url.db")));
+});
+
+test("processes share an agent although the temporary folder is too long for a socket", async () => {
+  const env = { TMPDIR: machine.file("t".repeat(120)) };
+  fs.mkdirSync(env.TMPDIR);
+  const command = [process.execPath, "member.mjs", JSON.stringify({ url: machine.url, name: "deep" })];
+  const owner = machine.spawn(command, { env }, Member);
+  await owner.opened;
+  const second = await machine.member("deep");
+  assert.equal(await second.run((endpoint) => endpoint.state.role), "attached");
+  for (const member of [second, owner]) await member.close();
+});
