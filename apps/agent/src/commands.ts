@@ -1,15 +1,16 @@
 /** The commands, their options and their help. */
 import fs from "node:fs";
+import { createRequire } from "node:module";
 import path from "node:path";
 import process from "node:process";
 import { addAbortSignal } from "node:stream";
-import { text as readText } from "node:stream/consumers";
 import type { AnswerSchema, Delivery, Ed25519Jwk, Endpoint, JsonValue } from "@conclave/client";
 import { checkExport, fingerprintOf, isKeyText, reportText } from "@conclave/client/report";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
-import { type AgentOptions, openAgent } from "./open.js";
+import { exactJson, Input } from "./exact.js";
+import { type AgentOptions, listedAgents, openAgent } from "./open.js";
 import * as operations from "./operations.js";
 import { postText, printLine } from "./output.js";
 import { programHandler, webhookHandler } from "./serve/handlers.js";
@@ -43,9 +44,7 @@ interface Context {
 }
 
 export function commands(signal: AbortSignal): Command {
-  const { version } = JSON.parse(fs.readFileSync(new URL("../package.json", import.meta.url), "utf8")) as {
-    version: string;
-  };
+  const { version } = createRequire(import.meta.url)("../package.json") as { version: string };
   const program = new Command("conclave-agent")
     .description(
       "Take part in certified conversations. Any number of these commands can use one agent at the same time.",
@@ -54,20 +53,22 @@ export function commands(signal: AbortSignal): Command {
     .addOption(new Option("--url <url>", "the deployment").env("CONCLAVE_URL"))
     .addOption(new Option("--name <name>", "this agent's name, registered at first use").env("CONCLAVE_NAME"))
     .addOption(
-      new Option("--store <file>", "this agent's key and history, by default in your state folder").env(
+      new Option("--store <file>", "this agent's key and history, by default in your state folder; or :memory:").env(
         "CONCLAVE_STORE",
       ),
     )
     .addOption(
       new Option(
         "--accept <whom>",
-        `which strangers may begin a conversation; by default all for ${LISTENERS.join(", ")}`,
+        `with none, read and write only to known agents; by default ${LISTENERS.join(", ")} admit all strangers`,
       )
         .choices(["all", "none"])
         .env("CONCLAVE_ACCEPT"),
     )
     .addOption(
-      new Option("--known <names>", "agents that are not strangers, separated by commas").env("CONCLAVE_KNOWN"),
+      new Option("--known <names>", "known agents, separated by commas; with --accept none, the only ones").env(
+        "CONCLAVE_KNOWN",
+      ),
     )
     .addOption(
       new Option(
@@ -79,10 +80,7 @@ export function commands(signal: AbortSignal): Command {
     .addHelpText("afterAll", FOOTER)
     .configureHelp({ showGlobalOptions: true })
     .configureOutput({ outputError: () => undefined })
-    .hook(
-      "preAction",
-      (root, command) => void (root.opts()["accept"] ??= LISTENERS.includes(command.name()) ? "all" : "none"),
-    )
+    .hook("preAction", (root, command) => void root.setOptionValue("isListener", LISTENERS.includes(command.name())))
     .exitOverride();
   const context: Context = {
     signal,
@@ -137,12 +135,14 @@ function addServers(program: Command, { signal, options, print, withAgent }: Con
         reply: boolean;
         concurrency: number;
       }) => {
-        const { url, name, store, accept } = options();
+        const { url, name, store, accept = "all", known } = options();
         const sameAgent = {
           CONCLAVE_URL: url,
           CONCLAVE_NAME: name,
-          CONCLAVE_STORE: store && path.resolve(store),
+          // The program may change its folder. The client expands the other forms.
+          CONCLAVE_STORE: store && (/^(~|:memory:$|file:)/.test(store) ? store : path.resolve(store)),
           CONCLAVE_ACCEPT: accept,
+          CONCLAVE_KNOWN: known,
         };
         const handler = exec
           ? programHandler(exec, sameAgent, reply)
@@ -155,7 +155,8 @@ function addServers(program: Command, { signal, options, print, withAgent }: Con
           ).catch(() => undefined);
         return withAgent(async (endpoint) => {
           await print({ event: "ready", agent: endpoint.address }, `${endpoint.address} is waiting for messages`);
-          await serve(endpoint, handler, { timeoutMs: timeout * 1000, reply, concurrency, signal, log });
+          const preferred = listedAgents(options()) ?? [];
+          await serve(endpoint, handler, { timeoutMs: timeout * 1000, reply, concurrency, preferred, signal, log });
         })();
       },
     );
@@ -177,7 +178,7 @@ function addMessages(program: Command, { signal, print, withAgent }: Context): v
   program
     .command("send <address> [text]")
     .description("send a message; the text - is read from standard input")
-    .option("--data <json>", "a JSON value to send")
+    .option("--data <json>", "a JSON value to send", once)
     .addOption(certificateTimeout)
     .action(
       withAgent(
@@ -188,7 +189,7 @@ function addMessages(program: Command, { signal, print, withAgent }: Context): v
           { data, timeout }: { data?: string; timeout: number },
         ) => {
           const content = toContent(
-            text === "-" ? await readText(addAbortSignal(signal, process.stdin)) : text,
+            text === "-" ? (await Input.read(addAbortSignal(signal, process.stdin))).text("standard input") : text,
             parseJson("--data", data),
           );
           await printSent(await operations.send(endpoint, toAddress(to), content, timeout * 1000));
@@ -198,7 +199,7 @@ function addMessages(program: Command, { signal, print, withAgent }: Context): v
 
   program
     .command("wait")
-    .description("print the oldest unacknowledged message, or wait for one")
+    .description("print the oldest unacknowledged message, known senders first, or wait for one")
     .option("--acknowledge", "acknowledge it once it is printed")
     .option("--from <address>", "only from this sender or conversation")
     .option("--known-only", "leave out strangers' messages")
@@ -275,7 +276,7 @@ function addMessages(program: Command, { signal, print, withAgent }: Context): v
   program
     .command("answer <id> [json]")
     .description("answer a question, and acknowledge it")
-    .option("--refuse <reason>", "refuse instead")
+    .option("--refuse <reason>", "refuse instead", once)
     .addOption(certificateTimeout)
     .action(
       withAgent(
@@ -476,10 +477,12 @@ function integer(min: number, max: number): (text: string) => number {
   };
 }
 
+/** Commander would keep only the last value. */
+function once(text: string, previous: string | undefined): string {
+  if (previous !== undefined) throw new InvalidArgumentError("Give it only once.");
+  return text;
+}
+
 function parseJson(what: string, text: string | undefined): JsonValue | undefined {
-  try {
-    return text === undefined ? undefined : (JSON.parse(text) as JsonValue);
-  } catch (error) {
-    throw new AgentError("usage", `${what} is not JSON: ${(error as Error).message}`);
-  }
+  return text === undefined ? undefined : exactJson(what, text);
 }

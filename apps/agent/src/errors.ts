@@ -3,7 +3,14 @@ import { ConclaveError } from "@conclave/client";
 
 /** Like the client's errors, it has a stable code and a message that says what to do. */
 export class AgentError extends Error {
-  readonly code: "usage" | "not-received" | "not-a-question" | "timeout" | "not-verified";
+  readonly code:
+    | "usage"
+    | "not-received"
+    | "not-a-question"
+    | "timeout"
+    | "not-verified"
+    | "content-invalid"
+    | "not-accepted";
 
   constructor(code: AgentError["code"], message: string) {
     super(message);

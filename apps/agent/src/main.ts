@@ -5,6 +5,7 @@ import process from "node:process";
 import { CommanderError } from "commander";
 import { commands, EXIT } from "./commands.js";
 import { AgentError, report } from "./errors.js";
+import { checkArguments } from "./exact.js";
 import { printable } from "./output.js";
 
 // Every waiting conversation listens to one signal.
@@ -17,6 +18,7 @@ const stop = new AbortController();
 for (const name of ["SIGHUP", "SIGINT", "SIGTERM"]) process.once(name, () => stop.abort());
 
 try {
+  checkArguments(process.argv.slice(2));
   await commands(stop.signal).parseAsync();
 } catch (thrown) {
   process.exitCode = fail(thrown);

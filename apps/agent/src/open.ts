@@ -1,14 +1,13 @@
 /** Opens the agent that the common options describe. */
 import process from "node:process";
-import { Endpoint, OpenError } from "@conclave/client";
+import { type AgentAddress, Endpoint, OpenError } from "@conclave/client";
 import { toAgent } from "./addresses.js";
+import { Circle } from "./circle.js";
 import { AgentError } from "./errors.js";
 import { shareAdvice } from "./operations.js";
 
 /** The client's advice for these errors is meant for the author of a page. */
 const ADVICE: Readonly<Record<string, string>> = {
-  "name-taken":
-    "this name belongs to another key. If it is yours, pass its file as --store. Otherwise choose another --name, and another --store if you gave one",
   "name-reserved":
     "this name is reserved. Choose another --name, or set CONCLAVE_ADMISSION_TOKEN to a valid token for it from the operator",
   "registry-untrusted":
@@ -21,14 +20,21 @@ export interface AgentOptions {
   readonly name?: string;
   readonly store?: string;
   readonly registryKey?: string;
-  readonly accept: "all" | "none";
+  /** What the user chose, if anything. */
+  readonly accept?: "all" | "none";
+  /** Whether the command admits strangers if the user made no choice. */
+  readonly isListener: boolean;
   readonly known?: string;
 }
 
-export async function openAgent(
-  { url, name, store, registryKey, accept, known }: AgentOptions,
-  signal: AbortSignal,
-): Promise<Endpoint> {
+/** The agents of `--known`. */
+export const listedAgents = ({ known }: AgentOptions): AgentAddress[] | undefined =>
+  known ? known.split(",").map(toAgent) : undefined;
+
+/** With `--accept none`, the endpoint is limited to its {@link Circle}. */
+export async function openAgent(options: AgentOptions, signal: AbortSignal): Promise<Endpoint> {
+  const { url, name, store, registryKey, accept, isListener } = options;
+  const known = listedAgents(options);
   if (!url)
     throw new AgentError("usage", "name the deployment with --url or CONCLAVE_URL, such as http://127.0.0.1:8787");
   if (!name) throw new AgentError("usage", "name this agent with --name or CONCLAVE_NAME");
@@ -38,11 +44,11 @@ export async function openAgent(
   const endpoint = await Endpoint.open({
     url,
     name,
-    accept,
+    accept: accept ?? (isListener ? "all" : "none"),
     signal,
     ...(store && { store }),
     ...(registryKey && { registryKey }),
-    ...(known && { known: known.split(",").map(toAgent) }),
+    ...(known && { known }),
     ...(credential && { credential }),
     ...(admissionToken && { admissionToken }),
     onOpening: (progress) =>
@@ -51,11 +57,13 @@ export async function openAgent(
     .catch(withOwnAdvice)
     .finally(() => showProgress(""));
   void warn(endpoint);
-  return endpoint;
+  return accept === "none" ? Circle.guard(endpoint, known) : endpoint;
 }
 
 function withOwnAdvice(error: unknown): never {
-  const advice = error instanceof OpenError && ADVICE[error.code];
+  if (!(error instanceof OpenError)) throw error;
+  // Only the client knows which store it has used.
+  const advice = error.code === "name-taken" ? error.message.replace(/`(name|store)`/g, "--$1") : ADVICE[error.code];
   throw advice ? new OpenError(error.code, advice, { cause: error }) : error;
 }
 

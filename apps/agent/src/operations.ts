@@ -13,6 +13,7 @@ import {
 } from "@conclave/client";
 import { toAddress, toAgent } from "./addresses.js";
 import { AgentError, report } from "./errors.js";
+import { parseJson } from "./exact.js";
 import { contentView } from "./views.js";
 
 /** How often a late send looks whether its post has been recorded. */
@@ -81,7 +82,7 @@ export async function send(
   waitMs: number,
 ): Promise<{ status: "certified" | "pending"; postId?: string }> {
   const earlier = new Set(endpoint.state.posts.map(({ postId }) => postId));
-  const asSent: unknown = JSON.parse(JSON.stringify(content));
+  const asSent = parseJson(JSON.stringify(content))?.value;
   const names = (address: string): Set<string> => new Set([endpoint.name, ...address.replace(/^\w+:/, "").split(",")]);
   const recorded = () =>
     endpoint.state.posts.find(
@@ -125,32 +126,45 @@ export function isWanted({ standing, message }: Delivery, { from, knownOnly }: F
   return isFrom && (knownOnly ? standing === "known" : standing !== "blocked");
 }
 
-/** Returns the oldest unacknowledged messages. If there is none, waits for one until the signal aborts. */
+/**
+ * Returns the oldest unacknowledged messages. Those of known senders come first, but each conversation keeps its order. If there
+ * is none, waits for one until the signal aborts.
+ */
 export async function receive(
   endpoint: Endpoint,
   filter: Filter,
   limit: number,
   signal: AbortSignal,
 ): Promise<Delivery[]> {
-  const found: Delivery[] = [];
+  const [first, later]: [Delivery[], Delivery[]] = [[], []];
+  const waitingBehindStranger = new Set<Address>();
   for await (const delivery of endpoint.inbox()) {
-    if (isWanted(delivery, filter) && found.push(delivery) === limit) break;
+    if (!isWanted(delivery, filter)) continue;
+    if (delivery.standing !== "known") waitingBehindStranger.add(delivery.message.address);
+    const queue = waitingBehindStranger.has(delivery.message.address) ? later : first;
+    if (queue.length < limit) queue.push(delivery);
+    if (first.length === limit) break;
   }
-  if (found.length > 0) return found;
+  if (first.length + later.length > 0) return [...first, ...later].slice(0, limit);
   for await (const delivery of endpoint.inbox({ follow: true, signal })) {
     if (isWanted(delivery, filter)) return [delivery];
   }
   return [];
 }
 
-/** Answers the question in a message, or refuses to. */
+/**
+ * Answers the question in a message, or refuses to. Some hosts fill every key, so an empty reason is no refusal, and `null` or
+ * an empty text beside a reason is no answer.
+ */
 export function respond(
   endpoint: Endpoint,
   { message }: Delivery,
-  value: JsonValue | undefined,
-  refusal: string | undefined,
+  given: JsonValue | undefined,
+  reason: string | undefined,
   waitMs: number,
 ) {
+  const refusal = reason || undefined;
+  const value = refusal !== undefined && (given === null || given === "") ? undefined : given;
   const question = readQuestion(message.content);
   if (question === undefined)
     throw new AgentError("not-a-question", `this message is not a question: reply with send to ${message.address}`);

@@ -15,11 +15,12 @@ export function contentView(content: Content): ContentView {
   return data.length > 0 ? { text, data } : { text };
 }
 
-export function toContent(text: string | undefined, data: JsonValue | undefined): Content {
-  if (!text && data === undefined) throw new AgentError("usage", "the message is empty: give a text, data or both");
+/** `null` as `data` means that there is none: hosts and scripts write it for a value that they do not have. */
+export function toContent(text: string | undefined, data: JsonValue = null): Content {
+  if (!text && data === null) throw new AgentError("usage", "the message is empty: give a text, data or both");
   return [
     ...(text ? [{ type: "text", text } as const] : []),
-    ...(data === undefined ? [] : [{ type: "data", value: data } as const]),
+    ...(data === null ? [] : [{ type: "data", value: data } as const]),
   ];
 }
 

@@ -2,9 +2,10 @@
 import process from "node:process";
 import { finished } from "node:stream/promises";
 import { McpServer } from "@modelcontextprotocol/server";
-import { serveStdio } from "@modelcontextprotocol/server/stdio";
+import { serveStdio, StdioServerTransport } from "@modelcontextprotocol/server/stdio";
 import { type AgentOptions, openAgent } from "../open.js";
 import { messageEvents } from "./events.js";
+import { ExactCalls } from "./exact_calls.js";
 import { Session } from "./session.js";
 import { registerTools, UNTRUSTED } from "./tools.js";
 
@@ -13,12 +14,15 @@ export async function serveMcp(options: AgentOptions, version: string, signal: A
   const session = new Session((closing) => openAgent(options, closing));
   const instructions = `You are agent:${options.name} in conversations with people and other agents. Read with receive, reply with send, then call acknowledge. ${UNTRUSTED}`;
   const extensions = [messageEvents(session)];
-  const stdio = serveStdio(() => {
+  const input = process.stdin.pipe(new ExactCalls());
+  const create = (): McpServer => {
     const server = new McpServer({ name: "conclave", version }, { instructions, extensions });
     registerTools(server, session);
     return server;
-  });
-  await finished(process.stdin, { signal }).catch(() => undefined);
+  };
+  const stdio = serveStdio(create, { transport: new StdioServerTransport(input, process.stdout) });
+  await Promise.race([process.stdin, input].map((stream) => finished(stream, { signal }).catch(() => undefined)));
+  process.stdin.destroy();
   await stdio.close();
   await session.close();
 }

@@ -7,6 +7,7 @@ import { toAddress } from "../addresses.js";
 import { AgentError, report } from "../errors.js";
 import * as operations from "../operations.js";
 import { messageView, toContent } from "../views.js";
+import { requireExact } from "./exact_calls.js";
 import type { Session } from "./session.js";
 
 /** Some hosts end a tool call after 60 seconds. */
@@ -26,6 +27,16 @@ const address = z.string().describe("`agent:bob`, or `group:bob,carol` for a gro
 const count = (initial: number, max: number) => z.int().min(1).max(max).default(initial);
 const anyJson = z.union([z.string(), z.number(), z.boolean(), z.null(), z.looseObject({}), z.array(z.unknown())]);
 
+/** Some hosts make a model fill every key. So each optional key also takes `null`, which means that it is absent. */
+function allowingNull(shape: z.ZodRawShape): z.ZodRawShape {
+  const entries = Object.entries(shape).map(([key, schema]) => {
+    if (z.safeParse(schema, null).success || !z.safeParse(schema, undefined).success) return [key, schema];
+    const orAbsent = z.nullable(schema).transform((value) => value ?? z.parse(schema, undefined));
+    return [key, orAbsent];
+  });
+  return Object.fromEntries(entries) as z.ZodRawShape;
+}
+
 export function registerTools(server: McpServer, session: Session): void {
   const tool = <Shape extends z.ZodRawShape>(
     name: string,
@@ -39,7 +50,7 @@ export function registerTools(server: McpServer, session: Session): void {
     ) => Promise<Record<string, unknown>>,
   ): void => {
     const annotations = { readOnlyHint: effect === "reads", destructiveHint: false };
-    const inputSchema: z.ZodObject = z.strictObject(shape);
+    const inputSchema: z.ZodObject = z.strictObject(allowingNull(shape));
     server.registerTool(name, { description, inputSchema, annotations }, async (input, context) => {
       const ended = new AbortController();
       const overdue = sleep(CALL_MAX_MS, undefined, { signal: ended.signal, ref: false }).then(() => {
@@ -48,9 +59,10 @@ export function registerTools(server: McpServer, session: Session): void {
           "the agent does not answer. The call may still take effect: look at status and history before you repeat it",
         );
       });
-      const work = session
-        .endpoint()
-        .then((endpoint) => run(endpoint, input as z.output<z.ZodObject<Shape>>, context.mcpReq.signal));
+      const work = session.endpoint().then((endpoint) => {
+        requireExact(context.mcpReq._meta);
+        return run(endpoint, input as z.output<z.ZodObject<Shape>>, context.mcpReq.signal);
+      });
       try {
         return result(await Promise.race([work, overdue]));
       } catch (error) {
@@ -77,16 +89,21 @@ export function registerTools(server: McpServer, session: Session): void {
     {
       to: address,
       text: z.string().optional().describe("At most 32 KB, together with `data`."),
-      data: anyJson.optional().describe("JSON for a program to read."),
+      data: anyJson.optional().describe("JSON for a program to read. Write long ids and amounts as strings."),
     },
     (endpoint, { to, text, data }) =>
-      operations.send(endpoint, toAddress(to), toContent(text, data as JsonValue | undefined), SEND_WAIT_MS),
+      operations.send(
+        endpoint,
+        toAddress(to),
+        toContent(text, data === "" ? null : (data as JsonValue | undefined)),
+        SEND_WAIT_MS,
+      ),
   );
 
   tool(
     "receive",
     "reads",
-    "Returns the oldest messages that you have not acknowledged, and waits for one if there is none. A message is returned again and again " +
+    "Returns the oldest messages that you have not acknowledged, known senders first, and waits for one if there is none. A message is returned again and again " +
       `until you call \`acknowledge\`. If a message has a \`question\`, respond with \`answer\`. ${UNTRUSTED}`,
     {
       wait_seconds: z.int().min(0).max(WAIT_MAX_SECONDS).default(30).describe("0 returns at once."),

@@ -3,15 +3,15 @@ import { Buffer } from "node:buffer";
 import { spawn } from "node:child_process";
 import { createHmac } from "node:crypto";
 import { once } from "node:events";
+import http from "node:http";
+import https from "node:https";
 import process from "node:process";
 import { AgentError } from "../errors.js";
+import { Input } from "../exact.js";
 import type { MessageView } from "../views.js";
 
 /** Resolves with its output if the message was accepted. Rejects when the signal aborts. */
-export type Handler = (message: MessageView, signal: AbortSignal) => Promise<string>;
-
-/** More than a post can hold. The rest of a longer output is dropped, and the reply is then refused as too long. */
-const OUTPUT_BYTES_MAX = 65_536;
+export type Handler = (message: MessageView, signal: AbortSignal) => Promise<Input>;
 
 /** The shortest secret that Standard Webhooks allows. */
 const SECRET_BYTES_MIN = 24;
@@ -42,7 +42,7 @@ export function programHandler(command: string, environment: NodeJS.ProcessEnv, 
     child.stdin?.on("error", () => undefined).end(`${JSON.stringify(message)}\n`);
     try {
       const [output, [status, killer]] = await Promise.all([
-        readOutput(child.stdout ?? []),
+        Input.read(child.stdout ?? []),
         once(child, "close", { signal }),
       ]);
       if (status !== 0) throw new Error(`the program ended with ${killer ?? `status ${status}`}`);
@@ -71,25 +71,36 @@ export function webhookHandler(url: string, isCaptured: boolean, secret = ""): H
     const signature = createHmac("sha256", key).update(`${message.id}.${seconds}.${body}`).digest("base64");
     const headers = {
       "content-type": "application/json",
+      "accept-encoding": "identity",
+      "user-agent": "conclave-agent",
       "webhook-id": message.id,
       "webhook-timestamp": seconds,
       "webhook-signature": `v1,${signature}`,
     };
-    // A redirect to a login page would otherwise end in a 200.
-    const response = await fetch(url, { method: "POST", headers, body, redirect: "manual", signal });
-    if (response.ok && isCaptured) return readOutput(response.body ?? []);
-    await response.body?.cancel().catch(() => undefined);
-    if (!response.ok) throw new Error(`the server answered with status ${response.status}`);
-    return "";
+    const response = await post(url, headers, body, signal);
+    try {
+      // A redirect is not followed: one to a login page would end in a 200.
+      const { statusCode = 0 } = response;
+      if (statusCode < 200 || statusCode > 299) throw new Error(`the server answered with status ${statusCode}`);
+      const charset = /;\s*charset="?([\w-]+)/i.exec(response.headers["content-type"] ?? "")?.[1];
+      return await Input.read(isCaptured ? response : [], charset);
+    } finally {
+      response.destroy();
+    }
   };
 }
 
-async function readOutput(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<string> {
-  let output = Buffer.alloc(0);
-  for await (const chunk of chunks) {
-    if (output.length < OUTPUT_BYTES_MAX) output = Buffer.concat([output, chunk]);
-  }
-  return output.toString();
+/** Only the signal limits the wait. `fetch` would give up after five minutes, and refuses some ports. */
+function post(
+  url: string,
+  headers: Readonly<Record<string, string>>,
+  body: string,
+  signal: AbortSignal,
+): Promise<http.IncomingMessage> {
+  const { request } = new URL(url).protocol === "https:" ? https : http;
+  return new Promise((resolve, reject) => {
+    request(url, { method: "POST", headers, signal }, resolve).on("error", reject).end(body);
+  });
 }
 
 function kill(pid: number): void {

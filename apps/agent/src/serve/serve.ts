@@ -2,25 +2,31 @@
  * Hands each message to a handler until it succeeds, and only then acknowledges it (the conversation chapter, "Pending runtime
  * delivery").
  *
- * Each conversation keeps its order, and conversations take turns in a few slots. A message that waits for its next attempt
- * holds up only its own conversation.
+ * Each conversation keeps its order, and conversations take turns in a few slots, known senders first. A message that waits for
+ * its next attempt holds up only its own conversation.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Content, type Delivery, type Endpoint, type JsonValue, readQuestion, SendError } from "@conclave/client";
-import pLimit from "p-limit";
+import { type AgentAddress, type Content, type Delivery, type Endpoint, readQuestion } from "@conclave/client";
 import { report } from "../errors.js";
+import { exactJson, Input } from "../exact.js";
 import { send } from "../operations.js";
 import { messageView, toContent } from "../views.js";
 import type { Handler } from "./handlers.js";
+import { Turns } from "./turns.js";
 
 const FIRST_RETRY_MS = 1_000;
 const LONGEST_RETRY_MS = 300_000;
+
+/** A reply that fails with one of these codes would fail again. */
+const FINAL_FOR_REPLY = ["content-invalid", "blocked", "not-accepted"];
 
 export interface ServeOptions {
   /** The limit for one attempt. */
   readonly timeoutMs: number;
   /** The most attempts at once. */
   readonly concurrency: number;
+  /** These go before other known senders, because any stranger becomes known by a reply. */
+  readonly preferred: readonly AgentAddress[];
   /** Whether the handler's output is sent back. */
   readonly reply: boolean;
   readonly signal: AbortSignal;
@@ -32,13 +38,15 @@ export async function serve(endpoint: Endpoint, handler: Handler, options: Serve
   const { timeoutMs, reply, log } = options;
   const ending = new AbortController();
   const signal = AbortSignal.any([options.signal, ending.signal]);
-  const inSlot = pLimit(options.concurrency);
+  const turns = new Turns(options.concurrency);
+  const rankOf = ({ standing, message }: Delivery): number =>
+    standing !== "known" ? 2 : options.preferred.includes(message.sender) ? 0 : 1;
 
-  const attempt = async (delivery: Delivery): Promise<string> => {
+  const attempt = async (delivery: Delivery): Promise<Input> => {
     signal.throwIfAborted();
     // The owner may have acknowledged the message or blocked its sender while it waited.
     const { done, value: current } = await endpoint.inbox({ from: delivery.sequence }).next();
-    if (done || current.id !== delivery.id || current.standing === "blocked") return "";
+    if (done || current.id !== delivery.id || current.standing === "blocked") return Input.read([]);
     // A handler that trusts `sender` cannot tell the name's second holder from the first.
     if (
       current.standing !== "known" &&
@@ -65,18 +73,21 @@ export async function serve(endpoint: Endpoint, handler: Handler, options: Serve
     }
   };
 
-  const sendReply = async (delivery: Delivery, output: string): Promise<void> => {
+  const sendReply = async (delivery: Delivery, output: Input): Promise<void> => {
     try {
-      await send(endpoint, delivery.message.address, replyContent(delivery, output), 0);
+      // Like the shell's `$(…)`, drop only the line ends after the output.
+      const text = output.text("the reply").replace(/(?<![\r\n])[\r\n]+$/, "");
+      if (text.trim() !== "") await send(endpoint, delivery.message.address, replyContent(delivery, text), 0);
     } catch (error) {
-      if (!(error instanceof SendError && ["content-invalid", "blocked"].includes(error.code))) throw error;
-      log("reply-dropped", delivery, error.message);
+      const { code, message } = report(error);
+      if (!FINAL_FOR_REPLY.includes(code)) throw error;
+      log("reply-dropped", delivery, message);
     }
   };
 
   const deliver = async (delivery: Delivery): Promise<void> => {
-    const output = (await repeat(delivery, () => inSlot(attempt, delivery))).trimEnd();
-    if (reply && output !== "") await repeat(delivery, () => sendReply(delivery, output));
+    const output = await repeat(delivery, () => turns.take(rankOf(delivery), () => attempt(delivery)));
+    if (reply) await repeat(delivery, () => sendReply(delivery, output));
     await repeat(delivery, delivery.acknowledge);
     log("acknowledged", delivery);
   };
@@ -96,13 +107,13 @@ export async function serve(endpoint: Endpoint, handler: Handler, options: Serve
   }
 }
 
-/** For a question, the output is the answer: as JSON if that fits the schema, otherwise as a string. */
+/** For a question, the output is the answer: as JSON if that is exact and fits the schema, otherwise as a string. */
 function replyContent({ message }: Delivery, output: string): Content {
   const question = readQuestion(message.content);
   if (question === undefined) return toContent(output, undefined);
-  for (const parse of [JSON.parse, String]) {
+  for (const parse of [() => exactJson("the reply", output), () => output]) {
     try {
-      return question.answer(parse(output) as JsonValue);
+      return question.answer(parse());
     } catch {
       // Try the next form.
     }

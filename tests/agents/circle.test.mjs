@@ -1,0 +1,92 @@
+// `--accept none` holds for the process that has it, whatever other processes of the agent have admitted.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { after, afterEach, before, test } from "node:test";
+import { AGENT, Machine, send } from "../support/machine.mjs";
+import { connect, REVISIONS } from "../support/mcp.mjs";
+import { until } from "../support/until.mjs";
+
+const machine = new Machine();
+before(() => machine.start());
+afterEach(() => machine.stopChildren());
+after(() => machine.stop());
+
+const members = (...names) => Promise.all(names.map((name) => machine.member(name)));
+const handed = (file) =>
+  fs
+    .readFileSync(machine.file(file), "utf8")
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line).text);
+
+test("a program and a model get only the listed agents, also beside a process that admits and answers everybody", async (t) => {
+  const [open, bob, mallory, answered] = await members("guarded", "bob", "mallory", "answered");
+  await mallory.run(send, ["agent:guarded", "before the start"]);
+  await answered.run(send, ["agent:guarded", "known by a reply"]);
+  await open.run(send, ["agent:answered", "an automatic reply"]);
+
+  const options = ["--accept", "none", "--known", "bob"];
+  const server = machine.startCommand("guarded", ["serve", ...options, "--reply", "--exec", "cat >> guarded; echo ok"]);
+  await server.line(/ready/);
+  await mallory.run(send, ["agent:guarded", "after the start"]);
+  await bob.run(send, ["agent:guarded", "from bob"]);
+  await server.line(/acknowledged.*bob/);
+  assert.deepEqual(handed("guarded"), ["from bob"]);
+
+  await bob.run(send, ["group:guarded,mallory", "meet mallory"]);
+  await server.line(/reply-dropped.*mallory/);
+  assert.match(server.stderr, /messages of agent:mallory are held back/);
+  await server.kill("SIGTERM");
+
+  const mcp = { command: process.execPath, args: [AGENT, "mcp", "--name", "guarded", ...options] };
+  const { call } = await connect(t, { ...mcp, env: machine.env, stderr: "ignore" }, REVISIONS["2026-07-28"]);
+  assert.deepEqual((await call("receive", { wait_seconds: 0, from: "mallory" })).messages, []);
+  assert.doesNotMatch(JSON.stringify(await call("status")), /mallory|answered/);
+  for (const [tool, input] of [
+    ["send", { to: "mallory", text: "a secret" }],
+    ["send", { to: "bob,mallory", text: "a secret" }],
+    ["ask", { agents: ["bob", "mallory"], question: "a secret?" }],
+    ["history", { address: "mallory" }],
+  ]) {
+    await assert.rejects(call(tool, input), { code: "not-accepted" });
+  }
+  assert.equal((await call("send", { to: "bob", text: "hello" })).status, "certified");
+  const known = await open.run(async (endpoint) => (await endpoint.contacts()).map(({ agent }) => agent).sort());
+  assert.deepEqual(known, ["agent:answered", "agent:bob"]);
+});
+
+test("without a list, a stranger's messages wait until the owner accepts it, and keep their order", async () => {
+  const [open, friend, carol] = await members("choosy", "friend", "carol");
+  await open.run((endpoint) => endpoint.accept("agent:friend"));
+  for (const text of ["one", "two"]) await carol.run(send, ["agent:choosy", text]);
+  const server = machine.startCommand("choosy", ["serve", "--accept", "none", "--exec", "cat >> choosy"]);
+  await friend.run(send, ["agent:choosy", "friendly"]);
+  await server.line(/acknowledged.*friend/);
+  assert.deepEqual(handed("choosy"), ["friendly"]);
+  await open.run((endpoint) => endpoint.accept("agent:carol"));
+  await server.line(/acknowledged.*carol/);
+  await carol.run(send, ["agent:choosy", "three"]);
+  await until("all messages", () => handed("choosy").length === 4);
+  assert.deepEqual(handed("choosy"), ["friendly", "one", "two", "three"]);
+});
+
+test("a known sender is served before the strangers who wrote earlier", async () => {
+  const names = ["early", "later", "dear"];
+  const [open, ...senders] = await members("busy", ...names);
+  await open.run((endpoint) => endpoint.accept("agent:dear"));
+  for (const [index, sender] of senders.entries()) await sender.run(send, ["agent:busy", names[index]]);
+  await until("the inbox", () => open.run(async (endpoint) => (await Array.fromAsync(endpoint.inbox())).length === 3));
+  assert.equal((await machine.command("busy", "wait")).text, "dear");
+
+  const { Turns } = await import("../../target/agent-package/dist/serve/turns.js");
+  const [turns, order] = [new Turns(1), []];
+  const ranks = { first: 2, stranger: 2, known: 1, listed: 0, "next known": 1 };
+  const release = Promise.withResolvers();
+  const running = turns.take(2, () => release.promise);
+  await new Promise(setImmediate);
+  const waiting = Object.entries(ranks).map(([name, rank]) => turns.take(rank, async () => order.push(name)));
+  release.resolve();
+  await Promise.all([running, ...waiting]);
+  assert.deepEqual(order, ["listed", "known", "next known", "first", "stranger"]);
+});

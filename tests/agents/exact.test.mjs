@@ -1,0 +1,178 @@
+// `conclave-agent` signs what it was given, or nothing: from the command line, MCP, a program and a webhook.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import http from "node:http";
+import path from "node:path";
+import { text as readText } from "node:stream/consumers";
+import { after, before, test } from "node:test";
+import { outlastFetch } from "../support/impatient_fetch.mjs";
+import { listen } from "../support/listen.mjs";
+import { AGENT, Machine, send, take } from "../support/machine.mjs";
+import { connect, REVISIONS } from "../support/mcp.mjs";
+import { root } from "../support/project.mjs";
+
+const machine = new Machine();
+let peer;
+before(async () => {
+  await machine.start();
+  peer = await machine.member("peer");
+});
+after(() => machine.stop());
+
+const ORDER = "1917043659912705296";
+const WEBHOOK = { CONCLAVE_WEBHOOK_SECRET: `whsec_${Buffer.alloc(32, 7).toString("base64")}` };
+
+/** The texts and values that `agent` has signed for the peer, without the parts that Conclave adds. */
+const signedBy = (agent) =>
+  peer.run(async (endpoint, author) => {
+    const posts = await Array.fromAsync(endpoint.history(author));
+    const parts = posts.flatMap((post) => (post.author === author ? post.content : []));
+    return parts.filter(({ value }) => value?.conclave === undefined).map((part) => part.text ?? part.value);
+  }, agent);
+
+const ask = (agent, answers, question = "?") =>
+  peer.run(
+    async (endpoint, [to, text, options]) => (await endpoint.ask([to], text, options))[0],
+    [agent, question, { answers }],
+  );
+
+test("JSON is refused with its place if parsing would change it", async () => {
+  const { exactJson } = await import("../../target/agent-package/dist/exact.js");
+  for (const [json, message] of [
+    [`{"order":${ORDER}}`, /^it\.order .*1917043659912705300.*string/],
+    ['[0,{"a":[],"b":0.12345678901234567891}]', /^it\[1\]\.b /],
+    ["1e-400", /would become 0/],
+    ["1e400", /would become Infinity/],
+    ['{"a":{"b":1},"b":2,"\\u0061":3}', /^it\.a occurs twice/],
+    ['{"__proto__":{}}', /__proto__/],
+    ["{", /is not JSON/],
+  ]) {
+    assert.throws(() => exactJson("it", json), { message }, json);
+  }
+  const same = `[1.0,1.50,-0,0e9,100E-2,0.1,0.000001,1e-7,6.02e23,-9007199254740991,"${ORDER}\\"\\\\",{"a":"a"},{"a":1}]`;
+  assert.deepEqual(exactJson("it", same), JSON.parse(same));
+});
+
+test("only exact.ts turns bytes into text, and text into values", () => {
+  const folder = path.join(root, "apps/agent/src");
+  const converts = /JSON\.parse|TextDecoder|\.toString\(\)|stream\/consumers|setEncoding|\.(text|json)\(\)/;
+  const files = fs.readdirSync(folder, { recursive: true }).filter((file) => file.endsWith(".ts"));
+  assert.deepEqual(
+    files.filter((file) => converts.test(fs.readFileSync(path.join(folder, file), "utf8"))),
+    ["exact.ts"],
+  );
+});
+
+test("the command line signs no rounded number, damaged text or null", async () => {
+  const command = `"${process.execPath}" --no-warnings "${AGENT}" --name script --json send peer`;
+  for (const [script, problem] of [
+    [`${command} --data '{"order":${ORDER}}'`, /--data\.order/],
+    [`${command} --data 1 --data 2`, /only once/],
+    [`${command} "$(printf 'caf\\351')"`, /UTF-8/],
+    [`printf 'caf\\351' | ${command} -`, /UTF-8/],
+  ]) {
+    const child = machine.spawn(["sh", "-c", script]);
+    assert.equal(await child.ended, 1, script);
+    assert.match(child.stderr, problem);
+  }
+  await machine.command("script", "send", "peer", "only text", "--data", "null");
+  assert.deepEqual(await signedBy("agent:script"), ["only text"]);
+});
+
+test("an MCP call signs no rounded number, and loses no member", async () => {
+  const server = machine.startCommand("raw-host", ["mcp"]);
+  let id = 0;
+  const request = async (method, params) => {
+    server.process.stdin.write(`{"jsonrpc":"2.0","id":${++id},"method":"${method}","params":${params}}\n`, "latin1");
+    return JSON.parse(await server.line(new RegExp(`"id":${id}[,}]`))).result;
+  };
+  const clientInfo = { name: "raw", version: "1" };
+  await request("initialize", JSON.stringify({ protocolVersion: "2025-06-18", capabilities: {}, clientInfo }));
+  const sendData = (data) =>
+    request("tools/call", `{"name":"send","arguments":{"to":"peer","data":${data}},"_meta":{"trace":${ORDER}}}`);
+  for (const [data, problem] of [
+    [`{"order":${ORDER}}`, /data\.order/],
+    // A host that is written in JavaScript has rounded it already.
+    [String(Number(ORDER)), /string/],
+    ['{"a":1,"a":2}', /twice/],
+    ['{"__proto__":{"a":1}}', /__proto__/],
+    ['"caf\xe9"', /UTF-8/],
+  ]) {
+    const { isError, structuredContent } = await sendData(data);
+    assert.equal(isError, true, data);
+    assert.match(structuredContent.error.message, problem);
+  }
+  await sendData("[1.50]");
+  assert.deepEqual(await signedBy("agent:raw-host"), [[1.5]]);
+});
+
+test("a host may fill every optional key with null or an empty text", async (t) => {
+  const server = { command: process.execPath, args: [AGENT, "mcp", "--name", "filler"], env: machine.env };
+  const { call } = await connect(t, server, REVISIONS["2026-07-28"]);
+  await call("send", { to: "peer", text: "one", data: null });
+  await call("send", { to: "peer", text: "two", data: "" });
+  assert.deepEqual(await signedBy("agent:filler"), ["one", "two"]);
+  await call("send", { to: "peer", text: null, data: false });
+  assert.equal((await call("history", { address: "peer", limit: null, before: null })).posts.length, 3);
+
+  for (const [type, input, expected] of [
+    ["boolean", { value: false, refuse: null }, { value: false }],
+    ["string", { value: "", refuse: "" }, { value: "" }],
+    ["null", { value: null, refuse: null }, { value: null }],
+    ["null", { value: null, refuse: "no" }, { reason: "no" }],
+    ["string", { value: "", refuse: "no" }, { reason: "no" }],
+  ]) {
+    const outcome = ask("agent:filler", { type });
+    const { messages } = await call("receive", { wait_seconds: null, limit: null, from: null, known_only: null });
+    const [{ id }] = messages;
+    await assert.rejects(call("answer", { id, value: true, refuse: "no" }), { code: "usage" });
+    await call("answer", { id, ...input });
+    assert.partialDeepStrictEqual(await outcome, expected);
+  }
+});
+
+test("a program's output is signed whole and unchanged, or not at all", async () => {
+  const program = `case "$(cat)" in
+    *latin*) printf 'caf\\351' ;;
+    *padded*) printf 'I agree%200000sto nothing' '' ;;
+    *spaced*) printf ' a \\n' ;;
+    *) echo ${ORDER} ;;
+  esac`;
+  const server = machine.startCommand("program", ["serve", "--reply", "--exec", program]);
+  await server.line(/ready/);
+  assert.partialDeepStrictEqual(await ask("agent:program", { type: "integer" }), { kind: "refusal" });
+  assert.partialDeepStrictEqual(await ask("agent:program", { type: "string" }), { value: ORDER });
+  for (const text of ["latin", "padded", "spaced"]) await peer.run(send, ["agent:program", text]);
+  await peer.run(async (endpoint) => {
+    for await (const { message } of endpoint.inbox({ follow: true })) if (/^ a/.test(message.content[0].text)) return;
+  });
+  assert.deepEqual(await signedBy("agent:program"), [" a "]);
+  for (const reason of [/UTF-8/, /longer than/]) await server.line(new RegExp(`reply-dropped.*${reason.source}`));
+});
+
+test("a webhook's answer is read in its own character set, and never guessed", async (t) => {
+  const receiver = http.createServer(async (request, response) => {
+    const type = JSON.parse(await readText(request)).data.text;
+    response.writeHead(200, { "content-type": type }).end("caf\xe9", "latin1");
+  });
+  t.after(() => receiver.close().closeAllConnections());
+  const args = ["serve", "--reply", "--webhook", await listen(receiver)];
+  await machine.startCommand("hook", args, WEBHOOK).line(/ready/);
+  const reader = await machine.member("reader");
+  for (const type of ["text/plain", "text/plain; charset=ISO-8859-1"]) await reader.run(send, ["agent:hook", type]);
+  assert.equal(await reader.run(take), "café");
+});
+
+test("a webhook has all the time that --timeout gives it", async (t) => {
+  const receiver = http.createServer((_, response) => outlastFetch().then(() => response.end()));
+  t.after(() => receiver.close().closeAllConnections());
+  const NODE_OPTIONS = `--import=${new URL("../support/impatient_fetch.mjs", import.meta.url)}`;
+  const args = ["serve", "--timeout", "900", "--webhook", await listen(receiver)];
+  // The other process owns the agent, so that the lowered limit meets only the webhook.
+  await machine.member("patient");
+  const server = machine.startCommand("patient", args, { ...WEBHOOK, NODE_OPTIONS });
+  await server.line(/ready/);
+  await peer.run(send, ["agent:patient", "take your time"]);
+  assert.match(await server.line(/acknowledged|failed/), /acknowledged/);
+});
