@@ -43,8 +43,16 @@ pub(crate) fn admit(
     Ok(settings)
 }
 
-/// Answers a command. HTTP status 503 means that a retry may succeed, and 400 that it cannot.
+/// Answers a command. Every answer has the header `conclave-operator`, which tells it from a proxy's.
 pub(crate) async fn answer(name: &str, request: &Request, platform: &WorkerPlatform) -> Response {
+    let response = respond(name, request, platform).await;
+    // Only the headers of a fetched response can refuse a change.
+    let _ = response.headers().set("conclave-operator", "1");
+    response
+}
+
+/// HTTP status 503 means that a retry may succeed, and 400 that it cannot.
+async fn respond(name: &str, request: &Request, platform: &WorkerPlatform) -> Response {
     let settings = match admit(request, Privilege::Operator, "POST", platform) {
         Ok(settings) => settings,
         Err(refusal) => return refusal,

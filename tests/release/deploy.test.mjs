@@ -145,7 +145,7 @@ describe("conclave deploy", () => {
   test("a dry run needs no account and saves nothing", async () => {
     delete user.env.CLOUDFLARE_API_TOKEN;
     cloudflare.refused = /./;
-    assert.match(await user.run(0, "deploy", "--dry-run"), /Total Upload/);
+    assert.match(await user.run(0, "deploy", "--dry-run"), /Total Upload[^]*Workers Paid plan/);
     assert.deepEqual(fs.readdirSync(user.folder), ["node_modules"]);
   });
 

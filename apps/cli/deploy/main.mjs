@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
-import { scratchFolder, writeJson } from "../shared/files.mjs";
+import { scratchFolder, writeJson, writePrivately } from "../shared/files.mjs";
 import { APP } from "../shared/package.mjs";
 import { keepSecrets, secretsFile } from "../shared/secrets.mjs";
 import { checkVariables } from "../shared/variable_check.mjs";
@@ -14,6 +14,9 @@ import { prepareSecrets } from "./new_secrets.mjs";
 import { JURISDICTIONS, LOCATIONS, checkAgainst, newSettings } from "./questions.mjs";
 import { SETTINGS_FILE, createSettings, readSettings } from "./settings.mjs";
 import { Wrangler } from "./wrangler.mjs";
+
+const PLAN = `Your account needs Cloudflare's Workers Paid plan. A Worker's CPU limit covers the whole life of a WebSocket, so the
+free plan's 10 ms would end every connection.`;
 
 export const main = defineCommand(
   {
@@ -67,7 +70,7 @@ export const main = defineCommand(
         help: "Show what would be uploaded. Needs no account, and saves nothing",
       },
     },
-    details: `The first deploy saves its settings in ${SETTINGS_FILE}. Edit that file for later changes.`,
+    details: `${PLAN}\n\nThe first deploy saves its settings in ${SETTINGS_FILE}. Edit that file for later changes.`,
   },
   async (options) => {
     const wrangler = new Wrangler();
@@ -79,6 +82,7 @@ export const main = defineCommand(
         "the first deploy asks questions; run it in a terminal, or give the answers as options and add --yes",
       );
     }
+    console.error(PLAN);
     const settings = saved ?? (await newSettings(options, mayAsk));
     if (!servesPublicAddress(settings.vars)) {
       throw new Failure(
@@ -126,7 +130,7 @@ To upgrade that Worker instead, copy its ${SETTINGS_FILE} or wrangler.toml into 
 /** Uploads the Worker together with its secrets, so that it never runs without them. Returns its addresses. */
 async function upload(/** @type {Wrangler} */ wrangler, /** @type {object | undefined} */ secrets) {
   const file = path.join(scratchFolder(), "secrets.json");
-  if (secrets) writeJson(file, secrets, 0o600);
+  if (secrets) writeJson(file, secrets, writePrivately);
   const { code, records } = await wrangler.run(["deploy", ...(secrets ? [`--secrets-file=${file}`] : [])]);
   const targets = records.find((record) => record.targets)?.targets;
   if (code !== 0 || !targets)

@@ -3,8 +3,9 @@
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
 import { Archive } from "./archive.mjs";
-import { forEachObject } from "./deployment.mjs";
-import { Failure, TemporaryFailure, messageOf } from "../shared/failure.mjs";
+import { Refusal, forEachObject } from "./deployment.mjs";
+import { PageSender } from "./page_sender.mjs";
+import { Failure, messageOf } from "../shared/failure.mjs";
 import { progress, size } from "../shared/terminal.mjs";
 
 /** The command `backup`. */
@@ -51,7 +52,7 @@ export async function abortBackup(/** @type {Context} */ { deployment }) {
 
 /** The command `verify`. */
 export async function verify(/** @type {Context} */ { argument }) {
-  const manifest = await check(new Archive(argument));
+  const { manifest } = await check(new Archive(argument));
   return { json: summary(manifest), text: `All checksums match in ${describe(manifest)}.` };
 }
 
@@ -59,7 +60,8 @@ export async function verify(/** @type {Context} */ { argument }) {
 export async function restore(/** @type {Context} */ { deployment, argument, keepRegistry, confirm }) {
   const { identifier } = await deployment.call("status");
   const archive = new Archive(argument);
-  const manifest = await check(archive);
+  const { manifest, largestPage } = await check(archive);
+  const sender = await PageSender.probe(deployment, largestPage);
   if (keepRegistry) manifest.objects = manifest.objects.filter((object) => object !== "registry");
   const replaced = keepRegistry ? "ALL envelopes" : "ALL envelopes, names and suspensions";
   await confirm(`This replaces ${replaced} at ${deployment.origin} with ${describe(manifest)}.`, identifier);
@@ -71,10 +73,10 @@ export async function restore(/** @type {Context} */ { deployment, argument, kee
   };
   const { restore } = await deployment.call("restore-begin", { ...summary(manifest), keepRegistry }).catch((error) => {
     // A backup that does not fit is rejected before anything stops.
-    return error instanceof TemporaryFailure ? unfinished(error) : Promise.reject(error);
+    return error instanceof Refusal ? Promise.reject(error) : unfinished(error);
   });
   await readPages(archive, manifest, "Restored", (object, sha256, page) =>
-    deployment.transfer("restore-page", { restore, object, sha256 }, page),
+    sender.send({ restore, object, sha256 }, page),
   ).catch(unfinished);
   const { routerInstance } = await deployment.call("restore-finish", { restore, keepRegistry }).catch(unfinished);
   return {
@@ -85,8 +87,12 @@ export async function restore(/** @type {Context} */ { deployment, argument, kee
 
 async function check(/** @type {Archive} */ archive) {
   const manifest = await archive.readManifest();
-  await readPages(archive, manifest, "Checked", async () => {});
-  return manifest;
+  /** @type {Buffer} */
+  let largestPage = Buffer.of();
+  await readPages(archive, manifest, "Checked", async (_object, _checksum, page) => {
+    if (page.length > largestPage.length) largestPage = page;
+  });
+  return { manifest, largestPage };
 }
 
 /**

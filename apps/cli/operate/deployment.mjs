@@ -1,6 +1,6 @@
 // Sends commands to a running deployment. A request or response is one line of JSON, followed by raw bytes.
 
-import { Failure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
+import { Failure, TemporaryFailure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
 import { originsWithToken } from "../shared/secrets.mjs";
 
 /** How many objects are worked on at once. */
@@ -26,9 +26,13 @@ const PARALLEL_OBJECTS = 4;
  *   "name-token": { token: string },
  *   "rotate-key": { key: string, signsFromMs: number },
  *   "backup-begin": Snapshot, "backup-page": { sha256: string, cursor: string | null }, "backup-end": unknown,
- *   "restore-begin": { restore: string }, "restore-page": unknown, "restore-finish": { routerInstance: string },
+ *   "restore-begin": { restore: string }, "restore-piece": unknown, "restore-page": unknown,
+ *   "restore-finish": { routerInstance: string },
  * }} Responses
  */
+
+/** The deployment itself has read a command, and refuses it. */
+export class Refusal extends Failure {}
 
 /** The operator's connection to a deployment. */
 export class Deployment {
@@ -55,9 +59,18 @@ export class Deployment {
    * @returns {Promise<{ fields: Responses[C], data: Buffer }>}
    */
   transfer(command, fields, data = new Uint8Array()) {
-    const attempt = () => this.#send(command, Buffer.concat([Buffer.from(`${JSON.stringify(fields)}\n`), data]));
+    const attempt = () => this.transferOnce(command, fields, data);
     // A wrong address should fail at once, and a repeated rotation would make a second key.
     return this.#hasAnswered && command !== "rotate-key" ? withRetries(attempt) : attempt();
+  }
+
+  /**
+   * Like `transfer`, without retries.
+   * @template {keyof Responses} C @param {C} command @param {object} fields @param {Uint8Array} data
+   * @returns {Promise<{ fields: Responses[C], data: Buffer }>}
+   */
+  transferOnce(command, fields, data = new Uint8Array()) {
+    return this.#send(command, Buffer.concat([Buffer.from(`${JSON.stringify(fields)}\n`), data]));
   }
 
   async #send(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ request) {
@@ -70,9 +83,19 @@ export class Deployment {
       );
     }
     const headers = { authorization: `Bearer ${this.#token}`, "content-type": "application/octet-stream" };
-    const { status, body } = await exchange(
+    const answer = await exchange(
       new Request(`${this.origin}/operator/${command}`, { method: "POST", headers, body: request }),
     );
+    const { status, body } = answer;
+    if (!answer.headers.has("conclave-operator")) {
+      throw httpFailure(
+        status,
+        `a proxy or another server at ${this.origin} answered ${command} with HTTP ${status}, in place of the deployment; ` +
+          (status === 413
+            ? "raise its limit for request bodies"
+            : "check the address, the proxy and the deployment's log"),
+      );
+    }
     if (status === 401) throw new Failure(`${this.origin} rejects the token in CONCLAVE_OPERATOR_TOKEN`);
     if (status === 404)
       throw new Failure(
@@ -89,7 +112,7 @@ export class Deployment {
           : "check the address and the deployment's log";
       throw httpFailure(status, `${this.origin} gave an unexpected answer (HTTP ${status}); ${advice}`);
     }
-    if (status !== 200) throw httpFailure(status, fields?.error ?? `HTTP ${status}`);
+    if (status !== 200) throw new (status === 503 ? TemporaryFailure : Refusal)(fields?.error ?? `HTTP ${status}`);
     this.#hasAnswered = true;
     return { fields, data: body.subarray(lineEnd) };
   }

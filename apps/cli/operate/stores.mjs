@@ -4,6 +4,7 @@ import fs from "node:fs/promises";
 import path from "node:path";
 import { AwsClient } from "aws4fetch";
 import { Failure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
+import { writePrivately } from "../shared/files.mjs";
 import { APP } from "../shared/package.mjs";
 
 /**
@@ -35,7 +36,7 @@ function folder(/** @type {string} */ root) {
       const file = path.join(root, name);
       // Only the owner may read a backup, because it can contain the Registry's private key.
       await fs.mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
-      await fs.writeFile(file, bytes, { mode: 0o600, flush: true });
+      writePrivately(file, bytes);
     },
   };
 }

@@ -1,5 +1,6 @@
 // Options, help and exit codes, for all subcommands. Start at `defineCommand`.
 
+import os from "node:os";
 import { parseArgs } from "node:util";
 import { Failure, UsageFailure, messageOf } from "./failure.mjs";
 import { endProgress, table } from "./terminal.mjs";
@@ -57,10 +58,15 @@ export async function reportFailures(program, words, run) {
  */
 export function parse(args, options) {
   try {
-    return parseArgs({ args, options, allowPositionals: true });
+    return parseArgs({ args: args.map(expandHome), options, allowPositionals: true });
   } catch (error) {
     throw new UsageFailure(messageOf(error).split(". ")[0]);
   }
+}
+
+/** No shell expands `--state=~/data`, or the words of a service. Secrets would then go into a new folder named `~`. */
+function expandHome(/** @type {string} */ word) {
+  return word.replace(/(?<=^|^--[\w-]+=)~(?=$|[/\\])/, () => os.homedir());
 }
 
 /** Parses the value of a numeric option. */

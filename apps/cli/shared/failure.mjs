@@ -5,7 +5,7 @@ import { setTimeout } from "node:timers/promises";
 /** The pauses between the attempts of one request, in milliseconds. Together they outlast a restart of the deployment. */
 const RETRY_DELAYS_MS = [250, 1_000, 2_000, 4_000, 8_000];
 
-/** How long one request may take, in milliseconds. */
+/** How long one request may take, in milliseconds. Node's `fetch` would not wait longer than 300 seconds. */
 const REQUEST_DEADLINE_MS = 200_000;
 
 /** A failure whose message tells the user what is wrong. */
@@ -42,7 +42,7 @@ export async function withRetries(attempt) {
 export async function exchange(/** @type {Request} */ request) {
   try {
     const response = await fetch(request, { redirect: "manual", signal: AbortSignal.timeout(REQUEST_DEADLINE_MS) });
-    return { status: response.status, body: Buffer.from(await response.arrayBuffer()) };
+    return { status: response.status, headers: response.headers, body: Buffer.from(await response.arrayBuffer()) };
   } catch (error) {
     const reason = (error instanceof Error && error.cause && messageOf(error.cause)) || messageOf(error);
     throw new TemporaryFailure(`cannot reach ${new URL(request.url).origin}: ${reason}`);

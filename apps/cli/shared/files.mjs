@@ -1,5 +1,6 @@
 // Small helpers for files and folders.
 
+import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
@@ -38,7 +39,22 @@ export function readJson(/** @type {string} */ file) {
   }
 }
 
-/** Writes a JSON file that people can read. */
-export function writeJson(/** @type {string} */ file, /** @type {unknown} */ value, mode = 0o666) {
-  fs.writeFileSync(file, `${JSON.stringify(value, null, 2)}\n`, { mode });
+/** Writes a JSON file that people can read. For secrets, `write` is `writePrivately`. */
+export function writeJson(
+  /** @type {string} */ file,
+  /** @type {unknown} */ value,
+  /** @type {(file: string, text: string) => void} */ write = fs.writeFileSync,
+) {
+  write(file, `${JSON.stringify(value, null, 2)}\n`);
+}
+
+/** Writes a file that only this user can read. It replaces an existing file, which would keep its mode and its readers. */
+export function writePrivately(/** @type {string} */ file, /** @type {string | Buffer} */ content) {
+  const fresh = `${file}.${randomUUID()}`;
+  try {
+    fs.writeFileSync(fresh, content, { flag: "wx", mode: 0o600, flush: true });
+    fs.renameSync(fresh, file);
+  } finally {
+    fs.rmSync(fresh, { force: true });
+  }
 }

@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { PRIVATE_FOLDER, privateFolder, readJson, writeJson } from "./files.mjs";
+import { PRIVATE_FOLDER, privateFolder, readJson, writeJson, writePrivately } from "./files.mjs";
 
 /** @typedef {{ origins: string[], secrets: Record<string, string>, owner?: string }} Kept `owner` is the account and the identifier. */
 
@@ -23,7 +23,7 @@ export function readSecrets(/** @type {string} */ name) {
 /** Replaces what is kept for a deployment. */
 export function keepSecrets(/** @type {string} */ name, /** @type {Kept} */ kept) {
   privateFolder(path.basename(FOLDER));
-  writeJson(secretsFile(name), kept, 0o600);
+  writeJson(secretsFile(name), kept, writePrivately);
 }
 
 /** Finds the token by the address, so that a mistyped address never receives it. */

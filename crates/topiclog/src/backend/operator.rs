@@ -46,6 +46,7 @@ impl<P: Platform> Backend<P> {
             Command::LargestTopics { object, .. }
             | Command::LargestCallers { object }
             | Command::BackupPage { object, .. }
+            | Command::RestorePiece { object, .. }
             | Command::RestorePage { object, .. } => {
                 self.routed_by_layout().await?.check_has(*object)?;
                 self.command(*object, command, COMMAND_DEADLINE_MS).await

@@ -84,6 +84,17 @@ pub enum Command {
     },
     /// Checks that a backup fits the deployment, then stops every object.
     RestoreBegin(RestorePlan),
+    /// Gives an object a part of its next page. [`Command::RestorePage`] then writes the page.
+    RestorePiece {
+        /// Whose page.
+        object: ObjectName,
+        /// The id of the restore.
+        restore: String,
+        /// How many bytes of the page come before this piece.
+        offset: u32,
+        /// The bytes.
+        piece: Bytes,
+    },
     /// Writes the next page of an object.
     RestorePage {
         /// Whose page.
@@ -92,7 +103,7 @@ pub enum Command {
         restore: String,
         /// The page's checksum, in hexadecimal.
         sha256: String,
-        /// An encoded `BackupPage`.
+        /// An encoded `BackupPage`, or nothing if it was sent in pieces.
         page: Bytes,
     },
     /// Checks every object, then starts them.
@@ -176,6 +187,7 @@ impl Command {
                 | Self::LargestCallers { .. }
                 | Self::DeleteTopic { cursor: Some(_), .. }
                 | Self::BackupPage { .. }
+                | Self::RestorePiece { .. }
                 | Self::RestorePage { .. }
         )
     }

@@ -57,6 +57,12 @@ impl Command {
                 backup: body.optional_text("backup")?,
             },
             "restore-begin" => Self::RestoreBegin(RestorePlan::parse(body)?),
+            "restore-piece" => Self::RestorePiece {
+                object: object_in(body)?,
+                restore: body.text("restore")?,
+                offset: body.number("offset", 0..=u32::MAX)?,
+                piece: body.data.clone(),
+            },
             "restore-page" => Self::RestorePage {
                 object: object_in(body)?,
                 restore: body.text("restore")?,
@@ -91,7 +97,7 @@ impl Command {
     pub fn to_call(&self) -> (String, Vec<u8>) {
         let (name, fields) = self.name_and_fields();
         let data = match self {
-            Self::RestorePage { page, .. } => page.clone(),
+            Self::RestorePiece { piece: data, .. } | Self::RestorePage { page: data, .. } => data.clone(),
             _ => Bytes::new(),
         };
         (format!("{METHOD_PREFIX}{name}"), Body { fields, data }.encode())
@@ -139,6 +145,15 @@ impl Command {
             ),
             Self::BackupEnd { backup } => ("backup-end", json!({ "backup": backup })),
             Self::RestoreBegin(plan) => ("restore-begin", plan.fields()),
+            Self::RestorePiece {
+                object,
+                restore,
+                offset,
+                ..
+            } => (
+                "restore-piece",
+                json!({ "object": object.to_string(), "restore": restore, "offset": offset }),
+            ),
             Self::RestorePage {
                 object,
                 restore,
@@ -265,7 +280,7 @@ mod tests {
     const STEPS: &str = "inspect keys backup-pause backup-resume restore-stop restore-check restore-start";
     const COMMANDS: &str = "status largest-topics largest-callers delete-topic suspend-name resume-name \
         suspend-caller resume-caller suspended name-token rotate-key backup-begin backup-page backup-end \
-        restore-begin restore-page restore-finish";
+        restore-begin restore-piece restore-page restore-finish";
 
     /// Has the fields of every command. No value is a default.
     fn body_for(name: &str) -> Body {
@@ -276,7 +291,7 @@ mod tests {
         };
         let fields = json!({
             "object": "shard-3", "limit": 7, "cursor": cursor, "topic": hex::encode([2; 33]),
-            "name": "alice", "caller": "api_key:app", "seconds": 60, "now": true,
+            "name": "alice", "caller": "api_key:app", "seconds": 60, "offset": 8, "now": true,
             "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4, "schemaVersion": 2,
             "registry": { "firstKey": "f", "configuredKey": "c" }, "keepRegistry": true,
         });

@@ -3,7 +3,7 @@
 //!
 //! - `backup`, `restore`: the steps that the Worker asks for. Start here;
 //! - `job`: their stored progress; `layout`: the shard count that they work with;
-//! - `segments`: copies a shard's archive;
+//! - `segments`: copies a shard's archive; `pieces`: joins a page that arrives in several requests;
 //! - `gate`: pauses and stops the program;
 //! - `snapshot`, `pages`, `tables`: copy any database in pieces while it is in use.
 
@@ -12,6 +12,7 @@ mod gate;
 mod job;
 mod layout;
 mod pages;
+mod pieces;
 mod restore;
 mod segments;
 mod snapshot;
@@ -38,6 +39,7 @@ pub use backup::{SNAPSHOT_LIFETIME_MS, pause_ms_max};
 use gate::Gate;
 use job::Job;
 pub(crate) use layout::{LAYOUT_METHOD, Layout};
+use pieces::Pieces;
 
 /// An open Registry: takes a method and its request, and returns the response.
 pub type RegistryProgram = Rc<dyn Fn(&str, Bytes) -> Result<Vec<u8>, Status>>;
@@ -67,6 +69,7 @@ pub struct Host<P: ObjectPlatform> {
     archive: Option<Store<P>>,
     /// A cache of the stored job.
     job: RefCell<Option<Job>>,
+    pieces: RefCell<Pieces>,
     running: RefCell<Option<Rc<Running<P>>>>,
 }
 
@@ -93,6 +96,7 @@ impl<P: ObjectPlatform> Host<P> {
             configuration,
             open_registry,
             job: RefCell::default(),
+            pieces: RefCell::default(),
             running: RefCell::default(),
         }
     }
@@ -178,6 +182,12 @@ impl<P: ObjectPlatform> Host<P> {
                 backup,
                 shards,
             })) => done(self.stop(restore, backup, *shards)),
+            Some(Command::RestorePiece {
+                restore,
+                offset,
+                piece,
+                ..
+            }) => done(self.keep_piece(restore, *offset, piece)),
             Some(Command::RestorePage {
                 restore,
                 sha256,

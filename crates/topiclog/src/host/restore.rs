@@ -48,13 +48,23 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Writes the next page. A repeated page changes nothing.
+    /// Keeps a piece of the next page.
+    pub(super) fn keep_piece(&self, id: &str, offset: u32, piece: &[u8]) -> Result<(), Status> {
+        self.restore_of(id)?;
+        self.pieces.borrow_mut().put(offset as usize, piece)
+    }
+
+    /// Writes the next page, which came in pieces if `page` is empty. A repeated page changes nothing.
     pub(super) async fn write_page(&self, id: &str, sha256: &str, page: &Bytes) -> Result<(), Status> {
         let (job, sql) = (self.restore_of(id)?, self.platform.sql());
-        if checksum(page) != sha256 {
+        let page = if page.is_empty() {
+            self.pieces.take().finish(sha256)?
+        } else if checksum(page) == sha256 {
+            page.clone()
+        } else {
             return Err(Status::data_loss("the page does not match its checksum"));
-        }
-        let page = BackupPage::decode(page.clone()).map_err(|error| invalid("page", &error))?;
+        };
+        let page = BackupPage::decode(page).map_err(|error| invalid("page", &error))?;
         if page.backup != job.source || page.object != self.name.to_string() {
             return Err(invalid(
                 "page",
