@@ -1,7 +1,10 @@
 // Tests `conclave dev` from the packed release, with and without the gateway's package.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import fs from "node:fs";
+import http from "node:http";
+import { text as readText } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
@@ -51,6 +54,23 @@ describe("conclave dev", () => {
       assert.deepEqual(dev.lines, [`ready ${baseUrl}`]);
       assert.deepEqual(fs.readdirSync(user.env.TMPDIR), []);
       await assert.rejects(fetch(baseUrl));
+    });
+  }
+
+  for (const [how, words] of Object.entries({ "with the gateway": [], "without it": ["--direct"] })) {
+    test(`--host serves callers that are not local, as in a container, ${how}`, async () => {
+      const dev = user.unpack(GATEWAY_PACKAGE).start(["dev", "--fresh", "--host", "0.0.0.0", ...words]);
+      const { hostname, port } = new URL(await ready(dev));
+      assert.equal(hostname, "127.0.0.1");
+      assert.match(dev.stderr, /warning: .*without a credential/);
+      // Only a socket on all addresses answers at this one. The backend sees the host name of another machine.
+      const call = async (origin) => {
+        const headers = { host: "devbox", origin, "content-type": "application/grpc-web+proto" };
+        const url = `http://127.0.0.2:${port}/conclave.router.v1.RouterService/GetInstance`;
+        const [response] = await once(http.request(url, { method: "POST", headers }).end(Buffer.alloc(5)), "response");
+        return /grpc-status: ?0/.test(await readText(response));
+      };
+      assert.deepEqual([await call("http://localhost:5173"), await call("https://hostile.example")], [true, false]);
     });
   }
 

@@ -7,7 +7,7 @@ import path from "node:path";
 import { after, describe, test } from "node:test";
 import { GATEWAY_PACKAGE } from "../../apps/cli/shared/programs.mjs";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
-import { OLDEST_NODE } from "../support/project.mjs";
+import { OLDEST_NODE, root } from "../support/project.mjs";
 import { RELEASE, UserMachine, finished } from "../support/release.mjs";
 
 const PACKAGES = ["conclave", "@conclave/agent", "@conclave/client", GATEWAY_PACKAGE];
@@ -37,12 +37,26 @@ describe("the release", () => {
     assert.deepEqual(fs.readdirSync(user.file("node_modules/conclave/monitoring")), ["alerts.yml", "dashboard.json"]);
   });
 
-  test("makes npm fetch none of its own names", () => {
-    for (const { dependencies, optionalDependencies, bundleDependencies = [] } of PACKAGES.map(manifestOf)) {
+  // Bun asks the registry for a dependency of an archive even if the archive bundles it.
+  test("makes no package manager fetch one of its own names", () => {
+    for (const { dependencies, optionalDependencies } of PACKAGES.map(manifestOf)) {
       assert.deepEqual(
         Object.keys({ ...dependencies, ...optionalDependencies }).filter((name) => name.includes("conclave")),
-        bundleDependencies,
+        [],
       );
+    }
+  });
+
+  test("a new app decides about every install script, because pnpm fails otherwise", async () => {
+    const { packages } = JSON.parse(fs.readFileSync(path.join(root, "package-lock.json"), "utf8"));
+    const lockOf = (name) => packages[`node_modules/${name}`] ?? {};
+    const installed = new Set(Object.keys(manifestOf("conclave").dependencies));
+    for (const name of installed) {
+      for (const next in { ...lockOf(name).dependencies, ...lockOf(name).optionalDependencies }) installed.add(next);
+    }
+    await user.run(0, "init", "for-pnpm", "--from", RELEASE, "--no-install");
+    for (const name of [...installed].filter((name) => lockOf(name).hasInstallScript)) {
+      assert.match(user.read("for-pnpm/pnpm-workspace.yaml"), new RegExp(`^  ${name}: (true|false)$`, "m"));
     }
   });
 

@@ -78,6 +78,15 @@ describe("the quick start", () => {
     await assertAccessible(alice);
   });
 
+  test("a link from elsewhere registers no name, and the page runs no injected script", async () => {
+    const page = await openInNewProfile(`${APP}?name=lured&to=bob`);
+    await page.getByRole("button", { name: new RegExp(`${START}|${SEND}`) }).waitFor();
+    assert.deepEqual(await page.evaluate(() => indexedDB.databases()), []);
+    assert.equal(await page.getByLabel("Your name").inputValue(), "lured");
+    await assert.rejects(page.addScriptTag({ content: "window.injected = true" }), /Content Security Policy/);
+    await page.context().close();
+  });
+
   test("everything is still there after Ctrl-C", async () => {
     await restart("npm run dev");
     for (const page of [alice, bob]) await showsCertified(page, "hello, Bob");

@@ -10,16 +10,23 @@ import { APP, built, workerConfig } from "../shared/package.mjs";
 import { GATEWAY_PACKAGE, HOST, findGateway } from "../shared/programs.mjs";
 import { keepSecrets, newSecret, secretsFile } from "../shared/secrets.mjs";
 import { table } from "../shared/terminal.mjs";
+import { isOn } from "../shared/variables.mjs";
+import { Host } from "./host.mjs";
 import { Server, VARIABLES_FILE, variablesOfFile } from "./server.mjs";
 
 export const main = defineCommand(
   {
     about: "Serves the backend, the site and the folder `app` on this machine.",
     options: {
+      host: {
+        type: "string",
+        usage: "--host ADDRESS",
+        help: `Where to listen; in a container, use 0.0.0.0 [default: ${HOST}]`,
+      },
       port: {
         type: "string",
         usage: "--port N",
-        help: `The port on ${HOST}; 0 picks a free one [default: $CONCLAVE_PORT, or 8787]`,
+        help: "The port; 0 picks a free one [default: $CONCLAVE_PORT, or 8787]",
       },
       state: { type: "string", usage: "--state DIR", help: "Where the data is kept [default: .conclave/state]" },
       fresh: { type: "boolean", usage: "--fresh", help: "Start with no data, and keep none" },
@@ -36,16 +43,18 @@ export const main = defineCommand(
   async (options) => {
     if (options.fresh && options.state) throw new UsageFailure("use either --fresh or --state");
     const port = wholeNumber("--port", options.port ?? process.env.CONCLAVE_PORT ?? "8787", 65_535, 0);
+    const host = Host.parse(options.host ?? HOST);
     const own = { ...variablesOfFile(), ...assignments(options.var) };
     const config = workerConfig();
     const state = options.fresh ? scratchFolder() : (options.state ?? privateFolder("state"));
     const gateway = options.direct ? undefined : findGateway();
 
-    await Server.run({ port, state, gateway }, async (server) => {
+    await Server.run({ host, port, state, gateway }, async (server) => {
       const identifier = server.state.identifier(own.CONCLAVE_IDENTIFIER ?? `local-${randomBytes(6).toString("hex")}`);
       const variables = {
         ...(identifier && { CONCLAVE_IDENTIFIER: identifier }),
         CONCLAVE_OPERATOR_TOKEN: newSecret(),
+        ...host.variablesToServe(own),
         ...own,
       };
       const keepsRunning = Boolean(own.CONCLAVE_OPERATOR_TOKEN);
@@ -63,6 +72,8 @@ export const main = defineCommand(
         ],
         ["", "Data", options.fresh ? "removed at the end" : `kept in ${state}`],
       ];
+      if (!host.isLocal && !isOn(own.CONCLAVE_AUTH_ENABLED))
+        console.error(`warning: every machine that reaches ${host.address} can use this backend without a credential`);
       console.error(`\n${table(rows, 3)}\n\nPress Ctrl-C to stop.`);
       console.log(`ready ${origin}`);
     });

@@ -1,13 +1,13 @@
 // Opens workerd's listening socket. This process keeps it open, so connections wait in it while workerd restarts.
 
+/** @import { Host } from "./host.mjs" */
 import { once } from "node:events";
 import net from "node:net";
 import { Worker } from "node:worker_threads";
 import { Failure } from "../shared/failure.mjs";
-import { HOST } from "../shared/programs.mjs";
 import { patiently } from "./patience.mjs";
 
-/** @typedef {{ port: number, descriptor?: number }} Socket Without a descriptor, workerd must open the port itself. */
+/** @typedef {{ host: Host, port: number, descriptor?: number }} Socket Without a descriptor, workerd must open the port itself. */
 
 /** How many connections may wait for workerd. */
 const BACKLOG = 4_096;
@@ -21,9 +21,9 @@ const HOLDER = `
   });`;
 
 /** Fails with advice unless the port is free. Returns its number; 0 picks one. */
-export function checkPort(/** @type {number} */ port) {
+export function checkPort(/** @type {Host} */ host, /** @type {number} */ port) {
   return patiently(async () => {
-    const server = net.createServer((socket) => socket.destroy()).listen(port, HOST);
+    const server = net.createServer((socket) => socket.destroy()).listen(port, host.address);
     await once(server, "listening").catch((error) => Promise.reject(unusable(port, error)));
     const address = /** @type {net.AddressInfo} */ (server.address());
     await once(server.close(), "close");
@@ -32,17 +32,18 @@ export function checkPort(/** @type {number} */ port) {
 }
 
 /** @returns {Promise<Socket>} A socket that listens until this process ends. Port 0 picks a free one. */
-export async function holdPort(/** @type {number} */ port) {
+export async function holdPort(/** @type {Host} */ host, /** @type {number} */ port) {
   // Windows cannot pass a socket to a child.
-  if (process.platform === "win32") return { port: await checkPort(port) };
-  const workerData = { host: HOST, port, backlog: BACKLOG };
+  if (process.platform === "win32") return { host, port: await checkPort(host, port) };
+  const workerData = { host: host.address, port, backlog: BACKLOG };
   const holder = new Worker(HOLDER, { eval: true, workerData });
   const [socket] = await once(holder, "message").catch((error) => Promise.reject(unusable(port, error)));
   holder.unref();
-  return socket;
+  return { host, ...socket };
 }
 
 function unusable(/** @type {number} */ port, /** @type {NodeJS.ErrnoException} */ { code }) {
+  if (code === "EADDRNOTAVAIL") return new Failure("this machine does not have the address of --host");
   const problem =
     code === "EADDRINUSE" ? "is in use: stop the program that uses it, or" : `cannot be opened (${code}):`;
   return new Failure(`port ${port} ${problem} choose another with --port (0 picks a free one)`);

@@ -10,7 +10,7 @@ import path from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { Failure } from "../shared/failure.mjs";
 import { scratchFolder } from "../shared/files.mjs";
-import { HOST, findWorkerd } from "../shared/programs.mjs";
+import { findWorkerd } from "../shared/programs.mjs";
 import { writeRuntime } from "../shared/runtime_config.mjs";
 import { whyNotServing } from "./health.mjs";
 import { patiently } from "./patience.mjs";
@@ -51,7 +51,7 @@ export class Runtime {
     this.#children = children;
     this.#state = state;
     this.#socket = socket;
-    this.origin = `http://${HOST}:${socket.port}`;
+    this.origin = socket.host.origin(socket.port);
   }
 
   /** Starts workerd, or replaces the one that runs. After a failure, that one still runs. */
@@ -96,8 +96,8 @@ export class Runtime {
 
   /** Runs one workerd, and returns how it ended. */
   async #run(/** @type {string} */ file, /** @type {NodeJS.ProcessEnv} */ env) {
-    const { port, descriptor } = this.#socket;
-    const socket = descriptor === undefined ? `--socket-addr=http=${HOST}:${port}` : "--socket-fd=http=3";
+    const { host, port, descriptor } = this.#socket;
+    const socket = descriptor === undefined ? `--socket-addr=http=${host.withPort(port)}` : "--socket-fd=http=3";
     const { child, ended } = this.#children.start(findWorkerd(), ["serve", file, socket], {
       stdio: ["ignore", 2, 2, descriptor ?? "ignore"],
       env,

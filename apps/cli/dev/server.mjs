@@ -7,8 +7,8 @@ import { once } from "node:events";
 import fs from "node:fs";
 import { parseEnv } from "node:util";
 import { Failure } from "../shared/failure.mjs";
-import { HOST } from "../shared/programs.mjs";
 import { Children } from "./children.mjs";
+import { Host } from "./host.mjs";
 import { checkPort, holdPort } from "./port.mjs";
 import { Runtime } from "./runtime.mjs";
 import { State } from "./state.mjs";
@@ -25,31 +25,34 @@ export const variablesOfFile = () =>
 
 export class Server {
   #children;
-  #port;
+  #address;
   #gateway;
   #runtime;
 
   /**
    * Checks the port, locks the state and calls `start`. Then waits for Ctrl-C or `stop`, and leaves no process running.
    * Fails if `start` fails or the gateway dies. `state` is a folder, and `gateway` a program.
-   * @param {{ port: number, state: string, gateway: string | undefined }} options
+   * @param {{ host?: Host, port: number, state: string, gateway: string | undefined }} options
    * @param {(server: Server) => Promise<void>} start
    */
-  static run({ port, state: folder, gateway }, start) {
+  static run({ host = Host.LOCAL, port, state: folder, gateway }, start) {
     return Children.supervise(async (children) => {
-      await checkPort(port);
+      await checkPort(host, port);
       const state = await State.open(folder);
-      const runtime = new Runtime(children, state, await holdPort(gateway ? 0 : port));
-      await start(new Server(children, state, runtime, port, gateway));
+      const runtime = new Runtime(children, state, await (gateway ? holdPort(Host.LOCAL, 0) : holdPort(host, port)));
+      await start(new Server(children, state, runtime, { host, port }, gateway));
     });
   }
 
-  /** @param {Children} children @param {State} state @param {Runtime} runtime @param {number} port @param {string=} gateway */
-  constructor(children, state, runtime, port, gateway) {
+  /**
+   * @param {Children} children @param {State} state @param {Runtime} runtime
+   * @param {{ host: Host, port: number }} address @param {string=} gateway
+   */
+  constructor(children, state, runtime, address, gateway) {
     this.#children = children;
     this.state = state;
     this.#runtime = runtime;
-    this.#port = port;
+    this.#address = address;
     this.#gateway = gateway;
   }
 
@@ -87,10 +90,11 @@ export class Server {
   }
 
   async #startGateway(/** @type {string} */ program) {
-    const args = ["--listen", `${HOST}:${this.#port}`, "--upstream", this.#runtime.origin];
+    const { host, port } = this.#address;
+    const args = ["--listen", host.withPort(port), "--upstream", this.#runtime.origin];
     const { child, ended } = this.#children.start(program, args, { stdio: ["ignore", "pipe", 2] });
     ended.then((how) => this.#children.stop(new Failure(`the gateway has ended (${how}); --direct serves without it`)));
     const [line] = await once(/** @type {NodeJS.ReadableStream} */ (child.stdout), "data");
-    return String(line).trim().replace("ready ", "");
+    return host.origin(Number(String(line).split(":").at(-1)));
   }
 }

@@ -27,6 +27,9 @@ const IGNORED = [
   "/history.jsonl",
 ];
 
+/** The package manager that has started this command, as `bunx` and `pnpm dlx` do. */
+const MANAGER = /^(bun|pnpm)\//.exec(process.env.npm_config_user_agent ?? "")?.[1] ?? "npm";
+
 export const main = defineCommand(
   {
     about: "Creates a small chat app, and installs its packages.",
@@ -37,7 +40,7 @@ export const main = defineCommand(
         usage: "--from DIR",
         help: "Take the packages from this release folder [default: where this command came from]",
       },
-      "no-install": { type: "boolean", usage: "--no-install", help: "Do not run `npm install`" },
+      "no-install": { type: "boolean", usage: "--no-install", help: "Do not install the packages" },
     },
     details: "FOLDER must be new or empty.",
   },
@@ -51,8 +54,8 @@ export const main = defineCommand(
     if (!options["no-install"]) install(folder);
     const steps = [
       `cd ${/\s/.test(folder) ? `"${folder}"` : folder}`,
-      ...(options["no-install"] ? ["npm install"] : []),
-      "npm run dev",
+      ...(options["no-install"] ? [`${MANAGER} install`] : []),
+      `${MANAGER} run dev`,
     ];
     console.log(`\nYour app is ready. Start it with:\n\n  ${steps.join("\n  ")}\n`);
   },
@@ -88,12 +91,13 @@ function writeApp(/** @type {string} */ folder, /** @type {string | undefined} *
 
 function install(/** @type {string} */ folder) {
   console.error(`Installing the packages in ${folder} …`);
+  const flags = MANAGER === "npm" ? "--no-audit --no-fund --loglevel=error" : "";
   // On Windows, npm is a script that only a shell can start.
-  const { status } = spawnSync("npm install --no-audit --no-fund --loglevel=error", {
+  const { status } = spawnSync(`${MANAGER} install ${flags}`, {
     cwd: folder,
     shell: true,
     stdio: ["ignore", 2, 2],
   });
   if (status !== 0)
-    throw new Failure(`the app is in ${folder}, but its packages are not installed; run \`npm install\` there`);
+    throw new Failure(`the app is in ${folder}, but its packages are not installed; run \`${MANAGER} install\` there`);
 }

@@ -39,7 +39,7 @@ writeChecksums(output);
 
 /** All packages share one version, and depend on the versions that the tests run. */
 function checkVersions() {
-  const tested = { ...readJson("package.json").devDependencies, "@conclave/client": version };
+  const tested = readJson("package.json").devDependencies;
   for (const file of ["apps/cli", "apps/agent", "web-client"].map((folder) => `${folder}/package.json`)) {
     const { version: own, dependencies = {} } = readJson(file);
     assert.equal(own, version, `${file} must have version ${version}`);
@@ -70,7 +70,8 @@ function packCommand(/** @type {string[]} */ gateways) {
   const folder = scratchFolder();
   for (const name of fs.readdirSync("apps/cli"))
     if (!NOT_SHIPPED.includes(name)) copy(path.join("apps/cli", name), path.join(folder, name));
-  copy("target/client-package", path.join(folder, "node_modules/@conclave/client"));
+  // Only `verify` imports the client. As a bundled dependency, it would make Bun ask the registry for that name.
+  copy("target/client-package", path.join(folder, "verify/node_modules/@conclave/client"));
   copy("target/site", path.join(folder, "dist/site"));
   copy("apps/gateway/systemd", path.join(folder, "dist/systemd"));
 

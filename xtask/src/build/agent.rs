@@ -1,4 +1,6 @@
-//! Builds the npm package `@conclave/agent`. It bundles the client, so its archive installs without a published client.
+//! Builds the npm package `@conclave/agent`. It contains the client, so its archive installs without a published client.
+//!
+//! The client is no declared dependency, not even a bundled one: Bun would ask the registry for it.
 
 use fs_err as fs;
 
@@ -25,7 +27,7 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     progress::step("compiling the agent's TypeScript");
     folders::empty(&package)?;
     let client = workspace.target().join(client::PACKAGE_FOLDER);
-    folders::copy(&client, &package.join("node_modules/@conclave/client"), &[])?;
+    folders::copy(&client, &package.join("dist/node_modules/@conclave/client"), &[])?;
     fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
     for name in ["package.json", "README.md", "CHANGELOG.md"] {
         fs::copy(workspace.path("apps/agent").join(name), package.join(name))?;

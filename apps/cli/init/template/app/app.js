@@ -6,7 +6,15 @@ const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const other = `agent:${to}`;
 const element = (id) => document.getElementById(id);
 
-if (name && to) open().then(chat, askAgain).catch(showProblem);
+// Anybody can send a link, and a name is registered for good. So only a name that was chosen on this page opens by itself.
+const choose = (chosen) => localStorage.setItem(`chosen:${chosen}`, "yes");
+const fields = element("start").elements;
+fields.name.value = name ?? fields.name.value;
+fields.to.value = to ?? fields.to.value;
+element("start").onsubmit = () => choose(fields.name.value);
+element("other").onclick = () => choose(to);
+
+if (name && to && localStorage.getItem(`chosen:${name}`)) open().then(chat, askAgain).catch(showProblem);
 else element("start").hidden = false;
 
 /** Opens the agent. The first time, this makes its key and registers its name. */

@@ -1,0 +1,48 @@
+// The address on which the local server listens.
+
+import net from "node:net";
+import { UsageFailure } from "../shared/failure.mjs";
+import { HOST } from "../shared/programs.mjs";
+import { servesPublicAddress } from "../shared/variables.mjs";
+
+export class Host {
+  static LOCAL = new Host(HOST);
+
+  /** Parses the value of `--host`. */
+  static parse(/** @type {string} */ text) {
+    if (text === "localhost") return Host.LOCAL;
+    if (net.isIP(text) === 0) throw new UsageFailure("--host must be an IP address, such as 0.0.0.0 for all of them");
+    return new Host(text);
+  }
+
+  /** @private */
+  constructor(/** @type {string} */ address) {
+    /** @readonly */
+    this.address = address;
+  }
+
+  /** Whether only this machine can connect. */
+  get isLocal() {
+    return this.address.startsWith("127.") || this.address === "::1";
+  }
+
+  /** `ADDRESS:PORT`, for a program that listens. */
+  withPort(/** @type {number} */ port) {
+    return `${net.isIPv6(this.address) ? `[${this.address}]` : this.address}:${port}`;
+  }
+
+  /** Where this machine reaches the server. */
+  origin(/** @type {number} */ port) {
+    return `http://${(["0.0.0.0", "::"].includes(this.address) ? Host.LOCAL : this).withPort(port)}`;
+  }
+
+  /**
+   * The variables that let other machines call, unless the user's own decide. Without them the backend would refuse even a
+   * container's host. Pages of other sites stay locked out.
+   * @param {Record<string, unknown>} own
+   */
+  variablesToServe(own) {
+    if (this.isLocal || servesPublicAddress(own)) return {};
+    return { CONCLAVE_OPEN: "true", CONCLAVE_ALLOWED_ORIGINS: "localhost" };
+  }
+}
