@@ -11,6 +11,7 @@ import { listen } from "../support/listen.mjs";
 import { AGENT, Machine, send, take } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { root } from "../support/project.mjs";
+import { until } from "../support/until.mjs";
 
 const machine = new Machine();
 let peer;
@@ -23,13 +24,17 @@ after(() => machine.stop());
 const ORDER = "1917043659912705296";
 const WEBHOOK = { CONCLAVE_WEBHOOK_SECRET: `whsec_${Buffer.alloc(32, 7).toString("base64")}` };
 
-/** The texts and values that `agent` has signed for the peer, without the parts that Conclave adds. */
-const signedBy = (agent) =>
-  peer.run(async (endpoint, author) => {
+/** Checks the texts and values that `agent` has signed for the peer, without the parts that Conclave adds. */
+async function assertSigned(agent, expected) {
+  const read = async (endpoint, author) => {
     const posts = await Array.fromAsync(endpoint.history(author));
     const parts = posts.flatMap((post) => (post.author === author ? post.content : []));
     return parts.filter(({ value }) => value?.conclave === undefined).map((part) => part.text ?? part.value);
-  }, agent);
+  };
+  // The peer certifies a post a moment after its author.
+  await until("the posts", async () => (await peer.run(read, agent)).length >= expected.length);
+  assert.deepEqual(await peer.run(read, agent), expected);
+}
 
 const ask = (agent, answers, question = "?") =>
   peer.run(
@@ -77,7 +82,7 @@ test("the command line signs no rounded number, damaged text or null", async () 
     assert.match(child.stderr, problem);
   }
   await machine.command("script", "send", "peer", "only text", "--data", "null");
-  assert.deepEqual(await signedBy("agent:script"), ["only text"]);
+  await assertSigned("agent:script", ["only text"]);
 });
 
 test("an MCP call signs no rounded number, and loses no member", async () => {
@@ -104,7 +109,7 @@ test("an MCP call signs no rounded number, and loses no member", async () => {
     assert.match(structuredContent.error.message, problem);
   }
   await sendData("[1.50]");
-  assert.deepEqual(await signedBy("agent:raw-host"), [[1.5]]);
+  await assertSigned("agent:raw-host", [[1.5]]);
 });
 
 test("a host may fill every optional key with null or an empty text", async (t) => {
@@ -112,7 +117,7 @@ test("a host may fill every optional key with null or an empty text", async (t) 
   const { call } = await connect(t, server, REVISIONS["2026-07-28"]);
   await call("send", { to: "peer", text: "one", data: null });
   await call("send", { to: "peer", text: "two", data: "" });
-  assert.deepEqual(await signedBy("agent:filler"), ["one", "two"]);
+  await assertSigned("agent:filler", ["one", "two"]);
   await call("send", { to: "peer", text: null, data: false });
   assert.equal((await call("history", { address: "peer", limit: null, before: null })).posts.length, 3);
 
@@ -144,10 +149,7 @@ test("a program's output is signed whole and unchanged, or not at all", async ()
   assert.partialDeepStrictEqual(await ask("agent:program", { type: "integer" }), { kind: "refusal" });
   assert.partialDeepStrictEqual(await ask("agent:program", { type: "string" }), { value: ORDER });
   for (const text of ["latin", "padded", "spaced"]) await peer.run(send, ["agent:program", text]);
-  await peer.run(async (endpoint) => {
-    for await (const { message } of endpoint.inbox({ follow: true })) if (/^ a/.test(message.content[0].text)) return;
-  });
-  assert.deepEqual(await signedBy("agent:program"), [" a "]);
+  await assertSigned("agent:program", [" a "]);
   for (const reason of [/UTF-8/, /longer than/]) await server.line(new RegExp(`reply-dropped.*${reason.source}`));
 });
 
