@@ -283,6 +283,17 @@ describe("signatures of smart contract wallets", () => {
     assert.equal(proxy.asked.eth_call, calls);
   });
 
+  test("a remembered verdict costs none of the caller's rate for signatures, and a new one still does", async (t) => {
+    const variables = { [`CONCLAVE_CHAIN_${CHAIN_ID}_RPC_URL`]: proxy.url, CONCLAVE_RATE_CHAIN_VERIFY: "1/86400" };
+    const limited = await Deployment.start({ shards: 1, variables });
+    t.after(() => limited.stop());
+    const ask = (one) => connect(limited.url).identity.verifySmartContractWalletSignatures({ signatures: [one] });
+    const { hash, signature } = await evm.sign(owner);
+    const asked = entry(owner, hash, signature, await evm.head());
+    for (let round = 0; round < 3; round += 1) assert.equal((await ask(asked)).responses[0].isValid, true);
+    assert.match((await failure(() => ask({ ...asked, hash: bytes(someHash()) }))).message, /chain_verify/);
+  });
+
   // API-231
   test("a chain that cannot be asked gets no verdict, and fails the signatures of others with it", async () => {
     const { hash, signature } = await evm.sign(owner);

@@ -1,4 +1,4 @@
-// Tests attacks on storage, on the shards' time and on the chain node, with default settings and a client beside them.
+// Tests attacks on storage, on the shards' time and on the chain node, with a client beside them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -27,7 +27,7 @@ const publishCommits = (url, count) =>
   });
 
 test("a stranger stores one day's budget of commits, and a restart gives it no more", async (t) => {
-  const deployment = await during(t, Deployment.start({ shards: 1 }));
+  const deployment = await during(t, Deployment.start({ shards: 1, variables: fillStorage.variables }));
   const attack = () =>
     whileRefused(fillStorage.attack, deployment.url, "permanent_storage", () => publishCommits(deployment.url, 1));
   const { bytes: stored } = await attack();

@@ -15,6 +15,8 @@ pub enum Category {
     IdentityUpdate,
     /// Wallet signatures that need a chain node.
     ChainVerify,
+    /// Remembered wallet verdicts whose block a chain node must confirm. Not in the published specification.
+    ChainHeader,
     /// Added push subscriptions.
     Push,
     /// Attachment uploads.
@@ -47,11 +49,12 @@ pub enum Flow {
 
 impl Category {
     /// Every category that has a name of its own.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Request,
         Self::Publish,
         Self::IdentityUpdate,
         Self::ChainVerify,
+        Self::ChainHeader,
         Self::Push,
         Self::Upload,
         Self::StreamRent,
@@ -69,6 +72,7 @@ impl Category {
             Self::Publish => "publish",
             Self::IdentityUpdate => "identity_update",
             Self::ChainVerify => "chain_verify",
+            Self::ChainHeader => "chain_header",
             Self::Push => "push",
             Self::Upload => "upload",
             Self::StreamRent => "stream_rent",
@@ -83,7 +87,7 @@ impl Category {
         Self::ALL.into_iter().find(|category| category.name() == name)
     }
 
-    /// docs/decisions/0027-rate-limits.md derives these numbers.
+    /// docs/decisions/0027-rate-limits.md and 0051-two-editions.md derive these numbers.
     pub(crate) fn default_rates(self, kind: CallerKind) -> Rates {
         let minute = |count| Rates::of(&[Rate::new(count, 60)]);
         let minute_and_hour = |minute, hour| Rates::of(&[Rate::new(minute, 60), Rate::new(hour, 3_600)]);
@@ -91,8 +95,9 @@ impl Category {
             (Self::PublishRequest, _) => Self::Request.default_rates(kind),
             (Self::Request | Self::Publish, CallerKind::Agent) => minute_and_hour(12_000, 360_000),
             (Self::Request | Self::Publish, _) => minute_and_hour(60_000, 1_800_000),
-            (Self::IdentityUpdate, _) => minute_and_hour(60, 600),
-            (Self::ChainVerify, _) => minute_and_hour(200, 2_000),
+            (Self::IdentityUpdate, _) => minute_and_hour(300, 1_000),
+            (Self::ChainVerify, _) => minute_and_hour(600, 2_000),
+            (Self::ChainHeader, _) => minute_and_hour(2_000, 10_000),
             (Self::Push, _) => minute_and_hour(2_000, 20_000),
             (Self::Upload, _) => minute_and_hour(120, 2_000),
             (Self::StreamRent, CallerKind::Agent) => minute(480),

@@ -43,8 +43,8 @@ impl Default for Budgets {
                 envelopes: 500_000,
             },
             permanent: Budget {
-                mib: 16,
-                envelopes: 20_000,
+                mib: 128,
+                envelopes: 100_000,
             },
             topic_percent: 50,
             exempt: Vec::new(),

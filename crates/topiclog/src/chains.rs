@@ -40,6 +40,15 @@ pub struct ChainVerdict {
     pub block_number: u64,
 }
 
+/// The work that a verification gives to chain nodes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ChainCost {
+    /// Signatures without a remembered verdict.
+    pub signatures: usize,
+    /// Remembered verdicts for which a node must confirm that their block is still on the chain.
+    pub headers: usize,
+}
+
 /// The signature could not be checked. Reported as UNAVAILABLE, never as valid or invalid (API-231).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("chain {chain_id} gives no verdict: {reason}")]
@@ -65,6 +74,14 @@ impl Unavailable {
 ///
 /// Every future resolves within `deadline_ms` of the call, without a verdict if necessary.
 pub trait Chains: fmt::Debug {
+    /// What [`Chains::verify`] would have to ask now. By default, nothing is remembered.
+    fn cost(&self, questions: &[ChainQuestion]) -> ChainCost {
+        ChainCost {
+            signatures: questions.len(),
+            headers: 0,
+        }
+    }
+
     /// Verifies signatures. Returns one verdict per question, in order, or fails as a whole.
     fn verify<'a>(
         &'a self,

@@ -7,6 +7,9 @@ import { PUBLISH, bodyOf, flood, variantOf } from "../flood.mjs";
 
 export const title = "fill storage that is never emptied";
 
+/** An eighth of the default, so that the attack reaches the budget within seconds. */
+export const variables = { CONCLAVE_BUDGET_PERMANENT_MIB: "16" };
+
 /** A new group on shard 0, in a deployment of 1, 2, 4, 8 or 16 shards. */
 function groupOnFirstShard() {
   for (;;) {

@@ -15,7 +15,7 @@ use prost::Message as _;
 
 use super::{Backend, CallContext, query::invalid};
 use crate::{
-    chains::{BlockChoice, ChainQuestion},
+    chains::{BlockChoice, ChainCost, ChainQuestion},
     platform::Platform,
 };
 
@@ -33,10 +33,23 @@ impl<P: Platform> Backend<P> {
     ) -> Result<Vec<u8>, Status> {
         let limits = &self.configuration.limits;
         let request = decode_verification(message, limits).map_err(|error| invalid(&error))?;
-        self.meter(&context.caller)
-            .spend(Category::ChainVerify, request.signatures.len().max(1))?;
-        let questions = read(request)?;
-        let _requests = self.borrow_chain_requests(questions.len(), context).await?;
+        let received = request.signatures.len();
+        let questions = read(request);
+        let cost = match &questions {
+            Ok(questions) if received > 0 => self.isolate.chains().cost(questions),
+            // An empty or malformed request pays for what was received (RATE-010).
+            _ => ChainCost {
+                signatures: received.max(1),
+                headers: 0,
+            },
+        };
+        let meter = self.meter(&context.caller);
+        meter.spend(Category::ChainVerify, cost.signatures)?;
+        meter.spend(Category::ChainHeader, cost.headers)?;
+        let questions = questions?;
+        let _requests = self
+            .borrow_chain_requests(cost.signatures + cost.headers, context)
+            .await?;
         let verdicts = self
             .isolate
             .chains()

@@ -2,13 +2,13 @@
 //!
 //! The client reads the header of each block once, then checks each signature at its block's hash. If a node rejects
 //! that call, the client asks by block number instead, and uses the verdict without caching it. There are no other
-//! retries: the request has a deadline, and its sender can retry.
+//! retries: the request has a deadline, and its sender can retry. A remembered verdict at a settled block needs no node.
 
 use std::{cell::RefCell, collections::HashMap, fmt, future::Future, pin::pin};
 
 use crate::{
     chain_routes::{ChainRoutes, RpcUrl},
-    chains::{BlockChoice, ChainQuestion, ChainVerdict, Chains, Unavailable},
+    chains::{BlockChoice, ChainCost, ChainQuestion, ChainVerdict, Chains, Unavailable},
 };
 use conclave_identity::{AccountId, WalletQuestion, WalletVerdict};
 use futures_util::{
@@ -24,7 +24,7 @@ use crate::evm::{
         read_verdict, run_request,
     },
     validator::with_arguments,
-    verdict_cache::{VerdictCache, VerdictKey},
+    verdict_cache::{Recalled, VerdictCache, VerdictKey},
 };
 
 /// The limit on concurrent node requests per call. A Worker can wait for the headers of six responses at once.
@@ -114,13 +114,28 @@ impl<T: Transport> EvmChains<T> {
         for question in questions {
             self.route(question.account.chain_id)?;
         }
-        let headers = self.read_headers(questions.iter().map(place), deadline_ms).await;
+        let recalled: Vec<_> = questions
+            .iter()
+            .map(|question| (question, self.recall(question)))
+            .collect();
+        let unsettled = recalled
+            .iter()
+            .filter(|(_, recalled)| !matches!(recalled, Recalled::Settled(_)));
+        let headers = self
+            .read_headers(unsettled.map(|(question, _)| place(question)), deadline_ms)
+            .await;
         for ((chain_id, _), header) in &headers {
             header.map_err(|fault| unavailable(*chain_id, fault))?;
         }
-        stream::iter(questions)
-            .map(async |question| {
-                let (chain_id, _) = place(question);
+        stream::iter(recalled)
+            .map(async |(question, recalled): (&ChainQuestion, Recalled)| {
+                let (chain_id, block) = place(question);
+                if let (Recalled::Settled(is_valid), BlockChoice::Number(block_number)) = (recalled, block) {
+                    return Ok(ChainVerdict {
+                        is_valid,
+                        block_number,
+                    });
+                }
                 let header = find(&headers, place(question)).map_err(|fault| unavailable(chain_id, fault))?;
                 let ask = Ask {
                     account: question.account,
@@ -139,6 +154,14 @@ impl<T: Transport> EvmChains<T> {
             .buffered(CONCURRENT_REQUESTS)
             .try_collect()
             .await
+    }
+
+    fn recall(&self, question: &ChainQuestion) -> Recalled {
+        let BlockChoice::Number(number) = question.block else {
+            return Recalled::Nothing;
+        };
+        let key = VerdictKey::new(question.account, number, &question.hash, &question.signature);
+        self.verdicts.borrow_mut().recall(key)
     }
 
     async fn admit_all(&self, questions: &[&WalletQuestion], deadline_ms: u32) -> Vec<WalletVerdict> {
@@ -226,8 +249,9 @@ impl<T: Transport> EvmChains<T> {
         header: Header,
         deadline_ms: u32,
     ) -> Result<bool, NodeFault> {
-        let key = VerdictKey::new(ask.account, &header.hash, ask.hash, ask.signature);
-        if let Some(known) = self.verdicts.borrow_mut().get(key) {
+        let key = VerdictKey::new(ask.account, header.block.number, ask.hash, ask.signature);
+        let now_seconds = self.transport.now_seconds();
+        if let Some(known) = self.verdicts.borrow_mut().confirm(key, header, now_seconds) {
             return Ok(known);
         }
         let program = with_arguments(ask.account.address.as_bytes(), ask.hash, ask.signature);
@@ -241,7 +265,7 @@ impl<T: Transport> EvmChains<T> {
         };
         match run(State::OfBlock(header.hash)).await {
             Ok(verdict) => {
-                self.verdicts.borrow_mut().put(key, verdict);
+                self.verdicts.borrow_mut().put(key, header, verdict, now_seconds);
                 Ok(verdict)
             }
             Err(NodeFault::Refused { .. }) => run(State::AtHeight(header.block.number)).await,
@@ -279,6 +303,18 @@ fn unavailable(chain_id: u64, fault: NodeFault) -> Unavailable {
 }
 
 impl<T: Transport> Chains for EvmChains<T> {
+    fn cost(&self, questions: &[ChainQuestion]) -> ChainCost {
+        let mut cost = ChainCost::default();
+        for question in questions {
+            match self.recall(question) {
+                Recalled::Nothing => cost.signatures += 1,
+                Recalled::Young => cost.headers += 1,
+                Recalled::Settled(_) => {}
+            }
+        }
+        cost
+    }
+
     fn verify<'a>(
         &'a self,
         questions: &'a [ChainQuestion],

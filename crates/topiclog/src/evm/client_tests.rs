@@ -4,7 +4,7 @@ use std::{cell::RefCell, future::pending, rc::Rc};
 
 use crate::{
     chain_routes::{ChainRoutes, RpcUrl},
-    chains::{BlockChoice, ChainQuestion, ChainVerdict, Chains, Unavailable},
+    chains::{BlockChoice, ChainCost, ChainQuestion, ChainVerdict, Chains, Unavailable},
 };
 use bytes::Bytes;
 use conclave_identity::{AccountId, WalletQuestion, WalletVerdict};
@@ -228,6 +228,40 @@ fn a_verdict_of_a_block_is_remembered_by_the_blocks_hash() {
     assert_eq!(world.take_asked(), [BLOCK, CALL]);
     assert_eq!(world.verify(&asked), Ok(vec![verdict(true, 90)]));
     assert_eq!(world.take_asked(), [BLOCK]);
+}
+
+// API-271
+#[test]
+fn a_remembered_verdict_at_a_settled_block_needs_no_node() {
+    let world = World::new(Manner::Honest);
+    let asked = [
+        question(BlockChoice::Number(10), 1),
+        question(BlockChoice::Number(10), 0),
+    ];
+    for calls in [&[BLOCK, CALL, CALL][..], &[]] {
+        assert_eq!(
+            world.verify(&asked),
+            Ok(vec![verdict(true, 10), verdict(false, 10)])
+        );
+        assert_eq!(world.take_asked(), calls);
+    }
+}
+
+#[test]
+fn a_verification_costs_only_what_a_node_must_still_answer() {
+    let world = World::new(Manner::Honest);
+    let asked = [
+        BlockChoice::Number(10),
+        BlockChoice::Number(90),
+        BlockChoice::Latest,
+    ]
+    .map(|block| question(block, 1));
+    let cost = |signatures, headers| ChainCost { signatures, headers };
+    assert_eq!(world.chains.cost(&asked), cost(3, 0));
+    world.admit(&[(CHAIN, 90, 1)]);
+    assert_eq!(world.chains.cost(&asked), cost(2, 1));
+    world.verify(&asked).expect("verdicts");
+    assert_eq!(world.chains.cost(&asked), cost(1, 1));
 }
 
 // API-271

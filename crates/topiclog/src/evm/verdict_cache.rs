@@ -1,29 +1,35 @@
-//! Caches verdicts on wallet signatures, in the memory of one process.
+//! Remembers verdicts on wallet signatures, in the memory of one process. Losing them costs only time and rate.
 //!
-//! The key includes the block hash, which fixes the chain's state. So an entry stays correct after a chain
-//! reorganisation or a change of node. Losing the cache only costs time.
+//! A verdict belongs to a block hash, which fixes the chain's state. A reorganisation can give a young block's number to
+//! another block, so such a verdict counts only together with a current header. A settled block needs no header.
 
 use conclave_identity::AccountId;
 use lru::LruCache;
 use sha2::{Digest as _, Sha256};
 
+use super::header::Header;
+
 /// How many verdicts are kept at most.
 pub const VERDICTS_MAX: usize = 10_000;
 
-/// The cache key: a hash of all inputs to a verdict.
+/// A block that is still on its chain at this age stays there, in seconds. Ethereum finalises a block in about a quarter
+/// of an hour, and its rollups follow within minutes.
+pub const SETTLED_SECONDS: u64 = 60 * 60;
+
+/// The cache key: a hash of a question.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct VerdictKey([u8; 32]);
 
 impl VerdictKey {
-    /// Computes the key for `account`'s signature of `hash` at the block `block_hash`.
+    /// Computes the key for `account`'s signature of `hash` at the block `block_number`.
     #[must_use]
-    pub fn new(account: AccountId, block_hash: &[u8; 32], hash: &[u8; 32], signature: &[u8]) -> VerdictKey {
+    pub fn new(account: AccountId, block_number: u64, hash: &[u8; 32], signature: &[u8]) -> VerdictKey {
         // Every part but the last has a fixed length, so no two questions give the same bytes.
         VerdictKey(
             Sha256::new()
                 .chain_update(account.chain_id.to_be_bytes())
                 .chain_update(account.address.as_bytes())
-                .chain_update(block_hash)
+                .chain_update(block_number.to_be_bytes())
                 .chain_update(hash)
                 .chain_update(signature)
                 .finalize()
@@ -32,9 +38,27 @@ impl VerdictKey {
     }
 }
 
+/// What the cache knows about a question before any node is asked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Recalled {
+    /// There is no verdict.
+    Nothing,
+    /// There is a verdict, but its block may have been replaced.
+    Young,
+    /// The verdict is final: whether the signature is valid.
+    Settled(bool),
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Entry {
+    block_hash: [u8; 32],
+    is_valid: bool,
+    is_settled: bool,
+}
+
 /// The [`VERDICTS_MAX`] most recently used verdicts.
 #[derive(Debug)]
-pub struct VerdictCache(LruCache<VerdictKey, bool>);
+pub struct VerdictCache(LruCache<VerdictKey, Entry>);
 
 impl Default for VerdictCache {
     fn default() -> Self {
@@ -44,14 +68,30 @@ impl Default for VerdictCache {
 }
 
 impl VerdictCache {
-    /// The verdict, if it is cached.
-    pub fn get(&mut self, key: VerdictKey) -> Option<bool> {
-        self.0.get(&key).copied()
+    /// Looks a question up without a header.
+    pub fn recall(&mut self, key: VerdictKey) -> Recalled {
+        match self.0.get(&key) {
+            None => Recalled::Nothing,
+            Some(entry) if entry.is_settled => Recalled::Settled(entry.is_valid),
+            Some(_) => Recalled::Young,
+        }
     }
 
-    /// Caches a verdict.
-    pub fn put(&mut self, key: VerdictKey, is_valid: bool) {
-        self.0.put(key, is_valid);
+    /// The verdict, if it was reached at the block of `header`. A node must have sent that header just now.
+    pub fn confirm(&mut self, key: VerdictKey, header: Header, now_seconds: u64) -> Option<bool> {
+        let entry = self.0.pop(&key).filter(|entry| entry.block_hash == header.hash)?;
+        self.put(key, header, entry.is_valid, now_seconds);
+        Some(entry.is_valid)
+    }
+
+    /// Remembers a verdict at the block of `header`. A node must have sent that header just now.
+    pub fn put(&mut self, key: VerdictKey, header: Header, is_valid: bool, now_seconds: u64) {
+        let entry = Entry {
+            block_hash: header.hash,
+            is_valid,
+            is_settled: now_seconds.saturating_sub(header.block.timestamp_seconds) >= SETTLED_SECONDS,
+        };
+        self.0.put(key, entry);
         if self.0.len() > VERDICTS_MAX {
             self.0.pop_lru();
         }
@@ -60,12 +100,22 @@ impl VerdictCache {
 
 #[cfg(test)]
 mod tests {
+    use conclave_identity::signature::wallet::Block;
+
     use super::*;
+
+    const HEADER: Header = Header {
+        block: Block {
+            number: 1,
+            timestamp_seconds: 0,
+        },
+        hash: [1; 32],
+    };
 
     fn key(number: usize) -> VerdictKey {
         let account =
             AccountId::parse("eip155:1:0x1111111111111111111111111111111111111111").expect("an account");
-        VerdictKey::new(account, &[1; 32], &[2; 32], &number.to_be_bytes())
+        VerdictKey::new(account, 1, &[2; 32], &number.to_be_bytes())
     }
 
     #[test]
@@ -73,12 +123,34 @@ mod tests {
         let mut cache = VerdictCache::default();
         assert!(cache.0.is_empty());
         for number in 0..3 * VERDICTS_MAX {
-            cache.put(key(number), number.is_multiple_of(2));
-            assert_eq!(cache.get(key(0)), Some(true));
+            cache.put(key(number), HEADER, number.is_multiple_of(2), SETTLED_SECONDS);
+            assert_eq!(cache.recall(key(0)), Recalled::Settled(true));
             assert!(cache.0.len() <= VERDICTS_MAX);
         }
-        assert_eq!(cache.get(key(1)), None);
-        assert_eq!(cache.get(key(3 * VERDICTS_MAX - 1)), Some(false));
+        assert_eq!(cache.recall(key(1)), Recalled::Nothing);
+        assert_eq!(cache.recall(key(3 * VERDICTS_MAX - 1)), Recalled::Settled(false));
+    }
+
+    #[test]
+    fn a_verdict_settles_only_when_a_node_shows_its_block_again_after_an_hour() {
+        let mut cache = VerdictCache::default();
+        cache.put(key(0), HEADER, true, 0);
+        assert_eq!(cache.confirm(key(0), HEADER, SETTLED_SECONDS - 1), Some(true));
+        assert_eq!(cache.recall(key(0)), Recalled::Young);
+        assert_eq!(cache.confirm(key(0), HEADER, SETTLED_SECONDS), Some(true));
+        assert_eq!(cache.recall(key(0)), Recalled::Settled(true));
+    }
+
+    #[test]
+    fn a_verdict_is_forgotten_when_another_block_has_taken_its_number() {
+        let mut cache = VerdictCache::default();
+        cache.put(key(0), HEADER, true, 0);
+        let other = Header {
+            hash: [2; 32],
+            ..HEADER
+        };
+        assert_eq!(cache.confirm(key(0), other, SETTLED_SECONDS), None);
+        assert_eq!(cache.recall(key(0)), Recalled::Nothing);
     }
 
     #[test]
@@ -86,19 +158,19 @@ mod tests {
         let account = |text: &str| AccountId::parse(text).expect("an account");
         let here = account("eip155:1:0x1111111111111111111111111111111111111111");
         let keys = [
-            VerdictKey::new(here, &[1; 32], &[2; 32], &[3]),
-            VerdictKey::new(here, &[2; 32], &[2; 32], &[3]),
-            VerdictKey::new(here, &[1; 32], &[1; 32], &[3]),
-            VerdictKey::new(here, &[1; 32], &[2; 32], &[]),
+            VerdictKey::new(here, 1, &[2; 32], &[3]),
+            VerdictKey::new(here, 2, &[2; 32], &[3]),
+            VerdictKey::new(here, 1, &[1; 32], &[3]),
+            VerdictKey::new(here, 1, &[2; 32], &[]),
             VerdictKey::new(
                 account("eip155:2:0x1111111111111111111111111111111111111111"),
-                &[1; 32],
+                1,
                 &[2; 32],
                 &[3],
             ),
             VerdictKey::new(
                 account("eip155:1:0x2111111111111111111111111111111111111111"),
-                &[1; 32],
+                1,
                 &[2; 32],
                 &[3],
             ),

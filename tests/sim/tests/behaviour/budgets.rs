@@ -216,3 +216,58 @@ fn counting_adds_no_call_and_less_than_three_percent_of_rows_and_statements() {
         "{on:?} against {off:?}"
     );
 }
+
+/// The default budgets, with the sizes that released XMTP clients were seen to send.
+mod thorough {
+    use super::{super::archive::DAY_MS, *};
+
+    #[test]
+    fn a_group_of_250_can_change_its_members_a_thousand_times_a_day() {
+        let world = World::new(1);
+        for n in 0..1_000 {
+            let change = vec![
+                sized(&group(0), COMMIT, n, 41_600),
+                commit_log_entry(&group(0), n.into()),
+            ];
+            store(&world, "admin", change).expect("within the budget");
+        }
+    }
+
+    #[test]
+    fn a_bot_can_open_eight_thousand_direct_conversations_a_day() {
+        let world = World::new(1);
+        let conversation = |n: u32| {
+            let mut installation = [0; 32];
+            installation[..4].copy_from_slice(&n.to_be_bytes());
+            [
+                sized(&group(n), COMMIT, n, 2_900),
+                welcome(installation, &"w".repeat(4_200)),
+                commit_log_entry(&group(n), 1),
+            ]
+        };
+        for hundred in 0..80 {
+            let envelopes = (100 * hundred..100 * (hundred + 1)).flat_map(conversation);
+            store(&world, "bot", envelopes.collect()).expect("within the budget");
+        }
+    }
+
+    /// The shard and the budget are scaled down alike. Without an archive, every commit stays in the shard.
+    #[test]
+    fn a_stranger_who_stores_commits_for_a_year_does_not_fill_a_shard() {
+        let mut configuration = Configuration::default();
+        configuration.budgets.shard_mib /= configuration.budgets.permanent.mib;
+        (
+            configuration.budgets.permanent.mib,
+            configuration.archive.capacity_mib,
+        ) = (1, 0);
+        let world = World::with(configuration);
+        for day in 0..365 {
+            let (_, refusal) = fill(&world, "eve", |n| {
+                vec![sized(&group(n % 4), COMMIT, day * 2_000 + n, 32_000)]
+            });
+            assert_ne!(category(&refusal), "shard_capacity", "day {day}");
+            world.advance_ms(DAY_MS);
+        }
+        assert!(store(&world, "alice", vec![sized(&group(9), COMMIT, 0, 41_600)]).is_ok());
+    }
+}
