@@ -57,7 +57,8 @@ describe("a history", () => {
     id: BigInt(id),
     topic,
     hash: hash.padStart(2, "0"),
-    serverNs: 1n,
+    // The envelopes 2 and 3 belong to one publish.
+    serverNs: BigInt(id === 3 ? 2 : id),
     expiryNs: 0n,
     isCommitOrProposal: false,
   });
@@ -116,7 +117,7 @@ describe("a history", () => {
     },
     "all_or_nothing: half of a publish is stored": (history) => history.logs.set("bb", []),
     "all_or_nothing: a publish is stored at two times": (history) => {
-      history.logs.get("bb")[0] = { ...meta(3, "3", "bb"), serverNs: 2n };
+      history.logs.get("bb")[0] = { ...meta(3, "3", "bb"), serverNs: 3n };
     },
     "real_time_order: a later publish has a lower id": (history) => {
       history.publishes.push(published([meta(0, "0", "cc")], 20, 21));

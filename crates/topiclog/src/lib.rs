@@ -49,6 +49,7 @@ pub mod session;
 pub mod shard;
 mod status;
 pub mod storage;
+mod timeline;
 
 pub use backend::{Backend, CallContext, Reply};
 pub use conclave_envelope::limits::TRANSPORT_CEILING_BYTES;

@@ -4,6 +4,9 @@
 //! **Ids.** The next id is kept in memory, below a durable high-water mark that rises by [`MARK_STEP`], so most
 //! allocations write nothing. After a restart, ids continue above the mark. The contract allows the gap.
 //!
+//! **Times.** Each id comes with a time, and times rise with ids. They are kept only in memory. After a restart they
+//! continue from the earliest time that the asking shard accepts, which is later than all that it has stored.
+//!
 //! **Open ids.** A shard makes one numbered allocation call at a time. Each call lists the shard's open ids and so
 //! closes all its other ids, including those of a lost answer. The number identifies duplicate calls. An idle shard
 //! reports nothing, so a status request polls the shards that have open ids.
@@ -18,7 +21,7 @@ use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::{AllocateRequest, AllocateResponse, IdRange, ShardReport};
 use conclave_sql::{INTEGER_MAX, Sql, SqlError, Value};
 
-use crate::status;
+use crate::{status, timeline::Timeline};
 
 pub(crate) const TABLE: &str = "CREATE TABLE sequencer (id INTEGER PRIMARY KEY CHECK (id = 1), epoch INTEGER NOT NULL, mark INTEGER NOT NULL)";
 
@@ -50,6 +53,7 @@ struct Holder {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Grant {
     first: u64,
+    first_ns: u64,
     count: u32,
 }
 
@@ -68,6 +72,7 @@ pub(crate) struct Allocator {
     epoch: u64,
     next: u64,
     mark: u64,
+    timeline: Timeline,
     holders: Vec<Holder>,
     /// The greatest boundary computed so far.
     boundary: u64,
@@ -85,6 +90,7 @@ impl Allocator {
             epoch: epoch + 1,
             next: mark + 1,
             mark,
+            timeline: Timeline::default(),
             holders: (0..shard_count).map(|_| Holder::default()).collect(),
             boundary: 0,
         };
@@ -132,10 +138,11 @@ impl Allocator {
             (false, _) if report.incarnation == holder.incarnation && report.call < holder.call => {
                 return Err(Status::unavailable("a later allocation call is known"));
             }
-            (false, _) => self.grant(sql, report, request.count)?,
+            (false, _) => self.grant(sql, report, request.count, request.earliest_ns)?,
         };
         Ok(AllocateResponse {
             first: grant.first,
+            first_ns: grant.first_ns,
             epoch: self.epoch,
             router_instance: String::new(),
             boundary: self.boundary(),
@@ -210,7 +217,13 @@ impl Allocator {
             .ok_or_else(|| Status::internal(format!("there is no shard {shard}")))
     }
 
-    fn grant(&mut self, sql: &impl Sql, report: &ShardReport, count: u32) -> Result<Grant, Status> {
+    fn grant(
+        &mut self,
+        sql: &impl Sql,
+        report: &ShardReport,
+        count: u32,
+        earliest_ns: u64,
+    ) -> Result<Grant, Status> {
         let last = self.next - 1 + u64::from(count);
         if last > self.mark {
             let mark = last.saturating_add(MARK_STEP).min(SEQUENCE_ID_MAX);
@@ -225,6 +238,7 @@ impl Allocator {
         );
         let grant = Grant {
             first: if count == 0 { 0 } else { self.next },
+            first_ns: self.timeline.take(count, earliest_ns),
             count,
         };
         self.next = last + 1;

@@ -51,6 +51,14 @@ pub(super) struct Batch<'a> {
     pub(super) decisions: Vec<(Transaction, Decision)>,
 }
 
+impl Batch<'_> {
+    /// The time of the next publish. A batch without ids stores no envelope, and needs no time.
+    fn server_ns(&self) -> u64 {
+        self.allocation
+            .map_or(0, |allocation| allocation.server_ns(self.next))
+    }
+}
+
 impl<P: ObjectPlatform> Shard<P> {
     /// Looks up which of the batch's envelopes are already stored.
     pub(super) fn find_all(&self, batch: &[Item]) -> Result<HashMap<Key, Found>, SqlError> {
@@ -80,6 +88,8 @@ impl<P: ObjectPlatform> Shard<P> {
             });
         }
         let Batch { fresh, decisions, .. } = state;
+        self.times
+            .note(self.platform.sql(), &fresh, self.platform.now_ns())?;
         Ok((Committed { outcomes, fresh }, decisions))
     }
 
@@ -116,7 +126,7 @@ impl<P: ObjectPlatform> Shard<P> {
         if let Some(refusal) = self.check_budgets(&bill)? {
             return Ok(Err(refusal));
         }
-        let server_ns = self.platform.now_ns();
+        let server_ns = state.server_ns();
         let expiries: Result<Vec<u64>, Status> = content
             .envelopes
             .iter()
@@ -176,7 +186,7 @@ impl<P: ObjectPlatform> Shard<P> {
             let refusal = Status::unavailable("the publish was aborted; nothing was stored");
             return Ok(Err(Undecided::Refused(refusal)));
         }
-        let server_ns = self.platform.now_ns();
+        let server_ns = state.server_ns();
         let expiry_ns = match decide::expiries(&self.configuration, &deciding.classes, server_ns) {
             Ok(expiry_ns) => expiry_ns,
             Err(refusal) => return Ok(Err(Undecided::Refused(refusal))),

@@ -243,8 +243,11 @@ impl<P: ObjectPlatform> Shard<P> {
             Item::Decide(deciding) => deciding.expected_router_instance.is_some(),
             Item::Prepare(_) => false,
         });
+        let earliest_ns = decisions_of(batch)
+            .map(|deciding| deciding.earliest_ns)
+            .fold(self.times.earliest_ns(self.platform.now_ns()), u64::max);
         let allocation = match wanted > 0 || expects {
-            true => Some(self.ids.allocate(&record, wanted).await?),
+            true => Some(self.ids.allocate(&record, wanted, earliest_ns).await?),
             false => None,
         };
         let next = allocation.as_ref().map_or(0, |allocation| allocation.first);

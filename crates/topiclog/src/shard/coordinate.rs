@@ -361,6 +361,10 @@ impl<P: ObjectPlatform> Shard<P> {
             counts,
             offsets: offsets(parts, prepared),
             associations,
+            earliest_ns: prepared
+                .values()
+                .map(|answer| answer.earliest_ns)
+                .fold(0, u64::max),
             expected_router_instance,
             reply,
         });

@@ -40,6 +40,8 @@ pub(super) struct Deciding {
     pub(super) offsets: BTreeMap<u32, u64>,
     /// The associations of each participant, in the order prepared.
     pub(super) associations: BTreeMap<u32, Vec<Association>>,
+    /// The earliest time that is later than every publish of the shards involved, in nanoseconds since the Unix epoch.
+    pub(super) earliest_ns: u64,
     pub(super) expected_router_instance: Option<String>,
     pub(super) reply: oneshot::Sender<Result<Decided, Undecided>>,
 }

@@ -35,8 +35,17 @@ const ALLOCATE_ATTEMPTS: u32 = 3;
 pub(super) struct Allocation {
     /// The first id of the range.
     pub(super) first: u64,
+    /// The time of the first id, in nanoseconds since the Unix epoch.
+    first_ns: u64,
     /// The Router instance at the time of allocation.
     pub(super) router_instance: String,
+}
+
+impl Allocation {
+    /// The `server_ns` of the publish whose first id is `sequence_id`. Times rise with ids.
+    pub(super) fn server_ns(&self, sequence_id: u64) -> u64 {
+        self.first_ns.saturating_add(sequence_id - self.first)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -76,11 +85,16 @@ impl<P: ObjectPlatform> Ids<P> {
         }
     }
 
-    /// Allocates `count` ids. They stay open until [`Ids::release`].
-    pub(super) async fn allocate(&self, record: &DeploymentRecord, count: u32) -> Result<Allocation, Status> {
+    /// Allocates `count` ids, with times from `earliest_ns` on. They stay open until [`Ids::release`].
+    pub(super) async fn allocate(
+        &self,
+        record: &DeploymentRecord,
+        count: u32,
+        earliest_ns: u64,
+    ) -> Result<Allocation, Status> {
         let mut failure = Status::unavailable("no ids were allocated");
         for _ in 0..ALLOCATE_ATTEMPTS {
-            let request = self.begin_call(record, count)?;
+            let request = self.begin_call(record, count, earliest_ns)?;
             match self.call(record, &request).await {
                 Ok(Ok(response)) => {
                     if let Some(allocation) = self.conclude(response, count)? {
@@ -154,7 +168,12 @@ impl<P: ObjectPlatform> Ids<P> {
         Ok(use_it(local))
     }
 
-    fn begin_call(&self, record: &DeploymentRecord, count: u32) -> Result<AllocateRequest, Status> {
+    fn begin_call(
+        &self,
+        record: &DeploymentRecord,
+        count: u32,
+        earliest_ns: u64,
+    ) -> Result<AllocateRequest, Status> {
         self.ensure_incarnation()?;
         let mut state = self.state.borrow_mut();
         state.call += 1;
@@ -165,6 +184,7 @@ impl<P: ObjectPlatform> Ids<P> {
             identifier: record.identifier.clone(),
             shard_count: record.shard_count,
             count,
+            earliest_ns,
         })
     }
 
@@ -237,6 +257,7 @@ impl<P: ObjectPlatform> Ids<P> {
         }
         Ok(Some(Allocation {
             first: response.first,
+            first_ns: response.first_ns,
             router_instance: response.router_instance,
         }))
     }

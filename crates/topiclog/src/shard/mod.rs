@@ -7,7 +7,7 @@
 //! - `operator`: measures and deletes topics for the operator;
 //! - `archiving`: moves old bodies to the archive, and loads them for reads;
 //! - `usage`: the storage budgets of callers;
-//! - `ids`: requests sequence ids;
+//! - `ids`: requests sequence ids and times; `times`: remembers the latest time;
 //! - `read`, `joined`: read pages, newest envelopes and heads;
 //! - `lookup`, `associations`: find duplicates, and inboxes by identifier or handle;
 //! - `subscribers`, `interests`: the streams and their topics; `runs`: reads their history;
@@ -41,6 +41,7 @@ mod rows;
 mod runs;
 mod schema;
 mod subscribers;
+mod times;
 mod usage;
 
 use std::rc::Rc;
@@ -77,6 +78,7 @@ pub struct Shard<P: ObjectPlatform> {
     configuration: Rc<Configuration>,
     deployment_record: DeploymentRecordStore<P>,
     ids: ids::Ids<P>,
+    times: times::Times,
     commit: commit::Commit,
     coordinator: coordinate::Coordinator,
     participant: participate::Participant,
@@ -107,6 +109,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let restored = recover::restore(platform.sql())?;
         Ok(Rc::new(Self {
             ids: ids::Ids::new(platform.clone(), index, restored.open),
+            times: times::Times::load(platform.sql(), platform.now_ns())?,
             commit: commit::Commit::new(restored.holds),
             coordinator: coordinate::Coordinator::new(restored.decisions),
             participant: participate::Participant::new(restored.prepared),

@@ -150,7 +150,7 @@ impl<P: ObjectPlatform> Shard<P> {
             found.push(Found { stored });
         }
         if self.participant.prepared.borrow().contains_key(&transaction) {
-            return Ok(prepared_answer(found, true));
+            return Ok(self.prepared_answer(found, true));
         }
         let topics = topics_of(&fresh);
         if let Some(refusal) = conditions::check(sql, &content, &topics).map_err(from_sql_error)? {
@@ -162,7 +162,7 @@ impl<P: ObjectPlatform> Shard<P> {
         }
         let claims = conditions::new_claims(sql, &content.claims).map_err(from_sql_error)?;
         if fresh.is_empty() && claims.is_empty() && content.associations.is_empty() {
-            return Ok(prepared_answer(found, false));
+            return Ok(self.prepared_answer(found, false));
         }
         let held = Held {
             keys: topics
@@ -191,7 +191,18 @@ impl<P: ObjectPlatform> Shard<P> {
         }
         self.usage.prepared.borrow_mut().insert(transaction, bill);
         self.commit.holds.borrow_mut().take(transaction, held.keys);
-        Ok(prepared_answer(found, true))
+        Ok(self.prepared_answer(found, true))
+    }
+
+    fn prepared_answer(&self, found: Vec<Found>, holds: bool) -> PrepareResponse {
+        let earliest_ns = self.times.earliest_ns(self.platform.now_ns());
+        PrepareResponse {
+            outcome: Some(prepare_response::Outcome::Prepared(Prepared {
+                found,
+                holds,
+                earliest_ns,
+            })),
+        }
     }
 
     /// Handles the "apply" call. Does nothing if the transaction is already applied or was never prepared.
@@ -253,6 +264,7 @@ impl<P: ObjectPlatform> Shard<P> {
             associations::write(sql, association, *sequence_id)?;
         }
         prepared::delete(sql, transaction)?;
+        self.times.note(sql, &fresh, self.platform.now_ns())?;
         Ok(fresh)
     }
 
@@ -320,11 +332,5 @@ fn refused_answer(index: u32, status: Status) -> PrepareResponse {
     let failure = Some(answer::to_failure(status));
     PrepareResponse {
         outcome: Some(prepare_response::Outcome::Refused(Refused { index, failure })),
-    }
-}
-
-fn prepared_answer(found: Vec<Found>, holds: bool) -> PrepareResponse {
-    PrepareResponse {
-        outcome: Some(prepare_response::Outcome::Prepared(Prepared { found, holds })),
     }
 }

@@ -5,7 +5,7 @@
 //! has moved. So reading metadata skips the body's pages.
 //! Nanosecond timestamps are 8-byte big-endian blobs, because they exceed the SQL interface's integer range.
 
-use super::{associations, conditions, decide, prepared, retention, usage};
+use super::{associations, conditions, decide, prepared, retention, times, usage};
 use crate::{archive::catalog, deployment_record, sequencer::allocator, storage::Migration};
 
 /// `segment`, `archived_start` and `archived_bytes` are set together, and `body` is then empty.
@@ -23,27 +23,30 @@ const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
 )";
 
 /// Never edit a step that was released. Append another one.
-pub(super) const MIGRATIONS: &[Migration] = &[&[
-    deployment_record::TABLE,
-    allocator::TABLE,
-    super::ids::TABLE,
-    "CREATE TABLE topic (id INTEGER PRIMARY KEY, topic BLOB NOT NULL UNIQUE)",
-    ENVELOPE_TABLE,
-    "CREATE UNIQUE INDEX envelope_by_topic ON envelope (topic_id, seq)",
-    "CREATE UNIQUE INDEX envelope_by_hash ON envelope (topic_id, hash)",
-    conditions::TABLE,
-    prepared::TABLE,
-    prepared::CLAIM_TABLE,
-    prepared::ASSOCIATION_TABLE,
-    decide::TABLE,
-    retention::TABLE,
-    associations::TABLE,
-    associations::LIVE_INDEX,
-    usage::TABLE,
-    usage::BLOCKED_INDEX,
-    catalog::SEGMENT_TABLE,
-    catalog::DUE_INDEX,
-    catalog::DELETION_TRIGGER,
-    catalog::PROGRESS_TABLE,
-    catalog::FIRST_PROGRESS,
-]];
+pub(super) const MIGRATIONS: &[Migration] = &[
+    &[
+        deployment_record::TABLE,
+        allocator::TABLE,
+        super::ids::TABLE,
+        "CREATE TABLE topic (id INTEGER PRIMARY KEY, topic BLOB NOT NULL UNIQUE)",
+        ENVELOPE_TABLE,
+        "CREATE UNIQUE INDEX envelope_by_topic ON envelope (topic_id, seq)",
+        "CREATE UNIQUE INDEX envelope_by_hash ON envelope (topic_id, hash)",
+        conditions::TABLE,
+        prepared::TABLE,
+        prepared::CLAIM_TABLE,
+        prepared::ASSOCIATION_TABLE,
+        decide::TABLE,
+        retention::TABLE,
+        associations::TABLE,
+        associations::LIVE_INDEX,
+        usage::TABLE,
+        usage::BLOCKED_INDEX,
+        catalog::SEGMENT_TABLE,
+        catalog::DUE_INDEX,
+        catalog::DELETION_TRIGGER,
+        catalog::PROGRESS_TABLE,
+        catalog::FIRST_PROGRESS,
+    ],
+    &[times::TABLE],
+];

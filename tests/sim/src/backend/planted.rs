@@ -89,6 +89,7 @@ pub(super) fn false_success(world: &World, method: &str, request: &[u8]) -> Opti
             let outcome = Some(prepare_response::Outcome::Prepared(Prepared {
                 found,
                 holds: true,
+                earliest_ns: 0,
             }));
             PrepareResponse { outcome }.encode_to_vec()
         }

@@ -16,6 +16,11 @@ use super::{
 
 const WEEK_NS: u64 = 604_800_000_000_000;
 
+/// A publish's time can be a few nanoseconds ahead of the clock, so this adds a millisecond.
+fn pass_a_week(world: &World) {
+    world.set_clock_ns(world.now_ns() + WEEK_NS + 1_000_000);
+}
+
 fn claim(inbox: &Inbox, seconds: u64, handle: &'static str, signer: &Account) -> ClientEnvelope {
     inbox.update(seconds, &[Step::Claim(handle, signer)])
 }
@@ -133,7 +138,7 @@ fn a_reserved_or_short_name_is_refused_even_to_its_inbox_and_is_still_found() {
     world
         .publish(vec![claim(&inbox, 6, "bob#0042", &owner)])
         .expect("claimed");
-    world.set_clock_ns(world.now_ns() + WEEK_NS);
+    pass_a_week(&world);
     for handles in [
         HandlePolicy::new(4, ["admin"]),
         HandlePolicy::new(3, ["admin", "bob"]),
@@ -225,7 +230,7 @@ fn refusals_come_in_the_order_state_not_allowed_too_soon_taken() {
     assert_eq!(reason(&other), Reason::HandleNotAllowed);
     reserve("admin");
     assert_eq!(reason(&other), Reason::HandleTooSoon);
-    world.set_clock_ns(world.now_ns() + WEEK_NS);
+    pass_a_week(&world);
     assert_eq!(reason(&other), Reason::HandleTaken);
 }
 

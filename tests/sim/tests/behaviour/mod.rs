@@ -30,6 +30,7 @@ mod streams;
 mod streams_faults;
 mod subscribe;
 mod subscribe_size;
+mod times;
 mod updates;
 mod updates_at_once;
 mod wallets;

@@ -16,6 +16,7 @@ mod prefix;
 mod read_your_writes;
 mod real_time_order;
 mod retention;
+mod rising_times;
 mod statuses;
 mod streams;
 #[cfg(test)]
@@ -33,12 +34,13 @@ use facts::Facts;
 type Checker = fn(&History, &Facts) -> Vec<Violation>;
 
 /// Every checker, by the name of its file.
-const CHECKERS: [(&str, Checker); 16] = [
+const CHECKERS: [(&str, Checker); 17] = [
     ("unique_ids", unique_ids::check),
     ("one_copy", one_copy::check),
     ("prefix", prefix::check),
     ("has_more", has_more::check),
     ("real_time_order", real_time_order::check),
+    ("rising_times", rising_times::check),
     ("read_your_writes", read_your_writes::check),
     ("all_or_nothing", all_or_nothing::check),
     ("expected_heads", expected_heads::check),

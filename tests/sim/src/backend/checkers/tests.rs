@@ -9,7 +9,8 @@ use crate::backend::history::{Asked, Came, Condition, Publish, Stream, Swept};
 fn meta(topic: u8, id: u64, hash: u8) -> EnvelopeMeta {
     EnvelopeMeta {
         cursor: Some(Cursor { sequence_id: id }),
-        server_ns: 7,
+        // The envelopes 2 and 3 belong to one publish.
+        server_ns: if id == 3 { 2 } else { id },
         message_hash: Some(MessageHash {
             hash: Some(Hash::Sha256(vec![hash; 32].into())),
         }),
@@ -176,6 +177,14 @@ fn a_later_publish_with_a_smaller_id_is_found() {
     });
     // The id is below an earlier reported boundary, and a page omitted it.
     assert_eq!(smaller, ["real_time_order", "boundary"]);
+}
+
+#[test]
+fn a_later_publish_with_the_same_or_an_earlier_time_is_found() {
+    for server_ns in [2, 1] {
+        let found = complaints(|history| history.logs[1].1[1].server_ns = server_ns);
+        assert!(found.contains(&"rising_times"), "{found:?}");
+    }
 }
 
 // API-202
