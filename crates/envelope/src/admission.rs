@@ -1,8 +1,8 @@
-//! Admission of one envelope by its kind (contract section 3.1, API-230). Start at `Admitted::from_client_envelope`.
+//! Admission of one envelope by its kind (contract section 3.1, API-230). Start at `Admitted::from_decoded`.
 //!
-//! An envelope is parsed only to derive its topic and metadata. This module must not check membership, signatures or
-//! that a destination exists. Key packages and identity updates need more validation unless they are duplicates
-//! (API-222). That takes a storage lookup, so [`Admitted::unchecked`] keeps their payload for later.
+//! An envelope is parsed only to derive its topic and metadata. This module must not check membership, or that a
+//! destination exists. Key packages, identity updates and signed envelopes need more validation unless they are
+//! duplicates (API-222). That takes a storage lookup, so [`Admitted::unchecked`] keeps their payload for later.
 //!
 //! The backend stores its own encoding of the decoded envelope (API-211). Bytes fields and enum numbers are kept as
 //! received. Unknown protobuf fields are dropped, so two inputs that decode to the same value have the same hash.
@@ -11,7 +11,7 @@ use bytes::Bytes;
 pub use conclave_proto::conclave::internal::v1::Retention;
 use conclave_proto::xmtp::{
     backend::v1::{
-        ClientEnvelope, CommitLogEntry, GroupMessage, WelcomeMessage, client_envelope::Payload,
+        CommitLogEntry, GroupMessage, SealedCommitLogEntry, WelcomeMessage, client_envelope::Payload,
         publish_error::Reason, welcome_message::Version,
     },
     identity::associations::{self, IdentityUpdate, identity_action::Kind},
@@ -21,8 +21,10 @@ use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
 use crate::{
+    edition::{Decoded, Editions},
     key_package::{MalformedKeyPackage, ParsedKeyPackage},
     mls::{ContentType, Framing, Malformed},
+    signature::{PublishSignature, WrongLength},
     topic::{Topic, TopicError, TopicKind},
 };
 
@@ -48,6 +50,8 @@ pub enum Unchecked {
     KeyPackage(Bytes),
     /// An identity update, to be validated against its inbox's history. Only its topic has been checked.
     IdentityUpdate(IdentityUpdate),
+    /// The signature of an envelope on a signed topic.
+    Signature(Box<PublishSignature>),
 }
 
 /// Why an envelope does not parse as the admission table requires: INVALID_ARGUMENT.
@@ -68,6 +72,12 @@ pub enum Refused {
     /// The serialised entry is not a PlaintextCommitLogEntry.
     #[error("the serialised commit-log entry does not decode")]
     CommitLogEntry,
+    /// An entry in plain text names a signed topic. It has no publish signature, so anybody could write it.
+    #[error("the group id of a commit-log entry in plain text has 32 bytes, not 16")]
+    PlainEntryOnSignedTopic,
+    /// A field of a signed envelope has the wrong length.
+    #[error(transparent)]
+    Length(#[from] WrongLength),
     /// The key package does not parse, or its key is not valid for a topic.
     #[error(transparent)]
     KeyPackage(#[from] MalformedKeyPackage),
@@ -94,14 +104,21 @@ impl Admitted {
     ///
     /// # Errors
     /// [`Refused`] if the envelope does not parse as the admission table requires.
-    pub fn from_client_envelope(envelope: &ClientEnvelope) -> Result<Admitted, Refused> {
+    pub fn from_decoded(decoded: &Decoded) -> Result<Admitted, Refused> {
+        let envelope = decoded.envelope();
         let derived = match envelope.payload.as_ref().ok_or(Refused::NoPayload)? {
-            Payload::GroupMessage(message) => derive_group_message(message)?,
+            Payload::GroupMessage(message) => derive_group_message(message, decoded.editions())?,
             Payload::WelcomeMessage(welcome) => derive_welcome(welcome)?,
             Payload::CommitLogEntry(entry) => derive_commit_log_entry(entry)?,
+            Payload::SealedCommitLogEntry(entry) => derive_sealed_entry(entry)?,
             Payload::IdentityUpdate(update) => derive_identity_update(update)?,
             Payload::KeyPackage(package) => derive_key_package(&package.key_package_tls_serialized)?,
         };
+        assert_eq!(
+            derived.topic.signing_key().is_some(),
+            matches!(derived.unchecked, Some(Unchecked::Signature(_))),
+            "every envelope on a signed topic, and no other, must have its signature verified"
+        );
         let stored = Bytes::from(envelope.encode_to_vec());
         Ok(Admitted {
             topic: derived.topic,
@@ -156,21 +173,25 @@ impl Admitted {
     }
 }
 
-fn derive_group_message(message: &GroupMessage) -> Result<Derived, Refused> {
+fn derive_group_message(message: &GroupMessage, editions: Editions) -> Result<Derived, Refused> {
     let framing = Framing::parse(&message.data)?;
     let is_commit_or_proposal = match framing.content_type {
         ContentType::Application => false,
         ContentType::Proposal | ContentType::Commit => true,
     };
+    let topic = Topic::from_identifier(TopicKind::GroupMessage, framing.group_id)?.served_by(editions)?;
+    let signature = topic
+        .signing_key()
+        .map(|_| PublishSignature::of_message(topic, message));
     Ok(Derived {
-        topic: Topic::from_identifier(TopicKind::GroupMessage, framing.group_id)?,
+        topic,
         is_commit_or_proposal,
         retention: if is_commit_or_proposal {
             Retention::Exempt
         } else {
             Retention::GroupMessage
         },
-        unchecked: None,
+        unchecked: signature.transpose()?.map(Box::new).map(Unchecked::Signature),
     })
 }
 
@@ -190,11 +211,26 @@ fn derive_welcome(welcome: &WelcomeMessage) -> Result<Derived, Refused> {
 fn derive_commit_log_entry(entry: &CommitLogEntry) -> Result<Derived, Refused> {
     let plaintext = PlaintextCommitLogEntry::decode(entry.serialized_commit_log_entry.clone())
         .map_err(|_| Refused::CommitLogEntry)?;
+    let topic = Topic::from_identifier(TopicKind::CommitLog, &plaintext.group_id)?;
+    if topic.signing_key().is_some() {
+        return Err(Refused::PlainEntryOnSignedTopic);
+    }
     Ok(Derived {
-        topic: Topic::from_identifier(TopicKind::CommitLog, &plaintext.group_id)?,
+        topic,
         is_commit_or_proposal: false,
         retention: Retention::Exempt,
         unchecked: None,
+    })
+}
+
+fn derive_sealed_entry(entry: &SealedCommitLogEntry) -> Result<Derived, Refused> {
+    let topic = Topic::from_identifier(TopicKind::CommitLog, &entry.commit_log_id)?;
+    let signature = PublishSignature::of_entry(topic, entry)?;
+    Ok(Derived {
+        topic,
+        is_commit_or_proposal: false,
+        retention: Retention::Exempt,
+        unchecked: Some(Unchecked::Signature(Box::new(signature))),
     })
 }
 

@@ -1,7 +1,7 @@
 //! Tests each row of the admission table, the stored encoding, and the metadata derived from a payload.
 
 use conclave_proto::xmtp::{
-    backend::v1::{KeyPackage, welcome_message},
+    backend::v1::{ClientEnvelope, KeyPackage, welcome_message},
     identity::associations::RecoverableEd25519Signature,
 };
 use proptest::prelude::*;
@@ -26,6 +26,7 @@ fn group_message(data: Bytes) -> ClientEnvelope {
         data,
         sender_hmac: Bytes::from_static(b"hmac"),
         should_push: true,
+        signature: Bytes::new(),
     };
     ClientEnvelope {
         payload: Some(Payload::GroupMessage(message)),
@@ -68,7 +69,11 @@ fn identity_update(inbox_id: &str) -> ClientEnvelope {
 }
 
 fn admit(envelope: &ClientEnvelope) -> Result<Admitted, Refused> {
-    Admitted::from_client_envelope(envelope)
+    admit_bytes(&envelope.encode_to_vec(), Editions::Both)
+}
+
+fn admit_bytes(encoded: &[u8], editions: Editions) -> Result<Admitted, Refused> {
+    Admitted::from_decoded(&Decoded::from_bytes(encoded.to_vec().into(), editions).expect("decodes"))
 }
 
 fn assert_malformed(envelope: &ClientEnvelope) {
@@ -115,7 +120,7 @@ fn bytes_after_the_mls_message_are_accepted_and_stored() {
 // API-230
 #[test]
 fn a_group_id_of_another_length_is_malformed() {
-    for length in [0, 15, 17, 32] {
+    for length in [0, 15, 17, 31, 33] {
         assert_malformed(&group_message(private_message(&vec![1; length], 1, b"x")));
     }
 }
@@ -214,7 +219,7 @@ fn a_commit_log_entry_that_does_not_decode_or_has_no_group_is_malformed() {
 fn an_envelope_without_a_payload_is_malformed() {
     assert_malformed(&ClientEnvelope { payload: None });
     // An unknown kind of payload decodes as no payload.
-    let unknown = ClientEnvelope::decode(&[0x32, 1, 0xaa][..]).expect("decodes");
+    let unknown = ClientEnvelope::decode(&[0x3a, 1, 0xaa][..]).expect("decodes");
     assert_malformed(&unknown);
 }
 
@@ -337,6 +342,104 @@ fn inputs_that_decode_to_the_same_value_hash_alike() {
     }
 }
 
+// API-211
+#[test]
+fn the_fields_of_the_newest_edition_are_unknown_fields_in_an_envelope_of_the_contract() {
+    let canonical = group_message(private_message(&GROUP_ID, 1, b"x")).encode_to_vec();
+    let signature = [&[0x0a, 66, 0x22, 64][..], &[7; 64]].concat();
+    let sealed = sealed_entry(32, 12, 16, 64).encode_to_vec();
+    // The others do not decode as their fields: a number in place of bytes, and a broken message.
+    let additions: [&[u8]; 5] = [
+        &signature,
+        &sealed,
+        &[0x0a, 2, 0x20, 1],
+        &[0x30, 1],
+        &[0x32, 1, 0xaa],
+    ];
+    for editions in [Editions::Contract, Editions::Both] {
+        for addition in additions {
+            for variant in [
+                [&canonical[..], addition].concat(),
+                [addition, &canonical[..]].concat(),
+            ] {
+                let admitted = admit_bytes(&variant, editions).expect("admitted");
+                assert_eq!(admitted.stored_bytes()[..], canonical[..]);
+                assert_eq!(admitted.unchecked(), None);
+            }
+        }
+    }
+}
+
+fn signed_message(content_type: u8, signature_bytes: usize) -> ClientEnvelope {
+    let message = GroupMessage {
+        data: private_message(&[0x11; 32], content_type, b"x"),
+        signature: vec![7; signature_bytes].into(),
+        ..GroupMessage::default()
+    };
+    ClientEnvelope {
+        payload: Some(Payload::GroupMessage(message)),
+    }
+}
+
+/// Builds a sealed entry whose fields have these lengths.
+fn sealed_entry(id: usize, nonce: usize, ciphertext: usize, signature: usize) -> ClientEnvelope {
+    let entry = SealedCommitLogEntry {
+        commit_log_id: vec![0x11; id].into(),
+        nonce: vec![2; nonce].into(),
+        ciphertext: vec![3; ciphertext].into(),
+        signature: vec![7; signature].into(),
+    };
+    ClientEnvelope {
+        payload: Some(Payload::SealedCommitLogEntry(entry)),
+    }
+}
+
+#[test]
+fn a_signed_envelope_is_stored_with_its_signature_and_left_to_be_verified() {
+    for (envelope, kind, retention) in [
+        (signed_message(1, 64), 0, Retention::GroupMessage),
+        (signed_message(3, 64), 0, Retention::Exempt),
+        (sealed_entry(32, 12, 16, 64), 4, Retention::Exempt),
+    ] {
+        let admitted = admit(&envelope).expect("admitted");
+        assert_eq!(admitted.topic().as_bytes(), [&[kind][..], &[0x11; 32]].concat());
+        assert_eq!(admitted.retention(), retention);
+        assert_eq!(admitted.stored_bytes()[..], envelope.encode_to_vec());
+        assert!(matches!(admitted.unchecked(), Some(Unchecked::Signature(_))));
+        assert!(admit_bytes(admitted.stored_bytes(), Editions::Contract).is_err());
+    }
+}
+
+#[test]
+fn a_signed_envelope_with_a_field_of_the_wrong_length_is_malformed() {
+    for length in [0, 63, 65] {
+        assert_malformed(&signed_message(1, length));
+        assert_malformed(&sealed_entry(32, 12, 16, length));
+    }
+    for (id, nonce, ciphertext) in [
+        (0, 12, 16),
+        (16, 12, 16),
+        (33, 12, 16),
+        (32, 11, 16),
+        (32, 13, 16),
+        (32, 12, 15),
+    ] {
+        assert_malformed(&sealed_entry(id, nonce, ciphertext, 64));
+    }
+}
+
+#[test]
+fn an_entry_in_plain_text_cannot_name_a_signed_topic() {
+    let plaintext = PlaintextCommitLogEntry {
+        group_id: vec![0x11; 32].into(),
+        ..PlaintextCommitLogEntry::default()
+    };
+    assert_eq!(
+        admit(&commit_log_entry(plaintext.encode_to_vec())),
+        Err(Refused::PlainEntryOnSignedTopic)
+    );
+}
+
 proptest! {
     // API-211
     #[test]
@@ -347,7 +450,7 @@ proptest! {
         should_push in any::<bool>(),
     ) {
         let data = [&private_message(&GROUP_ID, 1, &ciphertext)[..], &trailing].concat().into();
-        let message = GroupMessage { data, sender_hmac: sender_hmac.into(), should_push };
+        let message = GroupMessage { data, sender_hmac: sender_hmac.into(), should_push, signature: Bytes::new() };
         let envelope = ClientEnvelope { payload: Some(Payload::GroupMessage(message)) };
         let admitted = admit(&envelope).expect("admitted");
         prop_assert_eq!(admitted.reencoded_bytes(), envelope.encoded_len());

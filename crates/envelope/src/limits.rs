@@ -4,7 +4,7 @@
 
 use conclave_proto::xmtp::backend::v1::{LimitsConfiguration, RetentionConfiguration};
 
-use crate::admission::Retention;
+use crate::{admission::Retention, edition::Editions};
 
 /// The largest request or response the transport carries, in bytes: 25 MiB (API-282, CONF-008).
 pub const TRANSPORT_CEILING_BYTES: u64 = 26_214_400;
@@ -42,15 +42,17 @@ pub struct InvalidConfiguration {
 
 macro_rules! limits {
     ($($(#[$doc:meta])* $name:ident: $type:ty = $default:expr,)*) => {
-        /// Every published limit. Byte counts are of encoded messages.
+        /// What a request may contain. Every number is published. Byte counts are of encoded messages.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub struct Limits {
             $($(#[$doc])* pub $name: $type,)*
+            /// The editions of the wire that are served. The API has no field that would publish this.
+            pub editions: Editions,
         }
 
         impl Default for Limits {
             fn default() -> Limits {
-                Limits { $($name: $default,)* }
+                Limits { $($name: $default,)* editions: Editions::Both }
             }
         }
 

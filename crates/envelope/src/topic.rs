@@ -1,13 +1,17 @@
-//! Parses and builds topics. A topic is one kind byte and a fixed-length identifier (TOPIC-001).
+//! Parses and builds topics. A topic is one kind byte and an identifier (TOPIC-001).
+//!
+//! The two topics of a group have either a 16-byte group id, or a 32-byte key that must sign every envelope on them.
 
 use std::fmt;
 
 use bytes::Bytes;
 use conclave_proto::xmtp::backend::v1 as wire;
 
-/// The length of a group id, in bytes.
+use crate::edition::Editions;
+
+/// The length of a group id of the contract's edition, in bytes.
 pub const GROUP_ID_BYTES: usize = 16;
-/// The length of an installation key and of an inbox id, in bytes.
+/// The length of an installation key, of an inbox id, and of the identifier of a signed topic, in bytes.
 pub const KEY_BYTES: usize = 32;
 
 /// The longest topic: a kind byte and a key.
@@ -45,13 +49,23 @@ impl TopicKind {
         TopicKind::ALL.get(usize::from(byte)).copied()
     }
 
-    /// How long the identifier of this kind is, in bytes.
+    /// How long the identifier of this kind is in the contract's edition, in bytes.
     #[must_use]
     pub const fn identifier_bytes(self) -> usize {
         match self {
             TopicKind::GroupMessage | TopicKind::CommitLog => GROUP_ID_BYTES,
             TopicKind::Welcome | TopicKind::IdentityUpdate | TopicKind::KeyPackage => KEY_BYTES,
         }
+    }
+
+    /// Whether topics of this kind have a second form, whose identifier is a signing key.
+    const fn may_be_signed(self) -> bool {
+        matches!(self, TopicKind::GroupMessage | TopicKind::CommitLog)
+    }
+
+    /// Returns the identifier's lengths for error messages.
+    const fn identifier_lengths(self) -> &'static str {
+        if self.may_be_signed() { "16 or 32" } else { "32" }
     }
 
     /// Returns the identifier's name for error messages.
@@ -87,13 +101,16 @@ pub enum TopicError {
     #[error("the topic has the unknown kind {0:#04x}")]
     UnknownKind(u8),
     /// The identifier is too short or too long for its kind.
-    #[error("the {} of a {kind} topic has {actual} bytes, not {}", kind.identifier_name(), kind.identifier_bytes())]
+    #[error("the {} of a {kind} topic has {actual} bytes, not {}", kind.identifier_name(), kind.identifier_lengths())]
     IdentifierLength {
         /// The kind of the topic.
         kind: TopicKind,
         /// How long the identifier is, in bytes.
         actual: usize,
     },
+    /// The topic is signed, and the deployment serves only the contract's edition.
+    #[error("the group id has 32 bytes, and this deployment serves only groups with 16-byte ids")]
+    SignedNotServed,
     /// An inbox id is not 64 hexadecimal characters.
     #[error("the inbox id is not 64 hexadecimal characters")]
     InboxId,
@@ -103,13 +120,15 @@ pub enum TopicError {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Topic {
     kind: TopicKind,
-    /// The kind byte and the identifier, padded with zeros. Each kind has a fixed length, so the padding does not
-    /// affect comparisons.
+    /// The kind byte and the identifier, padded with zeros.
     padded: [u8; MAX_TOPIC_BYTES],
+    /// Tells a 16-byte identifier from a 32-byte one that continues it with zeros. Compared last, so that the shorter
+    /// one comes first.
+    identifier_bytes: u8,
 }
 
 impl Topic {
-    /// Reads a topic that a request names.
+    /// Reads a topic of either edition.
     ///
     /// # Errors
     /// [`TopicError`] when the kind is unknown or the identifier has the wrong length (TOPIC-003).
@@ -122,9 +141,17 @@ impl Topic {
     /// Parses a request's `Topic` message. A missing message counts as an empty topic.
     ///
     /// # Errors
-    /// As [`Topic::parse`].
-    pub fn from_wire(topic: Option<&wire::Topic>) -> Result<Topic, TopicError> {
-        Topic::parse(topic.map_or(&[], |topic| &topic.topic))
+    /// As [`Topic::parse`], and [`TopicError::SignedNotServed`].
+    pub fn from_wire(topic: Option<&wire::Topic>, editions: Editions) -> Result<Topic, TopicError> {
+        Topic::parse(topic.map_or(&[], |topic| &topic.topic))?.served_by(editions)
+    }
+
+    /// Fails if the topic belongs to an edition that is not served.
+    pub(crate) fn served_by(self, editions: Editions) -> Result<Topic, TopicError> {
+        match (editions, self.signing_key()) {
+            (Editions::Contract, Some(_)) => Err(TopicError::SignedNotServed),
+            _ => Ok(self),
+        }
     }
 
     /// The topic of an identifier (TOPIC-001).
@@ -132,7 +159,8 @@ impl Topic {
     /// # Errors
     /// [`TopicError::IdentifierLength`] when it has the wrong length for the kind (TOPIC-002).
     pub fn from_identifier(kind: TopicKind, identifier: &[u8]) -> Result<Topic, TopicError> {
-        if identifier.len() != kind.identifier_bytes() {
+        let is_signed = kind.may_be_signed() && identifier.len() == KEY_BYTES;
+        if !is_signed && identifier.len() != kind.identifier_bytes() {
             return Err(TopicError::IdentifierLength {
                 kind,
                 actual: identifier.len(),
@@ -141,7 +169,11 @@ impl Topic {
         let mut padded = [0; MAX_TOPIC_BYTES];
         padded[0] = kind as u8;
         padded[1..=identifier.len()].copy_from_slice(identifier);
-        Ok(Topic { kind, padded })
+        Ok(Topic {
+            kind,
+            padded,
+            identifier_bytes: identifier.len() as u8,
+        })
     }
 
     /// The identity topic of an inbox id in hexadecimal, of either letter case.
@@ -169,7 +201,16 @@ impl Topic {
     /// Kind byte and identifier, as the wire carries them.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
-        &self.padded[..=self.kind.identifier_bytes()]
+        &self.padded[..=usize::from(self.identifier_bytes)]
+    }
+
+    /// The Ed25519 key that must sign every envelope on this topic, or `None` if anybody may publish to it.
+    #[must_use]
+    pub fn signing_key(&self) -> Option<[u8; KEY_BYTES]> {
+        self.identifier()
+            .try_into()
+            .ok()
+            .filter(|_| self.kind.may_be_signed())
     }
 
     /// The wire message.
@@ -206,24 +247,39 @@ mod tests {
             (TopicKind::IdentityUpdate, 0x02, 33),
             (TopicKind::KeyPackage, 0x03, 33),
             (TopicKind::CommitLog, 0x04, 17),
+            (TopicKind::GroupMessage, 0x00, 33),
+            (TopicKind::CommitLog, 0x04, 33),
         ];
         for (kind, byte, length) in expected {
-            let identifier = vec![0xab; kind.identifier_bytes()];
+            let identifier = vec![0xab; length - 1];
             let topic = Topic::from_identifier(kind, &identifier).expect("well formed");
             assert_eq!((topic.as_bytes()[0], topic.as_bytes().len()), (byte, length));
             assert_eq!((topic.kind(), topic.identifier()), (kind, &identifier[..]));
             assert_eq!(Topic::parse(topic.as_bytes()), Ok(topic));
-            assert_eq!(Topic::from_wire(Some(&topic.to_wire())), Ok(topic));
+            assert_eq!(
+                Topic::from_wire(Some(&topic.to_wire()), Editions::Both),
+                Ok(topic)
+            );
+            let is_signed = length == 33 && [0x00, 0x04].contains(&byte);
+            assert_eq!(topic.signing_key(), is_signed.then_some([0xab; 32]));
+            assert_eq!(
+                Topic::from_wire(Some(&topic.to_wire()), Editions::Contract),
+                if is_signed {
+                    Err(TopicError::SignedNotServed)
+                } else {
+                    Ok(topic)
+                }
+            );
         }
     }
 
     #[test]
     fn a_named_topic_has_a_known_kind_and_the_length_of_that_kind() {
         assert_eq!(Topic::parse(&[]), Err(TopicError::Empty));
-        assert_eq!(Topic::from_wire(None), Err(TopicError::Empty));
+        assert_eq!(Topic::from_wire(None, Editions::Both), Err(TopicError::Empty));
         assert_eq!(Topic::parse(&[5; 33]), Err(TopicError::UnknownKind(5)));
         for kind in TopicKind::ALL {
-            for length in (0..40).filter(|length| *length != kind.identifier_bytes()) {
+            for length in (0..40).filter(|length| ![kind.identifier_bytes(), KEY_BYTES].contains(length)) {
                 let bytes = [&[kind as u8][..], &vec![1; length]].concat();
                 assert_eq!(
                     Topic::parse(&bytes),
@@ -231,6 +287,14 @@ mod tests {
                 );
             }
         }
+    }
+
+    #[test]
+    fn a_short_topic_differs_from_a_signed_one_that_continues_it_with_zeros() {
+        let short = Topic::from_identifier(TopicKind::GroupMessage, &[7; 16]).expect("well formed");
+        let long = Topic::parse(&[short.as_bytes(), &[0; 16]].concat()).expect("well formed");
+        assert_ne!(short, long);
+        assert!(short < long);
     }
 
     #[test]
@@ -271,9 +335,19 @@ mod tests {
 
     fn topic_bytes() -> impl proptest::strategy::Strategy<Value = Vec<u8>> {
         use proptest::strategy::Strategy as _;
-        (0usize..5, proptest::collection::vec(0u8..3, KEY_BYTES)).prop_map(|(kind, identifier)| {
-            let kind = TopicKind::ALL[kind];
-            [&[kind as u8][..], &identifier[..kind.identifier_bytes()]].concat()
-        })
+        (
+            0usize..5,
+            proptest::collection::vec(0u8..3, KEY_BYTES),
+            proptest::bool::ANY,
+        )
+            .prop_map(|(kind, identifier, is_long)| {
+                let kind = TopicKind::ALL[kind];
+                let length = if is_long {
+                    KEY_BYTES
+                } else {
+                    kind.identifier_bytes()
+                };
+                [&[kind as u8][..], &identifier[..length]].concat()
+            })
     }
 }

@@ -8,6 +8,19 @@ use prost_types::{
     field_descriptor_proto::{Label, Type},
 };
 
+/// The fields that the newest edition adds.
+const NEWEST_EDITION: [(&str, &str); 6] = [
+    ("GroupMessage", "4 bytes signature"),
+    (
+        "ClientEnvelope",
+        "6 SealedCommitLogEntry sealed_commit_log_entry in payload",
+    ),
+    ("SealedCommitLogEntry", "1 bytes commit_log_id"),
+    ("SealedCommitLogEntry", "2 bytes nonce"),
+    ("SealedCommitLogEntry", "3 bytes ciphertext"),
+    ("SealedCommitLogEntry", "4 bytes signature"),
+];
+
 /// Every message and enum of the contract: its name, then a line per field with number, presence, type, name and oneof.
 const CONTRACT: &str = "\
 Cursor
@@ -257,7 +270,13 @@ fn type_of(field: &FieldDescriptorProto) -> String {
 // API-210
 #[test]
 fn every_message_of_the_contract_has_its_fields_with_their_numbers_types_and_presence() {
-    let (contract, served) = (contract_shapes(), served_shapes());
+    let (mut contract, served) = (contract_shapes(), served_shapes());
+    for (name, field) in NEWEST_EDITION {
+        contract
+            .entry(name.to_owned())
+            .or_default()
+            .push(field.to_owned());
+    }
     assert!(contract.len() > 35, "the table is whole");
     for (name, fields) in contract {
         assert_eq!(served.get(&name), Some(&fields), "{name}");

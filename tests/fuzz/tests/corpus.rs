@@ -5,6 +5,7 @@ use std::{fs, path::PathBuf};
 use conclave_conversation::binding::{TopicContent, open_invitation};
 use conclave_conversation::export::{ExportBegin, ExportVerifier};
 use conclave_crypto::{EncodedAgentCard, PublicKey, WireVersions};
+use conclave_envelope::{Limits, Unchecked, request::AdmittedPublish};
 use conclave_fuzz::{
     TARGETS,
     targets::{
@@ -45,6 +46,15 @@ fn the_signed_seeds_are_in_the_current_wire_format() {
     let receiver = GROUP.agent(invitation::RECEIVER);
     open_invitation(&seed("invitation/sealed"), &receiver.id(), &receiver.key).expect("an invitation");
     assert!(invitation::verifies_once_signed(&seed("invitation/with_cards")));
+    for name in ["signed_message", "sealed_commit_log"] {
+        let publish = AdmittedPublish::decode(
+            seed(&format!("publish_request/{name}")).into(),
+            &Limits::default(),
+        );
+        let publish = publish.expect("a publish");
+        let unchecked = publish.envelopes()[0].unchecked();
+        assert!(matches!(unchecked, Some(Unchecked::Signature(signature)) if signature.verify().is_ok()));
+    }
     let registry = PublicKey::from_bytes(REGISTRY).expect("a key");
     let mut verifier = ExportVerifier::new(registry, WireVersions::history(), ExportBegin::Genesis);
     for line in seed("exported_history/two_members")

@@ -25,6 +25,7 @@ export type {
   KeyPackage,
   Limits,
   MemberIdentifier,
+  SealedCommitLogEntry,
   Settlement,
   Signature,
   StoredEnvelope,

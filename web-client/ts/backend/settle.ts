@@ -1,6 +1,6 @@
 /** Finds out whether envelopes were stored after a publish with an unknown outcome (API-224, API-290). */
 import { clientEnvelope } from "./tables.js";
-import { isKeyPackageTopic, topics } from "./topics.js";
+import { isKeyPackageTopic, isSignedGroupTopic, topics } from "./topics.js";
 import type { Envelope, Settlement, StoredEnvelope, Topic } from "./types.js";
 import { encode, hexOf } from "./wire.js";
 
@@ -36,7 +36,9 @@ export async function settle(envelopes: readonly Envelope[], reads: Reads): Prom
  */
 function keyOf(envelope: Envelope): string | undefined {
   try {
-    return hexOf(encode(clientEnvelope, envelope));
+    // The backend drops the signature of a message whose group has a 16-byte id.
+    const isDropped = envelope.kind === "group-message" && !isSignedGroupTopic(topics.of(envelope) ?? "");
+    return hexOf(encode(clientEnvelope, isDropped ? { ...envelope, signature: undefined } : envelope));
   } catch {
     return undefined;
   }

@@ -102,7 +102,14 @@ export const clientEnvelope: Union = {
   cases: {
     "group-message": {
       path: [1],
-      holds: { fields: { data: [1, "bytes"], senderHmac: [2, "bytes"], shouldPush: [3, "bool"] } },
+      holds: {
+        fields: {
+          data: [1, "bytes"],
+          senderHmac: [2, "bytes"],
+          shouldPush: [3, "bool"],
+          signature: [4, "bytes", "optional"],
+        },
+      },
     },
     welcome: {
       path: [2, 1],
@@ -139,6 +146,12 @@ export const clientEnvelope: Union = {
       },
     },
     "commit-log-entry": { path: [5], holds: { fields: { entry: [1, "bytes"], signature: [2, ed25519Signature] } } },
+    "sealed-commit-log-entry": {
+      path: [6],
+      holds: {
+        fields: { commitLogId: [1, "bytes"], nonce: [2, "bytes"], ciphertext: [3, "bytes"], signature: [4, "bytes"] },
+      },
+    },
   },
 };
 

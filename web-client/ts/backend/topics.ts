@@ -4,8 +4,10 @@ import { commitLogEntryGroup } from "./tables.js";
 import type { Envelope, Topic, TopicInput, Topics } from "./types.js";
 import { bytesOfHex, decode, hexOf } from "./wire.js";
 
-/** The identifier's length, indexed by kind byte. */
-const IDENTIFIER_BYTES = [16, 32, 32, 32, 16];
+/** The identifier's possible lengths, indexed by kind byte. */
+const IDENTIFIER_BYTES = [[16, 32], [32], [32], [32], [16, 32]];
+/** A group id or commit log id of this length is a key, which signs every envelope of its topic. */
+const SIGNING_KEY_BYTES = 32;
 /** The kind byte of key packages, which can not be queried in pages (API-243). */
 const KEY_PACKAGE_KIND = 3;
 /** The greatest sequence id a cursor may name (API-286). */
@@ -13,7 +15,7 @@ const SEQUENCE_ID_MAX = 2n ** 63n - 1n;
 
 /** Builds topics from identifiers, given as bytes or as hexadecimal text. */
 export const topics = {
-  /** The messages of a group, by its 16-byte id. */
+  /** The messages of a group, by its id of 16 or 32 bytes. */
   groupMessages: (groupId: TopicInput): Topic => topicOf(0, groupId),
   /** The Welcomes to an installation, by its 32-byte key. */
   welcomes: (installationKey: TopicInput): Topic => topicOf(1, installationKey),
@@ -21,8 +23,8 @@ export const topics = {
   identityUpdates: (inboxId: TopicInput): Topic => topicOf(2, inboxId),
   /** The key packages of an installation, by its 32-byte key. */
   keyPackages: (installationKey: TopicInput): Topic => topicOf(3, installationKey),
-  /** The commit log of a group, by its 16-byte id. */
-  commitLog: (groupId: TopicInput): Topic => topicOf(4, groupId),
+  /** The commit log of a group, by the group's 16-byte id, or by the 32-byte id of its sealed log. */
+  commitLog: (id: TopicInput): Topic => topicOf(4, id),
   /** The bytes of a topic. */
   bytes: (topic: Topic): Uint8Array => bytesOfHex(parseTopic(topic)),
   /**
@@ -44,8 +46,8 @@ function topicOf(kind: number, identifier: TopicInput): Topic {
 export function parseTopic(input: TopicInput): Topic {
   const topic =
     input instanceof Uint8Array ? hexOf(input) : typeof input === "string" ? input.toLowerCase() : typeof input;
-  const bytes = IDENTIFIER_BYTES[Number.parseInt(topic.slice(0, 2), 16)];
-  if (bytes !== undefined && topic.length === 2 + 2 * bytes && /^[0-9a-f]+$/.test(topic)) return topic;
+  const lengths = IDENTIFIER_BYTES[Number.parseInt(topic.slice(0, 2), 16)];
+  if (lengths?.includes(topic.length / 2 - 1) && /^[0-9a-f]+$/.test(topic)) return topic;
   throw new BackendError("invalid-argument", `"${topic}" is not a topic: make one by the functions of \`topics\``);
 }
 
@@ -85,6 +87,11 @@ export function isKeyPackageTopic(topic: Topic): boolean {
   return topic.startsWith(`0${KEY_PACKAGE_KIND}`);
 }
 
+/** Whether a topic holds the messages of a group with a 32-byte id. */
+export function isSignedGroupTopic(topic: Topic): boolean {
+  return topic.startsWith("00") && topic.length === 2 + 2 * SIGNING_KEY_BYTES;
+}
+
 function topicOfEnvelope(envelope: Envelope): Topic | undefined {
   try {
     switch (envelope.kind) {
@@ -97,8 +104,12 @@ function topicOfEnvelope(envelope: Envelope): Topic | undefined {
         return topics.keyPackages(signatureKeyOf(envelope.keyPackage));
       case "identity-update":
         return topics.identityUpdates(envelope.inboxId);
-      case "commit-log-entry":
-        return topics.commitLog((decode(commitLogEntryGroup, envelope.entry) as { groupId: Uint8Array }).groupId);
+      case "commit-log-entry": {
+        const { groupId } = decode(commitLogEntryGroup, envelope.entry) as { groupId: Uint8Array };
+        return groupId.length === SIGNING_KEY_BYTES ? undefined : topics.commitLog(groupId);
+      }
+      case "sealed-commit-log-entry":
+        return envelope.commitLogId.length === SIGNING_KEY_BYTES ? topics.commitLog(envelope.commitLogId) : undefined;
     }
   } catch {
     return undefined;

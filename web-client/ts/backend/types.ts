@@ -25,6 +25,11 @@ export interface GroupMessage {
   readonly data: Uint8Array;
   readonly senderHmac?: Uint8Array;
   readonly shouldPush?: boolean;
+  /**
+   * 64 bytes, which a group with a 32-byte id needs: an Ed25519 signature under that id. A group with a 16-byte id has
+   * none, and the backend drops it.
+   */
+  readonly signature?: Uint8Array;
 }
 
 /** A Welcome to an installation. */
@@ -64,7 +69,7 @@ export interface IdentityUpdate {
   readonly actions: readonly IdentityAction[];
 }
 
-/** An entry of a group's commit log. */
+/** An entry of the commit log of a group with a 16-byte id. */
 export interface CommitLogEntry {
   readonly kind: "commit-log-entry";
   /** A serialized PlaintextCommitLogEntry. */
@@ -72,8 +77,22 @@ export interface CommitLogEntry {
   readonly signature?: Ed25519Signature;
 }
 
+/** An encrypted entry of the commit log of a group with a 32-byte id. It never expires. */
+export interface SealedCommitLogEntry {
+  readonly kind: "sealed-commit-log-entry";
+  /** 32 bytes: the log's Ed25519 key, which is not the group's id. */
+  readonly commitLogId: Uint8Array;
+  /** 12 bytes. */
+  readonly nonce: Uint8Array;
+  /** At least 16 bytes. */
+  readonly ciphertext: Uint8Array;
+  /** 64 bytes: an Ed25519 signature under `commitLogId`. */
+  readonly signature: Uint8Array;
+}
+
 /** A value to publish. Optional properties default to empty bytes, `false` or `"unspecified"`. */
-export type Envelope = GroupMessage | Welcome | WelcomePointer | KeyPackage | IdentityUpdate | CommitLogEntry;
+export type Envelope =
+  GroupMessage | Welcome | WelcomePointer | KeyPackage | IdentityUpdate | CommitLogEntry | SealedCommitLogEntry;
 
 /** How a Welcome is wrapped. Values that this release does not know appear as numbers. */
 export type WelcomeWrapperAlgorithm =

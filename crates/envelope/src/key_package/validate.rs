@@ -17,7 +17,7 @@ use super::{
     cipher_suite::signs_with_ed25519,
     parse::{LeafNode, LeafNodeSource, ParsedKeyPackage},
 };
-use crate::topic::Topic;
+use crate::{mls::writer::vectors, topic::Topic};
 
 /// The only MLS version.
 const VERSION_MLS_10: u16 = 1;
@@ -189,23 +189,6 @@ fn verifies(key: &VerifyingKey, label: &str, content: &[u8], signature: &[u8]) -
         return false;
     };
     let label = format!("MLS 1.0 {label}");
-    let mut signed = Vec::with_capacity(2 * MAX_HEADER_BYTES + label.len() + content.len());
-    write_vector(&mut signed, label.as_bytes());
-    write_vector(&mut signed, content);
-    key.verify_strict(&signed, &signature).is_ok()
-}
-
-/// The longest header of a vector, in bytes.
-const MAX_HEADER_BYTES: usize = 4;
-
-/// Appends a vector with the shortest header (RFC 9420, section 2.1.2). The content was read from a vector or is
-/// shorter than a request, so its length fits 30 bits.
-fn write_vector(out: &mut Vec<u8>, content: &[u8]) {
-    let length = u32::try_from(content.len()).unwrap_or(u32::MAX);
-    match length {
-        0..0x40 => out.extend_from_slice(&length.to_be_bytes()[3..]),
-        0x40..0x4000 => out.extend_from_slice(&(length | 0x4000).to_be_bytes()[2..]),
-        _ => out.extend_from_slice(&(length | 0x8000_0000).to_be_bytes()),
-    }
-    out.extend_from_slice(content);
+    key.verify_strict(&vectors(&[label.as_bytes(), content], &[]), &signature)
+        .is_ok()
 }

@@ -7,14 +7,13 @@ use std::{
 };
 
 use bytes::Bytes;
-use conclave_proto::xmtp::backend::v1::{
-    ClientEnvelope, PublishError, PublishRequest, publish_error::Reason,
-};
+use conclave_proto::xmtp::backend::v1::{PublishError, PublishRequest, publish_error::Reason};
 use prost::Message as _;
 
 use super::wire::{Entries, count_actions};
 use crate::{
     admission::{Admitted, Refused, Unchecked, count_wallet_signatures},
+    edition::Decoded,
     limits::{self, Limits},
     topic::Topic,
 };
@@ -29,6 +28,9 @@ const MIN_SIGNED_ACTION_BYTES: u64 = 32;
 /// The most envelopes in one publish, unless `max_publish_topics` is higher. A publish reaches its shard in one call and
 /// is written in one transaction, so this limits how long it blocks that shard.
 pub const ENVELOPES_MAX: u32 = 4_096;
+/// The most signed envelopes in one publish, unless `max_publish_topics` is higher. It is the newest edition's bound, and
+/// limits how long their verification blocks a Worker.
+pub const SIGNED_ENVELOPES_MAX: u32 = 1_000;
 /// The most identity actions in one publish.
 const ACTIONS_MAX: usize = 16_384;
 /// An estimate of the memory for one envelope of a publish, without its body, in bytes.
@@ -185,10 +187,7 @@ impl AdmittedPublish {
     ) -> Result<AdmittedPublish, PublishFailure> {
         check_wire_length(wire_bytes, limits)?;
         let mut builder = PublishBuilder::new(limits);
-        request
-            .envelopes
-            .iter()
-            .try_for_each(|envelope| builder.add(envelope))?;
+        builder.add_all(request.encode_to_vec().into())?;
         builder.check_whole()?;
         Ok(builder.finish())
     }
@@ -263,6 +262,7 @@ struct PublishBuilder<'a> {
     envelopes: Vec<Admitted>,
     reencoded_bytes: u64,
     actions: usize,
+    signed: u32,
 }
 
 impl<'a> PublishBuilder<'a> {
@@ -272,6 +272,7 @@ impl<'a> PublishBuilder<'a> {
             envelopes: Vec::new(),
             reencoded_bytes: 0,
             actions: 0,
+            signed: 0,
         }
     }
 
@@ -282,15 +283,15 @@ impl<'a> PublishBuilder<'a> {
             })?;
             let index = self.envelopes.len();
             check_actions(index, &entry, self.limits)?;
-            let envelope = ClientEnvelope::decode(entry).map_err(|error| {
+            let decoded = Decoded::from_bytes(entry, self.limits.editions).map_err(|error| {
                 PublishFailure::malformed(Some(index), format!("envelope {index} does not decode: {error}"))
             })?;
-            self.add(&envelope)?;
+            self.add(&decoded)?;
         }
         Ok(())
     }
 
-    fn add(&mut self, envelope: &ClientEnvelope) -> Result<(), PublishFailure> {
+    fn add(&mut self, decoded: &Decoded) -> Result<(), PublishFailure> {
         let index = self.envelopes.len();
         let max = ENVELOPES_MAX.max(self.limits.max_publish_topics);
         if index >= max as usize {
@@ -304,14 +305,17 @@ impl<'a> PublishBuilder<'a> {
             let message = format!("the request has more than {ACTIONS_MAX} identity actions");
             return Err(PublishFailure::too_large(None, message));
         }
-        let (length, max) = (envelope.encoded_len() as u64, self.limits.max_envelope_bytes);
+        let (length, max) = (
+            decoded.envelope().encoded_len() as u64,
+            self.limits.max_envelope_bytes,
+        );
         if length > max {
             let message = format!(
                 "envelope {index} has {length} bytes re-encoded, more than max_envelope_bytes, {max}"
             );
             return Err(PublishFailure::too_large(Some(index), message));
         }
-        let admitted = Admitted::from_client_envelope(envelope)
+        let admitted = Admitted::from_decoded(decoded)
             .map_err(|refused: Refused| PublishFailure::not_admitted(index, refused.reason(), refused))?;
         if let Some(Unchecked::IdentityUpdate(update)) = admitted.unchecked() {
             self.actions += update.actions.len();
@@ -322,6 +326,12 @@ impl<'a> PublishBuilder<'a> {
                 );
                 return Err(PublishFailure::too_large(Some(index), message));
             }
+        }
+        self.signed += u32::from(admitted.topic().signing_key().is_some());
+        let max = SIGNED_ENVELOPES_MAX.max(self.limits.max_publish_topics);
+        if self.signed > max {
+            let message = format!("the request has more than {max} signed envelopes");
+            return Err(PublishFailure::too_large(None, message));
         }
         self.reencoded_bytes += limits::entry_overhead(length) + length;
         self.envelopes.push(admitted);

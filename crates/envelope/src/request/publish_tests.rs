@@ -2,7 +2,7 @@
 
 use conclave_proto::xmtp::{
     backend::v1::{
-        GroupMessage, KeyPackage, WelcomeMessage,
+        ClientEnvelope, GroupMessage, KeyPackage, WelcomeMessage,
         client_envelope::Payload,
         welcome_message::{V1, Version},
     },

@@ -146,7 +146,7 @@ pub fn parse_queries(request: &QueryRequest, limits: &Limits) -> Result<ReadPlan
     let mut positions: Vec<TopicPosition> = Vec::with_capacity(request.queries.len());
     let mut place_by_topic = BTreeMap::new();
     for (index, query) in request.queries.iter().enumerate() {
-        let position = parse_position("queries", index, query)?;
+        let position = parse_position("queries", index, query, limits)?;
         if position.topic.kind() == TopicKind::KeyPackage {
             return Err(RequestFailure::KeyPackageTopic { index });
         }
@@ -176,11 +176,12 @@ pub fn parse_newest(request: &QueryNewestRequest, limits: &Limits) -> Result<New
     let mut topics = Vec::with_capacity(request.topics.len());
     let mut known = BTreeMap::new();
     for (index, topic) in request.topics.iter().enumerate() {
-        let topic = Topic::from_wire(Some(topic)).map_err(|error| RequestFailure::Topic {
-            field: "topics",
-            index,
-            error,
-        })?;
+        let topic =
+            Topic::from_wire(Some(topic), limits.editions).map_err(|error| RequestFailure::Topic {
+                field: "topics",
+                index,
+                error,
+            })?;
         if known.insert(topic, index).is_none() {
             topics.push(topic);
         }
@@ -230,12 +231,10 @@ pub(super) fn parse_position(
     field: &'static str,
     index: usize,
     query: &TopicQuery,
+    limits: &Limits,
 ) -> Result<TopicPosition, RequestFailure> {
-    let topic = Topic::from_wire(query.topic.as_ref()).map_err(|error| RequestFailure::Topic {
-        field,
-        index,
-        error,
-    })?;
+    let topic = Topic::from_wire(query.topic.as_ref(), limits.editions)
+        .map_err(|error| RequestFailure::Topic { field, index, error })?;
     let cursor = query.cursor.as_ref().map_or(0, |cursor| cursor.sequence_id);
     if cursor > MAX_SEQUENCE_ID {
         return Err(RequestFailure::Cursor { field, index });

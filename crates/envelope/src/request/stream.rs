@@ -62,7 +62,7 @@ pub fn parse_static(request: &SubscribeStaticRequest, limits: &Limits) -> Result
     let mut known = BTreeSet::new();
     let mut positions = Vec::with_capacity(request.topics.len());
     for (index, query) in request.topics.iter().enumerate() {
-        let position = parse_position("topics", index, query)?;
+        let position = parse_position("topics", index, query, limits)?;
         check_first("topics", index, position.topic, &mut known)?;
         positions.push(position);
     }
@@ -121,16 +121,17 @@ pub fn parse_update(update: &Update, previous: u64, limits: &Limits) -> Result<U
         removes: Vec::new(),
     };
     for (index, query) in update.adds.iter().enumerate() {
-        let position = parse_position("adds", index, query)?;
+        let position = parse_position("adds", index, query, limits)?;
         check_first("adds", index, position.topic, &mut known)?;
         plan.adds.push(position);
     }
     for (index, topic) in update.removes.iter().enumerate() {
-        let topic = Topic::from_wire(Some(topic)).map_err(|error| RequestFailure::Topic {
-            field: "removes",
-            index,
-            error,
-        })?;
+        let topic =
+            Topic::from_wire(Some(topic), limits.editions).map_err(|error| RequestFailure::Topic {
+                field: "removes",
+                index,
+                error,
+            })?;
         check_first("removes", index, topic, &mut known)?;
         plan.removes.push(topic);
     }

@@ -109,7 +109,7 @@ mod tests {
             parts in proptest::collection::vec(proptest::sample::select(vec![
                 // Updates with two, one and no actions; a group message, a key package and an unknown field.
                 &[0x22, 4, 0x0a, 0, 0x0a, 0][..], &[0x22, 4, 0x0a, 0, 0x10, 7], &[0x22, 0],
-                &[0x0a, 0], &[0x1a, 0], &[0x32, 1, 9],
+                &[0x0a, 0], &[0x1a, 0], &[0x3a, 1, 9],
             ]), 0..8),
         ) {
             let decoded = parts.iter().map(|part| match ClientEnvelope::decode(*part).expect("decodes").payload {

@@ -7,7 +7,7 @@ use conclave_credentials::{
     configuration::{self as credentials, SigningKeys},
     key_set::KeySet,
 };
-use conclave_envelope::Limits;
+use conclave_envelope::{Editions, Limits};
 use conclave_identity::{
     HandlePolicy,
     handle::{DEFAULT_MIN_NAME_LENGTH, DEFAULT_RESERVED_NAMES, MAX_NAME_LENGTH},
@@ -58,6 +58,13 @@ const NAMED: &[(&str, Set)] = &[
         set(
             &mut builder.backend.shard_count,
             parse::number(value, 1, SHARD_COUNT_MAX),
+        )
+    }),
+    ("SIGNED_GROUPS", |builder, value| {
+        let editions = |is_on| if is_on { Editions::Both } else { Editions::Contract };
+        set(
+            &mut builder.backend.limits.editions,
+            parse::boolean(value).map(editions),
         )
     }),
     ("MIN_LIBXMTP_VERSION", |builder, value| {

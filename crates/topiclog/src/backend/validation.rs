@@ -1,9 +1,9 @@
-//! Validates new key packages and identity updates: the admission checks that go beyond parsing (contract section 3.1,
-//! API-222, API-230 to 235, API-296 to 298). Start at `Backend::validate`.
+//! Validates new key packages, publish signatures and identity updates: the admission checks that go beyond parsing
+//! (contract section 3.1, API-222, API-230 to 235, API-296 to 298). Start at `Backend::validate`.
 //!
-//! Duplicates are exempt. A key package is looked up in storage only if it fails validation. A duplicate identity
-//! update is found while reading its inbox's log. Validation follows request order and stops at the first failure, so
-//! the lowest failing index is reported (API-223).
+//! Duplicates are exempt. A key package or a signed envelope is looked up in storage only if it fails validation. A
+//! duplicate identity update is found while reading its inbox's log. Validation follows request order and stops at the
+//! first failure, so the lowest failing index is reported (API-223).
 //!
 //! The result is valid only for the logs as they were read. The publish therefore carries preconditions, claims and
 //! associations, which the shards check and store atomically.
@@ -66,7 +66,7 @@ struct Judged<'a> {
 }
 
 impl<P: Platform> Backend<P> {
-    /// Validates the key packages and identity updates of a publish.
+    /// Validates the key packages, publish signatures and identity updates of a publish.
     pub(super) async fn validate(
         &self,
         publish: &AdmittedPublish,
@@ -105,17 +105,18 @@ impl<P: Platform> Backend<P> {
         if let Some(index) = second_of_an_inbox(&in_request) {
             lowest.fail(index, &Refusal::SecondOfInbox);
         }
-        let packages = self.judge_key_packages(&entries, &mut lowest, context).await;
+        let alone = self.judge_each_alone(&entries, &mut lowest, context).await;
         let conditions = self
             .judge_updates(&updates, &in_request, &mut lowest, context)
             .await;
         match lowest.failure {
             Some(failure) => Err(Rejection::Refused(failure)),
-            None => packages.and(conditions).map_err(Rejection::Undecided),
+            None => alone.and(conditions).map_err(Rejection::Undecided),
         }
     }
 
-    async fn judge_key_packages(
+    /// Runs the checks that need nothing but the envelope and the clock.
+    async fn judge_each_alone(
         &self,
         entries: &[Entry<'_>],
         lowest: &mut Lowest,
@@ -125,12 +126,9 @@ impl<P: Platform> Backend<P> {
         let failing: Vec<(&Entry<'_>, Reason, String)> = entries
             .iter()
             .filter(|entry| lowest.may_be(entry.index))
-            .filter_map(|entry| match entry.admitted.unchecked() {
-                Some(Unchecked::KeyPackage(bytes)) => {
-                    let (reason, why) = judge_key_package(bytes, now_seconds).err()?;
-                    Some((entry, reason, why))
-                }
-                _ => None,
+            .filter_map(|entry| {
+                let (reason, why) = judge_alone(entry.admitted.unchecked()?, now_seconds).err()?;
+                Some((entry, reason, why))
             })
             .collect();
         let envelopes: Vec<&Admitted> = failing.iter().map(|(entry, ..)| entry.admitted).collect();
@@ -347,6 +345,17 @@ impl Lowest {
         if self.may_be(index) {
             self.failure = Some(PublishFailure::not_admitted(index, reason, why));
         }
+    }
+}
+
+fn judge_alone(unchecked: &Unchecked, now_seconds: u64) -> Result<(), (Reason, String)> {
+    match unchecked {
+        Unchecked::KeyPackage(bytes) => judge_key_package(bytes, now_seconds),
+        Unchecked::Signature(signature) => signature
+            .verify()
+            .map_err(|error| (Reason::InvalidSignature, error.to_string())),
+        // `judge_updates` validates it against its log.
+        Unchecked::IdentityUpdate(_) => Ok(()),
     }
 }
 

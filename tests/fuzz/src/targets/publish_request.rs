@@ -1,18 +1,31 @@
-//! Fuzzes Publish requests: the framing of every envelope kind, re-encoding and limits.
+//! Fuzzes Publish requests: the framing of every envelope kind, both editions, re-encoding and limits.
 
 use bytes::Bytes;
-use conclave_envelope::{Limits, request::AdmittedPublish};
+use conclave_envelope::{Editions, Limits, Unchecked, request::AdmittedPublish};
 use conclave_proto::xmtp::backend::v1::ClientEnvelope;
 use prost::Message as _;
 
-/// Checks that the bytes to be stored are unchanged by decoding and encoding them again.
+/// Checks that the bytes to be stored are unchanged by decoding and encoding them again, and that serving the newest
+/// edition changes nothing for a request that the contract's edition accepts.
 pub fn run(data: &[u8]) {
-    let Ok(publish) = AdmittedPublish::decode(Bytes::copy_from_slice(data), &Limits::default()) else {
-        return;
+    let decode = |editions| {
+        AdmittedPublish::decode(
+            Bytes::copy_from_slice(data),
+            &Limits {
+                editions,
+                ..Limits::default()
+            },
+        )
     };
+    let (contract, both) = (decode(Editions::Contract), decode(Editions::Both));
+    assert!(contract.is_err() || contract == both);
+    let Ok(publish) = both else { return };
     for (_, admitted) in publish.distinct() {
         let stored = admitted.stored_bytes();
         let envelope = ClientEnvelope::decode(stored.clone()).expect("stored bytes decode");
         assert_eq!(&Bytes::from(envelope.encode_to_vec()), stored);
+        if let Some(Unchecked::Signature(signature)) = admitted.unchecked() {
+            let _ = signature.verify();
+        }
     }
 }

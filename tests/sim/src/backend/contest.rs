@@ -91,7 +91,7 @@ async fn add(client: &Client, plan: &Plan, inboxes: &[Place], claimed: Option<&B
         let place = plan.places[0];
         let (_, envelope) = plan.envelope(place, false);
         let message = to_new(place.topic(), &envelope, Retention::GroupMessage);
-        if matches!(place, Place::Group(_)) {
+        if matches!(place, Place::Group(_) | Place::SignedGroup(_)) {
             request.envelopes.push(message);
         }
     }

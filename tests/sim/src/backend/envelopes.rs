@@ -1,5 +1,5 @@
 //! Builds well-formed envelopes for clients to publish: group messages, commits, welcomes, commit-log entries and
-//! identity updates. The simulation does not validate identity updates.
+//! identity updates, of both editions. The simulation does not validate identity updates.
 
 use bytes::Bytes;
 use conclave_proto::xmtp::{
@@ -11,6 +11,8 @@ use conclave_proto::xmtp::{
     mls::message_contents::PlaintextCommitLogEntry,
 };
 
+use super::signer::{Signer, mls_vector};
+
 /// Where an envelope goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Place {
@@ -20,6 +22,10 @@ pub(super) enum Place {
     Installation([u8; 32]),
     /// The commit log of a group.
     CommitLog([u8; 16]),
+    /// Messages of a group of the newest edition, by the name of its [`Signer`].
+    SignedGroup([u8; 16]),
+    /// A sealed commit log, by the name of its [`Signer`].
+    SealedLog([u8; 16]),
     /// The association log of an inbox.
     Inbox([u8; 32]),
 }
@@ -33,17 +39,20 @@ impl Place {
             Self::Installation(installation) => topic(1, &installation),
             Self::Inbox(inbox) => topic(2, &inbox),
             Self::CommitLog(group) => topic(4, &group),
+            Self::SignedGroup(name) => topic(0, &Signer::named(&name).id()),
+            Self::SealedLog(name) => topic(4, &Signer::named(&name).id()),
         }
     }
 
     /// An envelope for this place; different numbers give different bytes.
     pub(super) fn envelope(self, number: u64, is_commit: bool) -> ClientEnvelope {
         let payload = match self {
-            Self::Group(group) => Payload::GroupMessage(GroupMessage {
-                data: private_message(&group, is_commit, &number.to_be_bytes()).into(),
-                sender_hmac: Bytes::new(),
-                should_push: true,
-            }),
+            Self::Group(group) => Payload::GroupMessage(message(&group, is_commit, number)),
+            Self::SignedGroup(name) => {
+                let signer = Signer::named(&name);
+                Payload::GroupMessage(signer.sign_message(message(&signer.id(), is_commit, number)))
+            }
+            Self::SealedLog(name) => Payload::SealedCommitLogEntry(Signer::named(&name).sealed_entry(number)),
             Self::Installation(installation) => {
                 let v1 = welcome_message::V1 {
                     installation_key: Bytes::copy_from_slice(&installation),
@@ -77,15 +86,19 @@ impl Place {
     }
 }
 
-/// An MLS PrivateMessage around a ciphertext; everything in it is shorter than 64 bytes.
-fn private_message(group: &[u8; 16], is_commit: bool, ciphertext: &[u8; 8]) -> Vec<u8> {
+/// An unsigned message: an MLS PrivateMessage whose ciphertext is `number`.
+fn message(group: &[u8], is_commit: bool, number: u64) -> GroupMessage {
     let content_type = if is_commit { 3 } else { 1 };
-    [
-        &[0, 1, 0, 2, 16][..],
-        group,
+    let data = [
+        &[0, 1, 0, 2][..],
+        &mls_vector(group),
         &[0; 8],
         &[content_type, 0, 0, 8],
-        ciphertext,
-    ]
-    .concat()
+        &number.to_be_bytes(),
+    ];
+    GroupMessage {
+        data: data.concat().into(),
+        should_push: true,
+        ..GroupMessage::default()
+    }
 }

@@ -7,6 +7,7 @@
 //! - [`faults`], [`bugs`], `planted`, `chaos`: injected faults and planted bugs;
 //! - [`scripted`], `script`: the same machine, driven by a test; [`recorded`]: checks histories of a real deployment;
 //! - `client`, `reader`, `subscriber`, `workload`, `contest`, `sweep`, `envelopes`: the clients and their requests;
+//!   [`signer`]: signs envelopes of the newest edition;
 //! - `history`, `subscription`: the recorded responses; [`checkers`]: the invariants they must satisfy;
 //! - [`simulation`]: runs one seed; `timeline`: formats its history.
 
@@ -32,6 +33,7 @@ pub mod recorded;
 mod run;
 mod script;
 pub mod scripted;
+pub mod signer;
 pub mod simulation;
 mod sockets;
 mod storage;

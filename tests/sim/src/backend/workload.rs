@@ -34,7 +34,7 @@ pub(super) struct Plan {
 }
 
 impl Plan {
-    /// Creates a random plan with a few places, mostly groups.
+    /// Creates a random plan with a few places, mostly groups. A third of the groups are of the newest edition.
     pub(super) fn draw(random: &Random, too_many: Option<usize>) -> Self {
         let count = random.between(2, 7);
         let place = |_| {
@@ -42,9 +42,12 @@ impl Plan {
             random.fill(&mut bytes);
             let mut group = [0; 16];
             group.copy_from_slice(&bytes[..16]);
+            let is_signed = bytes[31].is_multiple_of(3);
             match random.below(6) {
+                0 if is_signed => Place::SealedLog(group),
                 0 => Place::CommitLog(group),
                 1 => Place::Installation(bytes),
+                _ if is_signed => Place::SignedGroup(group),
                 _ => Place::Group(group),
             }
         };

@@ -7,31 +7,31 @@ use conclave_grpc_web::Status;
 use conclave_proto::{
     Rpc,
     conclave::operator::v1::{GetStatusRequest, GetStatusResponse, operator_service::GetStatus},
-    xmtp::{
-        backend::v1::{
-            ClientEnvelope, CommitLogEntry, Cursor, EnvelopeMeta, GroupMessage, PublishRequest,
-            QueryNewestRequest, QueryNewestResponse, QueryRequest, QueryResponse, ServerEnvelope,
-            SubscribeRequest, SubscribeResponse, SubscribeStaticRequest, SubscribeStaticResponse, Topic,
-            TopicQuery, WelcomeMessage,
-            client_envelope::Payload,
-            publish_service::Publish,
-            query_service::{Query, QueryNewest},
-            subscribe_request,
-            subscription_service::{Subscribe, SubscribeStatic},
-            welcome_message,
-        },
-        mls::message_contents::PlaintextCommitLogEntry,
+    xmtp::backend::v1::{
+        ClientEnvelope, Cursor, EnvelopeMeta, PublishRequest, QueryNewestRequest, QueryNewestResponse,
+        QueryRequest, QueryResponse, ServerEnvelope, SubscribeRequest, SubscribeResponse,
+        SubscribeStaticRequest, SubscribeStaticResponse, Topic, TopicQuery, WelcomeMessage,
+        client_envelope::Payload,
+        publish_service::Publish,
+        query_service::{Query, QueryNewest},
+        subscribe_request,
+        subscription_service::{Subscribe, SubscribeStatic},
+        welcome_message,
     },
 };
 use conclave_topiclog::{Backend, CallContext, Requests, StreamSession, routing::Routing};
 use prost::Message;
 
-use super::world::{Worker, World};
+use super::{
+    edition::Edition,
+    world::{Worker, World},
+};
 
 /// The content type of an application message, and of a commit (RFC 9420, section 6).
 pub(crate) const APPLICATION: u8 = 1;
 pub(crate) const COMMIT: u8 = 3;
 
+/// Names a group. In the contract's edition this is its id; see [`Edition`].
 pub(crate) type GroupId = [u8; 16];
 
 /// Returns a group id whose topic is on `shard`. Each `n` gives a different group.
@@ -56,39 +56,12 @@ pub(crate) fn group(n: u32) -> GroupId {
 }
 
 pub(crate) fn group_topic(group: &GroupId) -> Vec<u8> {
-    [&[0][..], group].concat()
-}
-
-fn mls_bytes(bytes: &[u8]) -> Vec<u8> {
-    let length = u32::try_from(bytes.len()).expect("short");
-    let prefix = match length {
-        0..64 => vec![length.to_be_bytes()[3]],
-        64..16_384 => (0x4000 | length).to_be_bytes()[2..].to_vec(),
-        _ => (0x8000_0000 | length).to_be_bytes().to_vec(),
-    };
-    [&prefix, bytes].concat()
+    Edition::of_this_run().group_topic(group)
 }
 
 /// A group message: an MLS PrivateMessage around a ciphertext.
 pub(crate) fn message_of(group: &GroupId, content_type: u8, ciphertext: &[u8]) -> ClientEnvelope {
-    let data = [
-        &[0, 1, 0, 2][..],
-        &mls_bytes(group),
-        &[0; 8],
-        &[content_type],
-        &mls_bytes(&[]),
-        &mls_bytes(&[]),
-        &mls_bytes(ciphertext),
-    ]
-    .concat();
-    let message = GroupMessage {
-        data: data.into(),
-        sender_hmac: Bytes::new(),
-        should_push: true,
-    };
-    ClientEnvelope {
-        payload: Some(Payload::GroupMessage(message)),
-    }
+    Edition::of_this_run().message(group, content_type, ciphertext)
 }
 
 pub(crate) fn message(group: &GroupId, text: &str) -> ClientEnvelope {
@@ -108,18 +81,7 @@ pub(crate) fn welcome(installation_key: [u8; 32], text: &str) -> ClientEnvelope 
 }
 
 pub(crate) fn commit_log_entry(group: &GroupId, sequence_id: u64) -> ClientEnvelope {
-    let plaintext = PlaintextCommitLogEntry {
-        group_id: Bytes::copy_from_slice(group),
-        commit_sequence_id: sequence_id,
-        ..Default::default()
-    };
-    let entry = CommitLogEntry {
-        serialized_commit_log_entry: plaintext.encode_to_vec().into(),
-        signature: None,
-    };
-    ClientEnvelope {
-        payload: Some(Payload::CommitLogEntry(entry)),
-    }
+    Edition::of_this_run().commit_log_entry(group, sequence_id)
 }
 
 pub(crate) fn id_of(meta: &EnvelopeMeta) -> u64 {

@@ -10,6 +10,8 @@ mod catch_up;
 mod client;
 mod conditions;
 mod deployment_record;
+mod edition;
+mod editions;
 mod handles;
 mod identities;
 mod inboxes;

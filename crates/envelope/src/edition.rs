@@ -1,0 +1,120 @@
+//! Decodes an envelope of either edition of the wire. Start at `Decoded::from_bytes`.
+//!
+//! The newest edition adds two fields to the contract's: a group message's signature, and the payload
+//! `sealed_commit_log_entry`. To the contract they are unknown fields, which may contain anything and are dropped. So an
+//! envelope is first decoded without them. They are read only if the contract's edition would refuse the envelope
+//! (docs/decisions/0051-two-editions.md).
+
+use bytes::Bytes;
+use conclave_proto::xmtp::{
+    backend::v1::{
+        ClientEnvelope, CommitLogEntry, GroupMessage, KeyPackage, WelcomeMessage, client_envelope::Payload,
+    },
+    identity::associations::IdentityUpdate,
+};
+use prost::{DecodeError, Message as _};
+
+use crate::{mls::Framing, topic::KEY_BYTES};
+
+/// The editions of the wire that a deployment serves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Editions {
+    /// Only the contract's: 16-byte group ids, and commit-log entries in plain text.
+    Contract,
+    /// Also the newest: 32-byte group ids with publish signatures, and sealed commit-log entries.
+    Both,
+}
+
+/// An envelope that has only the fields of its own edition.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Decoded {
+    envelope: ClientEnvelope,
+    editions: Editions,
+}
+
+impl Decoded {
+    /// Decodes a `ClientEnvelope` for a deployment that serves `editions`.
+    ///
+    /// # Errors
+    /// [`DecodeError`] if the bytes are not a protobuf message of the envelope's edition.
+    pub fn from_bytes(encoded: Bytes, editions: Editions) -> Result<Decoded, DecodeError> {
+        let payload = ContractEnvelope::decode(encoded.clone())?
+            .payload
+            .map(Payload::from);
+        let envelope = match editions {
+            Editions::Both if may_be_newest(payload.as_ref()) => ClientEnvelope::decode(encoded)?,
+            _ => ClientEnvelope { payload },
+        };
+        Ok(Decoded { envelope, editions })
+    }
+
+    /// The envelope, as it will be encoded and stored.
+    #[must_use]
+    pub const fn envelope(&self) -> &ClientEnvelope {
+        &self.envelope
+    }
+
+    pub(crate) const fn editions(&self) -> Editions {
+        self.editions
+    }
+}
+
+/// Whether the contract's edition refuses `payload` for a reason that the new fields may remove.
+fn may_be_newest(payload: Option<&Payload>) -> bool {
+    match payload {
+        None => true,
+        Some(Payload::GroupMessage(message)) => {
+            Framing::parse(&message.data).is_ok_and(|framing| framing.group_id.len() == KEY_BYTES)
+        }
+        Some(_) => false,
+    }
+}
+
+/// `ClientEnvelope` as the contract defines it.
+#[derive(prost::Message)]
+struct ContractEnvelope {
+    #[prost(oneof = "ContractPayload", tags = "1, 2, 3, 4, 5")]
+    payload: Option<ContractPayload>,
+}
+
+#[derive(prost::Oneof)]
+enum ContractPayload {
+    #[prost(message, tag = "1")]
+    GroupMessage(UnsignedMessage),
+    #[prost(message, tag = "2")]
+    WelcomeMessage(WelcomeMessage),
+    #[prost(message, tag = "3")]
+    KeyPackage(KeyPackage),
+    #[prost(message, tag = "4")]
+    IdentityUpdate(IdentityUpdate),
+    #[prost(message, tag = "5")]
+    CommitLogEntry(CommitLogEntry),
+}
+
+/// `GroupMessage` as the contract defines it.
+#[derive(prost::Message)]
+struct UnsignedMessage {
+    #[prost(bytes = "bytes", tag = "1")]
+    data: Bytes,
+    #[prost(bytes = "bytes", tag = "2")]
+    sender_hmac: Bytes,
+    #[prost(bool, tag = "3")]
+    should_push: bool,
+}
+
+impl From<ContractPayload> for Payload {
+    fn from(payload: ContractPayload) -> Payload {
+        match payload {
+            ContractPayload::GroupMessage(message) => Payload::GroupMessage(GroupMessage {
+                data: message.data,
+                sender_hmac: message.sender_hmac,
+                should_push: message.should_push,
+                signature: Bytes::new(),
+            }),
+            ContractPayload::WelcomeMessage(welcome) => Payload::WelcomeMessage(welcome),
+            ContractPayload::KeyPackage(package) => Payload::KeyPackage(package),
+            ContractPayload::IdentityUpdate(update) => Payload::IdentityUpdate(update),
+            ContractPayload::CommitLogEntry(entry) => Payload::CommitLogEntry(entry),
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! The publish signatures of the newest edition (API-300). Start at `PublishSignature`.
+//!
+//! The identifier of a signed topic is an Ed25519 key, whose secret the group's members share. A signature covers the
+//! topic and every other field of its envelope, so a stranger can neither write to the topic nor vary an envelope.
+
+use bytes::Bytes;
+use conclave_proto::xmtp::backend::v1::{GroupMessage, SealedCommitLogEntry};
+use ed25519_dalek::{Signature, VerifyingKey};
+
+use crate::{
+    mls::writer::vectors,
+    topic::{KEY_BYTES, Topic},
+};
+
+/// The length of a sealed entry's nonce, in bytes.
+const NONCE_BYTES: usize = 12;
+/// The shortest ciphertext of a sealed entry, in bytes: its authentication tag.
+const CIPHERTEXT_BYTES_MIN: usize = 16;
+
+/// A field of a signed envelope has the wrong length: REASON_MALFORMED_PAYLOAD.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the {field} has {actual} bytes, not {expected}")]
+pub struct WrongLength {
+    field: &'static str,
+    actual: usize,
+    expected: &'static str,
+}
+
+/// Why a well-formed signature is refused: REASON_INVALID_SIGNATURE.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidSignature {
+    /// The topic's identifier is not the canonical encoding of a point, or the point has a small order.
+    #[error("the identifier of the topic is not a usable Ed25519 key")]
+    Key,
+    /// The signature is not the key's signature of this envelope.
+    #[error("the signature does not verify under the identifier of the topic")]
+    Signature,
+}
+
+/// A signature and what it must cover. It is well formed, but not verified.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PublishSignature {
+    topic: Topic,
+    content: Content,
+    signature: Signature,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Content {
+    Message {
+        data: Bytes,
+        sender_hmac: Bytes,
+        should_push: bool,
+    },
+    Entry {
+        nonce: Bytes,
+        ciphertext: Bytes,
+    },
+}
+
+impl PublishSignature {
+    /// Reads the signature of a message on the signed `topic`.
+    pub(crate) fn of_message(topic: Topic, message: &GroupMessage) -> Result<Self, WrongLength> {
+        let content = Content::Message {
+            data: message.data.clone(),
+            sender_hmac: message.sender_hmac.clone(),
+            should_push: message.should_push,
+        };
+        Self::new(topic, content, &message.signature)
+    }
+
+    /// Reads the signature of an entry on `topic`, which was derived from the entry's id.
+    pub(crate) fn of_entry(topic: Topic, entry: &SealedCommitLogEntry) -> Result<Self, WrongLength> {
+        let (nonce, ciphertext) = (entry.nonce.clone(), entry.ciphertext.clone());
+        if topic.signing_key().is_none() {
+            return Err(wrong_length("commit log id", topic.identifier(), "32"));
+        }
+        if nonce.len() != NONCE_BYTES {
+            return Err(wrong_length("nonce", &nonce, "12"));
+        }
+        if ciphertext.len() < CIPHERTEXT_BYTES_MIN {
+            return Err(wrong_length("ciphertext", &ciphertext, "16 or more"));
+        }
+        Self::new(topic, Content::Entry { nonce, ciphertext }, &entry.signature)
+    }
+
+    fn new(topic: Topic, content: Content, signature: &[u8]) -> Result<Self, WrongLength> {
+        let signature =
+            Signature::from_slice(signature).map_err(|_| wrong_length("signature", signature, "64"))?;
+        Ok(Self {
+            topic,
+            content,
+            signature,
+        })
+    }
+
+    /// Verifies strictly: the key and `R` are canonical and not of small order, `S` is reduced, and there is no cofactor.
+    ///
+    /// # Errors
+    /// [`InvalidSignature`].
+    pub fn verify(&self) -> Result<(), InvalidSignature> {
+        let key = self
+            .topic
+            .signing_key()
+            .and_then(parse_key)
+            .ok_or(InvalidSignature::Key)?;
+        key.verify_strict(&self.signed_bytes(), &self.signature)
+            .map_err(|_| InvalidSignature::Signature)
+    }
+
+    fn signed_bytes(&self) -> Vec<u8> {
+        let topic = self.topic.as_bytes();
+        match &self.content {
+            Content::Message {
+                data,
+                sender_hmac,
+                should_push,
+            } => vectors(
+                &[b"xmtp group message", topic, data, sender_hmac],
+                &[u8::from(*should_push)],
+            ),
+            Content::Entry { nonce, ciphertext } => {
+                vectors(&[b"xmtp commit log entry", topic, nonce, ciphertext], &[])
+            }
+        }
+    }
+}
+
+/// `verify_strict` would accept a second encoding of a point, so the key is encoded again and compared.
+fn parse_key(bytes: [u8; KEY_BYTES]) -> Option<VerifyingKey> {
+    let key = VerifyingKey::from_bytes(&bytes).ok()?;
+    (key.to_edwards().compress().to_bytes() == bytes && !key.is_weak()).then_some(key)
+}
+
+fn wrong_length(field: &'static str, actual: &[u8], expected: &'static str) -> WrongLength {
+    WrongLength {
+        field,
+        actual: actual.len(),
+        expected,
+    }
+}
+
+#[cfg(test)]
+#[path = "signature_tests.rs"]
+mod tests;

@@ -1,0 +1,38 @@
+// Builds signed envelopes of the newest edition, with Node's own Ed25519.
+
+import { generateKeyPairSync, randomBytes, sign } from "node:crypto";
+import { privateMessage, variableLength } from "./envelopes.mjs";
+
+/** A fresh key. Its `id` is the identifier of a signed topic. */
+export function topicKey() {
+  const { publicKey, privateKey } = generateKeyPairSync("ed25519");
+  return { id: new Uint8Array(publicKey.export({ format: "der", type: "spki" }).subarray(-32)), privateKey };
+}
+
+/** @typedef {ReturnType<typeof topicKey>} TopicKey */
+
+/** @param {TopicKey} key @param {string} label @param {number} kind @param {Uint8Array[]} fields @param {number[]} tail */
+function signatureOf({ id, privateKey }, label, kind, fields, tail = []) {
+  const vectors = [Buffer.from(label), [kind, ...id], ...fields].flatMap(variableLength);
+  return new Uint8Array(sign(null, Uint8Array.from([...vectors, ...tail]), privateKey));
+}
+
+/**
+ * A message of the group `key.id` whose ciphertext is `text`.
+ * @param {TopicKey} key @param {string} text
+ */
+export function signedMessage(key, text) {
+  const [data, senderHmac] = [privateMessage(key.id, Buffer.from(text)), new Uint8Array(randomBytes(32))];
+  const signature = signatureOf(key, "xmtp group message", 0, [data, senderHmac], [1]);
+  return { payload: { case: "groupMessage", value: { data, senderHmac, shouldPush: true, signature } } };
+}
+
+/**
+ * A random entry of the commit log `key.id`.
+ * @param {TopicKey} key
+ */
+export function sealedEntry(key) {
+  const [nonce, ciphertext] = [new Uint8Array(randomBytes(12)), new Uint8Array(randomBytes(40))];
+  const signature = signatureOf(key, "xmtp commit log entry", 4, [nonce, ciphertext]);
+  return { payload: { case: "sealedCommitLogEntry", value: { commitLogId: key.id, nonce, ciphertext, signature } } };
+}
