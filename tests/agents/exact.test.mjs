@@ -114,7 +114,9 @@ test("an MCP call signs no rounded number, and loses no member", async () => {
 
 test("a host may fill every optional key with null or an empty text", async (t) => {
   const server = { command: process.execPath, args: [AGENT, "mcp", "--name", "filler"], env: machine.env };
-  const { call } = await connect(t, server, REVISIONS["2026-07-28"]);
+  const { client, call } = await connect(t, server, REVISIONS["2026-07-28"]);
+  const { inputSchema } = (await client.listTools()).tools.find(({ name }) => name === "receive");
+  assert.partialDeepStrictEqual(inputSchema.properties.wait_seconds, { description: "0 returns at once." });
   await call("send", { to: "peer", text: "one", data: null });
   await call("send", { to: "peer", text: "two", data: "" });
   await assertSigned("agent:filler", ["one", "two"]);

@@ -31,8 +31,10 @@ const anyJson = z.union([z.string(), z.number(), z.boolean(), z.null(), z.looseO
 function allowingNull(shape: z.ZodRawShape): z.ZodRawShape {
   const entries = Object.entries(shape).map(([key, schema]) => {
     if (z.safeParse(schema, null).success || !z.safeParse(schema, undefined).success) return [key, schema];
-    const orAbsent = z.nullable(schema).transform((value) => value ?? z.parse(schema, undefined));
-    return [key, orAbsent];
+    const absent = z.parse(schema, undefined);
+    // Hosts look for the description and the default at the top of a key's schema.
+    const described = z.nullable(schema).meta({ ...z.globalRegistry.get(schema), default: absent });
+    return [key, described.transform((value) => value ?? absent)];
   });
   return Object.fromEntries(entries) as z.ZodRawShape;
 }
