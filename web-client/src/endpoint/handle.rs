@@ -48,6 +48,7 @@ impl Shared {
             delivery.canonical_message,
             standing_name(contact.map_or(Standing::Stranger, |(_, standing)| *standing)).to_owned(),
             delivery.delivery_sequence.to_string(),
+            delivery.post_intent_hash.to_string(),
         ]
     }
 }

@@ -1,4 +1,4 @@
-//! A member's signed statement of where its history ends, and the messages that ask for one (decision 0039).
+//! A member's signed statement of where its history ends, and the messages that ask for one (decisions 0039 and 0045).
 
 use conclave_crypto::{AgentId, AgentKey, IssuedAt, Signature};
 
@@ -27,6 +27,26 @@ impl Head {
     };
 }
 
+/// The posts that a member has beyond its head. Others can keep a post from being certified, so a head alone would let them show
+/// that a member said nothing more.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Pending {
+    /// The number of the member's own posts that are not certified.
+    pub unfinished: u32,
+    /// Whether the member has voted for a record after the head. Others may have certified that record.
+    pub is_staged: bool,
+}
+
+impl Pending {
+    fn parse(rest: &mut &[u8]) -> Option<Self> {
+        let (unfinished, [staged]) = (u32::from_be_bytes(take(rest)?), take::<1>(rest)?);
+        (staged <= 1).then_some(Self {
+            unfinished,
+            is_staged: staged == 1,
+        })
+    }
+}
+
 /// Why a member signs a head. The signature covers it, so a member that only confirmed cannot be shown as the exporter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HeadRole {
@@ -36,16 +56,18 @@ pub enum HeadRole {
     Confirmer,
 }
 
-/// "At this time, I had no certified record after this one." Well formed, but not verified.
+/// "At this time, I had no certified record after this one, and these posts pending." Well formed, but not verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HeadStatement {
     /// The signer.
     pub member: AgentId,
     /// The end of the signer's history.
     pub head: Head,
+    /// `None` in a statement of export format 2, which did not say.
+    pub pending: Option<Pending>,
     /// The signer's clock, rounded down.
     pub time: IssuedAt,
-    /// The signature over the role, the membership's hash, the head and the time.
+    /// The signature over the role, the membership's hash, the head, the time and the pending posts.
     pub signature: Signature,
 }
 
@@ -55,6 +77,7 @@ impl HeadStatement {
         role: HeadRole,
         membership: &Membership,
         head: Head,
+        pending: Pending,
         unix_ms: u64,
         key: &AgentKey,
     ) -> Option<Self> {
@@ -62,34 +85,40 @@ impl HeadStatement {
         Some(Self {
             member: membership.card_with_key(&key.public_key())?.agent_id(),
             head,
+            pending: Some(pending),
             time,
-            signature: key.sign(&signed(role, membership, head, time)),
+            signature: key.sign(&signed(role, membership, &claim(head, time, Some(pending)))),
         })
     }
 
     /// Whether the named member signed the statement in this role, for this conversation.
     pub fn verifies(&self, role: HeadRole, membership: &Membership) -> bool {
-        let signed = signed(role, membership, self.head, self.time);
+        let signed = signed(role, membership, &claim(self.head, self.time, self.pending));
         let card = membership.card(&self.member);
         card.is_some_and(|card| card.public_key().verify(&signed, &self.signature).is_ok())
     }
 }
 
-fn signed(role: HeadRole, membership: &Membership, head: Head, time: IssuedAt) -> Vec<u8> {
+fn signed(role: HeadRole, membership: &Membership, claim: &[u8]) -> Vec<u8> {
     let purpose = match role {
         HeadRole::Exporter => "export-ending",
         HeadRole::Confirmer => "export-confirmation",
     };
-    separated(purpose, &[membership.hash().as_bytes(), &claim(head, time)])
+    separated(purpose, &[membership.hash().as_bytes(), claim])
 }
 
-fn claim(head: Head, time: IssuedAt) -> Vec<u8> {
-    [
+fn claim(head: Head, time: IssuedAt, pending: Option<Pending>) -> Vec<u8> {
+    let mut claim = [
         &head.records.to_be_bytes()[..],
         head.record_hash.as_bytes(),
         &time.unix_seconds().to_be_bytes(),
     ]
-    .concat()
+    .concat();
+    if let Some(pending) = pending {
+        claim.extend_from_slice(&pending.unfinished.to_be_bytes());
+        claim.push(pending.is_staged.into());
+    }
+    claim
 }
 
 /// One step of confirming a head. Only the answer is signed: any member may ask, and only members have the topic's key.
@@ -129,7 +158,7 @@ impl HeadMessage {
             Self::Answer(answer) => [
                 &[HEAD_ANSWER][..],
                 answer.member.as_bytes(),
-                &claim(answer.head, answer.time),
+                &claim(answer.head, answer.time, answer.pending),
                 answer.signature.as_bytes(),
             ]
             .concat(),
@@ -152,6 +181,7 @@ impl HeadMessage {
                     record_hash: RecordHash::from_bytes(take(rest)?),
                 },
                 time: IssuedAt::from_unix_seconds(u64::from_be_bytes(take(rest)?))?,
+                pending: Some(Pending::parse(rest)?),
                 signature: Signature::from_bytes(take(rest)?).ok()?,
             }),
             _ => return None,

@@ -27,7 +27,7 @@ mod topic;
 pub use attendance::{Attendance, SAVED_EVERY_MS};
 pub use content::{FullNotice, TopicContent, TopicSignature};
 pub use framing::{FRAME_BYTES_MAX, FramingError};
-pub use head::{Head, HeadMessage, HeadRole, HeadStatement};
+pub use head::{Head, HeadMessage, HeadRole, HeadStatement, Pending};
 pub use invitation::{INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards};
 pub use sealed_invitation::{open_invitation, seal_invitation};
 pub use topic::{ConversationSecret, ConversationTopic, TopicKeys};

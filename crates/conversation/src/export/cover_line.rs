@@ -2,17 +2,20 @@
 //!
 //! They are canonical JSON, but no values of the conversation protocol. `docs/evidence.md` shows them.
 
+use std::ops::RangeInclusive;
+
 use conclave_crypto::timestamp::Timestamp;
 use conclave_crypto::{PublicKey, Signature, base64url, canonical_json};
 use serde_json::Value;
 
 use super::ExportProblem;
-use crate::binding::{Head, HeadRole, HeadStatement};
+use crate::binding::{Head, HeadRole, HeadStatement, Pending};
 
 /// Every cover line starts like this, and no value of the protocol does.
 pub(super) const PREFIX: &str = r#"{"kind":"export_"#;
 
-const VERSION: u64 = 2;
+/// The formats that are read. Format 3 added the pending posts to each signed head.
+const VERSIONS: RangeInclusive<u64> = 2..=3;
 
 /// A line before or after the history, well formed but not verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,6 +28,8 @@ pub enum CoverLine {
         rotations: Vec<u8>,
         /// Whether a timestamp follows the ending.
         is_timestamped: bool,
+        /// The file's format.
+        version: u64,
     },
     /// A member's confirmation, or the exporter's ending.
     Head(HeadRole, HeadStatement),
@@ -40,13 +45,14 @@ impl CoverLine {
                 registry_key,
                 rotations,
                 is_timestamped,
+                version,
             } => format!(
-                r#"{PREFIX}header","registryKey":"{}","rotations":"{}","timestamped":{is_timestamped},"version":{VERSION}}}"#,
+                r#"{PREFIX}header","registryKey":"{}","rotations":"{}","timestamped":{is_timestamped},"version":{version}}}"#,
                 base64url::encode(registry_key.as_bytes()),
                 base64url::encode(rotations),
             ),
             Self::Head(role, statement) => format!(
-                r#"{PREFIX}{}","member":"{}","recordHash":"{}","records":{},"signature":"{}","time":"{}"}}"#,
+                r#"{PREFIX}{}","member":"{}","recordHash":"{}","records":{},"signature":"{}",{}"time":"{}"{}}}"#,
                 match role {
                     HeadRole::Exporter => "ending",
                     HeadRole::Confirmer => "confirmation",
@@ -55,7 +61,15 @@ impl CoverLine {
                 statement.head.record_hash,
                 statement.head.records,
                 base64url::encode(statement.signature.as_bytes()),
+                statement.pending.map_or_else(String::new, |pending| format!(
+                    r#""staged":{},"#,
+                    pending.is_staged
+                )),
                 statement.time,
+                statement.pending.map_or_else(String::new, |pending| format!(
+                    r#","unfinished":{}"#,
+                    pending.unfinished
+                )),
             ),
             Self::Timestamp(timestamp, rotations) => format!(
                 r#"{PREFIX}timestamp","rotations":"{}","sha256":"{}","signature":"{}","time":"{}"}}"#,
@@ -73,7 +87,7 @@ impl CoverLine {
     /// [`ExportProblem::NewerFormat`], or [`ExportProblem::MalformedCover`] unless [`encode`](Self::encode) gives these bytes.
     pub fn parse(bytes: &[u8]) -> Result<Self, ExportProblem> {
         let value: Value = canonical_json::read(bytes).map_err(|_| ExportProblem::MalformedCover)?;
-        if value["version"].as_u64() > Some(VERSION) {
+        if value["version"].as_u64() > Some(*VERSIONS.end()) {
             return Err(ExportProblem::NewerFormat);
         }
         Self::from_json(&value)
@@ -86,6 +100,12 @@ impl CoverLine {
         let rotations = || base64url::decode(text("rotations")?).ok();
         let signature = || Signature::from_bytes(base64url::decode_array(text("signature")?).ok()?).ok();
         let time = || text("time")?.parse().ok();
+        let pending = || {
+            Some(Pending {
+                unfinished: value["unfinished"].as_u64()?.try_into().ok()?,
+                is_staged: value["staged"].as_bool()?,
+            })
+        };
         let statement = || {
             Some(HeadStatement {
                 member: text("member")?.parse().ok()?,
@@ -93,6 +113,7 @@ impl CoverLine {
                     records: value["records"].as_u64()?,
                     record_hash: text("recordHash")?.parse().ok()?,
                 },
+                pending: pending(),
                 time: time()?,
                 signature: signature()?,
             })
@@ -103,6 +124,9 @@ impl CoverLine {
                     .ok()?,
                 rotations: rotations()?,
                 is_timestamped: value["timestamped"].as_bool()?,
+                version: value["version"]
+                    .as_u64()
+                    .filter(|version| VERSIONS.contains(version))?,
             },
             "export_confirmation" => Self::Head(HeadRole::Confirmer, statement()?),
             "export_ending" => Self::Head(HeadRole::Exporter, statement()?),

@@ -147,6 +147,7 @@ impl ExportVerifier {
                     registry_key,
                     rotations,
                     is_timestamped,
+                    ..
                 },
                 State::Empty,
                 None,
@@ -176,7 +177,6 @@ impl ExportVerifier {
                 self.take_cover(&line, &state)?;
                 return Ok((ExportLine::Cover(Box::new(line)), state));
             }
-            _ if self.cover.as_ref().is_some_and(Cover::is_signed) => return Err(ExportProblem::OutOfOrder),
             State::Empty => {
                 let membership = Membership::decode(bytes, &self.registry, &self.history)?;
                 return Ok((ExportLine::Membership, State::Within(Box::new(membership), None)));
@@ -209,7 +209,8 @@ impl ExportVerifier {
             Some(position) => *position == before,
             None => self.begin == ExportBegin::Anywhere || before.record_hash.is_none(),
         };
-        if !follows {
+        // Checked only now, so that a stray line after the ending is called malformed, and nobody is accused of moving a post.
+        if !follows || self.cover.as_ref().is_some_and(Cover::is_signed) {
             return Err(ExportProblem::OutOfOrder);
         }
         if let ExportLine::Record(record) = &item {

@@ -1,9 +1,11 @@
 //! Tests how members confirm where the history ends. Member 0 is the exporter.
 
-use conclave_conversation::binding::{Head, HeadMessage, HeadRole, HeadStatement};
+use conclave_conversation::binding::{Head, HeadMessage, HeadRole, HeadStatement, Pending};
 use conclave_conversation::engine::limits::HEAD_ANSWER_INTERVAL_MS;
 use conclave_conversation::engine::{Input, SignedHeads};
+use conclave_conversation::values::ClosedValue;
 
+use super::byhand;
 use super::world::World;
 
 fn begun() -> World {
@@ -67,6 +69,44 @@ fn a_member_that_was_away_reads_the_later_posts_before_it_signs() {
 }
 
 #[test]
+fn a_member_whose_post_the_others_do_not_sign_says_so() {
+    let mut world = begun();
+    (world.members[2].online, world.members[3].online) = (false, false);
+    assert!(!world.post(1, &world.everyone(), "I cancel"));
+    ask(&mut world, 0b0010);
+    let SignedHeads {
+        own, confirmations, ..
+    } = signed(&world, 0);
+    let unfinished = Pending {
+        unfinished: 1,
+        is_staged: false,
+    };
+    assert_eq!(confirmations[0].pending, Some(unfinished));
+    assert_eq!(own.pending, Some(Pending::default()));
+}
+
+#[test]
+fn a_member_that_voted_for_a_record_and_got_too_few_votes_says_so() {
+    let mut world = begun();
+    let everyone = world.everyone();
+    (world.members[2].online, world.members[3].online) = (false, false);
+    let action = byhand::post(&world, &everyone, 2, "certified elsewhere");
+    let copy = byhand::copy_of(&world, &everyone, &action, &[0, 2, 3]);
+    let message = world.outer(2, &everyone, &copy.encode());
+    world.inject(&everyone, message);
+    world.settle();
+    ask(&mut world, 0b0010);
+    let SignedHeads {
+        own, confirmations, ..
+    } = signed(&world, 0);
+    let staged = Some(Pending {
+        unfinished: 0,
+        is_staged: true,
+    });
+    assert_eq!([own.pending, confirmations[0].pending], [staged; 2]);
+}
+
+#[test]
 fn a_member_that_may_have_missed_posts_signs_nothing() {
     let mut world = begun();
     (world.members[1].online, world.members[2].online) = (false, false);
@@ -97,6 +137,7 @@ fn a_forged_replayed_or_unknown_head_does_not_enter_the_export() {
             HeadRole::Confirmer,
             &world.everyone(),
             head,
+            Pending::default(),
             0,
             &world.members[member].agent.key,
         )

@@ -1,6 +1,6 @@
 //! Tests the lines that say where a history ends and when it existed.
 
-use conclave_conversation::binding::{Head, HeadRole, HeadStatement};
+use conclave_conversation::binding::{Head, HeadRole, HeadStatement, Pending};
 use conclave_conversation::export::{CoverLine, ExportBegin, ExportProblem};
 use conclave_conversation::test_support::{Conversation, registry, registry_key};
 use conclave_crypto::registry_keys::sign_rotation;
@@ -33,6 +33,10 @@ fn statement(members: usize, signer: usize, role: HeadRole, head: Head) -> Vec<u
         role,
         &membership,
         head,
+        Pending {
+            unfinished: 1,
+            is_staged: true,
+        },
         NOW_SECONDS * 1_000,
         &pair.agent(signer).key,
     );
@@ -53,6 +57,7 @@ fn signed_lines() -> Vec<Vec<u8>> {
         registry_key: registry(),
         rotations: Vec::new(),
         is_timestamped: true,
+        version: 3,
     };
     let mut lines = vec![header.encode().into_bytes()];
     lines.extend(LINES.iter().cloned());
@@ -82,7 +87,34 @@ fn a_signed_export_verifies_and_keeps_its_canonical_bytes() {
             *line
         );
     }
-    assert!(file(&lines) == include_bytes!("../../../../tests/fuzz/corpus/exported_history/signed"));
+}
+
+#[test]
+fn an_export_of_format_2_still_verifies() {
+    let kept = include_bytes!("../../../../tests/fuzz/corpus/exported_history/signed");
+    assert_eq!(verify(kept), Ok((3, 1)));
+}
+
+#[test]
+fn nobody_can_hide_the_pending_posts_that_a_member_signed() {
+    for changes in [
+        &[(r#""unfinished":1"#, r#""unfinished":0"#)][..],
+        &[(r#""staged":true"#, r#""staged":false"#)],
+        &[(r#""staged":true,"#, ""), (r#","unfinished":1"#, "")],
+    ] {
+        let problem = problem_after(|lines| {
+            for (from, to) in changes {
+                replace(&mut lines[CONFIRMATION], from, to);
+            }
+        });
+        assert_eq!(problem, ExportProblem::ForeignEnding);
+    }
+}
+
+#[test]
+fn a_stray_line_after_the_ending_is_not_called_a_moved_post() {
+    let problem = problem_after(|lines| lines.push(b"Sent from my phone".to_vec()));
+    assert_eq!(problem.code(), "malformed");
 }
 
 #[test]
@@ -133,7 +165,7 @@ fn a_changed_time_role_or_form_is_refused() {
         (ENDING, "_ending", "_confirmation", ExportProblem::ForeignEnding),
         (ENDING, "}", r#","x":1}"#, ExportProblem::MalformedCover),
         (TIMESTAMP, "2026-", "2025-", ExportProblem::ForeignTimestamp),
-        (0, ":2}", ":3}", ExportProblem::NewerFormat),
+        (0, ":3}", ":4}", ExportProblem::NewerFormat),
     ] {
         assert_eq!(
             problem_after(|lines| replace(&mut lines[line], from, to)),

@@ -28,9 +28,10 @@ impl SignedHeads {
         now_ms: u64,
     ) -> Option<Self> {
         let (membership, head) = (conversation.membership(), conversation.certified_head());
+        let pending = conversation.pending_posts();
         let mut signed = SignedHeads {
             snapshot: HistorySnapshot::of(conversation),
-            own: HeadStatement::sign(HeadRole::Exporter, membership, head, now_ms, key)?,
+            own: HeadStatement::sign(HeadRole::Exporter, membership, head, pending, now_ms, key)?,
             confirmations: Vec::new(),
             differing: Vec::new(),
         };

@@ -7,7 +7,7 @@ use super::ignored::Ignored;
 use super::input::{AttemptId, Feed, ReadId, RequestId, SendOutcome, TimerId};
 use crate::binding::Publication;
 use crate::store::{Read, Transition};
-use crate::values::{ConversationId, DeliveryToken, PostId, RecordHash};
+use crate::values::{ConversationId, DeliveryToken, PostId, PostIntentHash, RecordHash};
 
 /// The result of one input.
 ///
@@ -89,6 +89,8 @@ pub struct Delivery {
     pub record_hash: RecordHash,
     /// The post's author.
     pub author_agent_id: AgentId,
+    /// The hash by which other posts name this one.
+    pub post_intent_hash: PostIntentHash,
     /// The canonical JSON of the message projection ([`Message`](crate::projection::Message)).
     pub canonical_message: String,
 }

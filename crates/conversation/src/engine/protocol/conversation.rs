@@ -18,7 +18,9 @@ use crate::engine::io::{ConversationStatus, Ignored};
 use crate::membership::Membership;
 use crate::store::rows::{AnchorRow, MembershipRow};
 use crate::store::transition::Foundation;
-use crate::values::{ActionHash, ClosedValue, ConversationId, PostId, PostIntent, RecordHash};
+use crate::values::{
+    ActionHash, ClosedValue, ConversationId, PostId, PostIntent, PostIntentHash, RecordHash,
+};
 use crate::verification::{CertifiedPost, Position, VerifiedRouterAnchor};
 
 /// The stored conversations.
@@ -177,6 +179,11 @@ impl Conversation {
     /// The index in the chain of a certified post.
     pub(crate) fn ordinal_of(&self, author: AgentId, post_id: PostId) -> Option<u64> {
         Some(self.posts.get(&(author, post_id))?.ordinal)
+    }
+
+    /// The PostIntentHash of a certified post.
+    pub(crate) fn hash_of(&self, author: AgentId, post_id: PostId) -> Option<PostIntentHash> {
+        Some(self.posts.get(&(author, post_id))?.intent)
     }
 
     /// The members whose signature on the locked action is missing; all members if none is locked.

@@ -265,6 +265,7 @@ impl Conversation {
             conversation_id: *self.membership.conversation_id(),
             record_hash: *progress.record.hash(),
             author_agent_id: *progress.record.author(),
+            post_intent_hash: certified.record_core().post_intent().hash(),
             canonical_message: canonical(&message),
         };
         let row = PendingDeliveryRow {

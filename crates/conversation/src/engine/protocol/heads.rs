@@ -7,7 +7,7 @@ use conclave_crypto::randomness::random_array;
 
 use super::conversation::Conversation;
 use super::shared::Shared;
-use crate::binding::{Head, HeadMessage, HeadRole, HeadStatement};
+use crate::binding::{Head, HeadMessage, HeadRole, HeadStatement, Pending};
 use crate::engine::io::limits::{HEAD_ANSWER_INTERVAL_MS, HEAD_MARKER_WAIT_MS};
 use crate::engine::io::{Ignored, StepBuilder};
 
@@ -33,6 +33,14 @@ impl Conversation {
         })
     }
 
+    /// The posts beyond the certified head.
+    pub(crate) fn pending_posts(&self) -> Pending {
+        Pending {
+            unfinished: u32::try_from(self.unfinished_posts().count()).unwrap_or(u32::MAX),
+            is_staged: self.is_staged(),
+        }
+    }
+
     /// The members' verified answers to our requests that were made at or after `since_ms`.
     pub(crate) fn head_answers(&self, since_ms: u64) -> impl Iterator<Item = &HeadStatement> {
         let answers = self.heads.answers.iter();
@@ -46,7 +54,8 @@ impl Conversation {
         shared: &Shared,
         builder: &mut StepBuilder<'_>,
     ) -> Result<Option<HeadMessage>, Ignored> {
-        let (head, is_recovered) = (self.certified_head(), self.is_recovered());
+        let (head, pending, is_recovered) =
+            (self.certified_head(), self.pending_posts(), self.is_recovered());
         let (membership, heads) = (&self.membership, &mut self.heads);
         let (local_id, key) = (shared.local_id, &shared.local.key);
         Ok(match message {
@@ -73,8 +82,15 @@ impl Conversation {
                     return Err(Ignored::NotRecovered);
                 }
                 // The marker's time, because posts that were published after the marker are still unread.
-                HeadStatement::sign(HeadRole::Confirmer, membership, head, heads.marked_ms, key)
-                    .map(HeadMessage::Answer)
+                HeadStatement::sign(
+                    HeadRole::Confirmer,
+                    membership,
+                    head,
+                    pending,
+                    heads.marked_ms,
+                    key,
+                )
+                .map(HeadMessage::Answer)
             }
             HeadMessage::Answer(answer) => {
                 let asked_ms = heads

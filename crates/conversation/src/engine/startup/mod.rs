@@ -217,7 +217,7 @@ impl<'a> Startup<'a> {
         let mut builder = StepBuilder::new(context);
         builder.commit(BindIdentity { identity });
         let outbox = load_outbox(rows, &local, &mut conversations)?;
-        let deliveries = load_deliveries(rows, &mut builder)?;
+        let deliveries = load_deliveries(rows, &conversations, &mut builder)?;
         let shared = Shared::new(local, load_numbers(rows)?, outbox, deliveries);
         let topics = Topics::new(watched, next_number(rows, Sequence::Watch)?);
         let feeds = Feeds::new(rows.rows()?);

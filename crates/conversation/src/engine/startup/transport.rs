@@ -85,6 +85,7 @@ pub(super) fn load_outbox(
 /// Loads all deliveries by token, and repeats the unacknowledged ones in commit order.
 pub(super) fn load_deliveries(
     rows: &Snapshot,
+    conversations: &Conversations,
     builder: &mut StepBuilder<'_>,
 ) -> Result<Deliveries, Corruption> {
     let mut deliveries = Deliveries::default();
@@ -94,12 +95,17 @@ pub(super) fn load_deliveries(
         if !row.acknowledged {
             let record: StagedRecordRow =
                 rows.required(&Key::of(row.conversation_id).with(row.record_hash))?;
+            let post_intent_hash = conversations
+                .get(&row.conversation_id)
+                .and_then(|conversation| conversation.hash_of(record.author_agent_id, record.post_id))
+                .ok_or_else(|| corrupt(&row, "the post is not certified"))?;
             pending.push(Delivery {
                 delivery_token: row.delivery_token,
                 delivery_sequence: row.delivery_sequence,
                 conversation_id: row.conversation_id,
                 record_hash: row.record_hash,
                 author_agent_id: record.author_agent_id,
+                post_intent_hash,
                 canonical_message: row.canonical_message,
             });
         }

@@ -11,7 +11,10 @@ use conclave_conversation::{
         transition::{AdvanceCursor, CertifyRecord, Completion, MergeEvidence, StageReanchor},
     },
     test_support::router_instance,
-    values::{ActionHash, AnchorHash, ConversationId, DeliveryToken, MembershipHash, PostId, RecordHash},
+    values::{
+        ActionHash, AnchorHash, ConversationId, DeliveryToken, MembershipHash, PostId, PostIntentHash,
+        RecordHash,
+    },
 };
 use conclave_crypto::MessageId;
 
@@ -154,6 +157,7 @@ impl History {
                 conversation_id: CONVERSATION,
                 record_hash: record(number),
                 author_agent_id: self.actions[&action(number)].author,
+                post_intent_hash: PostIntentHash::from_bytes([number; 32]),
                 canonical_message: format!("[\"post {number}\"]"),
             }),
         );
