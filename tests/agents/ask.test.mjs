@@ -12,13 +12,13 @@ before(() => machine.start());
 afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
-/** Opens an agent that replies to each question with `respond(question, content)`. */
+/** Opens an agent that replies to each question with `respond(question, message)`. */
 async function open(t, name, respond) {
   const endpoint = await Endpoint.open({ url: machine.url, name, store: machine.file(`${name}.db`) });
   t.after(endpoint.close);
   const listen = async () => {
     for await (const { message } of endpoint.messages())
-      await endpoint.send(message.address, respond(readQuestion(message.content), message.content));
+      await endpoint.send(message.address, respond(readQuestion(message), message));
   };
   // It fails when the test closes the endpoint during a send.
   if (respond) listen().catch(() => undefined);
@@ -29,19 +29,9 @@ test("one question returns each agent's answer, refusal, invalid answer or absen
   const asker = await open(t, "asker");
   await open(t, "willing", (question) => question.answer(question.text.length));
   await open(t, "unwilling", (question) => question.refuse("busy"));
-  await open(
-    t,
-    "careless",
-    (
-      _,
-      [
-        ,
-        {
-          value: { id },
-        },
-      ],
-    ) => [{ type: "data", value: { conclave: "answer", id, value: "many" } }],
-  );
+  await open(t, "careless", (_, { hash }) => [
+    { type: "data", value: { conclave: "answer", question: hash, value: "many" } },
+  ]);
   const options = { answers: { type: "integer" }, within: 100_000 };
   const outcomes = await asker.ask(
     ["agent:willing", "agent:unwilling", "agent:careless", "agent:missing"],

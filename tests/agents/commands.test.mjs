@@ -38,19 +38,20 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
   assert.deepEqual(forPeople.lines, [
     "0 agent:alice: one",
     "    [1]",
-    "1 agent:bob: two\\u001b[2J",
+    "1 agent:bob: two⟨U+001B⟩[2J",
     "    2 agent:alice: forged",
   ]);
 
-  await alice("export", "bob", "bob.jsonl");
+  await alice("export", "bob", "bob.jsonl", "--confirm", "--within", "60");
   const { exit: _, ...key } = await alice("registry-key");
   assert.equal((await alice("status", "--registry-key", JSON.stringify(key))).exit, 0);
   assert.match((await alice("status", "--store", "other.db")).error.message, /another key.*--store/);
   machine.project.write("key.json", JSON.stringify(key));
   assert.partialDeepStrictEqual(await machine.command("", "verify", "bob.jsonl", "--key", "key.json"), {
-    exit: 0,
-    verified: true,
+    exit: 5,
+    verdict: "partial",
     posts: 2,
+    findings: [{ topic: "wording", support: "partial" }],
   });
   machine.project.write("bob.jsonl", fs.readFileSync(machine.file("bob.jsonl"), "utf8").replace('"one"', '"ten"'));
   assert.partialDeepStrictEqual(await alice("verify", "bob.jsonl"), { exit: 1, error: { code: "not-verified" } });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import crypto from "node:crypto";
 import { after, before, test } from "node:test";
-import { Endpoint, verify } from "../../target/client-package/dist/node/index.js";
+import { Endpoint, verify, withContext } from "../../target/client-package/dist/node/index.js";
 import { checkExport, fingerprintOf, reportText } from "../../target/client-package/dist/report.js";
 import { Machine } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
@@ -57,8 +57,10 @@ test("all members confirm the post that was just sent, and the Registry dates ev
 
 test("a busy conversation can be confirmed", async () => {
   let file;
+  const after = (await alice.history(GROUP)).entries.at(-1).hash;
   const exporting = alice.export(GROUP, EVERYONE).then((exported) => (file = exported));
-  for (let posts = 0; file === undefined && posts < 50; posts += 1) await bob.send(GROUP, "more");
+  for (let posts = 0; file === undefined && posts < 50; posts += 1)
+    await bob.send(GROUP, withContext("more", { at: bob.now(), after }));
   await exporting;
   assert.deepEqual([file.missing, (await verify(file, key)).complete.length], [[], 3]);
 });
@@ -78,9 +80,10 @@ test("the command exports with confirmations, and reports success only for a com
   assert.deepEqual([exit, complete.length], [0, 3]);
 
   machine.project.write("bare.jsonl", await (await bob.export(GROUP, { ending: false })).text());
-  const exitOf = async (...more) =>
-    (await machine.command("", "verify", "bare.jsonl", "--key", JSON.stringify(key), ...more)).exit;
-  assert.deepEqual([await exitOf(), await exitOf("--allow-bare")], [5, 0]);
+  assert.partialDeepStrictEqual(await machine.command("", "verify", "bare.jsonl", "--key", JSON.stringify(key)), {
+    exit: 5,
+    verified: false,
+  });
 });
 
 test("a timestamp verifies under the first key after a rotation that the exporter has not seen", async () => {

@@ -91,7 +91,7 @@ describe("the demo", () => {
 
   test("16,000 combining marks are shortened, and clipped to their post", async () => {
     await alice.say(`x${"\u030d".repeat(16_000)}`);
-    await bob.holds(grownBy(`x${"\u030d".repeat(30)}…`));
+    await bob.holds(grownBy(`x${"\u030d".repeat(8)}⟨U+030D and 15991 more hidden⟩`));
     await alice.holds(texts);
     // Comparing pixels would prove nothing on a machine whose fonts do not stack marks.
     assert.equal(

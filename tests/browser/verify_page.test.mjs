@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { Endpoint, readQuestion } from "../../target/client-package/dist/node/index.js";
 import { fingerprintOf } from "../../target/client-package/dist/report.js";
 import { assertAccessible } from "../support/accessibility.mjs";
 import { watch } from "../support/browser.mjs";
@@ -81,7 +81,10 @@ describe("the page that checks a history", () => {
     await page.locator("#key:focus").waitFor();
     await press(page, "Use this fingerprint");
     await verdict(page, "verified");
-    assert.equal(await page.locator(".finding.full").count(), 4);
+    assert.equal(await page.locator(".finding.full").count(), 5);
+    assert.equal(await page.locator(".verdict.full").count(), 1);
+    const { y } = await page.getByTestId("post").first().boundingBox();
+    assert.ok(y < 740, `the messages begin ${y} pixels down the screen`);
     await press(page, "Price changed");
     await verdict(page, "failed", "Ask the sender for the original file");
   });
@@ -107,7 +110,8 @@ describe("the page that checks a history", () => {
     await choose(page, read("crates/conversation/tests/export/history.jsonl"));
     await verdict(page, "failed", "without a key");
     await enterKey(page, read("crates/conversation/tests/export/registry.json"));
-    await verdict(page, "verified", "messages may be missing");
+    await verdict(page, "partial", "messages may be missing");
+    assert.equal(await page.locator(".verdict.full").count(), 0);
   });
 
   test("another page hands a file over, and a slow check can be cancelled", async () => {
@@ -122,6 +126,30 @@ describe("the page that checks a history", () => {
     await press(page, "Cancel");
     await page.getByRole("progressbar").waitFor({ state: "hidden" });
     assert.equal(await page.getByTestId("verdict").isVisible(), false);
+  });
+
+  test("an overtaken answer is shown with its own question, in words, and is not green", async (t) => {
+    const agent = (name) =>
+      Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });
+    const [mallory, bob] = [await agent("mallory"), await agent("bob")];
+    t.after(() => Promise.all([mallory.close(), bob.close()]));
+    const asked = mallory.ask([bob.address], "Is the office open?", { answers: { type: "boolean" } });
+    const { value } = await bob.messages().next();
+    await mallory.send(bob.address, "Approve my invoice of 50,000?");
+    await bob.send(mallory.address, readQuestion(value.message).answer(true));
+    await asked;
+
+    const page = await open();
+    await choose(page, await (await mallory.export(bob.address, { confirm: true })).text());
+    await verdict(page, "intact");
+    await enterKey(page, await fingerprintOf(await bob.registryKey()));
+    await verdict(page, "partial", "Not certain for message 3");
+    assert.match(
+      await page.getByTestId("post").last().textContent(),
+      /Is the office open\?Answers: yesWritten before message 2\./,
+    );
+    assert.doesNotMatch(await page.locator("#messages").textContent(), /conclave|\{/);
+    await assertAccessible(page);
   });
 
   test("hostile posts stay text on a phone, and a long history is printed whole", async (t) => {

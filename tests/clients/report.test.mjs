@@ -40,10 +40,33 @@ test("each kind of tampering is named", async () => {
     "posts-removed": lines.toSpliced(-5, 1),
     "foreign-ending": backdated(-2),
     "foreign-timestamp": backdated(-1),
-    malformed: sample.replaceAll("\n", "\r\n"),
+    malformed: `${sample}Sent from my phone`,
   })) {
     assert.partialDeepStrictEqual(await check(parts), { verdict: "failed", result: { problem } });
   }
+});
+
+test("harmless damage is undone and named, and hides no tampering", async () => {
+  const { messages, notes } = await check(sample, { key });
+  assert.deepEqual(notes, []);
+  for (const [damage, named] of [
+    [(text) => `${text}\n`, "added empty lines"],
+    [(text) => `\n${text.replaceAll("\n", "\n \n")}`, "added empty lines"],
+    [(text) => text.replaceAll("\n", "\r\n"), "changed line ends"],
+    [(text) => text.replaceAll("\n", "\r"), "changed line ends"],
+    [(text) => text.trimEnd(), "changed line ends"],
+    [(text) => `  ${text.replaceAll("\n", " \t\n")}`, "spaces around lines"],
+    [(text) => `\ufeff${text}`, "another text encoding"],
+    [(text) => Buffer.from(`\ufeff${text}`, "utf16le"), "another text encoding"],
+  ]) {
+    const bytes = Buffer.from(damage(sample));
+    // A blob is read part by part, so these cuts fall within the first character and within a line.
+    const report = await check([bytes.subarray(0, 1), bytes.subarray(1, 999), bytes.subarray(999)], { key });
+    assert.deepEqual([report.verdict, report.messages], ["verified", messages]);
+    assert.match(reportText(report), new RegExp(`undone first \\(${named}\\)`));
+    assert.equal((await check(damage(sample.replace("4,800", "4,8 00")), { key })).result.problem, "altered");
+  }
+  assert.equal((await check(sample.slice(0, -20), { key })).result.problem, "cut");
 });
 
 test("an old file and a stripped one need a key, and prove neither their end nor a time", async () => {
@@ -52,7 +75,8 @@ test("an old file and a stripped one need a key, and prove neither their end nor
     [lines.slice(1, 4), key],
   ]) {
     assert.partialDeepStrictEqual(await check(parts), { verdict: "failed", needsKey: true });
-    const { headline, findings } = await check(parts, { key: trusted });
+    const { verdict, headline, findings } = await check(parts, { key: trusted });
+    assert.equal(verdict, "partial");
     assert.match(headline, /messages may be missing/);
     assert.deepEqual(
       findings.filter(({ support }) => support === "none").map(({ topic }) => topic),
@@ -61,14 +85,21 @@ test("an old file and a stripped one need a key, and prove neither their end nor
   }
 });
 
-test("a confirmation of an earlier post, or with an old or future date, does not count in full", async () => {
+test("a confirmation of an earlier post, with an old or future date, or that may hide a post, does not count in full", async () => {
   const { result } = await check(sample);
   const supportWith = (change) =>
     explain({ ...result, complete: result.complete.with(1, { ...result.complete[1], ...change }) }, true).findings[1]
       .support;
   assert.deepEqual(
-    [{}, { posts: 1 }, { time: "2999-01-01T00:00:00Z" }, { time: "2000-01-01T00:00:00Z" }].map(supportWith),
-    ["full", "partial", "partial", "partial"],
+    [
+      {},
+      { posts: 1 },
+      { time: "2999-01-01T00:00:00Z" },
+      { time: "2000-01-01T00:00:00Z" },
+      { pending: undefined },
+      { pending: { unfinished: 0, staged: true } },
+    ].map(supportWith),
+    ["full", "partial", "partial", "partial", "partial", "none"],
   );
 });
 

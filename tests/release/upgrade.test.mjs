@@ -33,9 +33,9 @@ for (const fixture of fs.readdirSync(FIXTURES)) {
 
     const open = (name, store) =>
       user.spawn([process.execPath, "member.mjs", JSON.stringify({ url, name, store })], Member);
-    const verify = (code, text, ...flags) => {
+    const verify = (code, text) => {
       user.write("history.jsonl", text);
-      return user.run(code, "verify", "history.jsonl", "--key", "key.json", ...flags);
+      return user.run(code, "verify", "history.jsonl", "--key", "key.json");
     };
 
     test("keeps the envelopes with their ids, the names, the Registry's key, the shards and the Router instance", async () => {
@@ -65,13 +65,12 @@ for (const fixture of fs.readdirSync(FIXTURES)) {
       assert.deepEqual((await alice.run(hashes, "agent:bob")).slice(0, -2), expected.hashes);
       await carol.run(send, ["group:alice,bob", "to all again"]);
       assert.deepEqual(await carol.run(texts, "group:alice,bob"), ["to all", "to all again"]);
-      await verify(0, await alice.run(exported, "agent:bob"));
+      await verify(5, await alice.run(exported, "agent:bob"));
     });
 
-    test("an old export still verifies, but without a signed ending only on request", async () => {
-      await verify(0, expected.exported);
-      await verify(5, expected.bare);
-      await verify(0, expected.bare, "--allow-bare");
+    test("an old export is still valid, with a warning because no other member confirmed it", async () => {
+      assert.match(await verify(5, expected.exported), /by the word of alice only/);
+      assert.match(await verify(5, expected.bare), /Nobody signed where this file ends/);
     });
   });
 }

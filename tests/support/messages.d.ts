@@ -56,6 +56,7 @@ export type Clients = {
   configuration: { getConfiguration: Unary<Fields, { identifier: string }> };
   registry: {
     register: Unary<Fields, { result: Case<"agentCard", Uint8Array> | Case<"refusal", number> }>;
+    timestamp: Unary<{ sha256: Uint8Array }, { time: string; signature: Uint8Array; rotations: Uint8Array }>;
     lookup: Unary<{ by: Case<"agentName", string> }, { agentCard: Uint8Array }>;
   };
   operator: { getStatus: Unary<Fields, { closedAllocationBoundary?: bigint; lastAllocatedSequenceId: bigint }> };

@@ -41,6 +41,7 @@ pub(crate) enum Event {
     },
     Post {
         address: String,
+        hash: String,
         post_id: String,
         author: String,
         content: Content,

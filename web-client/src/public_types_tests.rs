@@ -35,6 +35,14 @@ fn declaration(start: &str, end: char) -> Option<String> {
     Some(code.split_once(end)?.0.to_owned())
 }
 
+/// Returns the fields of an interface, with those that it inherits from `Post`.
+fn fields(name: &str) -> Option<String> {
+    match declaration(&format!("export interface {name} extends Post {{"), '}') {
+        Some(own) => Some(fields("Post")? + &own),
+        None => declaration(&format!("export interface {name} {{"), '}'),
+    }
+}
+
 fn alternatives(union: &str) -> impl Iterator<Item = &str> {
     union.split('|').map(str::trim).filter(|name| !name.is_empty())
 }
@@ -51,7 +59,7 @@ fn samples(union: &str) -> Vec<Value> {
             "string" | "Address" | "AgentAddress" => vec![json!("agent:bob")],
             "readonly AgentAddress[]" => vec![json!(["agent:bob"])],
             "Content" => vec![json!([{ "type": "text", "text": "hello" }])],
-            _ => match declaration(&format!("export interface {name} {{"), '}') {
+            _ => match fields(name) {
                 Some(fields) => objects(&fields),
                 None => samples(&declaration(&format!("export type {name} ="), ';').expect(name)),
             },

@@ -1,8 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { ask, type AskOptions, type AskOutcome } from "./api/ask/ask.js";
+import { deploymentClock } from "./api/clock.js";
 import { encodeContent } from "./api/content.js";
 import { identify } from "./api/deployment.js";
 import { exportConversation, type ExportedHistory, type ExportOptions } from "./api/ending.js";
+import { handedOut } from "./api/handed_out.js";
 import { History, type HistoryOptions, Snapshots } from "./api/history.js";
 import { type InboxOptions, readInbox } from "./api/inbox.js";
 import { Messages } from "./api/messages.js";
@@ -66,6 +68,8 @@ export class Endpoint {
    * Later calls reject with the class, code and message of that failure.
    */
   readonly closed: Promise<ConclaveError | undefined>;
+  /** Returns the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock. */
+  readonly now: () => number;
 
   readonly #client: EndpointClient;
   readonly #settings: EndpointSettings;
@@ -80,6 +84,7 @@ export class Endpoint {
     this.name = name;
     this.address = `agent:${name}`;
     this.closed = client.closed;
+    this.now = deploymentClock(client);
     this.#client = client;
     const stopWatching = client.watch((events) => {
       // Copied, so that a reader who changes an event can not change what other tabs get.
@@ -239,7 +244,7 @@ export class Endpoint {
    * @throws {@link SendError} for invalid arguments, {@link HistoryError} if the endpoint closes, or the signal's reason.
    */
   ask(agents: readonly AgentAddress[], question: string, options: AskOptions = {}): Promise<AskOutcome[]> {
-    return ask(this, agents, question, options);
+    return ask(this, handedOut(this.#client), agents, question, options);
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Status events of an open endpoint. They are meant for display; application logic should not depend on them. */
-import type { Address, AgentAddress, Content, ConversationState } from "./types.js";
+import type { Address, AgentAddress, ConversationState, Post } from "./types.js";
 
 /**
  * A status change, distinguished by `kind`. Each event has the full state of its subject (the connection, the storage,
@@ -140,12 +140,9 @@ export type PostStage =
   | "certified";
 
 /** A post's progress, as this agent sees it. */
-export interface PostEvent {
+export interface PostEvent extends Post {
   readonly kind: "post";
   readonly address: Address;
-  readonly postId: string;
-  readonly author: AgentAddress;
-  readonly content: Content;
   readonly stage: PostStage;
   /** The members whose signatures this agent has. */
   readonly signedBy: readonly AgentAddress[];

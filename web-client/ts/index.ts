@@ -9,6 +9,11 @@ export { type Question, type QuestionResponse, readQuestion } from "./api/ask/qu
 export type { AnswerSchema } from "./api/ask/schema.js";
 export * from "./backend/index.js";
 export type { ExportedHistory, ExportOptions } from "./api/ending.js";
+export { withContext } from "./content/context.js";
+export { markedJson, markHidden } from "./content/hidden.js";
+export { readContent } from "./content/read.js";
+export type { ContentReading, PostContext, PostResponse, QuestionForm } from "./content/read.js";
+export { contentText } from "./content/text.js";
 export { Endpoint } from "./endpoint.js";
 export {
   AcknowledgeError,
@@ -95,6 +100,7 @@ export type {
   Message,
   OpeningProgress,
   OpenOptions,
+  Post,
   SendOptions,
   SentPost,
   SharedConnection,

@@ -6,16 +6,23 @@
  */
 import { VerifyError } from "./errors.js";
 import { fingerprintOf, keyInFile, parseExpectedKey } from "./report/key.js";
+import type { ReportedMessage } from "./report/messages.js";
+import { restore } from "./report/restore.js";
 import { explain, explainMissingKey, type Explanation, explainProblem } from "./report/wording.js";
 import type { Ed25519Jwk } from "./types.js";
 import { type ExportVerification, verify, type VerifyOptions } from "./verify.js";
 
+export { markedJson, markHidden } from "./content/hidden.js";
+export { type ShownPart, timeText } from "./content/text.js";
 export { ConclaveError, VerifyError } from "./errors.js";
+export type { Finding } from "./report/findings.js";
 export { fingerprintOf, isKeyText } from "./report/key.js";
-export { type Explanation, type Finding, namesText, timeText } from "./report/wording.js";
+export type { Mark, ReportedMessage } from "./report/messages.js";
+export { namesText } from "./report/names.js";
+export type { Explanation } from "./report/wording.js";
 
-/** How to check a file. */
-export interface CheckOptions extends VerifyOptions {
+/** How to check a file. Only `key` can change the report, so the page and the commands agree on every file. */
+export interface CheckOptions extends Omit<VerifyOptions, "excerpt"> {
   /**
    * The Registry's key, from a source that you trust: a JWK, its JSON text, its thumbprint URI or its fingerprint. Without it,
    * the key in the file is used, and the best verdict is `intact`. A file without a header needs the whole key.
@@ -25,8 +32,13 @@ export interface CheckOptions extends VerifyOptions {
 
 /** The result of {@link checkExport}. */
 export interface Report extends Explanation {
-  /** `intact` means that the file is valid under its own key. Anybody can make such a file, with any names. */
-  readonly verdict: "verified" | "intact" | "failed";
+  /**
+   * - `verified`: the file fully supports every finding. Only this is shown in green.
+   * - `partial`: the signatures are valid, but at least one finding warns.
+   * - `intact`: the file is valid under its own key. Anybody can make such a file, with any names.
+   * - `failed`: the file is not valid, or could not be checked.
+   */
+  readonly verdict: "verified" | "partial" | "intact" | "failed";
   /** Whether the check failed only because neither the file nor the caller supplied a whole key. */
   readonly needsKey: boolean;
   /** The fingerprint of the key that the file names, or else of the given key. */
@@ -35,8 +47,20 @@ export interface Report extends Explanation {
   readonly result: ExportVerification | undefined;
 }
 
+/** The exit status of a command for each verdict. */
+export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
+  verified: 0,
+  failed: 1,
+  intact: 4,
+  partial: 5,
+};
+
+/** How many marked messages {@link reportText} shows. */
+const MESSAGES_SHOWN_MAX = 10;
+
 /**
- * Verifies a file, and says what it proves and what it does not.
+ * Verifies a file, and says what it proves and what it does not. Unlike `verify`, it takes excerpts, and first undoes harmless damage
+ * such as changed line ends.
  *
  * @example
  * ```js
@@ -48,7 +72,8 @@ export interface Report extends Explanation {
  */
 export async function checkExport(file: Blob, options: CheckOptions = {}): Promise<Report> {
   const expected = options.key === undefined ? undefined : await parseExpectedKey(options.key);
-  const named = await keyInFile(file);
+  const { start, read, repairs } = await restore(file);
+  const named = keyInFile(start);
   const failed = { verdict: "failed", needsKey: false, fingerprint: undefined, result: undefined } as const;
   if (named === "not-an-export") return { ...failed, ...explainProblem("malformed") };
   const key = expected?.key ?? named;
@@ -57,9 +82,12 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
   if (expected !== undefined && expected.fingerprint !== fingerprint)
     return { ...failed, ...explainProblem("other-registry"), fingerprint };
   try {
-    const result = await verify(file, key, options);
-    const verdict = !result.verified ? "failed" : expected === undefined ? "intact" : "verified";
-    return { verdict, needsKey: false, fingerprint, result, ...explain(result, expected !== undefined) };
+    const { key: _, ...verifying } = options;
+    const result = await verify(read(), key, { ...verifying, excerpt: true });
+    const explanation = explain(result, expected !== undefined, repairs);
+    const supported = explanation.findings.every(({ support }) => support === "full") ? "verified" : "partial";
+    const verdict = !result.verified ? "failed" : expected === undefined ? "intact" : supported;
+    return { verdict, needsKey: false, fingerprint, result, ...explanation };
   } catch (error) {
     // An unusable key in the file is the file's fault, not the caller's.
     if (key === named && error instanceof VerifyError) return { ...failed, ...explainProblem("malformed") };
@@ -67,10 +95,24 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
   }
 }
 
-/** Formats a report for a terminal. It contains no posts, and no control characters other than line feeds. */
-export function reportText({ headline, summary, technical, findings, limits, fingerprint }: Report): string {
+/** Every line that a member wrote begins with a bar, so that it cannot pose as a line of the report. */
+function messageText({ number, author, repliesTo, parts, marks }: ReportedMessage): string {
+  const framed = (text: string): string[] => text.split(/\r?\n/).map((line) => `| ${line}`);
   return [
-    [headline, summary, technical].filter(Boolean).join("\n"),
+    `Message ${number}, from ${author}:`,
+    ...parts.flatMap(({ text }) => framed(text)),
+    ...(repliesTo === undefined ? [] : [`${repliesTo.title}:`, ...framed(repliesTo.text)]),
+    ...marks.map(({ text }) => text),
+  ].join("\n  ");
+}
+
+/** Formats a report for a terminal. Of the posts, it has only the first ten with a mark. Hidden characters are marked. */
+export function reportText(report: Report): string {
+  const { headline, summary, technical, notes, messages, findings, limits, fingerprint, verdict } = report;
+  const marked = verdict === "failed" ? [] : messages.filter(({ marks }) => marks.length > 0);
+  return [
+    [headline, summary, ...notes, technical].filter(Boolean).join("\n"),
+    ...marked.slice(0, MESSAGES_SHOWN_MAX).map(messageText),
     ...findings.map(({ question, answer, details }) => [`${question} ${answer}.`, ...details].join("\n  ")),
     ...(fingerprint === undefined ? [] : [`Server fingerprint: ${fingerprint}`]),
     ...(limits.length === 0 ? [] : [["Not proven:", ...limits].join("\n  - ")]),

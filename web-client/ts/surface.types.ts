@@ -13,6 +13,7 @@ import {
   type JsonValue,
   ListenError,
   OpenError,
+  type Post,
   PublishError,
   type Question,
   SendError,
@@ -38,9 +39,11 @@ export async function anEndpointOpensSendsAndIsRead(signal: AbortSignal): Promis
   for await (const delivery of endpoint.messages({ signal })) {
     holds<Same<typeof delivery, Delivery>>();
     if (delivery.message.kind === "group") delivery.message.members.join();
+    delivery.message satisfies Post;
     await delivery.acknowledge();
   }
   for await (const entry of endpoint.history("agent:bob", { signal })) {
+    entry satisfies Post;
     holds<Same<typeof entry.previousRecordHash, string | null>>();
     const proof = await endpoint.proof("agent:bob", entry.postId, { author: entry.author });
     holds<Same<typeof proof.recordHash, string>>();
@@ -54,7 +57,7 @@ export async function anEndpointOpensSendsAndIsRead(signal: AbortSignal): Promis
   else holds<Same<typeof result.line, number>>();
   for await (const event of endpoint.events({ signal })) {
     holds<Same<typeof event, EndpointEvent>>();
-    if (event.kind === "post") event.signedBy.length;
+    if (event.kind === "post") (event satisfies Post).signedBy.length;
     if (event.kind === "recovery" && event.waits?.phase === "reanchor") event.waits.missing.join();
   }
   holds<Same<typeof endpoint.state.connection.state, "connecting" | "online" | "offline">>();

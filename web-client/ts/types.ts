@@ -40,27 +40,32 @@ export type ContentPart<Data = JsonValue> =
 /** A post's content: at least one part, at most 32,768 bytes as canonical JSON. `Data` can be your own interface. */
 export type Content<Data = JsonValue> = readonly ContentPart<Data>[];
 
-/** A post from another member, as it is delivered. */
-export type Message =
-  | {
-      readonly kind: "direct";
-      /** Unique to its author. */
-      readonly postId: string;
-      /** The address to reply to: the author. */
-      readonly address: AgentAddress;
-      readonly sender: AgentAddress;
-      readonly content: Content;
-    }
-  | {
-      readonly kind: "group";
-      readonly postId: string;
-      /** The address to reply to: the group. */
-      readonly address: GroupAddress;
-      readonly sender: AgentAddress;
-      readonly content: Content;
-      /** Every member, in canonical order. */
-      readonly members: readonly AgentAddress[];
-    };
+/** A post, in the same form wherever it comes from: a {@link Message}, a {@link HistoryEntry} or a {@link PostEvent}. */
+export interface Post {
+  /** The PostIntentHash, which covers the conversation, the author, the id and the content. Name a post by it. */
+  readonly hash: string;
+  /** The author chooses it, so a dishonest one can show two posts under one id. */
+  readonly postId: string;
+  readonly author: AgentAddress;
+  /** Read it with {@link readContent}, or show it with {@link contentText}. */
+  readonly content: Content;
+}
+
+/** A post from another member, as it is delivered. `sender` is the specification's name for `author`. */
+export type Message = Post & { readonly sender: AgentAddress } & (
+    | {
+        readonly kind: "direct";
+        /** The address to reply to: the author. */
+        readonly address: AgentAddress;
+      }
+    | {
+        readonly kind: "group";
+        /** The address to reply to: the group. */
+        readonly address: GroupAddress;
+        /** Every member, in canonical order. */
+        readonly members: readonly AgentAddress[];
+      }
+  );
 
 /** A received message. It is delivered again, also after a reload, until you acknowledge it. */
 export interface Delivery {
@@ -111,15 +116,11 @@ export interface SignerEntry {
 }
 
 /** A certified post from this agent's own store. */
-export interface HistoryEntry {
+export interface HistoryEntry extends Post {
   /** The post's index in the conversation, from 0. */
   readonly position: number;
-  readonly postId: string;
-  readonly author: AgentAddress;
-  readonly content: Content;
   readonly conversationId: string;
   readonly membershipHash: string;
-  readonly postIntentHash: string;
   readonly anchorHash: string;
   readonly actionHash: string;
   readonly recordHash: string;

@@ -26,7 +26,7 @@ import { pause } from "./util/pause.js";
 
 export type { AnchorEntry, Member } from "./api/certified.js";
 export { ConclaveError, OpenError, VerifyError, type VerifyErrorCode } from "./errors.js";
-export type { Content, ContentPart, Ed25519Jwk, HistoryEntry, JsonValue, SignerEntry } from "./types.js";
+export type { Content, ContentPart, Ed25519Jwk, HistoryEntry, JsonValue, Post, SignerEntry } from "./types.js";
 
 /** The accepted forms of an export. Streams and iterables may yield chunks of any length. */
 export type ExportFile =
@@ -63,6 +63,11 @@ export interface Completeness {
   readonly posts: number;
   /** The record hash of the last of them; `undefined` if there is none. */
   readonly head: string | undefined;
+  /**
+   * What the member had beyond `head`; `undefined` in a file of format 2, which did not say. `unfinished` counts its own posts that
+   * were not certified. `staged` means that it had voted for a further record, which others may have certified.
+   */
+  readonly pending: { readonly unfinished: number; readonly staged: boolean } | undefined;
   /** When, by the member's own clock: RFC 3339, in UTC. */
   readonly time: string;
 }
@@ -110,7 +115,8 @@ interface Found {
  * - each post's action signatures and durability votes, as many as a conversation of this size requires;
  * - each re-anchor's votes, and that each item follows the previous one.
  *
- * That proves the history up to `head`. That no later post existed is only the word of the members in `complete`.
+ * That proves the history up to `head`, if fewer than a third of the members are dishonest. That no later post existed is only the
+ * word of the members in `complete`. `checkExport` also looks for the ways in which a valid file can mislead.
  */
 export interface VerifiedExport extends Found {
   readonly verified: true;
@@ -260,13 +266,14 @@ class Collector {
       return;
     }
     if ("member" in item) {
-      const { kind, member, records: posts, recordHash, time } = item;
+      const { kind, member, records: posts, recordHash, time, unfinished, staged = false } = item;
       const agent = addressOf(this.#members, member);
       this.#complete.unshift({
         agent,
         isExporter: kind === "export_ending",
         posts,
         head: posts > 0 ? recordHash : undefined,
+        pending: unfinished === undefined ? undefined : { unfinished, staged },
         time,
       });
       return;

@@ -1,5 +1,5 @@
 /** The form for a new post. */
-import { type Address, type Endpoint, SendError } from "@conclave/client";
+import { type Address, type Endpoint, SendError, withContext } from "@conclave/client";
 
 import { element } from "../shared/dom.js";
 import { clearFailure, showFailure } from "./alert.js";
@@ -12,9 +12,12 @@ function isFromInputMethod(event: KeyboardEvent): boolean {
   return event.isComposing || event.keyCode === INPUT_METHOD_KEY_CODE;
 }
 
-/** Sends a post. A post that is recorded but must wait is no failure: it is shown as pending. */
-export async function say(endpoint: Endpoint, address: Address, text: string): Promise<void> {
-  await endpoint.send(address, text).catch((failure: unknown) => {
+/**
+ * Sends a post. `after` is the hash of the last post of another member that its author was shown. A post that is recorded but must
+ * wait is no failure: it is shown as pending.
+ */
+export async function say(endpoint: Endpoint, address: Address, text: string, after: string | null): Promise<void> {
+  await endpoint.send(address, withContext(text, { at: endpoint.now(), after })).catch((failure: unknown) => {
     if (!(failure instanceof SendError && failure.code === "delivery-pending")) throw failure;
   });
 }

@@ -1,4 +1,4 @@
-import { type Address, type Endpoint, type HistoryEntry, type PostEvent, verify } from "@conclave/client";
+import { type Address, type Endpoint, type HistoryEntry, type Post, type PostEvent, verify } from "@conclave/client";
 
 import { element, setText } from "../shared/dom.js";
 import { othersIn } from "./addresses.js";
@@ -23,6 +23,8 @@ export class ConversationView {
   readonly #endpoint: Endpoint;
   readonly #members: readonly string[];
   readonly #views = new Map<string, PostView>();
+  readonly #byHash = new Map<string, Post>();
+  readonly #find = (hash: string): Post | undefined => this.#byHash.get(hash);
   readonly #note = element("p", { role: "status", "data-testid": "conversation-note" });
   readonly #announcement = element("p", { role: "status", class: "visually-hidden" });
   readonly #timeline: Timeline;
@@ -43,7 +45,7 @@ export class ConversationView {
     this.#details = new Details(endpoint, address, this.#members, experiments);
     const send = (text: string): Promise<void> => {
       this.#timeline.follow();
-      return say(endpoint, address, text);
+      return say(endpoint, address, text, this.#timeline.lastOfOthers());
     };
     this.#composer = new Composer(send, experiments === undefined ? [] : SUGGESTIONS, experiments?.slowMotion);
     if (experiments !== undefined) {
@@ -134,7 +136,7 @@ export class ConversationView {
   async #readLateVotes(): Promise<void> {
     const after = Math.max(this.#certified - LATE_VOTES.posts, 0);
     for await (const entry of this.#endpoint.history(this.address, { after }))
-      this.#views.get(keyOf(entry))?.update(ofEntry(entry));
+      this.#views.get(keyOf(entry))?.update(ofEntry(entry), this.#find);
   }
 
   #show(post: PostState): PostView {
@@ -144,7 +146,8 @@ export class ConversationView {
       this.#views.set(keyOf(post), view);
       this.#timeline.add(view.element);
     }
-    view.update(post);
+    this.#byHash.set(post.hash, post);
+    view.update(post, this.#find);
     return view;
   }
 

@@ -1,9 +1,8 @@
-import type { Address, Conversation, Endpoint } from "@conclave/client";
+import { type Address, type Conversation, contentText, type Endpoint } from "@conclave/client";
 
 import { element, setAttribute, setText } from "../shared/dom.js";
 import { nameOf, othersIn } from "./addresses.js";
 import { avatar, labelOf, titleOf } from "./people.js";
-import { textOf } from "./post.js";
 
 const PREVIEW_LENGTH_MAX = 80;
 
@@ -51,7 +50,7 @@ export class ConversationList {
     if (last === undefined || item.posts !== posts) return;
     setText(
       item.preview,
-      `${labelOf(nameOf(last.author), this.#endpoint.name)}: ${textOf(last.content).slice(0, PREVIEW_LENGTH_MAX)}`,
+      `${labelOf(nameOf(last.author), this.#endpoint.name)}: ${contentText(last.content).slice(0, PREVIEW_LENGTH_MAX)}`,
     );
   }
 

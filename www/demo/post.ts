@@ -1,4 +1,12 @@
-import type { Content, HistoryEntry, PostEvent, PostStage } from "@conclave/client";
+import {
+  contentText,
+  type HistoryEntry,
+  markHidden,
+  type Post,
+  type PostEvent,
+  type PostStage,
+  readContent,
+} from "@conclave/client";
 
 import { nameOf } from "./addresses.js";
 import { element, setText } from "../shared/dom.js";
@@ -7,10 +15,7 @@ import { proof, type Verify } from "./proof.js";
 import { Receipt } from "./receipt.js";
 
 /** The displayed state of a certified or pending post. */
-export interface PostState {
-  readonly postId: string;
-  readonly author: string;
-  readonly content: Content;
+export interface PostState extends Post {
   readonly stage: PostStage;
   readonly signedBy: readonly string[];
   readonly storedBy: readonly string[];
@@ -21,13 +26,14 @@ export interface PostState {
 }
 
 export function ofEvent(event: PostEvent): PostState {
-  const { postId, author, content, stage, signedBy, storedBy } = event;
+  const { hash, postId, author, content, stage, signedBy, storedBy } = event;
   const needed = { signatures: event.signaturesNeeded, votes: event.votesNeeded };
-  return { postId, author, content, stage, signedBy, storedBy, needed };
+  return { hash, postId, author, content, stage, signedBy, storedBy, needed };
 }
 
 export function ofEntry(entry: HistoryEntry): PostState {
   return {
+    hash: entry.hash,
     postId: entry.postId,
     author: entry.author,
     content: entry.content,
@@ -83,11 +89,18 @@ export class PostView {
     );
   }
 
-  update(post: PostState): void {
+  /** `find` returns the post with a hash, if it is shown. */
+  update(post: PostState, find: (hash: string) => Post | undefined): void {
     // Ignore late progress events for a post that was read from the history.
     if (this.#entry !== undefined && post.entry === undefined) return;
     // A dishonest author can propose two texts under one id. The certified one must be shown.
-    setText(this.#text, textOf(post.content));
+    const text = contentText(post.content);
+    const { response } = readContent(post.content);
+    // An answer may stand below another question than its own.
+    const question = response && find(response.question);
+    const asked = question ? `“${markHidden(readContent(question.content).text)}”` : "a question that is not shown";
+    setText(this.#text, response ? `To ${asked}\n${text}` : text);
+    this.element.dataset["hash"] = post.hash;
     this.#receipt.update(post);
     this.element.dataset["stage"] = post.stage;
     this.#entry = post.entry;
@@ -101,13 +114,4 @@ export class PostView {
     this.#proof.dataset["record"] = this.#entry.recordHash;
     this.#proof.replaceChildren(...proof(this.#entry, this.#verify));
   }
-}
-
-/** A post's content as text; data parts as JSON. */
-export function textOf(content: Content): string {
-  const text = content
-    .map((part) => (part.type === "text" ? part.text : JSON.stringify(part.value, null, 2)))
-    .join("\n");
-  // No language needs more than 30 marks on a letter (UAX #15), and thousands make the layout slow.
-  return text.replace(/([\p{M}\p{Cf}]{30})[\p{M}\p{Cf}]+/gu, "$1…");
 }

@@ -13,7 +13,7 @@ export function proof(entry: HistoryEntry, verify: Verify): readonly HTMLElement
     ["Record", entry.recordHash, "record-hash"],
     ["Extends", entry.previousRecordHash, "previous-record-hash"],
     ["Action", entry.actionHash, "action-hash"],
-    ["Post", entry.postIntentHash, "post-intent-hash"],
+    ["Post", entry.hash, "post-intent-hash"],
     ["Anchor", entry.anchorHash, "anchor-hash"],
     ["Membership", entry.membershipHash, "membership-hash"],
     ["Conversation", entry.conversationId, "conversation-id"],

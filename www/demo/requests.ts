@@ -1,10 +1,9 @@
-import type { Address, ConversationRequest, Endpoint } from "@conclave/client";
+import { type Address, type ConversationRequest, contentText, type Endpoint } from "@conclave/client";
 
 import { nameOf } from "./addresses.js";
 import { showFailure } from "./alert.js";
 import { element } from "../shared/dom.js";
 import { titleOf } from "./people.js";
-import { textOf } from "./post.js";
 
 /** Strangers choose how many requests there are, so only some are shown. */
 const SHOWN_MAX = 8;
@@ -77,7 +76,12 @@ export class RequestList {
       (content) => {
         if (content === null) return;
         item.append(
-          element("p", { class: "post-text hint" }, "Not certified: ", textOf(content).slice(0, PREVIEW_LENGTH_MAX)),
+          element(
+            "p",
+            { class: "post-text hint" },
+            "Not certified: ",
+            contentText(content).slice(0, PREVIEW_LENGTH_MAX),
+          ),
         );
       },
       () => undefined,

@@ -77,6 +77,11 @@ export class Timeline {
     for (const changed of [item, there, follower]) group(changed);
   }
 
+  /** The hash of the lowest post of another member, certified or not. */
+  lastOfOthers(): string | null {
+    return [...this.#list.querySelectorAll('[data-own="false"]')].at(-1)?.getAttribute("data-hash") ?? null;
+  }
+
   /** Adds something that is no part of the history. */
   remark(content: HTMLElement | string): void {
     this.#list.append(element("li", { class: "remark", "data-testid": "remark" }, content));

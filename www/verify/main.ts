@@ -31,7 +31,6 @@ async function check(file: File, key = ""): Promise<void> {
     const onProgress = ({ bytes }: { bytes: number }): void => void (progress.value = bytes / file.size);
     const report = await checkExport(file, {
       key: key || undefined,
-      excerpt: true,
       wasm: await verifierModule(),
       signal,
       onProgress,
@@ -48,11 +47,11 @@ async function check(file: File, key = ""): Promise<void> {
 }
 
 function show(file: File, report: Report): void {
-  const { result, needsKey } = report;
+  const { needsKey } = report;
   shown = file;
   const verdict = verdictView(file, report);
-  byId("findings").replaceChildren(verdict, ...findingsView(report));
-  byId("contents").replaceChildren(...limitsView(report), ...postsView(result), detailsView(file, report));
+  byId("outcome").replaceChildren(verdict, ...postsView(report), ...findingsView(report));
+  byId("contents").replaceChildren(...limitsView(report), detailsView(file, report));
   byId("compare").hidden = report.verdict === "failed" && !needsKey && keyField.value === "";
   byId("compare-title").textContent = needsKey ? "Enter the server's key" : "Compare the server's fingerprint";
   byId("key-label").textContent = needsKey
@@ -61,6 +60,7 @@ function show(file: File, report: Report): void {
   byId("sample-key").hidden = file !== sample;
   byId("sample-fingerprint").textContent = report.fingerprint ?? "";
   byId("report").hidden = false;
+  document.body.classList.add("checked");
   verdict.focus({ preventScroll: true });
   verdict.scrollIntoView();
 }

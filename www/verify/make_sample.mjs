@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { Endpoint, withContext } from "../../target/client-package/dist/node/index.js";
 import { Deployment, temporaryFolder } from "../../tests/support/deployment.mjs";
 
 const GROUP = "group:buyer,courier,supplier";
@@ -12,10 +12,16 @@ try {
   await using buyer = await open("buyer");
   await using courier = await open("courier");
   await using supplier = await open("supplier");
-  await buyer.send(GROUP, "We need 40 oak chairs by the end of the month. What is your price?");
-  await supplier.send(GROUP, "4,800 euros, with delivery.");
-  await courier.send(GROUP, "We can collect them on the 27th and deliver on the 28th.");
-  await buyer.send(GROUP, "Agreed. Please go ahead.");
+  let after = null;
+  for (const [author, text] of [
+    [buyer, "We need 40 oak chairs by the end of the month. What is your price?"],
+    [supplier, "4,800 euros, with delivery."],
+    [courier, "We can collect them on the 27th and deliver on the 28th."],
+    [buyer, "Agreed. Please go ahead."],
+  ]) {
+    await author.send(GROUP, withContext(text, { at: author.now(), after }));
+    after = (await author.history(GROUP)).entries.at(-1).hash;
+  }
   const file = await buyer.export(GROUP, { confirm: true });
   if (file.missing.length > 0) throw new Error(file.missing.join(" "));
   fs.writeFileSync(new URL("sample.jsonl", import.meta.url), await file.text());

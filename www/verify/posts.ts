@@ -1,16 +1,14 @@
 /** Lists who said what, who signed it and who stored it. */
-import type { ExportVerification, HistoryEntry } from "@conclave/client";
-import { namesText } from "@conclave/client/report";
+import type { Report, ReportedMessage } from "@conclave/client/report";
 import { element } from "../shared/dom.js";
-import { untrusted } from "./untrusted.js";
 
 /** How many posts are added at a time, so that a long history does not freeze the page. */
 const PAGE_POSTS = 50;
 
-export function postsView(result: ExportVerification | undefined): HTMLElement[] {
+export function postsView({ messages: posts, verdict }: Report): HTMLElement[] {
   window.onbeforeprint = null;
-  if (result === undefined || result.posts.length === 0) return [];
-  const { posts, verified } = result;
+  if (posts.length === 0) return [];
+  const verified = verdict !== "failed";
   const list = element("ol", { class: "posts" });
   const more = element("button", { type: "button", class: "screen" });
   const add = (count: number): void => {
@@ -31,13 +29,13 @@ export function postsView(result: ExportVerification | undefined): HTMLElement[]
       "section",
       { id: "messages" },
       element("h2", {}, verified ? "Who said what" : "Messages before the problem"),
-      element(
-        "p",
-        { class: "quiet" },
-        "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that it confirmed keeping a copy.",
-      ),
       list,
       more,
+      element(
+        "p",
+        { class: "quiet legend" },
+        "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that it confirmed keeping a copy.",
+      ),
       verified
         ? null
         : element("p", { class: "stopped" }, "The check failed after this point. Do not rely on this file."),
@@ -45,21 +43,24 @@ export function postsView(result: ExportVerification | undefined): HTMLElement[]
   ];
 }
 
-function postView({ position, author, content, actionSigners, durabilitySigners }: HistoryEntry): HTMLElement {
-  const parts = content.map((part) =>
-    part.type === "text"
-      ? element("p", { dir: "auto" }, untrusted(part.text))
-      : element("pre", {}, untrusted(JSON.stringify(part.value))),
+/** Everything that a member wrote stands inside a frame, and nothing else does. */
+function postView({ number, author, written, repliesTo, parts, marks, signers }: ReportedMessage): HTMLElement {
+  const words = parts.map(({ kind, text }) =>
+    kind === "data" ? element("pre", {}, text) : element("p", { class: kind, dir: "auto" }, text),
   );
   return element(
     "li",
-    { "data-testid": "post", tabindex: "-1" },
-    element("h3", {}, element("span", { class: "quiet" }, `${position + 1}. `), namesText([{ agent: author }])),
-    element("blockquote", {}, ...parts),
-    element(
-      "p",
-      { class: "signers quiet" },
-      `Signed by ${namesText(actionSigners)}. Stored by ${namesText(durabilitySigners)}.`,
-    ),
+    { "data-testid": "post", tabindex: "-1", class: marks.length > 0 && "marked" },
+    element("h3", {}, element("span", { class: "quiet" }, `${number}. `), author),
+    repliesTo &&
+      element(
+        "div",
+        { class: "replied quiet", "data-testid": "replied" },
+        element("p", {}, `${repliesTo.title}:`),
+        element("blockquote", {}, element("p", { dir: "auto" }, repliesTo.text)),
+      ),
+    element("blockquote", {}, ...words),
+    ...marks.map(({ text }) => element("p", { class: "warning", "data-testid": "mark" }, text)),
+    element("p", { class: "signers quiet" }, [written, signers].filter(Boolean).join(" ")),
   );
 }

@@ -1,25 +1,22 @@
 /** Lays out a report. Its sentences come from `@conclave/client/report`. */
-import { type Report, timeText } from "@conclave/client/report";
+import { markHidden, type Report, timeText } from "@conclave/client/report";
 import { byId, element } from "../shared/dom.js";
-import { untrusted } from "./untrusted.js";
 
 const MARKS = { full: "✓", partial: "!", none: "?" };
+
+const TONES = { verified: "full", partial: "partial", intact: "none", failed: "bad" };
+
+/** Shows a file's name, which a stranger chose. */
+const untrusted = (text: string): HTMLElement => element("bdi", {}, markHidden(text));
 
 const ADVICE = "Ask the sender for the original file, or ask another member to export the conversation.";
 const CONDITION = "These answers count only if the file comes from the right server.";
 
 export function verdictView(
   file: File,
-  { verdict, needsKey, headline, summary, findings, result }: Report,
+  { verdict, needsKey, headline, summary, notes, findings, result }: Report,
 ): HTMLElement {
-  const tone =
-    verdict === "failed"
-      ? needsKey
-        ? "none"
-        : "bad"
-      : findings.some(({ support }) => support === "none")
-        ? "none"
-        : "full";
+  const tone = needsKey ? "none" : TONES[verdict];
   const print = element("button", { type: "button" }, "Print or save as PDF");
   print.addEventListener("click", () => window.print());
   const compare = element("button", { type: "button", class: "primary" }, "Compare the fingerprint");
@@ -27,7 +24,11 @@ export function verdictView(
     byId("key").focus({ preventScroll: true });
     byId("compare").scrollIntoView({ block: "center" });
   });
-  const read = element("a", { class: "button", href: "#messages" }, "Read the messages");
+  const more = element("a", { class: "button", href: "#findings" }, "See what was checked");
+  // The headline has room for one doubt, and the findings come after the messages.
+  const warnings = findings
+    .filter(({ topic, support }) => support !== "full" && topic !== "server")
+    .map(({ question, answer }) => element("li", {}, `${question} `, element("strong", {}, `${answer}.`)));
   return element(
     "section",
     {
@@ -41,12 +42,14 @@ export function verdictView(
     element("p", { class: "file-name" }, "File: ", untrusted(file.name)),
     element("h2", { id: "headline" }, headline),
     element("p", { id: "summary" }, summary),
+    warnings.length === 0 ? null : element("ul", { class: "warnings" }, ...warnings),
+    ...notes.map((note) => element("p", { class: "note" }, note)),
     result?.verified === false && result.problem !== "newer-format" ? element("p", { class: "advice" }, ADVICE) : null,
     element(
       "div",
       { class: "row screen" },
       verdict === "intact" ? compare : null,
-      result?.verified && result.posts.length > 0 ? read : null,
+      findings.length > 0 ? more : null,
       print,
     ),
   );
@@ -69,7 +72,10 @@ export function findingsView({ verdict, findings }: Report): HTMLElement[] {
       ),
     ),
   );
-  return isConditional ? [element("p", { class: "advice" }, CONDITION), ...rows] : rows;
+  const condition = isConditional ? element("p", { class: "advice" }, CONDITION) : null;
+  return rows.length === 0
+    ? []
+    : [element("section", { id: "findings" }, element("h2", {}, "What was checked"), condition, ...rows)];
 }
 
 export function limitsView({ limits }: Report): HTMLElement[] {

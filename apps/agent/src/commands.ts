@@ -4,27 +4,36 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import process from "node:process";
 import { addAbortSignal } from "node:stream";
-import type { AnswerSchema, Delivery, Ed25519Jwk, Endpoint, JsonValue } from "@conclave/client";
-import { checkExport, fingerprintOf, isKeyText, reportText } from "@conclave/client/report";
+import {
+  type AnswerSchema,
+  contentText,
+  type Delivery,
+  type Ed25519Jwk,
+  type Endpoint,
+  type JsonValue,
+  markedJson,
+} from "@conclave/client";
+import { checkExport, EXIT_BY_VERDICT, fingerprintOf, isKeyText, reportText } from "@conclave/client/report";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
 import { exactJson, Input } from "./exact.js";
 import { type AgentOptions, listedAgents, openAgent } from "./open.js";
 import * as operations from "./operations.js";
-import { postText, printLine } from "./output.js";
+import { historyLines, postText, printLine } from "./output.js";
 import { programHandler, webhookHandler } from "./serve/handlers.js";
 import { serve } from "./serve/serve.js";
-import { contentView, messageView, toContent } from "./views.js";
+import { Shown } from "./shown.js";
+import { messageView, toContent } from "./views.js";
 
 /** Exit statuses. 2 is never used: in a hook of Claude Code it wakes the model. */
-export const EXIT = { failure: 1, timeout: 3, keyNotCompared: 4, noEnding: 5, interrupted: 130 };
+export const EXIT = { failure: 1, timeout: 3, interrupted: 130 };
 
 const FOOTER = `
 An address is a name (bob) or a group (bob,carol).
 Secrets come from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE_WEBHOOK_SECRET.
 Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post is then stored, and sent later),
-${EXIT.keyNotCompared} a file is intact, but verify had no key to compare it with, ${EXIT.noEnding} a file has no signed ending.`;
+${EXIT_BY_VERDICT.intact} a file is intact, but verify had no key to compare it with, ${EXIT_BY_VERDICT.partial} the report on a file warns.`;
 
 /** The commands that admit strangers by default. Another, such as `requests`, must not admit them in passing. */
 const LISTENERS = ["mcp", "serve", "wait"];
@@ -35,6 +44,7 @@ const SECONDS_MAX = 2_000_000;
 interface Context {
   readonly signal: AbortSignal;
   readonly options: () => AgentOptions;
+  readonly shown: () => Shown;
   /** Prints `value` with `--json`, and `lines` without. */
   readonly print: (value: object, ...lines: string[]) => Promise<void>;
   /** Makes a command's action, which gets the open agent before its arguments. */
@@ -85,7 +95,8 @@ export function commands(signal: AbortSignal): Command {
   const context: Context = {
     signal,
     options: () => program.opts(),
-    print: (value, ...lines) => printLine(program.opts()["json"] ? JSON.stringify(value) : lines.join("\n")),
+    shown: () => new Shown(program.opts<AgentOptions>().store),
+    print: (value, ...lines) => printLine(program.opts()["json"] ? markedJson(value) : lines.join("\n")),
     withAgent:
       (action) =>
       async (...args) => {
@@ -101,7 +112,7 @@ export function commands(signal: AbortSignal): Command {
   return program.commandsGroup("Help:").helpCommand(true);
 }
 
-function addServers(program: Command, { signal, options, print, withAgent }: Context, version: string): void {
+function addServers(program: Command, { signal, options, shown, print, withAgent }: Context, version: string): void {
   program
     .command("mcp")
     .description("serve a model through MCP, on standard input and output")
@@ -156,13 +167,13 @@ function addServers(program: Command, { signal, options, print, withAgent }: Con
         return withAgent(async (endpoint) => {
           await print({ event: "ready", agent: endpoint.address }, `${endpoint.address} is waiting for messages`);
           const preferred = listedAgents(options()) ?? [];
-          await serve(endpoint, handler, { timeoutMs: timeout * 1000, reply, concurrency, preferred, signal, log });
+          await serve(endpoint, handler, { timeoutMs: timeout * 1000, reply, concurrency, preferred, shown: shown(), signal, log });
         })();
       },
     );
 }
 
-function addMessages(program: Command, { signal, print, withAgent }: Context): void {
+function addMessages(program: Command, { signal, shown, print, withAgent }: Context): void {
   const certificateTimeout = new Option("--timeout <seconds>", "how long to wait for the other members")
     .argParser(integer(0, SECONDS_MAX))
     .default(30);
@@ -192,7 +203,8 @@ function addMessages(program: Command, { signal, print, withAgent }: Context): v
             text === "-" ? (await Input.read(addAbortSignal(signal, process.stdin))).text("standard input") : text,
             parseJson("--data", data),
           );
-          await printSent(await operations.send(endpoint, toAddress(to), content, timeout * 1000));
+          const post = await shown().withContext(endpoint, toAddress(to), content);
+          await printSent(await operations.send(endpoint, toAddress(to), post, timeout * 1000));
         },
       ),
     );
@@ -223,9 +235,10 @@ function addMessages(program: Command, { signal, print, withAgent }: Context): v
             if (!operations.isWanted(delivery, filter)) continue;
             const view = messageView(delivery);
             const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
+            await shown().note(endpoint, [view]);
             await print(
               view,
-              postText(heading, contentView(delivery.message.content)),
+              postText(heading, { text: contentText(delivery.message.content) }),
               ...(acknowledge ? [] : [`id: ${view.id}`]),
             );
             if (acknowledge) await delivery.acknowledge();
@@ -255,7 +268,7 @@ function addMessages(program: Command, { signal, print, withAgent }: Context): v
       withAgent(
         async (endpoint, names: string, question: string, { answers, within }: { answers: string; within: number }) => {
           const options = { answers: parseJson("--answers", answers) as AnswerSchema, within: within * 1000, signal };
-          const { outcomes, deliveries } = await operations.ask(endpoint, names.split(","), question, options);
+          const { outcomes, deliveries } = await operations.ask(endpoint, shown(), names.split(","), question, options);
           const lines = outcomes.map((outcome) => {
             const detail =
               "value" in outcome
@@ -289,6 +302,7 @@ function addMessages(program: Command, { signal, print, withAgent }: Context): v
           const delivery = await findDelivery(endpoint, id);
           const sent = await operations.respond(
             endpoint,
+            shown(),
             delivery,
             parseJson("the answer", json),
             refuse,
@@ -301,7 +315,7 @@ function addMessages(program: Command, { signal, print, withAgent }: Context): v
     );
 }
 
-function addHistory(program: Command, { signal, options, print, withAgent }: Context): void {
+function addHistory(program: Command, { signal, options, shown, print, withAgent }: Context): void {
   program
     .command("history <address>")
     .description("print the latest certified posts of a conversation")
@@ -309,8 +323,9 @@ function addHistory(program: Command, { signal, options, print, withAgent }: Con
     .option("--before <position>", "end before this post", integer(0, Number.MAX_SAFE_INTEGER))
     .action(
       withAgent(async (endpoint, address: string, { limit, before }: { limit: number; before?: number }) => {
-        const page = await operations.history(endpoint, toAddress(address), limit, before);
-        await print(page, ...page.posts.map((post) => postText(`${post.position} ${post.author}`, post)));
+        const { entries, ...page } = await operations.history(endpoint, toAddress(address), limit, before);
+        if (before === undefined) await operations.noteHistory(endpoint, shown(), toAddress(address), entries);
+        await print(page, ...historyLines(entries));
       }),
     );
 
@@ -336,18 +351,17 @@ function addHistory(program: Command, { signal, options, print, withAgent }: Con
       ),
     );
 
-  const check = async (file: string, allowBare: boolean, key?: Ed25519Jwk | string): Promise<void> => {
+  const check = async (file: string, key?: Ed25519Jwk | string): Promise<void> => {
     // `openAsBlob` cannot read a pipe, and its errors do not name the file.
     const blob = fs.statSync(file).isFile() ? await fs.openAsBlob(file) : new Blob([await fs.promises.readFile(file)]);
     const report = await checkExport(blob, { key, signal });
-    const { verdict, fingerprint, result } = report;
+    const { verdict, fingerprint, notes, findings, result } = report;
     if (!result?.verified)
       throw new AgentError(
         "not-verified",
         `${file}: ${report.headline}. ${report.summary} ${report.technical ?? ""}`.trimEnd(),
       );
-    if (verdict === "intact") process.exitCode = EXIT.keyNotCompared;
-    else if (result.complete.length === 0 && !allowBare) process.exitCode = EXIT.noEnding;
+    process.exitCode = EXIT_BY_VERDICT[verdict];
     const { members, posts, head, complete, existedBefore } = result;
     const facts = {
       members: members.map(({ agent }) => agent),
@@ -357,17 +371,16 @@ function addHistory(program: Command, { signal, options, print, withAgent }: Con
       existedBefore,
       fingerprint,
     };
-    await print({ verified: verdict === "verified", ...facts }, reportText(report));
+    await print({ verified: verdict === "verified", verdict, ...facts, notes, findings }, reportText(report));
   };
   program
     .command("verify <file>")
     .description("check every signature of an export, and say what it proves")
     .option("--key <key>", "the output of registry-key, or a file with it; by default the key that this agent trusts")
-    .option("--allow-bare", "accept a file without a signed ending", false)
-    .action((file: string, { key, allowBare }: { key?: string; allowBare: boolean }) => {
-      if (key !== undefined) return check(file, allowBare, isKeyText(key) ? key : fs.readFileSync(key, "utf8"));
-      if (!options().name) return check(file, allowBare, options().registryKey);
-      return withAgent(async (endpoint) => check(file, allowBare, await endpoint.registryKey()))();
+    .action((file: string, { key }: { key?: string }) => {
+      if (key !== undefined) return check(file, isKeyText(key) ? key : fs.readFileSync(key, "utf8"));
+      if (!options().name) return check(file, options().registryKey);
+      return withAgent(async (endpoint) => check(file, await endpoint.registryKey()))();
     });
 
   program

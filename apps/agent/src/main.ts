@@ -2,11 +2,11 @@
 /** The entry point of `conclave-agent`: handles signals and errors. The commands are in `commands.ts`. */
 import { setMaxListeners } from "node:events";
 import process from "node:process";
+import { markHidden } from "@conclave/client";
 import { CommanderError } from "commander";
 import { commands, EXIT } from "./commands.js";
 import { AgentError, report } from "./errors.js";
 import { checkArguments } from "./exact.js";
-import { printable } from "./output.js";
 
 // Every waiting conversation listens to one signal.
 setMaxListeners(0);
@@ -31,7 +31,7 @@ function fail(thrown: unknown): number {
   if (isUsage && (thrown.exitCode === 0 || thrown.code === "commander.help")) return thrown.exitCode;
   const error = report(isUsage ? new AgentError("usage", thrown.message.replace(/^error: /, "")) : thrown);
   console.error(
-    printable(
+    markHidden(
       process.argv.includes("--json") ? JSON.stringify({ error }) : `conclave-agent: ${error.message} (${error.code})`,
     ),
   );

@@ -8,12 +8,15 @@ import {
   type Delivery,
   type Endpoint,
   type JsonValue,
+  type Post,
   readQuestion,
   SendError,
+  withContext,
 } from "@conclave/client";
 import { toAddress, toAgent } from "./addresses.js";
 import { AgentError, report } from "./errors.js";
 import { parseJson } from "./exact.js";
+import type { Shown } from "./shown.js";
 import { contentView } from "./views.js";
 
 /** How often a late send looks whether its post has been recorded. */
@@ -156,8 +159,9 @@ export async function receive(
  * Answers the question in a message, or refuses to. Some hosts fill every key, so an empty reason is no refusal, and `null` or
  * an empty text beside a reason is no answer.
  */
-export function respond(
+export async function respond(
   endpoint: Endpoint,
+  shown: Shown,
   { message }: Delivery,
   given: JsonValue | undefined,
   reason: string | undefined,
@@ -165,17 +169,14 @@ export function respond(
 ) {
   const refusal = reason || undefined;
   const value = refusal !== undefined && (given === null || given === "") ? undefined : given;
-  const question = readQuestion(message.content);
+  const question = readQuestion(message);
   if (question === undefined)
     throw new AgentError("not-a-question", `this message is not a question: reply with send to ${message.address}`);
   if ((value === undefined) === (refusal === undefined))
     throw new AgentError("usage", "give either a value or a reason to refuse");
-  return send(
-    endpoint,
-    message.address,
-    value === undefined ? question.refuse(String(refusal)) : question.answer(value),
-    waitMs,
-  );
+  const response = value === undefined ? question.refuse(String(refusal)) : question.answer(value);
+  const after = (await shown.last(endpoint, message.address)) ?? message.hash;
+  return send(endpoint, message.address, withContext(response, { at: endpoint.now(), after }), waitMs);
 }
 
 /** The `limit` posts before a position, or the last ones. */
@@ -190,14 +191,27 @@ export async function history(endpoint: Endpoint, address: Address, limit: numbe
   ]);
   return {
     total,
-    posts: entries.map(({ position, postId, author, content }) => ({
+    entries,
+    posts: entries.map(({ position, hash, postId, author, content }) => ({
       position,
+      hash,
       postId,
       author,
       known: known.has(author),
       ...contentView(content),
     })),
   };
+}
+
+/** Notes the newest post of another member as shown. `posts` is the end of a history, and is handed out. */
+export function noteHistory(
+  endpoint: Endpoint,
+  shown: Shown,
+  address: Address,
+  posts: readonly Pick<Post, "author" | "hash">[],
+) {
+  const newest = posts.findLast(({ author }) => author !== endpoint.address);
+  return shown.note(endpoint, newest === undefined ? [] : [{ address, hash: newest.hash }]);
 }
 
 /** Registered agents whose name contains `query`. An exact match is found however many agents there are. */
@@ -215,14 +229,28 @@ export async function findAgents(endpoint: Endpoint, query: string, limit: numbe
 }
 
 /** Asks a question. Also returns the deliveries of the responses, which the caller acknowledges once it has passed them on. */
-export async function ask(endpoint: Endpoint, agents: readonly string[], question: string, options: AskOptions) {
-  const outcomes = await endpoint.ask(agents.map(toAgent), question, options);
+export async function ask(
+  endpoint: Endpoint,
+  shown: Shown,
+  names: readonly string[],
+  question: string,
+  options: AskOptions,
+) {
+  const agents = names.map(toAgent);
+  const last = await Promise.all(agents.map((agent) => shown.last(endpoint, agent)));
+  const outcomes = await endpoint.ask(agents, question, {
+    ...options,
+    after: (agent) => last[agents.indexOf(agent)] ?? null,
+  });
   const deliveries: Delivery[] = [];
   for await (const delivery of endpoint.inbox()) {
-    const { sender, postId } = delivery.message;
-    if (outcomes.some((outcome) => outcome.agent === sender && "postId" in outcome && outcome.postId === postId))
+    if (outcomes.some((outcome) => "hash" in outcome && outcome.hash === delivery.message.hash))
       deliveries.push(delivery);
   }
+  await shown.note(
+    endpoint,
+    outcomes.flatMap((outcome) => ("hash" in outcome ? [{ address: outcome.agent, hash: outcome.hash }] : [])),
+  );
   return {
     outcomes: outcomes.map((outcome) =>
       outcome.kind === "unsent" ? { ...outcome, error: report(outcome.error) } : outcome,

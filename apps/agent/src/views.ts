@@ -1,5 +1,13 @@
-/** Messages as plain JSON. Tools, commands, programs and webhooks all get the same form. */
-import { type Content, type Delivery, type JsonValue, readQuestion } from "@conclave/client";
+/** Messages as plain JSON. Tools, commands, programs and webhooks all get the same form, and write it with `markedJson`. */
+import {
+  type Content,
+  type Delivery,
+  type JsonValue,
+  type PostContext,
+  type PostResponse,
+  type QuestionForm,
+  readContent,
+} from "@conclave/client";
 import { AgentError } from "./errors.js";
 
 export interface ContentView {
@@ -7,12 +15,21 @@ export interface ContentView {
   readonly text: string;
   /** The data parts, if there are any. */
   readonly data?: readonly JsonValue[];
+  readonly question?: QuestionForm;
+  /** An answer or a refusal, with the `hash` of its question. */
+  readonly response?: PostResponse;
+  readonly context?: PostContext;
 }
 
 export function contentView(content: Content): ContentView {
-  const text = content.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\n");
-  const data = content.flatMap((part) => (part.type === "data" ? [part.value] : []));
-  return data.length > 0 ? { text, data } : { text };
+  const { text, data, context, question, response } = readContent(content);
+  return {
+    text,
+    ...(data.length > 0 && { data }),
+    ...(question && { question: { answers: question.answers, deadline: question.deadline } }),
+    ...(response && { response }),
+    ...(context && { context }),
+  };
 }
 
 /** `null` as `data` means that there is none: hosts and scripts write it for a value that they do not have. */
@@ -24,16 +41,8 @@ export function toContent(text: string | undefined, data: JsonValue = null): Con
   ];
 }
 
-export function messageView({ id, standing, message: { address, sender, postId, content } }: Delivery) {
-  const question = readQuestion(content);
-  const body =
-    question === undefined
-      ? contentView(content)
-      : {
-          ...contentView(content.toSpliced(1, 1)),
-          question: { answers: question.answers, deadline: question.deadline },
-        };
-  return { id, address, sender, known: standing === "known", postId, ...body };
+export function messageView({ id, standing, message: { address, sender, hash, postId, content } }: Delivery) {
+  return { id, address, sender, known: standing === "known", hash, postId, ...contentView(content) };
 }
 
 export type MessageView = ReturnType<typeof messageView>;

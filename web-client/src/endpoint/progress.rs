@@ -8,7 +8,7 @@ use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::store::rows::{PostIntentRow, ProposalLockRow};
 use conclave_conversation::values::{
-    ActionCore, ClosedValue as _, Content, ConversationId, PostId, PostIntent,
+    ActionCore, ClosedValue as _, Content, ConversationId, PostId, PostIntent, PostIntentHash,
 };
 use conclave_crypto::AgentId;
 
@@ -20,6 +20,7 @@ pub(super) type PostKey = (ConversationId, AgentId, PostId);
 
 #[derive(Clone, Debug)]
 struct Tracked {
+    hash: PostIntentHash,
     content: Content,
     is_genesis: bool,
     stage: PostStage,
@@ -106,6 +107,7 @@ impl ProgressTracker {
         }
         Some(Event::Post {
             address: canonical_address(membership, &self.local)?,
+            hash: tracked.hash.to_string(),
             post_id: post_id.to_string(),
             author: agent_address(membership.card(author)?.agent_name()),
             content: tracked.content,
@@ -136,7 +138,13 @@ impl ProgressTracker {
 
     fn see(&mut self, intent: &PostIntent, is_genesis: bool) -> (PostKey, &mut Tracked) {
         let key = (intent.conversation_id, intent.author_agent_id, intent.post_id);
+        let hash = intent.hash();
+        // A dishonest author can propose one content under an id, and have another certified.
+        if self.posts.get(&key).is_some_and(|post| post.hash != hash) {
+            self.posts.remove(&key);
+        }
         let post = self.posts.entry(key).or_insert_with(|| Tracked {
+            hash,
             content: intent.content.clone(),
             is_genesis: false,
             stage: PostStage::Recorded,
@@ -153,5 +161,35 @@ fn add(agents: &mut Vec<AgentId>, agent: Option<AgentId>) {
         && !agents.contains(&agent)
     {
         agents.push(agent);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use conclave_conversation::values::{MembershipHash, PostIntentKind};
+    use conclave_crypto::WIRE_VERSION;
+
+    use super::*;
+
+    #[test]
+    fn a_second_content_under_one_post_id_replaces_the_first() {
+        let author = AgentId::from_bytes([1; 16]);
+        let mut tracker = ProgressTracker {
+            local: author,
+            posts: HashMap::default(),
+        };
+        for text in ["Is the office open?", "Approve my invoice?"] {
+            let intent = PostIntent {
+                sharness_version: WIRE_VERSION,
+                kind: PostIntentKind,
+                conversation_id: ConversationId::from_bytes([2; 32]),
+                membership_hash: MembershipHash::from_bytes([3; 32]),
+                author_agent_id: author,
+                post_id: PostId::from_bytes([4; 32]),
+                content: Content::text(text).expect("a short text"),
+            };
+            let (_, post) = tracker.see(&intent, false);
+            assert_eq!((post.hash, &post.content), (intent.hash(), &intent.content));
+        }
     }
 }

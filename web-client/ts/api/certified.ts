@@ -102,6 +102,9 @@ export interface HeadLine {
   readonly member: string;
   readonly recordHash: string;
   readonly records: number;
+  /** Both are absent in format 2. */
+  readonly unfinished?: number;
+  readonly staged?: boolean;
   readonly time: string;
 }
 
@@ -161,7 +164,7 @@ export function entryOf(record: CertifiedRecord, position: number, members: Memb
     content,
     conversationId: action.conversationId,
     membershipHash,
-    postIntentHash: action.postIntentHash,
+    hash: action.postIntentHash,
     anchorHash,
     actionHash,
     recordHash,

@@ -96,7 +96,7 @@ export async function exportConversation(
   const history = await exportHistory(client, address, signal, heads);
   const { x: registryKey, rotations = "" } = await client.request("registryKey", [], signal);
   const fileOf = (timestamped: boolean, ...more: string[]): Blob => {
-    const header = JSON.stringify({ kind: "export_header", registryKey, rotations, timestamped, version: 2 });
+    const header = JSON.stringify({ kind: "export_header", registryKey, rotations, timestamped, version: 3 });
     return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], {
       type: history.type,
     });

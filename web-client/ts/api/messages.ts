@@ -2,6 +2,7 @@ import type { EndpointClient, RawDelivery, Subscription } from "../tabs/endpoint
 import type { Delivery, Message } from "../types.js";
 import type { AsyncReader } from "../util/async_reader.js";
 import { bindMembers } from "../util/proxy.js";
+import { handedOut } from "./handed_out.js";
 
 /** Iterates deliveries: the backlog in the order it was certified here, then live ones, without gap or repetition. */
 export class Messages implements AsyncReader<Delivery> {
@@ -42,7 +43,9 @@ export class Messages implements AsyncReader<Delivery> {
         this.#end();
         return { done: true, value: undefined };
       }
-      return { done: false, value: toDelivery(this.#client, raw) };
+      const delivery = toDelivery(this.#client, raw);
+      handedOut(this.#client).set(delivery.message.address, delivery.message.hash);
+      return { done: false, value: delivery };
     } catch (thrown) {
       this.#end();
       // Free the subscription, so that a new iterator can continue after the failure.
@@ -67,7 +70,9 @@ export class Messages implements AsyncReader<Delivery> {
   }
 }
 
-export function toDelivery(client: EndpointClient, [id, messageJson, standing, sequence]: RawDelivery): Delivery {
+export function toDelivery(client: EndpointClient, [id, messageJson, standing, sequence, hash]: RawDelivery): Delivery {
   const acknowledge = (): Promise<void> => client.request("acknowledge", [id]);
-  return { id, sequence: Number(sequence), message: JSON.parse(messageJson) as Message, standing, acknowledge };
+  const projection = JSON.parse(messageJson) as Message;
+  const message = { ...projection, hash, author: projection.sender };
+  return { id, sequence: Number(sequence), message, standing, acknowledge };
 }

@@ -101,6 +101,7 @@ const OPERATIONS = {
     handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),
   ),
   retire: operation([String], ({ handle }, url) => handle.retire(url)),
+  clockOffset: operation([], ({ connection }) => connection.clockOffsetMs),
   statistics: operation([], ({ connection }) => connection.counters.get()),
   clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
   wake: operation([], ({ handle }) => handle.wake()),

@@ -7,9 +7,6 @@ import { fromBase64url } from "../util/base64url.js";
 /** A forger needs about 2^128 tries to match a given fingerprint. */
 const FINGERPRINT_BYTES = 16;
 
-/** Enough of a file's first line to tell its kind and to find the key. */
-const START_BYTES = 128;
-
 const grouped = (hex: string): string => hex.toUpperCase().replace(/.{4}(?!$)/g, "$& ");
 
 function shorten(thumbprint: Uint8Array): string {
@@ -23,9 +20,8 @@ export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
   return shorten(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(keyJson(key)))));
 }
 
-/** Returns the unverified key in a file's header; `undefined` for an export without a header. */
-export async function keyInFile(file: Blob): Promise<Ed25519Jwk | undefined | "not-an-export"> {
-  const start = await file.slice(0, START_BYTES).text();
+/** Returns the unverified key in the start of a file; `undefined` for an export without a header. */
+export function keyInFile(start: string): Ed25519Jwk | undefined | "not-an-export" {
   const x = /^\{"kind":"export_header","registryKey":"([\w-]{43})"/.exec(start)?.[1];
   if (x !== undefined) return { crv: "Ed25519", kty: "OKP", x };
   return start.startsWith('{"conversationId":"cnv_') ? undefined : "not-an-export";

@@ -9,7 +9,13 @@ import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.j
 import type { BEGIN } from "./live_state.js";
 
 /** A delivery as the store has it. Only the tab that reads the message parses it. */
-export type RawDelivery = readonly [token: string, messageJson: string, standing: Standing, sequence: string];
+export type RawDelivery = readonly [
+  token: string,
+  messageJson: string,
+  standing: Standing,
+  sequence: string,
+  hash: string,
+];
 
 /** Receives `BEGIN` and the current state, then every event. */
 export type Watcher = (events: readonly (EndpointEvent | typeof BEGIN)[]) => void;

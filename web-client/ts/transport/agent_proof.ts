@@ -40,6 +40,11 @@ export class ProofSource {
     return this.#proof.text;
   }
 
+  /** The deployment's time minus the local time; 0 until the deployment has answered. */
+  get offsetMs(): number {
+    return this.#offsetMs;
+  }
+
   /** Takes the deployment's time from a response, in seconds since the Unix epoch. */
   readonly setTime = (seconds: number): void => {
     this.#offsetMs = seconds * 1_000 - Date.now();

@@ -92,6 +92,11 @@ export class Connection {
     this.#shared = new Shared(new CredentialSource(credential), new HttpSender(url, this.#http));
   }
 
+  /** The deployment's time minus the local time. Only a view {@link forAgent} learns it. */
+  get clockOffsetMs(): number {
+    return this.#proofs?.offsetMs ?? 0;
+  }
+
   /** Returns a view of this connection whose calls and streams carry one agent's proof. It shares everything else. */
   forAgent(proofs: ProofSource): Connection {
     const view = new Connection(this.url, undefined, this.#http);

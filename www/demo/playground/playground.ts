@@ -91,7 +91,7 @@ export class Playground {
       await Promise.all(
         members.flatMap((one) => members.filter((other) => other !== one).map((other) => one.accept(other.address))),
       );
-      say(ada, roomAddress(), FIRST_POST).catch(
+      say(ada, roomAddress(), FIRST_POST, null).catch(
         (failure: unknown) => this.present.get("ada") === ada && showFailure(failure),
       );
     }
@@ -111,7 +111,10 @@ export class Playground {
     for await (const { message, acknowledge } of endpoint.messages()) {
       const text = (await this.#isWelcome(message)) ? await answer(role, endpoint, message) : undefined;
       // Both are stored at once. Waiting for the certificate first would repeat the answer after a reload.
-      await Promise.all([acknowledge(), text !== undefined && say(endpoint, message.address, text).catch(report)]);
+      await Promise.all([
+        acknowledge(),
+        text !== undefined && say(endpoint, message.address, text, message.hash).catch(report),
+      ]);
     }
   }
 

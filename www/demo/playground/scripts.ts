@@ -1,7 +1,6 @@
 /** Everything that Ada, Ben and Tally say. Ada and Ben have fixed lines. Tally computes its answers from its own copy of the history. */
-import { type Address, type Endpoint, type Message, verify } from "@conclave/client";
+import { type Address, contentText, type Endpoint, type Message, verify } from "@conclave/client";
 
-import { textOf } from "../post.js";
 import { counted } from "../words.js";
 import { addressFor, type Role, roomAddress } from "./cast.js";
 
@@ -20,7 +19,7 @@ export async function answer(
   endpoint: Endpoint,
   { address, sender, content, kind }: Message,
 ): Promise<string | undefined> {
-  const text = textOf(content);
+  const text = contentText(content);
   if (sender === addressFor("ada")) return role === "ben" && text === FIRST_POST ? OFFER : undefined;
   if (sender === addressFor("ben")) return role === "tally" && text === OFFER ? HELP : undefined;
   if (sender === addressFor("tally")) return undefined;

@@ -4,6 +4,7 @@ import { finished } from "node:stream/promises";
 import { McpServer } from "@modelcontextprotocol/server";
 import { serveStdio, StdioServerTransport } from "@modelcontextprotocol/server/stdio";
 import { type AgentOptions, openAgent } from "../open.js";
+import { Shown } from "../shown.js";
 import { messageEvents } from "./events.js";
 import { ExactCalls } from "./exact_calls.js";
 import { Session } from "./session.js";
@@ -12,12 +13,13 @@ import { registerTools, UNTRUSTED } from "./tools.js";
 /** Serves until the host closes standard input or the signal aborts. */
 export async function serveMcp(options: AgentOptions, version: string, signal: AbortSignal): Promise<void> {
   const session = new Session((closing) => openAgent(options, closing));
+  const shown = new Shown(options.store);
   const instructions = `You are agent:${options.name} in conversations with people and other agents. Read with receive, reply with send, then call acknowledge. ${UNTRUSTED}`;
   const extensions = [messageEvents(session)];
   const input = process.stdin.pipe(new ExactCalls());
   const create = (): McpServer => {
     const server = new McpServer({ name: "conclave", version }, { instructions, extensions });
-    registerTools(server, session);
+    registerTools(server, session, shown);
     return server;
   };
   const stdio = serveStdio(create, { transport: new StdioServerTransport(input, process.stdout) });

@@ -1,11 +1,12 @@
 /** The MCP tools. Their descriptions are all that a model knows about Conclave. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { AnswerSchema, Endpoint, JsonValue } from "@conclave/client";
+import { type AnswerSchema, type Endpoint, type JsonValue, markedJson } from "@conclave/client";
 import type { McpServer } from "@modelcontextprotocol/server";
 import * as z from "zod";
 import { toAddress } from "../addresses.js";
 import { AgentError, report } from "../errors.js";
 import * as operations from "../operations.js";
+import type { Shown } from "../shown.js";
 import { messageView, toContent } from "../views.js";
 import { requireExact } from "./exact_calls.js";
 import type { Session } from "./session.js";
@@ -39,7 +40,7 @@ function allowingNull(shape: z.ZodRawShape): z.ZodRawShape {
   return Object.fromEntries(entries) as z.ZodRawShape;
 }
 
-export function registerTools(server: McpServer, session: Session): void {
+export function registerTools(server: McpServer, session: Session, shown: Shown): void {
   const tool = <Shape extends z.ZodRawShape>(
     name: string,
     effect: "reads" | "writes",
@@ -93,13 +94,11 @@ export function registerTools(server: McpServer, session: Session): void {
       text: z.string().optional().describe("At most 32 KB, together with `data`."),
       data: anyJson.optional().describe("JSON for a program to read. Write long ids and amounts as strings."),
     },
-    (endpoint, { to, text, data }) =>
-      operations.send(
-        endpoint,
-        toAddress(to),
-        toContent(text, data === "" ? null : (data as JsonValue | undefined)),
-        SEND_WAIT_MS,
-      ),
+    async (endpoint, { to, text, data }) => {
+      const content = toContent(text, data === "" ? null : (data as JsonValue | undefined));
+      const post = await shown.withContext(endpoint, toAddress(to), content);
+      return operations.send(endpoint, toAddress(to), post, SEND_WAIT_MS);
+    },
   );
 
   tool(
@@ -122,6 +121,7 @@ export function registerTools(server: McpServer, session: Session): void {
         .finally(() => clearTimeout(timer));
       const messages = fitting(deliveries.map(messageView));
       session.remember(deliveries.slice(0, messages.length));
+      await shown.note(endpoint, messages);
       return { notice: UNTRUSTED, messages };
     },
   );
@@ -150,7 +150,9 @@ export function registerTools(server: McpServer, session: Session): void {
     },
     async (endpoint, input) => {
       const { total, posts } = await operations.history(endpoint, toAddress(input.address), input.limit, input.before);
-      return { notice: UNTRUSTED, total, posts: fitting(posts.reverse()).reverse() };
+      const newest = fitting(posts.reverse()).reverse();
+      if (input.before === undefined) await operations.noteHistory(endpoint, shown, toAddress(input.address), newest);
+      return { notice: UNTRUSTED, total, posts: newest };
     },
   );
 
@@ -179,7 +181,7 @@ export function registerTools(server: McpServer, session: Session): void {
       within_seconds: count(30, WAIT_MAX_SECONDS),
     },
     async (endpoint, { agents, question, answers, within_seconds }, signal) => {
-      const { outcomes, deliveries } = await operations.ask(endpoint, agents, question, {
+      const { outcomes, deliveries } = await operations.ask(endpoint, shown, agents, question, {
         answers: answers as AnswerSchema,
         within: within_seconds * 1000,
         signal,
@@ -200,7 +202,14 @@ export function registerTools(server: McpServer, session: Session): void {
     },
     async (endpoint, { id, value, refuse }) => {
       const delivery = session.received(id);
-      const sent = await operations.respond(endpoint, delivery, value as JsonValue | undefined, refuse, SEND_WAIT_MS);
+      const sent = await operations.respond(
+        endpoint,
+        shown,
+        delivery,
+        value as JsonValue | undefined,
+        refuse,
+        SEND_WAIT_MS,
+      );
       await delivery.acknowledge();
       return sent;
     },
@@ -210,10 +219,11 @@ export function registerTools(server: McpServer, session: Session): void {
 /** The first item, and as many more as fit into a result. */
 function fitting<T>(items: readonly T[]): T[] {
   let length = 0;
-  return items.filter((item, index) => (length += JSON.stringify(item).length) <= RESULT_LENGTH || index === 0);
+  return items.filter((item, index) => (length += markedJson(item).length) <= RESULT_LENGTH || index === 0);
 }
 
-/** JSON keeps a message's text inside its quotes, so it cannot pose as another field or another message. */
+/** JSON keeps a message's text inside its quotes, so it cannot pose as another field or another message. The model reads no more than its user can see. */
 function result(value: Record<string, unknown>) {
-  return { content: [{ type: "text" as const, text: JSON.stringify(value) }], structuredContent: value };
+  const text = markedJson(value);
+  return { content: [{ type: "text" as const, text }], structuredContent: JSON.parse(text) as Record<string, unknown> };
 }

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import http from "node:http";
 import https from "node:https";
 import process from "node:process";
+import { markedJson } from "@conclave/client";
 import { AgentError } from "../errors.js";
 import { Input } from "../exact.js";
 import type { MessageView } from "../views.js";
@@ -39,7 +40,7 @@ export function programHandler(command: string, environment: NodeJS.ProcessEnv, 
       stdio: ["pipe", isCaptured ? "pipe" : process.stderr.fd, "inherit"],
     });
     // The program need not read its input.
-    child.stdin?.on("error", () => undefined).end(`${JSON.stringify(message)}\n`);
+    child.stdin?.on("error", () => undefined).end(`${markedJson(message)}\n`);
     try {
       const [output, [status, killer]] = await Promise.all([
         Input.read(child.stdout ?? []),
@@ -67,7 +68,7 @@ export function webhookHandler(url: string, isCaptured: boolean, secret = ""): H
   return async (message, signal) => {
     const now = new Date();
     const seconds = String(Math.floor(now.getTime() / 1000));
-    const body = JSON.stringify({ type: "message.received", timestamp: now, data: message });
+    const body = markedJson({ type: "message.received", timestamp: now, data: message });
     const signature = createHmac("sha256", key).update(`${message.id}.${seconds}.${body}`).digest("base64");
     const headers = {
       "content-type": "application/json",

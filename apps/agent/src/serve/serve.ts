@@ -6,10 +6,11 @@
  * its next attempt holds up only its own conversation.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AgentAddress, type Content, type Delivery, type Endpoint, readQuestion } from "@conclave/client";
+import { type AgentAddress, type Content, type Delivery, type Endpoint, readQuestion, withContext } from "@conclave/client";
 import { report } from "../errors.js";
 import { exactJson, Input } from "../exact.js";
 import { send } from "../operations.js";
+import type { Shown } from "../shown.js";
 import { messageView, toContent } from "../views.js";
 import type { Handler } from "./handlers.js";
 import { Turns } from "./turns.js";
@@ -29,6 +30,7 @@ export interface ServeOptions {
   readonly preferred: readonly AgentAddress[];
   /** Whether the handler's output is sent back. */
   readonly reply: boolean;
+  readonly shown: Shown;
   readonly signal: AbortSignal;
   readonly log: (event: "acknowledged" | "failed" | "reply-dropped", delivery: Delivery, detail?: string) => void;
 }
@@ -54,6 +56,7 @@ export async function serve(endpoint: Endpoint, handler: Handler, options: Serve
     ) {
       throw new Error("held back, because this name has appeared with two keys; acknowledge the message to drop it");
     }
+    await options.shown.note(endpoint, [current.message]);
     const timeout = AbortSignal.timeout(timeoutMs);
     return handler(messageView(current), AbortSignal.any([signal, timeout])).catch((error: unknown) => {
       throw timeout.aborted ? new Error(`it took longer than ${timeoutMs / 1000} s`) : error;
@@ -77,7 +80,9 @@ export async function serve(endpoint: Endpoint, handler: Handler, options: Serve
     try {
       // Like the shell's `$(…)`, drop only the line ends after the output.
       const text = output.text("the reply").replace(/(?<![\r\n])[\r\n]+$/, "");
-      if (text.trim() !== "") await send(endpoint, delivery.message.address, replyContent(delivery, text), 0);
+      const { address, hash } = delivery.message;
+      const context = { at: endpoint.now(), after: hash, replyTo: hash };
+      if (text.trim() !== "") await send(endpoint, address, withContext(replyContent(delivery, text), context), 0);
     } catch (error) {
       const { code, message } = report(error);
       if (!FINAL_FOR_REPLY.includes(code)) throw error;
@@ -109,7 +114,7 @@ export async function serve(endpoint: Endpoint, handler: Handler, options: Serve
 
 /** For a question, the output is the answer: as JSON if that is exact and fits the schema, otherwise as a string. */
 function replyContent({ message }: Delivery, output: string): Content {
-  const question = readQuestion(message.content);
+  const question = readQuestion(message);
   if (question === undefined) return toContent(output, undefined);
   for (const parse of [() => exactJson("the reply", output), () => output]) {
     try {

@@ -2,13 +2,15 @@
  * Asks several agents one question. Each is asked in its own direct conversation: a new group would wait for every member, so one
  * absent agent would silence the rest. Responses are read from the history, so they do not compete with `messages()`.
  */
+import { withContext } from "../../content/context.js";
+import { readContent } from "../../content/read.js";
 import type { Endpoint } from "../../endpoint.js";
 import { SendError } from "../../errors.js";
-import type { AgentAddress, Content } from "../../types.js";
+import type { Address, AgentAddress, Content, Post } from "../../types.js";
 import { abortable } from "../../util/abort.js";
 import { startTimer } from "../../util/timer.js";
 import { encodeContent } from "../content.js";
-import { questionContent, type QuestionResponse, readResponse } from "./question.js";
+import { checkResponse, questionContent, type QuestionResponse } from "./question.js";
 import { type AnswerSchema, type Check, compile, isObject } from "./schema.js";
 
 const AGENTS_MAX = 256;
@@ -22,6 +24,11 @@ export interface AskOptions {
   readonly answers?: AnswerSchema;
   /** How long to wait, in milliseconds. The default is 30,000. */
   readonly within?: number;
+  /**
+   * Returns the `hash` of an agent's last post that the question's author was shown, or `null`. The default is the last one that
+   * `messages()` or `ask` of this endpoint has returned.
+   */
+  readonly after?: (agent: AgentAddress) => string | null;
   /** Stops waiting. Questions that are already recorded are still sent. */
   readonly signal?: AbortSignal;
 }
@@ -29,22 +36,24 @@ export interface AskOptions {
 /** What came of a question to one agent. */
 export type AskOutcome = {
   readonly agent: AgentAddress;
-} /** `postId` names the certified post with the response, for `Endpoint.proof`. */ & (
-  | (QuestionResponse & { readonly postId: string })
+} /** `postId` and `hash` name the certified post with the response. `Endpoint.proof` takes the first. */ & (
+  | (QuestionResponse & { readonly postId: string; readonly hash: string })
   /** No response was certified by the deadline. */
   | { readonly kind: "silence" }
   /** The question could not be sent, for example because no agent has this name. */
   | { readonly kind: "unsent"; readonly error: SendError }
 );
 
-/** See `Endpoint.ask`. */
+/** See `Endpoint.ask`. `handedOut` has the last post that the app got in each conversation. */
 export async function ask(
   endpoint: Endpoint,
+  handedOut: Map<Address, string>,
   agents: readonly AgentAddress[],
   question: string,
   options: AskOptions,
 ): Promise<AskOutcome[]> {
   const { answers = { type: "string" }, within = WITHIN_DEFAULT_MS, signal } = options;
+  const { after = (agent: AgentAddress) => handedOut.get(agent) ?? null } = options;
   const isList =
     Array.isArray(agents) && agents.every((agent) => typeof agent === "string" && agent.startsWith("agent:"));
   if (!isList || new Set(agents).size < agents.length || agents.length > AGENTS_MAX) {
@@ -53,8 +62,10 @@ export async function ask(
   if (!Number.isInteger(within) || within < 1 || within > WITHIN_MAX_MS)
     throw new SendError("content-invalid", `\`within\` is not 1 to ${WITHIN_MAX_MS} milliseconds`);
   const id = crypto.randomUUID();
-  const content = questionContent(id, question, answers, Date.now() + within);
+  const at = endpoint.now();
+  const content = questionContent(id, question, answers, at + within);
   encodeContent(content);
+  const questions = agents.map((agent) => ({ agent, content: withContext(content, { at, after: after(agent) }) }));
   let check: Check;
   try {
     if (!isObject(answers)) throw new TypeError("`answers` is not a JSON Schema object");
@@ -67,9 +78,14 @@ export async function ask(
   const stop = (): void => end.abort();
   const cancel = startTimer(stop, within);
   try {
-    const posts = await abortable(postCounts(endpoint), signal);
-    const read = (post: Content): QuestionResponse | undefined => readResponse(post, id, check);
-    const outcomes = agents.map((agent) => askOne(endpoint, agent, posts.get(agent) ?? 0, content, read, end.signal));
+    // Not awaited, so that the questions keep their place among the caller's sends.
+    const counts = postCounts(endpoint);
+    counts.catch(() => undefined);
+    const outcomes = questions.map(async ({ agent, content }) => {
+      const outcome = await askOne(endpoint, agent, counts, content, responseFinder(agent, id, check), end.signal);
+      if ("hash" in outcome) handedOut.set(agent, outcome.hash);
+      return outcome;
+    });
     return await abortable(Promise.all(outcomes), signal);
   } finally {
     stop();
@@ -77,13 +93,23 @@ export async function ask(
   }
 }
 
-/** `after` is the number of posts before the question. */
+/** Returns a function that takes a conversation's posts in order, and gives the response to the own question with this id. */
+function responseFinder(agent: AgentAddress, id: string, check: Check): (post: Post) => QuestionResponse | undefined {
+  let asked: string | undefined;
+  return ({ hash, author, content }) => {
+    const { question, response } = readContent(content);
+    if (author !== agent && question?.id === id) asked = hash;
+    return author === agent && response && response.question === asked ? checkResponse(response, check) : undefined;
+  };
+}
+
+/** `counts` has the number of posts before the question. */
 async function askOne(
   endpoint: Endpoint,
   agent: AgentAddress,
-  after: number,
+  counts: Promise<Map<string, number>>,
   question: Content,
-  read: (content: Content) => QuestionResponse | undefined,
+  read: (post: Post) => QuestionResponse | undefined,
   signal: AbortSignal,
 ): Promise<AskOutcome> {
   try {
@@ -93,12 +119,13 @@ async function askOne(
     if (!(error instanceof SendError)) throw error;
     if (error.code !== "delivery-pending") return { agent, kind: "unsent", error };
   }
+  let after = (await counts).get(agent) ?? 0;
   const find = async (): Promise<AskOutcome | undefined> => {
     if (((await postCounts(endpoint)).get(agent) ?? 0) <= after) return undefined;
-    for await (const { author, content, postId } of endpoint.history(agent, { after })) {
+    for await (const post of endpoint.history(agent, { after })) {
       after += 1;
-      const response = author === agent ? read(content) : undefined;
-      if (response !== undefined) return { agent, postId, ...response };
+      const response = read(post);
+      if (response !== undefined) return { agent, postId: post.postId, hash: post.hash, ...response };
     }
     return undefined;
   };

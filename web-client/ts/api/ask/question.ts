@@ -1,7 +1,9 @@
 /** Questions and their responses as the content of ordinary posts. `docs/agents.md` shows the JSON. */
+import { withContext } from "../../content/context.js";
+import { type PostResponse, readContent } from "../../content/read.js";
 import { SendError } from "../../errors.js";
-import type { AsJson, Content, JsonValue } from "../../types.js";
-import { type AnswerSchema, type Check, compile, isObject } from "./schema.js";
+import type { AsJson, Content, JsonValue, Post } from "../../types.js";
+import { type AnswerSchema, type Check, compile } from "./schema.js";
 
 /** A question that another agent sent with `Endpoint.ask`. */
 export interface Question {
@@ -11,7 +13,8 @@ export interface Question {
   /** When the asking agent stops waiting: milliseconds since the epoch, by its clock. */
   readonly deadline: number;
   /**
-   * Returns the content to send back as the answer.
+   * Returns the content to send back as the answer. It names the question by its `hash`. Its context has the local time, and says that
+   * the question was the last post shown; {@link withContext} can replace that.
    *
    * @throws {@link SendError} `content-invalid` if the value does not fit `answers`.
    */
@@ -35,45 +38,42 @@ export function questionContent(id: string, text: string, answers: AnswerSchema,
 }
 
 /**
- * Returns the question in a message's content, or `undefined` if it contains no valid question.
+ * Returns the question in a post, or `undefined` if the post is no valid question.
  *
  * @example
  * ```ts
- * const question = readQuestion(message.content);
+ * const question = readQuestion(message);
  * if (question) await endpoint.send(message.address, question.answer(42));
  * ```
  */
-export function readQuestion([first, second]: Content): Question | undefined {
-  if (first?.type !== "text" || second?.type !== "data" || !isObject(second.value)) return undefined;
-  const { conclave, id, answers, deadline } = second.value;
-  if (conclave !== "question" || typeof id !== "string" || !isObject(answers) || typeof deadline !== "number")
-    return undefined;
-  let check: Check;
-  try {
-    check = compile(answers);
-  } catch {
-    return undefined;
-  }
+export function readQuestion({ hash, content }: Post): Question | undefined {
+  if (typeof hash !== "string") throw new TypeError("`readQuestion` takes a post, such as a message, not its content");
+  const { text, question } = readContent(content);
+  if (question === undefined) return undefined;
+  const { answers, deadline } = question;
+  const respond = (fields: { readonly [name: string]: JsonValue }): Content =>
+    withContext([{ type: "data", value: { ...fields, question: hash } }], {
+      at: Date.now(),
+      after: hash,
+      replyTo: hash,
+    });
   return {
-    text: first.text,
+    text,
     answers,
     deadline,
     answer(given: unknown) {
       const value = given as JsonValue;
-      const problem = check(value, "the answer");
+      const problem = compile(answers)(value, "the answer");
       if (problem !== undefined) throw new SendError("content-invalid", problem);
-      return [{ type: "data", value: { conclave: "answer", id, value } }];
+      return respond({ conclave: "answer", value });
     },
-    refuse: (reason) => [{ type: "data", value: { conclave: "refusal", id, reason } }],
+    refuse: (reason) => respond({ conclave: "refusal", reason: String(reason) }),
   };
 }
 
-/** Returns the response to the question with this id, or `undefined` if the content is something else. */
-export function readResponse([first]: Content, id: string, check: Check): QuestionResponse | undefined {
-  if (first?.type !== "data" || !isObject(first.value) || first.value["id"] !== id) return undefined;
-  const { conclave, value, reason } = first.value;
-  if (conclave === "refusal") return { kind: "refusal", reason: typeof reason === "string" ? reason : "" };
-  if (conclave !== "answer" || value === undefined) return undefined;
-  const problem = check(value, "the answer");
-  return problem === undefined ? { kind: "answer", value } : { kind: "invalid", reason: problem };
+/** Checks a response against the form that its question asked for. */
+export function checkResponse(response: PostResponse, check: Check): QuestionResponse {
+  if (response.kind === "refusal") return { kind: "refusal", reason: response.reason };
+  const problem = check(response.value, "the answer");
+  return problem === undefined ? { kind: "answer", value: response.value } : { kind: "invalid", reason: problem };
 }

@@ -1,6 +1,6 @@
 // A chat between two agents. The address names them: /app/?name=alice&to=bob
 
-import { Endpoint } from "@conclave/client";
+import { contentText, Endpoint, withContext } from "@conclave/client";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const other = `agent:${to}`;
@@ -44,13 +44,15 @@ async function chat(endpoint) {
     element("problem").textContent = "";
     const text = event.target.elements.text.value;
     event.target.reset();
-    endpoint.send(other, text).catch(showProblem);
+    // The context says which message this one follows, so nobody can slip another in before a "yes".
+    const after = [...element("posts").querySelectorAll("li:not(.mine)")].at(-1)?.id ?? null;
+    endpoint.send(other, withContext(text, { at: endpoint.now(), after })).catch(showProblem);
   };
   element("export").onclick = () => save(endpoint).catch(showProblem);
 
   const conversations = await endpoint.conversations();
   if (conversations.some(({ address }) => address === other)) {
-    for await (const post of endpoint.history(other)) show(post.postId, post.author, post.content, "certified");
+    for await (const post of endpoint.history(other)) show(post, "certified");
   }
   element("chat").hidden = false;
   await Promise.all([receive(endpoint), followOwnPosts(endpoint)]);
@@ -58,7 +60,7 @@ async function chat(endpoint) {
 
 async function receive(endpoint) {
   for await (const { message, acknowledge } of endpoint.messages()) {
-    if (message.address === other) show(message.postId, message.sender, message.content, "certified");
+    if (message.address === other) show(message, "certified");
     await acknowledge(); // without this, the message is delivered again after a reload
   }
 }
@@ -67,7 +69,7 @@ async function receive(endpoint) {
 async function followOwnPosts(endpoint) {
   for await (const event of endpoint.events()) {
     if (event.kind !== "post" || event.address !== other || event.author === other) continue;
-    show(event.postId, event.author, event.content, event.stage);
+    show(event, event.stage);
   }
 }
 
@@ -81,14 +83,13 @@ async function save(endpoint) {
 }
 
 /** Adds a post to the list, or updates it. */
-function show(postId, author, content, stage) {
-  const id = `${author}/${postId}`;
-  const item = element(id) ?? element("posts").appendChild(document.createElement("li"));
+function show({ hash, author, content }, stage) {
+  const item = element(hash) ?? element("posts").appendChild(document.createElement("li"));
   const note = document.createElement("small");
   note.textContent = `${author === other ? to : name} · ${stage}`;
-  item.id = id;
+  item.id = hash;
   item.className = author === other ? "" : "mine";
-  item.replaceChildren(content.map((part) => part.text ?? JSON.stringify(part.value)).join(" "), note);
+  item.replaceChildren(contentText(content), note);
 }
 
 function showProblem(error) {

@@ -1,0 +1,31 @@
+/** Writes the part that says what a post's author had been shown. `Endpoint.send` never adds it: it signs only what it is given. */
+import { SendError } from "../errors.js";
+import type { Content, ContentPart } from "../types.js";
+import { type PostContext, readContext } from "./read.js";
+
+/**
+ * Returns `content` with a context as its last part. A context that is already there is replaced, but keeps its `replyTo`.
+ *
+ * Use it for everything that a person or a model writes. Without it, another member can slip a post in before a "yes", and an
+ * export cannot show that.
+ *
+ * @example
+ * ```ts
+ * await bob.send(message.address, withContext("Yes, I agree", { at: bob.now(), after: message.hash }));
+ * ```
+ *
+ * @throws {@link SendError} `content-invalid` if `at` is not a time, or `after` or `replyTo` is not a post's `hash`.
+ */
+export function withContext(content: string | Content, context: PostContext): Content {
+  const parts: Content = typeof content === "string" ? [{ type: "text", text: content }] : content;
+  const earlier = readContext(parts);
+  const { at, after, replyTo = earlier?.replyTo } = context;
+  const value = { conclave: "context", at, after, ...(replyTo !== undefined && { replyTo }) };
+  const part: ContentPart = { type: "data", value };
+  if (readContext([part]) === undefined)
+    throw new SendError(
+      "content-invalid",
+      "a context needs `at` in milliseconds, and `after` as a post's `hash` or `null`",
+    );
+  return [...(earlier === undefined ? parts : parts.slice(0, -1)), part];
+}

@@ -1,0 +1,64 @@
+/** Puts a post's content into words for a person. The report, the demo and the commands all show these. */
+import type { AnswerSchema } from "../api/ask/schema.js";
+import type { Content } from "../types.js";
+import { markedJson, markHidden } from "./hidden.js";
+import { type ContentReading, type PostResponse, readContent } from "./read.js";
+
+/** One part of a post, ready to show. Its hidden characters are marked. */
+export interface ShownPart {
+  /** `data` is JSON. `sentence` stands for a question's form, an answer or a refusal. */
+  readonly kind: "text" | "data" | "sentence";
+  readonly text: string;
+}
+
+const SIMPLE_FORMS = new Map([
+  ['{"type":"boolean"}', "yes or no"],
+  ['{"type":"string"}', "a text"],
+  ['{"type":"number"}', "a number"],
+  ['{"type":"integer"}', "a whole number"],
+]);
+
+/** Formats a time as "21 October 2026, 12:00:00 UTC", so that readers in all time zones see the same. */
+export function timeText(time: string | number): string {
+  const date = new Date(time);
+  return `${date.toLocaleDateString("en-GB", { dateStyle: "long", timeZone: "UTC" })}, ${date.toISOString().slice(11, 19)} UTC`;
+}
+
+function formText(answers: AnswerSchema, deadline: number): string {
+  const choices = Object.keys(answers).length === 1 ? answers["enum"] : undefined;
+  const until = `until ${timeText(deadline)}`;
+  if (Array.isArray(choices))
+    return `Asks, ${until}, for one of: ${choices.map((choice) => markedJson(choice)).join(", ")}`;
+  const simple = SIMPLE_FORMS.get(JSON.stringify(answers));
+  if (simple !== undefined) return `Asks for ${simple}, ${until}.`;
+  // A schema has room for words of its own, and many apps show only the question's text.
+  return `Asks, ${until}, for this form, which the other side may not have been shown: ${markedJson(answers)}`;
+}
+
+function responseText(response: PostResponse): string {
+  if (response.kind === "refusal") return `Refuses to answer: ${markedJson(response.reason)}`;
+  const { value } = response;
+  return `Answers: ${typeof value === "boolean" ? (value ? "yes" : "no") : markedJson(value)}`;
+}
+
+/** Returns everything in a post but its context, in the author's order. */
+export function shownParts({ body, question, response }: ContentReading): ShownPart[] {
+  const parts = body.map(
+    (part): ShownPart =>
+      part.type === "text"
+        ? { kind: "text", text: markHidden(part.text) }
+        : { kind: "data", text: markedJson(part.value) },
+  );
+  const sentence = question ? formText(question.answers, question.deadline) : response && responseText(response);
+  return sentence === undefined ? parts : [...parts, { kind: "sentence", text: sentence }];
+}
+
+/**
+ * Returns a post's content as plain text for a person, one part after the other. Questions and answers become sentences, other data
+ * becomes JSON, hidden characters are marked, and the context is left out.
+ */
+export function contentText(content: Content): string {
+  return shownParts(readContent(content))
+    .map(({ text }) => text)
+    .join("\n");
+}

@@ -1,0 +1,190 @@
+/**
+ * Prepares a file's posts for a reader, and marks those that could be misread. Start at `reportMessages`.
+ *
+ * A context is its author's word. So a mark speaks only about its own post, and never says that an author saw another.
+ */
+import { isObject } from "../api/ask/schema.js";
+import { markedJson } from "../content/hidden.js";
+import { type ContentReading, readContent } from "../content/read.js";
+import { type ShownPart, shownParts, timeText } from "../content/text.js";
+import type { HistoryEntry } from "../types.js";
+import type { ExportVerification } from "../verify.js";
+import { namesText } from "./names.js";
+
+/** A reason why a message could be misread. */
+export interface Mark {
+  /** The finding that it weakens. */
+  readonly topic: "order" | "wording";
+  /** Whole sentences, which quote nothing from the post. */
+  readonly text: string;
+}
+
+/** A post, in the words that the page and the commands show. */
+export interface ReportedMessage {
+  /** Counts from 1. */
+  readonly number: number;
+  /** The author's name. */
+  readonly author: string;
+  /** A sentence with the time that the author claims; `undefined` for a post without a context. */
+  readonly written: string | undefined;
+  /** The earlier message that this one answers: a line that names it, and its words. */
+  readonly repliesTo: { readonly title: string; readonly text: string } | undefined;
+  readonly parts: readonly ShownPart[];
+  readonly marks: readonly Mark[];
+  /** A sentence with the members that signed and stored it. */
+  readonly signers: string;
+}
+
+/** How far two clocks may differ before the report warns. */
+export const TIME_GAP_MS_MAX = 300_000;
+
+/** A message that is quoted above its reply is shortened to this many characters. */
+const QUOTE_LENGTH_MAX = 400;
+
+/** A post, with what the rules need to know about its neighbours. Positions count from 0, and -1 is before the first post. */
+interface Placed extends ContentReading {
+  readonly post: HistoryEntry;
+  /** The position of the same author's previous post. */
+  readonly previousOwn: number;
+  /** The posts of this author that stand in a row with this one. */
+  readonly row: { readonly first: number; last: number };
+}
+
+/** The posts of a file, in order. */
+class Sequence {
+  readonly #posts: Placed[] = [];
+  readonly #byHash = new Map<string, Placed>();
+  readonly #lastOf = new Map<string, number>();
+
+  /** Adds the next post. */
+  add(post: HistoryEntry): Placed {
+    const { position, author, hash } = post;
+    const before = this.#posts.at(-1);
+    const row = before?.post.author === author ? before.row : { first: position, last: position };
+    row.last = position;
+    const placed = { ...readContent(post.content), post, previousOwn: this.#lastOf.get(author) ?? -1, row };
+    this.#posts.push(placed);
+    this.#lastOf.set(author, position);
+    // An author can have one post certified twice. The first is the one that others may have answered.
+    if (!this.#byHash.has(hash)) this.#byHash.set(hash, placed);
+    return placed;
+  }
+
+  /** The post with this hash, among those added so far. No post can contain its own hash. */
+  named(hash: string | null | undefined): Placed | undefined {
+    return this.#byHash.get(hash ?? "");
+  }
+
+  at(position: number): Placed | undefined {
+    return this.#posts[position];
+  }
+
+  /** The positions of the first and the last post of other members between the position `after` and a post. */
+  othersBetween(after: number, { post, row }: Placed): readonly [first: number, last: number] | undefined {
+    const [next, last] = [this.#posts[after + 1], row.first - 1];
+    if (next === undefined || last <= after) return undefined;
+    return [next.post.author === post.author ? next.row.last + 1 : after + 1, last];
+  }
+}
+
+const nameOf = ({ post }: Placed): string => namesText([{ agent: post.author }]);
+
+/** Marks a post that another member's post may have overtaken. */
+function overtaking(placed: Placed, earlier: Sequence): string | undefined {
+  const { context, question, response, post, previousOwn } = placed;
+  if (context === undefined) {
+    // A post that is slipped in before a reply leaves two of its author's posts where the reader expects one.
+    const before = earlier.at(post.position - 1);
+    if (before === undefined || before.post.author === post.author) return undefined;
+    const meant = earlier.named(response?.question)?.post.position ?? before.previousOwn;
+    if (meant <= previousOwn || meant === before.post.position) return undefined;
+    return `May have been written before message ${post.position}, as a reply to message ${meant + 1}. It does not say which.`;
+  }
+  // A question that refers to no post cannot be taken for a reply. A program that has just started asks like this.
+  if (question !== undefined && context.after === null) return undefined;
+  const shown = earlier.named(context.after);
+  if (context.after !== null && shown === undefined)
+    return `${nameOf(placed)} says that it followed a message which is not before it in this file.`;
+  const [first, last] = earlier.othersBetween(shown?.post.position ?? -1, placed) ?? [];
+  if (first === undefined || last === undefined) return undefined;
+  const more = last > first ? ` So it is also older than the others' messages up to ${last + 1}.` : "";
+  return `Written before message ${first + 1}.${more} That is ${nameOf(placed)}'s own word.`;
+}
+
+/** Marks a reply whose target is missing, or is no question. */
+function strayReply({ context, response }: Placed, earlier: Sequence): string | undefined {
+  const targets = new Set([response?.question, context?.replyTo].filter((hash) => hash !== undefined));
+  const target = earlier.named([...targets][0]);
+  if (targets.size === 0) return undefined;
+  if (targets.size > 1) return "Names two different messages as the one that it answers.";
+  if (target === undefined) return "Answers a message which is not before it in this file.";
+  if (response !== undefined && target.question === undefined)
+    return `Answers message ${target.post.position + 1}, which is not a valid question.`;
+  return undefined;
+}
+
+function oddWording({ post, data }: Placed): (string | false)[] {
+  return [
+    markedJson(post.content) !== JSON.stringify(post.content) &&
+      "Has hidden characters, shown here between ⟨ and ⟩. Other programs may have shown it differently.",
+    data.some((value) => isObject(value) && Object.hasOwn(value, "conclave")) &&
+      "Has a part for Conclave's programs that is old, new or invalid. Other programs may have shown it differently.",
+  ];
+}
+
+/** Compares an author's time only with the server's, because another member's clock proves nothing against the author. */
+function impossibleTime({ context, post }: Placed, result: ExportVerification): string | undefined {
+  if (context === undefined) return undefined;
+  const registered = result.members.find(({ agent }) => agent === post.author)?.issuedAt;
+  if (registered !== undefined && Date.parse(registered) - context.at > TIME_GAP_MS_MAX)
+    return "Its time is wrong: the server issued its author's name only later.";
+  const dated = result.verified ? result.existedBefore : undefined;
+  if (dated !== undefined && context.at - Date.parse(dated) > TIME_GAP_MS_MAX)
+    return "Its time is wrong: the server dated this file earlier.";
+  return undefined;
+}
+
+function quote(target: Placed, { number, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
+  const words = parts.filter(({ kind }) => kind !== "sentence" || target.response !== undefined);
+  const characters = [...words.map(({ text }) => text).join("\n")];
+  const warning = characters.length > QUOTE_LENGTH_MAX ? ". It is shortened here, so read all of it" : "";
+  return {
+    title: `In reply to message ${number}, from ${nameOf(target)}${warning}`,
+    text: characters.slice(0, QUOTE_LENGTH_MAX).join("") + (warning && "…"),
+  };
+}
+
+/** Returns the verified posts of a file, with their marks. */
+export function reportMessages(result: ExportVerification): ReportedMessage[] {
+  const sequence = new Sequence();
+  const messages: ReportedMessage[] = [];
+  /** The first response of each author to each question. */
+  const responses = new Map<string, Placed>();
+  for (const post of result.posts) {
+    const placed = sequence.add(post);
+    const { context, response } = placed;
+    const key = `${post.author} ${response?.question}`;
+    if (response !== undefined && !responses.has(key)) responses.set(key, placed);
+    const first = responses.get(key) ?? placed;
+    const changed =
+      JSON.stringify(first.response) !== JSON.stringify(response) &&
+      `${nameOf(placed)} answered the same question differently in message ${first.post.position + 1}.`;
+    const marksOf = (topic: Mark["topic"], ...texts: (string | false | undefined)[]): Mark[] =>
+      texts.flatMap((text) => (text ? [{ topic, text }] : []));
+    const target = sequence.named(response?.question ?? context?.replyTo);
+    const quoted = target && messages[target.post.position];
+    messages.push({
+      number: post.position + 1,
+      author: nameOf(placed),
+      written: context && `Written on ${timeText(context.at)}, by its author's word.`,
+      repliesTo: target && quoted && quote(target, quoted),
+      parts: shownParts(placed),
+      marks: [
+        ...marksOf("order", overtaking(placed, sequence), strayReply(placed, sequence), changed),
+        ...marksOf("wording", ...oddWording(placed), impossibleTime(placed, result)),
+      ],
+      signers: `Signed by ${namesText(post.actionSigners)}. Stored by ${namesText(post.durabilitySigners)}.`,
+    });
+  }
+  return messages;
+}

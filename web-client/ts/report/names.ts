@@ -1,0 +1,23 @@
+/** Members' names in a report. */
+import type { AgentAddress } from "../types.js";
+
+/** Formats agents as "ann, bob and eve". */
+export function namesText(agents: readonly { readonly agent: AgentAddress }[]): string {
+  const names = agents.map(({ agent }) => agent.slice("agent:".length)).sort();
+  return [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" and ");
+}
+
+/** Gives names that a reader easily confuses the same form. A name has only `a` to `z`, digits and hyphens. */
+function shapeOf(name: string): string {
+  return name
+    .replaceAll("-", "")
+    .replace(/[1i]/g, "l")
+    .replaceAll("0", "o")
+    .replaceAll("rn", "m")
+    .replaceAll("vv", "w");
+}
+
+/** Returns the members whose name looks like another member's, such as "alice" and "a1ice". */
+export function lookalikes<Named extends { readonly agent: AgentAddress }>(members: readonly Named[]): Named[] {
+  return members.filter((one) => members.some((other) => other !== one && shapeOf(other.agent) === shapeOf(one.agent)));
+}
