@@ -13,7 +13,7 @@ import {
   type JsonValue,
   markedJson,
 } from "@conclave/client";
-import { checkExport, EXIT_BY_VERDICT, fingerprintOf, isKeyText, reportText } from "@conclave/client/report";
+import { EXIT_BY_VERDICT, fingerprintOf, isKeyText, reportText } from "@conclave/client/report";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
@@ -24,6 +24,7 @@ import { historyLines, postText, printLine } from "./output.js";
 import { programHandler, webhookHandler } from "./serve/handlers.js";
 import { serve } from "./serve/serve.js";
 import { Shown } from "./shown.js";
+import { verifyFile } from "./verify.js";
 import { messageView, toContent } from "./views.js";
 
 /** Exit statuses. 2 is never used: in a hook of Claude Code it wakes the model. */
@@ -352,26 +353,9 @@ function addHistory(program: Command, { signal, options, shown, print, withAgent
     );
 
   const check = async (file: string, key?: Ed25519Jwk | string): Promise<void> => {
-    // `openAsBlob` cannot read a pipe, and its errors do not name the file.
-    const blob = fs.statSync(file).isFile() ? await fs.openAsBlob(file) : new Blob([await fs.promises.readFile(file)]);
-    const report = await checkExport(blob, { key, signal });
-    const { verdict, fingerprint, notes, findings, result } = report;
-    if (!result?.verified)
-      throw new AgentError(
-        "not-verified",
-        `${file}: ${report.headline}. ${report.summary} ${report.technical ?? ""}`.trimEnd(),
-      );
-    process.exitCode = EXIT_BY_VERDICT[verdict];
-    const { members, posts, head, complete, existedBefore } = result;
-    const facts = {
-      members: members.map(({ agent }) => agent),
-      posts: posts.length,
-      head,
-      complete,
-      existedBefore,
-      fingerprint,
-    };
-    await print({ verified: verdict === "verified", verdict, ...facts, notes, findings }, reportText(report));
+    const { report, facts } = await verifyFile(file, key, signal);
+    process.exitCode = EXIT_BY_VERDICT[report.verdict];
+    await print(facts, reportText(report));
   };
   program
     .command("verify <file>")

@@ -1,0 +1,34 @@
+/** Checks an exported file for the command `verify`. */
+import fs from "node:fs";
+import type { Ed25519Jwk } from "@conclave/client";
+import { checkExport } from "@conclave/client/report";
+import { AgentError } from "./errors.js";
+
+/**
+ * Returns the report, and its facts for `--json`.
+ *
+ * @throws {@link AgentError} `not-verified` if the file is not valid.
+ */
+export async function verifyFile(file: string, key: Ed25519Jwk | string | undefined, signal: AbortSignal) {
+  // `openAsBlob` cannot read a pipe, and its errors do not name the file.
+  const blob = fs.statSync(file).isFile() ? await fs.openAsBlob(file) : new Blob([await fs.promises.readFile(file)]);
+  const report = await checkExport(blob, { key, signal });
+  const { verdict, headline, summary, technical = "", fingerprint, notes, findings, result } = report;
+  if (!result?.verified)
+    throw new AgentError("not-verified", `${file}: ${headline}. ${summary} ${technical}`.trimEnd());
+  const { head, complete, existedBefore } = result;
+  const contents = { members: result.members.map(({ agent }) => agent), posts: result.posts.length, head };
+  return {
+    report,
+    facts: {
+      verified: verdict === "verified",
+      verdict,
+      ...contents,
+      complete,
+      existedBefore,
+      fingerprint,
+      notes,
+      findings,
+    },
+  };
+}
