@@ -168,7 +168,15 @@ function addServers(program: Command, { signal, options, shown, print, withAgent
         return withAgent(async (endpoint) => {
           await print({ event: "ready", agent: endpoint.address }, `${endpoint.address} is waiting for messages`);
           const preferred = listedAgents(options()) ?? [];
-          await serve(endpoint, handler, { timeoutMs: timeout * 1000, reply, concurrency, preferred, shown: shown(), signal, log });
+          await serve(endpoint, handler, {
+            timeoutMs: timeout * 1000,
+            reply,
+            concurrency,
+            preferred,
+            shown: shown(),
+            signal,
+            log,
+          });
         })();
       },
     );

@@ -5,6 +5,7 @@ import type { McpServer } from "@modelcontextprotocol/server";
 import * as z from "zod";
 import { toAddress } from "../addresses.js";
 import { AgentError, report } from "../errors.js";
+import { parseJson } from "../exact.js";
 import * as operations from "../operations.js";
 import type { Shown } from "../shown.js";
 import { messageView, toContent } from "../views.js";
@@ -225,5 +226,8 @@ function fitting<T>(items: readonly T[]): T[] {
 /** JSON keeps a message's text inside its quotes, so it cannot pose as another field or another message. The model reads no more than its user can see. */
 function result(value: Record<string, unknown>) {
   const text = markedJson(value);
-  return { content: [{ type: "text" as const, text }], structuredContent: JSON.parse(text) as Record<string, unknown> };
+  return {
+    content: [{ type: "text" as const, text }],
+    structuredContent: parseJson(text)?.value as Record<string, unknown>,
+  };
 }

@@ -6,7 +6,14 @@
  * its next attempt holds up only its own conversation.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AgentAddress, type Content, type Delivery, type Endpoint, readQuestion, withContext } from "@conclave/client";
+import {
+  type AgentAddress,
+  type Content,
+  type Delivery,
+  type Endpoint,
+  readQuestion,
+  withContext,
+} from "@conclave/client";
 import { report } from "../errors.js";
 import { exactJson, Input } from "../exact.js";
 import { send } from "../operations.js";
