@@ -60,7 +60,7 @@ describe("the site's content", () => {
     const searched = new Set(JSON.parse(read("target/site/docs/search.json")).map(({ id }) => id));
     const files = fs.globSync(
       ["docs/**/*.md", "{apps/*,web-client}/CHANGELOG.md", "{apps/agent,apps/cli,web-client}/README.md"],
-      { cwd: inCheckout(".") },
+      { cwd: inCheckout("."), exclude: ["**/node_modules"] },
     );
     assert.deepEqual(
       files.filter((file) => !searched.has(addressOf(file))),

@@ -17,7 +17,7 @@ const DESCRIPTION_CHARACTERS = 160;
 function collect() {
   const names = fs
     .readdirSync(inCheckout("docs"), { recursive: true, encoding: "utf8" })
-    .filter((name) => name.endsWith(".md"));
+    .filter((name) => name.endsWith(".md") && !name.includes("node_modules"));
   const files = new Set(names.sort().map((name) => `docs/${name.replaceAll(path.sep, "/")}`));
   /** @type {Map<string, Section[]>} */
   const pages = new Map();
