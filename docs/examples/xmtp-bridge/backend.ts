@@ -1,0 +1,225 @@
+// Publishes and reads envelopes within the deployment's limits. The SDKs cannot read those limits, so each request is split to fit.
+import { Code, MESSAGE_BYTES_MAX, Status } from "./grpc.ts";
+import type { Link } from "./link.ts";
+import { backendType, decode, encode, type Message } from "./schema.ts";
+
+/** A kind byte and an identifier, in hexadecimal. */
+export type Topic = string;
+
+/** A topic, and the sequence id to read after. */
+export type Position = readonly [Topic, bigint];
+
+/** An envelope that the deployment has stored. */
+export interface Stored {
+  readonly topic: Topic;
+  readonly id: bigint;
+  readonly createdNs: bigint;
+  readonly isCommit: boolean;
+  /** An `Envelope` of backend.proto. It is empty if only metadata was read. */
+  readonly envelope: Message;
+  /** The most that it adds to a response. */
+  readonly bytes: number;
+}
+
+/** The `Limits` of backend.proto. */
+export interface Limits {
+  readonly maxRequestBytes: number;
+  readonly maxPublishTopics: number;
+  readonly maxQueryTopics: number;
+  readonly maxQueryLimit: number;
+  readonly maxNewestMetadataTopics: number;
+  readonly maxNewestFullTopics: number;
+  readonly maxStaticTopics: number;
+  readonly maxLookupIdentifiers: number;
+  readonly maxScwSignatures: number;
+}
+
+/** More than the ids, times and field tags around one entry of a message. */
+const OVERHEAD_BYTES = 128;
+
+/** A stream that ends with one of these would end in the same way again. */
+const REFUSALS: readonly number[] = [
+  Code.invalidArgument,
+  Code.permissionDenied,
+  Code.outOfRange,
+  Code.unimplemented,
+  Code.unauthenticated,
+];
+
+const topicBuilder = (kind: number, name: string, length: number) => (identifier: Uint8Array) => {
+  if (identifier.length !== length) {
+    throw new Status(Code.invalidArgument, `${name} has ${length} bytes, not ${identifier.length}`);
+  }
+  return Buffer.from([kind, ...identifier]).toString("hex");
+};
+
+/** Each function throws INVALID_ARGUMENT if the identifier has the wrong length. */
+export const topics = {
+  groupMessages: topicBuilder(0, "a group id", 16),
+  welcomes: topicBuilder(1, "an installation key", 32),
+  identityUpdates: topicBuilder(2, "an inbox id", 32),
+  keyPackages: topicBuilder(3, "an installation key", 32),
+  commitLog: topicBuilder(4, "a group id", 16),
+};
+
+/** The deployment, as one call of an SDK uses it. */
+export class Backend {
+  readonly #link: Link;
+  readonly #limits: Limits;
+
+  constructor(link: Link, limits: Limits) {
+    this.#link = link;
+    this.#limits = limits;
+  }
+
+  /** Publishes in order. If a later part fails, the earlier ones stay. The SDK then sends all again, and duplicates are dropped. */
+  async publish(envelopes: readonly Message[]): Promise<void> {
+    for (const entries of this.#split(envelopes, "Envelope", "maxPublishTopics")) {
+      await this.#link.call("PublishService/Publish", { entries });
+    }
+  }
+
+  /** Yields up to `count` envelopes after the positions, in order within each topic. */
+  async *read(positions: readonly Position[], count = Infinity): AsyncGenerator<Stored> {
+    let pageSize = this.#limits.maxQueryLimit;
+    for (const cursors of this.#splitPositions(positions, "maxQueryTopics")) {
+      for (let hasMore = true; hasMore && count > 0; ) {
+        const limit = Math.min(pageSize, count);
+        const request = { entries: [...cursors].map(toWire), limit };
+        const page = await this.#link.call("QueryService/Query", request).catch(unlessTooLarge(limit));
+        if (page === undefined) {
+          pageSize = Math.ceil(limit / 2);
+          continue;
+        }
+        for (const stored of page.envelopes.map(fromWire)) {
+          cursors.set(stored.topic, stored.id);
+          count -= 1;
+          yield stored;
+        }
+        hasMore = page.envelopes.length > 0 && page.continuation?.hasMore;
+      }
+    }
+  }
+
+  /** Returns the newest envelope of each topic, by position. An empty topic gives `undefined`. */
+  async newest(asked: readonly Topic[], includeFullEnvelope: boolean): Promise<(Stored | undefined)[]> {
+    const found = new Map<Topic, Stored>();
+    const size = new ResponseSize();
+    const ask = async (entries: Message[]): Promise<void> => {
+      const request = { entries, includeFullEnvelope };
+      const response = await this.#link.call("QueryService/QueryNewest", request).catch(unlessTooLarge(entries.length));
+      if (response === undefined) {
+        await ask(entries.slice(0, entries.length >> 1));
+        await ask(entries.slice(entries.length >> 1));
+      } else for (const stored of response.results.map(fromWire)) found.set(stored.topic, stored);
+    };
+    const distinct = Array.from(new Set(asked), (topic) => ({ topic: Buffer.from(topic, "hex") }));
+    const limit = includeFullEnvelope ? "maxNewestFullTopics" : "maxNewestMetadataTopics";
+    for (const entries of this.#split(distinct, "Topic", limit)) await ask(entries);
+    return asked.map((topic) => found.get(topic)).map((stored) => stored && size.add(stored));
+  }
+
+  /**
+   * Delivers every envelope after the positions, and then new ones, until the caller leaves or the deployment refuses.
+   * A lost stream is opened again from the last delivery. The SDK would wait a minute before it did that itself.
+   */
+  follow(positions: readonly Position[], deliver: (stored: Stored) => Promise<void>): Promise<never> {
+    const followSome = async (cursors: Map<Topic, bigint>): Promise<never> => {
+      const open = this.#link.streamer("SubscriptionService/SubscribeStatic");
+      for (let failures = 1; ; failures += 1) {
+        try {
+          for await (const { messages } of open({ entries: [...cursors].map(toWire) })) {
+            for (const stored of messages?.envelopes.map(fromWire) ?? []) {
+              await deliver(stored);
+              cursors.set(stored.topic, stored.id);
+              failures = 1;
+            }
+          }
+          throw new Status(Code.unavailable, "the deployment ended the stream");
+        } catch (error) {
+          if (!(error instanceof Status) || REFUSALS.includes(error.code)) throw error;
+          await this.#link.pause(failures, error);
+        }
+      }
+    };
+    // A client without groups names no topic. A race of nothing never ends, which keeps its stream open.
+    return Promise.race(this.#splitPositions(positions, "maxStaticTopics").map(followSome));
+  }
+
+  /** Returns an `Inbox` for each `Lookup`. */
+  inboxes(lookups: readonly Message[]): Promise<Message[]> {
+    return this.#askEach("GetInboxIds", this.#split(lookups, "Lookups.Lookup", "maxLookupIdentifiers"));
+  }
+
+  /** Returns a verdict for each `Signature`. */
+  verify(signatures: readonly Message[]): Promise<Message[]> {
+    const parts = this.#split(signatures, "Signatures.Signature", "maxScwSignatures");
+    return this.#askEach("VerifySmartContractWalletSignatures", parts);
+  }
+
+  async #askEach(method: string, parts: Message[][]): Promise<Message[]> {
+    const results = [];
+    for (const entries of parts)
+      results.push((await this.#link.call(`IdentityService/${method}`, { entries })).results);
+    return results.flat();
+  }
+
+  /** Merges repeated topics at their lowest cursor, and splits the rest. */
+  #splitPositions(positions: readonly Position[], limit: keyof Limits): Map<Topic, bigint>[] {
+    const lowest = new Map<Topic, bigint>();
+    for (const [topic, id] of positions) if (id <= (lowest.get(topic) ?? id)) lowest.set(topic, id);
+    return this.#splitBy([...lowest], () => 0, limit).map((part) => new Map(part));
+  }
+
+  #split(entries: readonly Message[], typeName: string, limit: keyof Limits): Message[][] {
+    const type = backendType(typeName);
+    return this.#splitBy(entries, (entry) => encode(type, entry).length, limit);
+  }
+
+  /** Splits entries, in order, so that each part keeps to `limit` and to the size of a request. */
+  #splitBy<T>(entries: readonly T[], bytesOf: (entry: T) => number, limit: keyof Limits): T[][] {
+    const parts: T[][] = [];
+    let room = 0;
+    for (const entry of entries) {
+      const bytes = bytesOf(entry) + OVERHEAD_BYTES;
+      if (bytes > room || parts.at(-1)?.length === this.#limits[limit]) {
+        parts.push([]);
+        room = this.#limits.maxRequestBytes;
+      }
+      parts.at(-1)?.push(entry);
+      room -= bytes;
+    }
+    return parts;
+  }
+}
+
+/** Adds up the envelopes of a response that cannot be cut short. A request may name one topic many times. */
+export class ResponseSize {
+  #bytes = 0;
+
+  /** Returns its argument, or throws OUT_OF_RANGE. */
+  add(stored: Stored): Stored {
+    this.#bytes += stored.bytes;
+    if (this.#bytes > MESSAGE_BYTES_MAX) throw new Status(Code.outOfRange, "the response is too large: ask for less");
+    return stored;
+  }
+}
+
+/** A `catch` handler that gives `undefined` if the response was too large, and asking for fewer than `count` may help. */
+const unlessTooLarge = (count: number) => (error: unknown) => {
+  if (error instanceof Status && error.code === Code.outOfRange && count > 1) return undefined;
+  throw error;
+};
+
+const toWire = ([topic, id]: Position) => ({ topic: { topic: Buffer.from(topic, "hex") }, cursor: { id } });
+
+const ENVELOPE = backendType("Envelope");
+
+const fromWire = ({ meta, envelope }: Message): Stored => ({
+  topic: Buffer.from(meta.topic.topic).toString("hex"),
+  id: meta.cursor.id,
+  createdNs: meta.serverNs,
+  isCommit: meta.isCommitOrProposal,
+  envelope: decode(ENVELOPE, envelope),
+  bytes: envelope.length + OVERHEAD_BYTES,
+});

@@ -1,0 +1,34 @@
+// Translates the calls about inboxes. proto/identity.proto has their fields.
+import { type Position, ResponseSize, topics } from "./backend.ts";
+import { Code, Status } from "./grpc.ts";
+import type { Message } from "./schema.ts";
+import type { Service } from "./server.ts";
+
+export const identityApi: Service = {
+  PublishIdentityUpdate: ({ update }, backend) => backend.publish([{ identityUpdate: update }]),
+
+  // This call has no paging, and a part of a log could hide a revocation. So it returns whole logs, or fails.
+  async GetIdentityUpdates({ queries }, backend) {
+    const positions: Position[] = queries.map(({ inboxId, idCursor }: Message) => [topicOf(inboxId), idCursor]);
+    const logs = Map.groupBy(await Array.fromAsync(backend.read(positions)), ({ topic }) => topic);
+    const size = new ResponseSize();
+    return {
+      logs: positions.map(([topic, after], index) => ({
+        inboxId: queries[index].inboxId,
+        entries: (logs.get(topic) ?? [])
+          .filter(({ id }) => id > after)
+          .map((stored) => size.add(stored))
+          .map(({ id, createdNs, envelope }) => ({ id, createdNs, update: envelope.identityUpdate })),
+      })),
+    };
+  },
+
+  GetInboxIds: async ({ entries }, backend) => ({ results: await backend.inboxes(entries) }),
+
+  VerifySmartContractWalletSignatures: async ({ entries }, backend) => ({ results: await backend.verify(entries) }),
+};
+
+function topicOf(inboxId: string) {
+  if (!/^[\da-f]{64}$/i.test(inboxId)) throw new Status(Code.invalidArgument, "an inbox id has 64 hexadecimal digits");
+  return topics.identityUpdates(Buffer.from(inboxId, "hex"));
+}

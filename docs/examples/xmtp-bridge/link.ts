@@ -1,0 +1,107 @@
+// Makes gRPC-Web calls to the deployment, on behalf of one call that the bridge serves.
+import { setTimeout as sleep } from "node:timers/promises";
+import { Code, Flag, frame, readFrames, Status } from "./grpc.ts";
+import type { Loan } from "./memory.ts";
+import { backendType, decode, encode, type Message, methodAt } from "./schema.ts";
+
+/** How long after its arrival a call may still wait for a rate limit. The SDK itself gives up after six seconds of refusals. */
+export const PATIENCE_MS = 50_000;
+
+/** The call that the bridge serves. */
+export interface Caller {
+  /** Headers that let the deployment apply its limits and its allowed origins to the caller, not to the bridge. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly loan: Loan;
+  /** Aborts when the call is over. */
+  readonly signal: AbortSignal;
+}
+
+/** A method is named like `QueryService/Query`. A failure is a {@link Status}. */
+export class Link {
+  readonly #url: string;
+  readonly #caller: Caller;
+  readonly #patientUntil = performance.now() + PATIENCE_MS;
+
+  constructor(url: string, caller: Caller) {
+    this.#url = url.replace(/\/$/, "");
+    this.#caller = caller;
+  }
+
+  /** Makes a unary call. Waits for a rate limit, because the SDK ignores the delay. The SDK retries other failures. */
+  async call(method: string, request: Message): Promise<Message> {
+    for (let failures = 1; ; failures += 1) {
+      try {
+        const [response] = await Array.fromAsync(this.#responses(method, request, this.#caller.loan));
+        if (response === undefined) throw new Status(Code.internal, "the deployment sent no response");
+        return response;
+      } catch (error) {
+        if (!(error instanceof Status) || error.retryMs === undefined) throw error;
+        if (performance.now() + error.retryMs > this.#patientUntil) throw error;
+        await this.pause(failures, error);
+      }
+    }
+  }
+
+  /** Returns a function that opens a stream. The stream reads a frame only when the one before has been used. */
+  streamer(method: string): (request: Message) => AsyncGenerator<Message> {
+    const loan = this.#caller.loan.another();
+    const responses = (request: Message) => this.#responses(method, request, loan);
+    return async function* (request) {
+      loan.repay();
+      for await (const response of responses(request)) {
+        yield response;
+        loan.repay();
+      }
+    };
+  }
+
+  /** Waits before a retry. The random part spreads callers that failed together. Rejects when the call is over. */
+  pause(failures: number, { retryMs = 0 }: Status): Promise<void> {
+    const backOffMs = Math.min(100 * 2 ** failures, 5_000) * (0.5 + Math.random() / 2);
+    return sleep(Math.min(retryMs, PATIENCE_MS) + backOffMs, undefined, { signal: this.#caller.signal });
+  }
+
+  async *#responses(method: string, request: Message, loan: Loan): AsyncGenerator<Message> {
+    const path = `/xmtp.backend.v1.${method}`;
+    const { input, output } = methodAt(path);
+    const { headers, signal } = this.#caller;
+    const body = frame(Flag.message, encode(input, request));
+    try {
+      // `fetch` gives up after five silent minutes. A healthy stream has keepalives.
+      const response = await fetch(this.#url + path, {
+        method: "POST",
+        headers: { ...headers, "content-type": "application/grpc-web+proto" },
+        body,
+        signal,
+      });
+      let trailers = response.headers;
+      if (response.ok && response.body !== null) {
+        for await (const { flag, body } of readFrames(response.body, (bytes) => loan.take(bytes))) {
+          if (flag === Flag.message) yield decode(output, body);
+          else trailers = parseTrailers(body.toString());
+        }
+      } else await response.body?.cancel();
+      if (trailers.get("grpc-status") !== `${Code.ok}`) throw failureOf(trailers, response.status);
+    } catch (error) {
+      signal.throwIfAborted();
+      throw error instanceof Status ? error : new Status(Code.unavailable, "the bridge cannot reach the deployment");
+    }
+  }
+}
+
+const parseTrailers = (text: string) =>
+  new Headers(Array.from(text.matchAll(/^([^:\r\n]+):(.*)$/gm), ([, name = "", value = ""]) => [name, value]));
+
+function failureOf(trailers: Headers, httpStatus: number): Status {
+  const code = trailers.get("grpc-status");
+  if (code === null) {
+    const guess = httpStatus === 403 ? Code.permissionDenied : Code.unavailable;
+    return new Status(guess, `the deployment answered with HTTP ${httpStatus} and no gRPC status`);
+  }
+  const encoded = Buffer.from(trailers.get("grpc-status-details-bin") ?? "", "base64");
+  const { details } = decode(backendType("ErrorDetails"), encoded);
+  const retry = details.find(({ typeUrl }: Message) => typeUrl.endsWith("/google.rpc.RetryInfo"));
+  const delay = retry && decode(backendType("RetryInfo"), retry.value).delay;
+  const retryMs = delay ? delay.seconds * 1e3 + delay.nanos / 1e6 : undefined;
+  return new Status(Number(code), decodeURIComponent(trailers.get("grpc-message") ?? ""), retryMs);
+}

@@ -1,0 +1,195 @@
+// Serves the translated calls as native gRPC over HTTP/2, and as gRPC-Web over HTTP/1.1. Start at `#serve`.
+import { setMaxListeners } from "node:events";
+import http from "node:http";
+import http2 from "node:http2";
+import { isIP, type Server, type Socket } from "node:net";
+import type { EventEmitter, Writable } from "node:stream";
+import type { Backend } from "./backend.ts";
+import { Code, Flag, frame, readFrames, Status } from "./grpc.ts";
+import { type Caller, PATIENCE_MS } from "./link.ts";
+import { type Loan, Memory } from "./memory.ts";
+import { countFields, decode, encode, type Message, methodAt } from "./schema.ts";
+
+/** The methods of one API. A unary method returns its response, if that has fields. A stream calls `send`. */
+export type Service = Record<
+  string,
+  (request: Message, backend: Backend, send: (response: Message) => Promise<void>) => Promise<Message>
+>;
+
+export interface Settings {
+  /** By their full names, such as `xmtp.mls.api.v1.MlsApi`. */
+  readonly services: Record<string, Service>;
+  readonly backendFor: (caller: Caller) => Backend;
+  readonly memoryBytes: number;
+  /** Whether the last entry of `X-Forwarded-For` is the caller's address. */
+  readonly isBehindProxy: boolean;
+}
+
+type Request = http.IncomingMessage | http2.Http2ServerRequest;
+type Response = http.ServerResponse | http2.Http2ServerResponse;
+
+/** How long a unary call may take, with its upload and download. A stream has this long to send its request. */
+const CALL_MS_MAX = PATIENCE_MS + 20_000;
+/** The entries of one request. A bot subscribes to all its conversations at once. */
+const ENTRIES_MAX = 100_000;
+/** The memory that is counted for a connection or a call, and for each entry of a request. */
+const BASE_BYTES = 64 * 1024;
+const ENTRY_BYTES = 512;
+
+const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
+const PROXY_HEADERS = ["x-forwarded-for", "forwarded", "x-real-ip", "via"];
+
+/** Every page may ask. The deployment gets the page's origin, and decides. */
+const CORS = {
+  "access-control-allow-origin": "*",
+  "access-control-allow-methods": "POST",
+  "access-control-allow-headers": "*, authorization",
+  "access-control-expose-headers": "grpc-status, grpc-message",
+  "access-control-max-age": "7200",
+};
+
+/** The two servers of the bridge. They share one {@link Memory}. */
+export class Servers {
+  // Node counts unsent responses against `maxSessionMemory`, whose default of 10 MB is less than one full page.
+  readonly grpc: Server = http2.createServer({ maxSessionMemory: 256, settings: { maxConcurrentStreams: 1_000 } });
+  readonly web: Server = http.createServer();
+  readonly #settings: Settings;
+  readonly #memory: Memory;
+  readonly #routes;
+
+  constructor(settings: Settings) {
+    this.#settings = settings;
+    this.#memory = new Memory(settings.memoryBytes);
+    this.#routes = new Map(
+      Object.entries(settings.services).flatMap(([service, methods]) =>
+        Object.entries(methods).map(([name, translate]) => {
+          const path: string = `/${service}/${name}`;
+          return [path, { ...methodAt(path), translate }];
+        }),
+      ),
+    );
+    for (const server of [this.grpc, this.web]) {
+      server.on("connection", (socket) => this.#admit(socket));
+      server.on("request", (request, response) => void this.#serve(request, response));
+    }
+  }
+
+  #admit(socket: Socket): void {
+    // An idle stream sends nothing, so only TCP can notice that its caller has vanished.
+    socket.setKeepAlive(true, 30_000);
+    try {
+      this.#memory.lend(addressOf(socket), whenClosed(socket)).take(BASE_BYTES);
+    } catch {
+      socket.destroy();
+    }
+  }
+
+  async #serve(request: Request, response: Response): Promise<void> {
+    const signal = whenClosed(response);
+    const deadline = setTimeout(() => response.destroy(), CALL_MS_MAX);
+    signal.addEventListener("abort", () => clearTimeout(deadline));
+    const isWeb = response instanceof http.ServerResponse;
+    const protocol = isWeb ? "application/grpc-web" : "application/grpc";
+    if (request.method === "OPTIONS") return void head(response, 204, CORS).end();
+    if (request.method !== "POST" || request.headers["content-type"]?.replace(/\+proto$/, "") !== protocol) {
+      return void head(response, 415, CORS).end(`This port serves only ${protocol}.\n`);
+    }
+    const headers = { "content-type": `${protocol}+proto`, ...(isWeb && CORS) };
+    const route = this.#routes.get(request.url ?? "");
+    if (route === undefined) {
+      // The status is in the headers, so that an SDK never takes an unknown stream for open, and falls back.
+      const refusal = { ...headers, ...trailersOf(new Status(Code.unimplemented, "the bridge lacks this method")) };
+      request.resume();
+      if (isWeb) response.writeHead(200, refusal).end();
+      else if (!response.stream.destroyed) response.stream.respond(refusal, { endStream: true });
+      return;
+    }
+    // The SDK waits for the headers of a stream, even if no message comes.
+    head(response, 200, headers);
+    if (isWeb) response.flushHeaders();
+
+    let status = new Status(Code.ok, "");
+    try {
+      const caller = this.#callerOf(request, signal);
+      const input = await readRequest(request, route.input, caller.loan);
+      if (route.isStream) clearTimeout(deadline);
+      const send = (message: Message) => write(response, encode(route.output, message));
+      const output = await route.translate(input, this.#settings.backendFor(caller), send);
+      const encoded = encode(route.output, output ?? {});
+      caller.loan.take(encoded.length);
+      await write(response, encoded);
+    } catch (error) {
+      if (signal.aborted) return;
+      if (!(error instanceof Status)) console.error(`${request.url} failed:`, error);
+      status = error instanceof Status ? error : new Status(Code.internal, "the bridge failed; see its log");
+    }
+    request.resume();
+    if (!signal.aborted) finish(response, status);
+  }
+
+  #callerOf({ socket, headers }: Request, signal: AbortSignal): Caller {
+    const forwarded = `${headers["x-forwarded-for"]}`.split(",").at(-1)?.trim() ?? "";
+    const address = this.#settings.isBehindProxy && isIP(forwarded) ? forwarded : addressOf(socket);
+    const loan = this.#memory.lend(address, signal);
+    loan.take(BASE_BYTES);
+    const passedOn: Record<string, string> = headers.origin === undefined ? {} : { origin: headers.origin };
+    // A deployment that is not open serves only this machine. It refuses a call with this header.
+    const isLocal = LOOPBACK.test(address) && !PROXY_HEADERS.some((name) => name in headers);
+    if (!isLocal) passedOn["x-forwarded-for"] = address;
+    return { headers: passedOn, loan, signal };
+  }
+}
+
+/** A socket that has already closed has no address. */
+const addressOf = (socket: Socket) => socket.remoteAddress ?? "0.0.0.0";
+
+function whenClosed(source: EventEmitter): AbortSignal {
+  const closed = new AbortController();
+  source.once("close", () => closed.abort());
+  // Each of a call's requests to the deployment adds a listener.
+  setMaxListeners(0, closed.signal);
+  return closed.signal;
+}
+
+async function readRequest(request: Request, type: Parameters<typeof decode>[0], loan: Loan): Promise<Message> {
+  const chunks = request.iterator({ destroyOnReturn: false });
+  try {
+    for await (const { flag, body } of readFrames(chunks, (bytes) => loan.take(bytes))) {
+      if (flag !== Flag.message) throw new Status(Code.unimplemented, "the bridge does not decompress");
+      const entries = countFields(body);
+      if (entries > ENTRIES_MAX) throw new Status(Code.outOfRange, `a request has at most ${ENTRIES_MAX} entries`);
+      loan.take(entries * ENTRY_BYTES);
+      return decode(type, body);
+    }
+  } catch (error) {
+    if (error instanceof Status) throw error;
+  }
+  throw new Status(Code.invalidArgument, `the request is not a complete ${type.name} message`);
+}
+
+/** Both kinds of response have `writeHead`, but TypeScript cannot call it on their union. */
+const head = (response: Response, status: number, headers: http.OutgoingHttpHeaders): Writable =>
+  (response as http.ServerResponse).writeHead(status, headers);
+
+/** Resolves when the message has left, so that a slow reader slows its own stream and fills no queue. */
+const write = (response: Writable, message: Uint8Array) =>
+  new Promise<void>((resolve) => {
+    if (response.writableEnded) resolve();
+    else response.write(frame(Flag.message, message), () => resolve());
+  });
+
+const trailersOf = ({ code, message }: Status) => ({
+  "grpc-status": `${code}`,
+  "grpc-message": encodeURIComponent(message),
+});
+
+function finish(response: Response, status: Status): void {
+  const trailers = trailersOf(status);
+  if (response instanceof http.ServerResponse) {
+    const lines = Object.entries(trailers).map(([name, value]) => `${name}:${value}\r\n`);
+    response.end(frame(Flag.trailers, Buffer.from(lines.join(""))));
+  } else {
+    response.addTrailers(trailers);
+    response.end();
+  }
+}
