@@ -20,6 +20,7 @@ use crate::{
 enum Need {
     Chromium,
     Python,
+    XmtpSdk,
     Gateway,
     Agent,
     StoreSuite,
@@ -38,6 +39,7 @@ fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
         Layer::Clients => (&[Gateway], &[TestWorker, Python, TonicClient]),
         Layer::Browser => (&[Gateway, Chromium], &[TestWorker, StoreSuite]),
         Layer::Agents => (&[Gateway, Agent], &[Chromium, Python, StoreSuite]),
+        Layer::Xmtp => (&[], &[Gateway, XmtpSdk]),
         Layer::Release => (&[], &[Gateway, Chromium, Release]),
     }
 }
@@ -47,6 +49,7 @@ impl Need {
         match self {
             Self::Chromium => "finding Chromium",
             Self::Python => "installing Python packages",
+            Self::XmtpSdk => "installing XMTP's SDK",
             Self::Gateway => "building the gateway",
             Self::Agent => "building the agent",
             Self::StoreSuite => "building the store suite",
@@ -63,6 +66,7 @@ impl Need {
         match self {
             Self::Chromium => return chromium::find_or_install().map(Some),
             Self::Python => python::install(workspace)?,
+            Self::XmtpSdk => tools.install_apart(workspace, "tests/xmtp")?,
             Self::Gateway => gateway::for_tests(workspace)?,
             Self::Agent => build(Part::Agent, options)?,
             Self::StoreSuite => build(Part::StoreSuite, options)?,

@@ -81,6 +81,13 @@ impl Tools {
         })
     }
 
+    /// Installs the npm packages of a folder that has its own lock file; fast if they are there. `folder` is relative
+    /// to the root. Fails if npm does.
+    pub(crate) fn install_apart(&self, workspace: &Workspace, folder: &str) -> anyhow::Result<()> {
+        let _turn = lock::wait_for(workspace, "installation")?;
+        npm::install_apart(workspace, folder, &self.node.path)
+    }
+
     /// A command that runs Node in the root of the checkout.
     pub(crate) fn node(&self) -> Command {
         let mut command = Command::new(&self.node.program);

@@ -1,6 +1,7 @@
 //! Installs the npm packages when the lock file changes, and locates their native binaries.
 
 use std::{
+    ffi::OsStr,
     fs,
     path::{Path, PathBuf},
     process::Command,
@@ -76,6 +77,22 @@ pub(super) fn install(workspace: &Workspace, packages: Packages) -> anyhow::Resu
     )?;
     // npm may have changed the lock file, so compute the stamp again.
     stamp(name)?.keep()
+}
+
+/// Installs exactly the lock file of `folder`, if it changed. `path` is the `PATH` that has the tests' Node.
+pub(super) fn install_apart(workspace: &Workspace, folder: &str, path: &OsStr) -> anyhow::Result<()> {
+    let [package, lock] = ["package.json", "package-lock.json"].map(|file| format!("{folder}/{file}"));
+    let name = format!("npm-{}", folder.replace('/', "-"));
+    let stamp = Stamp::new(workspace, &name, &[&package, &lock], &[])?;
+    let folder = workspace.path(folder);
+    if stamp.holds(&[&folder.join("node_modules")]) {
+        return Ok(());
+    }
+    stamp.forget()?;
+    let mut npm = Command::new("npm");
+    npm.arg("ci").args(QUIET).current_dir(folder).env("PATH", path);
+    children::run("npm ci", &mut npm).context("a reachable npm registry is needed")?;
+    stamp.keep()
 }
 
 /// Locates a binary in a platform-specific npm package, such as `SCOPE/linux-x64/bin/…`.

@@ -1,0 +1,58 @@
+// Follows docs/xmtp.md with the page's own commands. Only the ports differ.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, test } from "node:test";
+import { Deployment } from "../support/deployment.mjs";
+import { root, tool } from "../support/project.mjs";
+import { finished, UserMachine } from "../support/release.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+import { addressesOf, copyExamples } from "./examples.mjs";
+
+const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
+const guide = read("docs/xmtp.md");
+
+/** The code blocks, by the name in their fence, as in `sh bridge`. */
+const blocks = Object.fromEntries(
+  Array.from(guide.matchAll(/^```\w+ (\S+)\n(.*?)\n```$/gms), ([, name, text]) => [name, text]),
+);
+
+const user = new UserMachine();
+let deployment;
+
+before(async () => {
+  copyExamples(user.folder);
+  // The SDK is a large download, which npm's usual cache has since the layer was installed.
+  Object.assign(user.env, { npm_config_cache: process.env.npm_config_cache, npm_config_prefer_offline: "true" });
+  deployment = await Deployment.start({ shards: 1 });
+});
+after(async () => {
+  await user.stop();
+  await deployment?.stop();
+});
+
+test("the guide's commands start the bridge, and two clients of the SDK talk", async () => {
+  const bridge = user.shell(
+    `${blocks.bridge.replace("http://127.0.0.1:8787", deployment.url)} --grpc-port 0 --web-port 0`,
+  );
+  await until("npm to install", () => bridge.lines.length > 0 || bridge.process.exitCode !== null, 4 * SOON_MS);
+  const { grpc } = await addressesOf(bridge);
+  const output = await finished(user.shell(blocks.hello.replace("http://127.0.0.1:5556", grpc)));
+  assert.ok(output.split("\n").includes(blocks.output), output);
+});
+
+test("both examples have the right types, with the packages that those commands installed", async () => {
+  fs.mkdirSync(user.file("node_modules"));
+  fs.symlinkSync(path.join(root, "node_modules/@types"), user.file("node_modules/@types"));
+  for (const example of ["xmtp-bridge", "xmtp-hello"]) await finished(user.spawn([tool("tsc"), "--project", example]));
+});
+
+test("the guide shows the example's code, and the examples pin the versions that the other tests run", () => {
+  assert.ok(read("docs/examples/xmtp-hello/hello.ts").includes(blocks.excerpt));
+  const packageIn = (folder) => JSON.parse(read(`${folder}/package.json`));
+  const tested = packageIn("tests/xmtp").devDependencies;
+  assert.equal(packageIn("docs/examples/xmtp-bridge").dependencies.protobufjs, tested.protobufjs);
+  assert.equal(packageIn("docs/examples/xmtp-hello").dependencies["@xmtp/node-sdk"], tested["@xmtp/node-sdk"]);
+  assert.ok(guide.includes(tested["@xmtp/node-sdk"]));
+});
