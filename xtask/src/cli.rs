@@ -126,7 +126,7 @@ pub(crate) enum Layer {
     Platform,
     /// Third-party gRPC-Web clients against the worker: tests/clients.
     Clients,
-    /// Chromium against the worker: tests/browser.
+    /// Chromium, Firefox and WebKit against the worker: tests/browser.
     Browser,
     /// Endpoints in Node, Bun and Deno, the command conclave-agent, and MCP clients: tests/agents.
     Agents,
@@ -150,7 +150,7 @@ impl fmt::Display for Layer {
     cargo xtask test --all                              everything, on release builds\n  \
     cargo xtask test unit platform                      all tests of these two layers\n  \
     cargo xtask test browser --filter reload --debug    tests whose name contains `reload`, on quick builds\n\n\
-    The last line is `N passed, N failed`. The browser layer needs Chromium, which xtask installs when run as root on Debian.")]
+    The last line is `N passed, N failed`. The browser layer needs Chromium, Firefox and WebKit, which xtask installs when run as root on Debian.")]
 pub(crate) struct TestArguments {
     /// Run all tests of these layers, and no others.
     #[arg(value_enum)]

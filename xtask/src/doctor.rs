@@ -4,7 +4,7 @@ use std::process::Command;
 
 use crate::{
     children,
-    tools::{self, Found, chromium},
+    tools::{self, Found, browsers::Browser},
     workspace::Workspace,
 };
 
@@ -17,7 +17,6 @@ pub(crate) fn run(workspace: &Workspace) {
 
 fn survey(workspace: &Workspace) -> Vec<Found> {
     let version = |program: &str, argument: &str| children::output(Command::new(program).arg(argument));
-    let browser = chromium::find();
     let mut found = vec![Found {
         name: "rustc",
         wanted: concat!(">= ", env!("CARGO_PKG_RUST_VERSION")).to_owned(),
@@ -31,14 +30,17 @@ fn survey(workspace: &Workspace) -> Vec<Found> {
         found: version("cargo-nextest", "--version").and_then(|text| text.lines().next().map(str::to_owned)),
         remedy: None,
     });
-    found.push(Found {
-        name: "chromium",
-        wanted: "any, for browser tests".to_owned(),
-        remedy: browser
-            .is_none()
-            .then(|| "cargo xtask test browser installs it on Debian as root".to_owned()),
-        found: browser.map(|path| path.display().to_string()),
-    });
+    found.extend(Browser::ALL.map(|browser| {
+        let path = browser.find();
+        Found {
+            name: browser.name(),
+            wanted: "any, for browser tests".to_owned(),
+            remedy: path
+                .is_none()
+                .then(|| "cargo xtask test browser installs it on Debian as root".to_owned()),
+            found: path.map(|path| path.display().to_string()),
+        }
+    }));
     found
 }
 

@@ -25,10 +25,7 @@ use crate::{
     children,
     cli::{BenchArguments, Family, Part},
     progress, release,
-    tools::{
-        Tools,
-        chromium::{self, CHROMIUM_VARIABLE},
-    },
+    tools::{Tools, browsers::Browser},
     workspace::Workspace,
 };
 
@@ -144,7 +141,7 @@ fn measure(workspace: &Workspace, tools: &Tools, family: Family, quick: bool) ->
         family,
         Family::Browser | Family::Strangers | Family::Trips | Family::Node
     ) {
-        command.env(CHROMIUM_VARIABLE, chromium::find_or_install()?);
+        command.env(Browser::Chromium.variable(), Browser::Chromium.find_or_install()?);
     }
     command.args(quick.then_some("--quick")).stdout(Stdio::piped());
     let mut running = children::start(&mut command)?;

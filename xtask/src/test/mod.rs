@@ -37,7 +37,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::R
         ready
     });
     if let Some(ready) = ready {
-        files.retain(|file| ready.serves(file.layer()));
+        files.retain(|file| ready.serves(file));
         node::run(workspace, &ready, &files, plan.filter(), &summary);
     }
     print!("{}", summary.text(plan.left_out()));

@@ -1,17 +1,20 @@
 //! Builds and installs what the chosen layers need, and nothing else.
 
-use std::{collections::BTreeSet, path::PathBuf, process::Command};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+    process::Command,
+};
 
-use super::{plan::Plan, summary::Summary};
+use super::{
+    plan::{Plan, TestFile},
+    summary::Summary,
+};
 use crate::{
     build::{self, Options, gateway, test_program},
     cli::{Layer, Part},
     release,
-    tools::{
-        Tools,
-        chromium::{self, CHROMIUM_VARIABLE},
-        python,
-    },
+    tools::{Tools, browsers::Browser, python},
     workspace::Workspace,
 };
 
@@ -44,6 +47,12 @@ fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
     }
 }
 
+/// The browsers that only one file of the browser layer needs. Where one cannot be installed, the other files still run.
+const BROWSER_OF_FILE: [(&str, Browser); 2] = [
+    ("browser/firefox", Browser::Firefox),
+    ("browser/webkit", Browser::WebKit),
+];
+
 impl Need {
     fn name(self) -> &'static str {
         match self {
@@ -64,7 +73,7 @@ impl Need {
     fn meet(self, workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<Option<PathBuf>> {
         let build = |part, options| build::parts(workspace, tools, &[part], options);
         match self {
-            Self::Chromium => return chromium::find_or_install().map(Some),
+            Self::Chromium => return Browser::Chromium.find_or_install().map(Some),
             Self::Python => python::install(workspace)?,
             Self::XmtpSdk => tools.install_apart(workspace, "tests/xmtp")?,
             Self::Gateway => gateway::for_tests(workspace)?,
@@ -82,7 +91,7 @@ impl Need {
 /// The tools and builds that exist for the tests.
 pub(super) struct Ready {
     tools: Tools,
-    chromium: Option<PathBuf>,
+    browsers: BTreeMap<Browser, PathBuf>,
     layers: Vec<Layer>,
 }
 
@@ -91,16 +100,18 @@ impl Ready {
         &self.tools
     }
 
-    /// Whether all needs of `layer` are met.
-    pub(super) fn serves(&self, layer: Layer) -> bool {
-        self.layers.contains(&layer)
+    /// Whether all needs of `file` are met.
+    pub(super) fn serves(&self, file: &TestFile) -> bool {
+        let lacks =
+            |(name, browser): &(&str, Browser)| *name == file.name() && !self.browsers.contains_key(browser);
+        self.layers.contains(&file.layer()) && !BROWSER_OF_FILE.iter().any(lacks)
     }
 
-    /// A command that runs Node, and tells the tests where Chromium is.
+    /// A command that runs Node, and tells the tests where the browsers are.
     pub(super) fn node(&self) -> Command {
         let mut node = self.tools.node();
-        if let Some(path) = &self.chromium {
-            node.env(CHROMIUM_VARIABLE, path);
+        for (browser, path) in &self.browsers {
+            node.env(browser.variable(), path);
         }
         node
     }
@@ -136,16 +147,23 @@ pub(super) fn prepare(workspace: &Workspace, plan: &Plan, summary: &Summary) -> 
         (main, _) => main.to_vec(),
     };
     let needs: BTreeSet<_> = layers.iter().copied().flat_map(needs_here).collect();
-    let mut chromium = None;
+    let mut browsers = BTreeMap::new();
     for need in needs {
         match summary.prepare(need.name(), || need.meet(workspace, &tools, options)) {
-            Some(path) => chromium = chromium.or(path),
+            Some(path) => browsers.extend(path.map(|path| (Browser::Chromium, path))),
             None => layers.retain(|layer| !needs_here(*layer).contains(&need)),
+        }
+    }
+    if plan.has_thorough_tests() && layers.contains(&Layer::Browser) {
+        for (_, browser) in BROWSER_OF_FILE {
+            let step = format!("finding {}", browser.name());
+            let path = summary.prepare(&step, || browser.find_or_install());
+            browsers.extend(path.map(|path| (browser, path)));
         }
     }
     Some(Ready {
         tools,
-        chromium,
+        browsers,
         layers,
     })
 }

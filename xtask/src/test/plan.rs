@@ -30,7 +30,7 @@ const LONGEST: &[&str] = &["release/deploy", "release/quick_start"];
 const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];
 
 const LEFT_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds lints, doc examples, more seeds,\n\
-    mutants, the other tests in workerd, Chromium and Node, third-party clients, XMTP's SDK, Bun, Deno and the packed release.";
+    mutants, the other tests in workerd, Chromium and Node, Firefox, WebKit, third-party clients, XMTP's SDK, Bun, Deno and the packed release.";
 
 const FILE_SUFFIX: &str = ".test.mjs";
 

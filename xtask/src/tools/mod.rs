@@ -3,7 +3,7 @@
 //! The root `package.json` and its lock file pin the npm packages; the constants here specify the rest. All tools come
 //! from package registries, because some machines can reach nothing else.
 
-pub(crate) mod chromium;
+pub(crate) mod browsers;
 mod debian;
 mod node;
 mod npm;

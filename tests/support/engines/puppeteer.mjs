@@ -1,0 +1,35 @@
+// Starts Firefox and Chromium with Puppeteer. Playwright needs its own build of Firefox. In Chromium it keeps every page
+// visible, so that none can be frozen.
+
+/** @import { Engine } from "./engine.js" */
+import { createRequire } from "node:module";
+import { LAUNCH } from "../browser.mjs";
+import { SOON_MS } from "../until.mjs";
+
+/** @param {{ browser: "chrome" | "firefox", executablePath: string, args?: string[] }} options @returns {Promise<Engine>} */
+async function start(options) {
+  // Not imported, because types are checked before the packages of `tests/tools` are installed.
+  const puppeteer = createRequire(import.meta.url)("puppeteer-core");
+  const browser = await puppeteer.launch({ ...options, timeout: 4 * SOON_MS });
+  return {
+    async tab(url) {
+      const page = await browser.newPage();
+      page.setDefaultTimeout(2 * SOON_MS);
+      await page.goto(url);
+      const session = options.browser === "chrome" ? await page.createCDPSession() : undefined;
+      return {
+        evaluate: (run, argument) => page.evaluate(run, argument),
+        reload: () => page.reload(),
+        close: () => page.close(),
+        setFrozen: (isFrozen) => session.send("Page.setWebLifecycleState", { state: isFrozen ? "frozen" : "active" }),
+      };
+    },
+    close: () => browser.close(),
+  };
+}
+
+export const startChromium = () =>
+  start({ browser: "chrome", executablePath: LAUNCH.executablePath, args: LAUNCH.args });
+
+export const startFirefox = () =>
+  start({ browser: "firefox", executablePath: process.env.CONCLAVE_FIREFOX ?? "/usr/bin/firefox-esr" });

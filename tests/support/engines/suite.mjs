@@ -1,0 +1,181 @@
+// The setup and the tests that Firefox, WebKit and a Chromium that can freeze pages share. Their events are real:
+// a dispatched `pagehide` or `freeze` would let the page go on running.
+
+/** @import { Engine, Tab } from "./engine.js" */
+/** @import * as client from "@conclave/client" */
+import assert from "node:assert/strict";
+import path from "node:path";
+import { after, afterEach, before, test } from "node:test";
+import { Deployment } from "../deployment.mjs";
+import { makeProject, serve } from "../project.mjs";
+import { SOON_MS, until } from "../until.mjs";
+
+const DIST = "node_modules/@conclave/client/dist";
+
+const PAGE = `<!doctype html><script type="importmap">{ "imports": { "/client/": "/${DIST}/" } }</script><body>`;
+
+/** Waits longer than `until`, because three browsers start slowly on a busy machine. @type {typeof until} */
+export const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 50);
+
+/**
+ * Follows a link to `pathname`, as a user would.
+ * @param {Tab} tab @param {string} pathname
+ */
+export function follow(tab, pathname) {
+  return leave(tab, pathname, (to) => {
+    const link = document.body.appendChild(Object.assign(document.createElement("a"), { href: to }));
+    setTimeout(() => link.click());
+  });
+}
+
+/** @param {Tab} tab @param {string} pathname @param {(pathname: string) => void} how */
+async function leave(tab, pathname, how) {
+  // The navigation can overtake the answer.
+  await tab.evaluate(how, pathname).catch(() => undefined);
+  await eventually(`the page ${pathname}`, () =>
+    tab.evaluate((to) => location.pathname === to && document.readyState === "complete", pathname),
+  );
+}
+
+/** @param {Tab} tab @param {string} pathname */
+export const goBack = (tab, pathname) => leave(tab, pathname, () => void setTimeout(() => history.back()));
+
+/**
+ * Starts a deployment, a browser and the agent `peer` in this process, before the calling suite. Returns
+ * functions that define the shared tests, and the helpers for more.
+ * @param {() => Promise<Engine>} start
+ */
+export function inEngine(start) {
+  const project = makeProject({ "one.html": PAGE, "two.html": PAGE });
+  /** @type {Engine} */ let engine;
+  /** @type {Deployment} */ let deployment;
+  /** @type {Awaited<ReturnType<typeof serve>>} */ let site;
+  /** @type {client.Endpoint} */ let peer;
+  /** @type {Set<Tab>} */ const tabs = new Set();
+
+  before(async () => {
+    deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*" } });
+    site = await serve(project.path);
+    /** @type {typeof client} */
+    const { Endpoint } = await import(path.join(project.path, DIST, "node/index.js"));
+    peer = await Endpoint.open({ url: deployment.url, name: "peer", store: path.join(project.path, "peer.db") });
+    engine = await start();
+  });
+  afterEach(async () => {
+    for (const tab of tabs) await close(tab);
+  });
+  after(async () => {
+    await Promise.allSettled([engine?.close(), peer?.close(), site?.stop()]);
+    await deployment?.stop();
+    project.remove();
+  });
+
+  const newTab = async (url = `${site.url}/one.html`) => {
+    const tab = await engine.tab(url);
+    tabs.add(tab);
+    return tab;
+  };
+
+  const close = (/** @type {Tab} */ tab) => tabs.delete(tab) && tab.close();
+
+  /**
+   * Opens an agent as `window.endpoint`. Returns "open", or describes the error. The worker `"own"` is one that the app starts.
+   * @param {Tab} tab @param {string} name @param {false | "shared" | "own"} [worker]
+   */
+  const tryOpen = (tab, name, worker) =>
+    tab.evaluate(
+      async ({ worker, ...options }) => {
+        const { Endpoint } = await import("/client/index.js");
+        const startOwn = () => new Worker("/node_modules/@conclave/client/dist/worker.js", { type: "module" });
+        const choice = worker === undefined ? {} : { worker: worker === "own" ? startOwn : worker };
+        return Endpoint.open({ ...options, ...choice }).then(
+          (endpoint) => ((window.endpoint = endpoint), "open"),
+          (error) => `${error.name} ${error.code}: ${error.message}`,
+        );
+      },
+      { url: deployment.url, name, worker },
+    );
+
+  /** @type {(...args: Parameters<typeof tryOpen>) => Promise<void>} */
+  const open = async (...args) => assert.equal(await tryOpen(...args), "open");
+
+  /** Sends a post to the peer, and waits until the tab has it in its history. @param {Tab} tab @param {string} text */
+  const post = async (tab, text) => {
+    // On a busy machine `send` may stop waiting, while the post still goes out.
+    await tab.evaluate((body) => void window.endpoint.send("agent:peer", body).catch(() => undefined), text);
+    await eventually(`"${text}" to be certified`, async () => (await texts(tab)).includes(text));
+  };
+
+  /** The conversation with the peer. It is empty while the endpoint does not answer. @param {Tab} tab */
+  const texts = (tab) =>
+    tab.evaluate(async () => {
+      const reading = window.endpoint.history("agent:peer", { signal: AbortSignal.timeout(10_000) });
+      const { entries } = await reading.then(undefined, () => ({ entries: [] }));
+      return entries.map(({ content }) => /** @type {{ text: string }} */ (content[0]).text);
+    });
+
+  function testMainPaths() {
+    test("an agent opens, posts, reloads, receives in a second tab that then takes over, and its export verifies", async () => {
+      const first = await newTab();
+      await open(first, "tourist");
+      await post(first, "before the reload");
+      await first.reload();
+      await open(first, "tourist");
+      const second = await newTab();
+      await open(second, "tourist");
+      await post(second, "through the first tab");
+      peer.send("agent:tourist", "from the peer").catch(() => undefined);
+      const received = await second.evaluate(async () => {
+        const { value } = await window.endpoint.messages().next();
+        await value?.acknowledge();
+        return value?.message.content;
+      });
+      assert.deepEqual(received, [{ type: "text", text: "from the peer" }]);
+      await close(first);
+      await post(second, "after the takeover");
+
+      const { isVerified, file } = await second.evaluate(async () => {
+        const { checkExport } = await import("/client/report.js");
+        const exported = await window.endpoint.export("agent:peer");
+        const report = await checkExport(exported, { key: await window.endpoint.registryKey() });
+        return { isVerified: report.result?.verified, file: await exported.text() };
+      });
+      assert.equal(isVerified, true);
+      /** @type {typeof client} */
+      const { verify } = await import(path.join(project.path, DIST, "verify.js"));
+      const { verified, posts } = await verify(file, await peer.registryKey());
+      assert.deepEqual([verified, posts.length], [true, 4]);
+    });
+
+    test('the worker "shared" creates an agent, and opens it again', async () => {
+      const tab = await newTab();
+      await open(tab, "sharer", "shared");
+      await tab.reload();
+      await open(tab, "sharer", "shared");
+      await post(tab, "hello");
+    });
+  }
+
+  function testLinks() {
+    for (const [where, name, worker] of /** @type {const} */ ([
+      ["a worker", "linked-worker", undefined],
+      ["the page", "linked-page", false],
+    ])) {
+      test(`an agent in ${where} opens again behind a link, and works after going back`, async () => {
+        const tab = await newTab();
+        await open(tab, name, worker);
+        await post(tab, "one");
+        await follow(tab, "/two.html");
+        await open(tab, name, worker);
+        await post(tab, "two");
+        await goBack(tab, "/one.html");
+        // A browser may or may not have kept the page.
+        if (await tab.evaluate(() => window.endpoint === undefined)) await open(tab, name, worker);
+        await post(tab, "three");
+        assert.deepEqual(await texts(tab), ["one", "two", "three"]);
+      });
+    }
+  }
+
+  return { testMainPaths, testLinks, newTab, open, post, texts, deployment: () => deployment };
+}

@@ -1,0 +1,101 @@
+// Starts WebKitGTK on a virtual display, and sends it the few WebDriver commands that the tests need.
+
+/** @import { Engine } from "./engine.js" */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import http from "node:http";
+import { temporaryFolder } from "../deployment.mjs";
+import { listen } from "../listen.mjs";
+import { SOON_MS, until } from "../until.mjs";
+
+const DRIVER = process.env.CONCLAVE_WEBKIT_DRIVER ?? "/usr/bin/WebKitWebDriver";
+
+/** Containers do not allow WebKit's sandbox, and have no graphics card. */
+const VARIABLES = {
+  WEBKIT_DISABLE_SANDBOX_THIS_IS_DANGEROUS: "1",
+  WEBKIT_DISABLE_COMPOSITING_MODE: "1",
+  NO_AT_BRIDGE: "1",
+  no_proxy: "*",
+};
+
+/** The driver cannot choose a port itself. */
+async function freePort() {
+  const server = http.createServer();
+  const { port } = new URL(await listen(server));
+  await once(server.close(), "close");
+  return port;
+}
+
+/** Starts the driver with a display and a home folder of its own. */
+async function startDriver() {
+  const [home, port] = [temporaryFolder(), await freePort()];
+  // With `-displayfd`, Xvfb takes a free display and prints its number.
+  const display = spawn("Xvfb", ["-displayfd", "1", "-noreset", "-nolisten", "tcp"], {
+    stdio: ["ignore", "pipe", "ignore"],
+  });
+  await once(display, "spawn");
+  const [number] = await once(display.stdout, "data", { signal: AbortSignal.timeout(2 * SOON_MS) });
+  const env = { ...process.env, ...VARIABLES, HOME: home.path, DISPLAY: `:${parseInt(number)}` };
+  const driver = spawn(DRIVER, [`--port=${port}`], { env, stdio: "ignore" });
+  const ended = Promise.allSettled([once(driver, "close"), once(display, "close")]);
+  return {
+    url: `http://127.0.0.1:${port}`,
+    async stop() {
+      // The browser ends when it loses its display.
+      for (const child of [driver, display]) child.kill();
+      await ended;
+      home.remove();
+    },
+  };
+}
+
+/** @param {string} method @param {string} url @param {object} [body] */
+async function command(method, url, body) {
+  const response = await fetch(url, { method, body: body && JSON.stringify(body) });
+  const { value } = await response.json();
+  if (!response.ok) throw new Error(`WebDriver ${value.error}: ${value.message}`);
+  return value;
+}
+
+/** @returns {Promise<Engine>} */
+export async function startWebKit() {
+  const driver = await startDriver();
+  const session = await until("WebKit's driver", () => command("GET", `${driver.url}/status`), 2 * SOON_MS)
+    .then(() =>
+      command("POST", `${driver.url}/session`, {
+        capabilities: { alwaysMatch: { timeouts: { script: 4 * SOON_MS } } },
+      }),
+    )
+    .catch((error) => driver.stop().then(() => Promise.reject(error)));
+  const base = `${driver.url}/session/${session.sessionId}`;
+  // This tab stays open, because closing the last one ends the session.
+  const first = await command("GET", `${base}/window`);
+
+  /** @type {Promise<unknown>} */
+  let last = Promise.resolve();
+  /**
+   * A session has one current tab, so commands take turns.
+   * @param {string} handle @param {string} method @param {string} path @param {object} [body]
+   */
+  const inTab = (handle, method, path, body) => {
+    const result = last
+      .then(() => command("POST", `${base}/window`, { handle }))
+      .then(() => command(method, base + path, body));
+    last = result.catch(() => undefined);
+    return result;
+  };
+
+  return {
+    async tab(url) {
+      const { handle } = await inTab(first, "POST", "/window/new", { type: "tab" });
+      await inTab(handle, "POST", "/url", { url });
+      return {
+        evaluate: (run, argument) =>
+          inTab(handle, "POST", "/execute/sync", { script: `return (${run})(${JSON.stringify(argument)})`, args: [] }),
+        reload: () => inTab(handle, "POST", "/refresh", {}),
+        close: () => inTab(handle, "DELETE", "/window"),
+      };
+    },
+    close: () => command("DELETE", base).finally(driver.stop),
+  };
+}

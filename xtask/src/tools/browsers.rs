@@ -1,0 +1,97 @@
+//! Finds the browsers of the tests, or installs them from Debian's packages if possible.
+
+use std::{env, path::PathBuf};
+
+use anyhow::{Context as _, bail};
+
+use super::debian;
+
+/// A browser that tests run in.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) enum Browser {
+    Chromium,
+    Firefox,
+    /// The engine of Safari, as WebKitGTK. The tests start its WebDriver server on a virtual display.
+    WebKit,
+}
+
+impl Browser {
+    pub(crate) const ALL: [Self; 3] = [Self::Chromium, Self::Firefox, Self::WebKit];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Chromium => "Chromium",
+            Self::Firefox => "Firefox",
+            Self::WebKit => "WebKit",
+        }
+    }
+
+    /// The variable that overrides the program's path, and passes the chosen path to the tests.
+    pub(crate) fn variable(self) -> &'static str {
+        match self {
+            Self::Chromium => "CONCLAVE_CHROMIUM",
+            Self::Firefox => "CONCLAVE_FIREFOX",
+            Self::WebKit => "CONCLAVE_WEBKIT_DRIVER",
+        }
+    }
+
+    /// The executable names to search for.
+    fn programs(self) -> &'static [&'static str] {
+        match self {
+            Self::Chromium => &[
+                "chromium",
+                "chromium-browser",
+                "google-chrome-stable",
+                "google-chrome",
+            ],
+            Self::Firefox => &["firefox-esr", "firefox"],
+            Self::WebKit => &["WebKitWebDriver"],
+        }
+    }
+
+    fn packages(self) -> &'static [&'static str] {
+        match self {
+            // The tests prefer the headless shell, whose pages cost a quarter of the CPU.
+            Self::Chromium => &["chromium", "chromium-headless-shell"],
+            Self::Firefox => &["firefox-esr"],
+            Self::WebKit => &["webkit2gtk-driver", "xvfb"],
+        }
+    }
+
+    /// Returns the program's path, if everything that the browser needs is installed.
+    pub(crate) fn find(self) -> Option<PathBuf> {
+        if self == Self::WebKit {
+            on_path("Xvfb")?;
+        }
+        match env::var_os(self.variable()).map(PathBuf::from) {
+            Some(named) => named.exists().then_some(named),
+            None => self.programs().iter().copied().find_map(on_path),
+        }
+    }
+
+    /// Returns the program's path. Installs the browser first if it is missing and this process is root on Debian.
+    ///
+    /// # Errors
+    /// Fails with installation instructions if the browser is missing and cannot be installed.
+    pub(crate) fn find_or_install(self) -> anyhow::Result<PathBuf> {
+        if let Some(found) = self.find() {
+            return Ok(found);
+        }
+        let (name, packages) = (self.name(), self.packages().join(" "));
+        if !debian::can_install() {
+            bail!(
+                "the tests in {name} cannot run: install it (on Debian `apt-get install {packages}`), or name its program in {}",
+                self.variable()
+            );
+        }
+        debian::install(name, self.packages())?;
+        self.find()
+            .with_context(|| format!("apt-get installed {packages}, but {name} cannot be found"))
+    }
+}
+
+fn on_path(program: &str) -> Option<PathBuf> {
+    env::split_paths(&env::var_os("PATH")?)
+        .map(|folder| folder.join(program))
+        .find(|file| file.is_file())
+}
