@@ -196,32 +196,115 @@ describe("an RPC client of the owner", () => {
     assert.deepEqual(received, [["now"], ["then"]]);
     assert.equal(endpoint.listeners.size, 0);
   });
+});
 
-  test("a tab that leaves gives back its subscription, one taken while it left too", async () => {
-    const endpoint = new Scripted();
-    const first = connectTo(endpoint);
-    void first.rpc.request("subscribe", []);
-    endpoint.asked[0].resolve(1);
+describe("the readers of several tabs", () => {
+  /** A fake endpoint with the module's rules: one subscriber, who starts at the oldest unacknowledged delivery. */
+  class Deliveries {
+    unacknowledged = [];
+    #reader;
+    #wake = () => undefined;
+    add(letter) {
+      this.unacknowledged.push(letter);
+      this.#wake();
+    }
+    async request(operation, [id]) {
+      if (operation === "subscribe") {
+        assert.equal(this.#reader, undefined);
+        return (this.#reader = { given: new Set() });
+      }
+      if (operation === "unsubscribe") {
+        this.#reader = undefined;
+        return this.#wake();
+      }
+      while (this.#reader === id) {
+        const letter = this.unacknowledged.find((one) => !id.given.has(one));
+        if (letter !== undefined) return id.given.add(letter) && delivery(letter);
+        await new Promise((resolve) => (this.#wake = resolve));
+      }
+    }
+  }
+
+  /** An owner. `tab(rank)` connects a tab that reads; its `got` lists the letters, and `read()` asks for one more. */
+  const owner = (flushLocks = async () => undefined) => {
+    const endpoint = new Deliveries();
+    const server = new RpcServer(endpoint, "epoch", flushLocks);
+    const tab = (rank) => {
+      const session = server.accept((message) => rpc.receive(message));
+      const rpc = new RpcClient("epoch", session.receive);
+      const subscription = new TabSubscription(
+        async () => rpc,
+        () => undefined,
+        rank,
+      );
+      const got = [];
+      const note = (raw) => got.push(raw && JSON.parse(raw[1]).postId);
+      const read = () => void subscription.next().then(note, (error) => got.push(error.code));
+      read();
+      return { got, read, subscription, leave: session.close };
+    };
+    return { endpoint, tab };
+  };
+
+  // CONV-M08
+  test("a second reader is refused unless it takes over, and then the first waits for it to leave", async () => {
+    const { endpoint, tab } = owner();
+    const [first, refused, newer] = [tab(), tab(), tab(1)];
     await turn();
-    first.leave();
-    const second = connectTo(endpoint);
-    void second.rpc.request("subscribe", []);
-    second.leave();
-    endpoint.asked[2].resolve(2);
-    const given = (number) => `unsubscribe [${number}]`;
-    assert.deepEqual(await endpoint.requests(), ["subscribe []", given(1), "subscribe []", given(2)]);
+    endpoint.add("a");
+    await turn();
+    assert.deepEqual([first.got, refused.got, newer.got], [[], ["already-listening"], ["a"]]);
+    newer.leave();
+    await turn();
+    assert.deepEqual(first.got, ["a"], "it was not acknowledged");
   });
 
-  test("a subscriber that died just now does not keep the next one out", async () => {
-    const endpoint = new Scripted();
-    let flushes = 0;
-    const { rpc } = connectTo(endpoint, "epoch", async () => void (flushes += 1));
-    const taken = rpc.request("subscribe", []);
-    endpoint.asked[0].reject(new ListenError("already-listening", "taken"));
+  test("a reader finishes its message before a newer one gets any", async () => {
+    const { endpoint, tab } = owner();
+    for (const letter of "ab") endpoint.add(letter);
+    const older = tab(1);
     await turn();
-    assert.equal(flushes, 1);
-    endpoint.asked[1].resolve(7);
-    assert.equal(await taken, 7);
+    const newer = tab(2);
+    await turn();
+    assert.deepEqual([older.got, newer.got], [["a"], []]);
+    endpoint.unacknowledged.shift();
+    older.read();
+    await turn();
+    assert.deepEqual([older.got, newer.got], [["a"], ["b"]]);
+  });
+
+  test("the newest reader has the turn, in whatever order the readers reach a new owner", async () => {
+    const { endpoint, tab } = owner();
+    const [middle, newest, oldest] = [tab(2), tab(3), tab(1)];
+    await turn();
+    endpoint.add("a");
+    await turn();
+    assert.deepEqual([oldest.got, middle.got, newest.got], [[], [], ["a"]]);
+    await oldest.subscription.cancel();
+    await turn();
+    assert.deepEqual(oldest.got, [undefined], "a waiting reader can end");
+  });
+
+  test("a delivery that is on its way to a cancelled reader is not handed out", async () => {
+    const { rpc } = connectTo({ request: async (operation) => (operation === "next" ? delivery("a") : 1) });
+    const late = { request: (...args) => rpc.request(...args).finally(() => args[0] === "next" && taken.cancel()) };
+    const taken = new TabSubscription(
+      async () => late,
+      () => undefined,
+    );
+    assert.equal(await taken.next(), undefined);
+  });
+
+  test("a reader that died just now does not keep the next one out, and one that leaves meanwhile takes no turn", async () => {
+    const { endpoint, tab } = owner(async () => {
+      for (const gone of [dead, leaving]) gone.leave();
+    });
+    const dead = tab();
+    await turn();
+    const [leaving, next] = [tab(), tab()];
+    endpoint.add("a");
+    await turn();
+    assert.deepEqual([leaving.got, next.got], [[], ["a"]]);
   });
 });
 
@@ -340,7 +423,7 @@ describe("a subscription over several owners", () => {
   test("an iteration that is ended while it begins is not in the way of the next", async () => {
     const client = clientOver(() => delivery("a"));
     const controller = new AbortController();
-    const first = new Messages(client, controller.signal).next();
+    const first = new Messages(client, controller).next();
     controller.abort();
     const { value } = await new Messages(client).next();
     assert.equal(value.message.postId, "a");
@@ -359,7 +442,7 @@ describe("a subscription over several owners", () => {
   test("what has ended listens to its signal no longer", async () => {
     const { signal } = new AbortController();
     await new Broadcast().subscribe([], signal).return();
-    await new Messages(clientOver(), signal).return();
+    await new Messages(clientOver(), { signal }).return();
     assert.deepEqual(getEventListeners(signal, "abort"), []);
   });
 });

@@ -7,7 +7,7 @@ import { exportConversation, type ExportedHistory, type ExportOptions } from "./
 import { handedOut } from "./api/handed_out.js";
 import { History, type HistoryOptions, Snapshots } from "./api/history.js";
 import { type InboxOptions, readInbox } from "./api/inbox.js";
-import { Messages } from "./api/messages.js";
+import { Messages, type MessagesOptions } from "./api/messages.js";
 import { connectionOf, openEndpoint } from "./api/opening.js";
 import { type PostProof, type ProofOptions, readProof } from "./api/proof.js";
 import { type Contact, type ConversationRequest, requestOf } from "./api/requests.js";
@@ -52,7 +52,7 @@ const DRAIN_MS = 3_000;
  * ```ts
  * const alice = await Endpoint.open({ url: "https://conclave.example", name: "alice" });
  * await alice.send("agent:bob", "hello"); // certified when it resolves
- * for await (const { message, acknowledge } of alice.messages()) {
+ * for await (const { message, acknowledge } of alice.messages({ takeOver: true })) {
  *   console.log(message.sender, message.content);
  *   await acknowledge();
  * }
@@ -210,13 +210,13 @@ export class Endpoint {
 
   /**
    * Iterates over other members' messages: first the unacknowledged ones, then new ones as they are certified. Only one
-   * iteration can run at a time. After it ends or `signal` aborts, the next iteration starts at the oldest
-   * unacknowledged message.
+   * iteration gets them at a time, in all tabs; see {@link MessagesOptions.takeOver}. After it ends or `signal` aborts, the
+   * next iteration starts at the oldest unacknowledged message.
    *
    * Iterating throws {@link ListenError}.
    */
-  messages(options: { readonly signal?: AbortSignal } = {}): AsyncReader<Delivery> {
-    return new Messages(this.#client, options.signal);
+  messages(options: MessagesOptions = {}): AsyncReader<Delivery> {
+    return new Messages(this.#client, options);
   }
 
   /**

@@ -56,8 +56,8 @@ export type SendErrorCode =
 /** Why the subscription to messages failed. */
 export type ListenErrorCode =
   /**
-   * Messages are already being read: an endpoint has one subscriber. Final: end the other iteration first, or share its
-   * messages.
+   * Messages are already being read: an agent has one reader, in all its tabs and processes. Final: end the other iteration
+   * first, or pass `takeOver: true`.
    */
   | "already-listening"
   /** This release cannot decode a stored message. Final: report the bug. */
@@ -139,7 +139,7 @@ export type OpenErrorCode =
 /** What is wrong with the store. */
 export type StoreErrorCode =
   /**
-   * IndexedDB is missing, or blocked for this page. Final: ask the user to leave the private window or to allow the
+   * IndexedDB is missing or blocked for this page, or cannot store a key in this kind of worker. Final: ask the user to leave the private window or to allow the
    * site to store data. With server-side rendering, open the endpoint only in the browser.
    */
   | "indexeddb-unavailable"
@@ -305,7 +305,12 @@ export type VerifyErrorCode =
    * The file is not a readable source of bytes, or the Registry's key is not an Ed25519 key. Final: pass the export and
    * the key.
    */
-  "invalid-options";
+  | "invalid-options"
+  /**
+   * A fingerprint needs Web Crypto, which a page on plain http lacks. Final: serve the page over https or from localhost, or call
+   * `verify` with the whole key.
+   */
+  | "crypto-unavailable";
 
 /** Why an agent could not move or arrive. Nothing was changed. */
 export type MoveErrorCode =

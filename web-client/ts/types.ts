@@ -223,10 +223,14 @@ export interface EndpointOptions extends RequestOptions {
    *
    * - `false`: in the calling page or worker.
    * - `"dedicated"`: a worker for this endpoint. Opening fails if it cannot start.
-   * - `"shared"`: one worker for all pages of the origin. Falls back to `"dedicated"` without shared workers.
-   * - Your own worker, if your bundler or security policy needs that. It must import `@conclave/client/worker`.
+   * - `"shared"`: one worker for all pages of the origin. Falls back to `"dedicated"` without shared workers, and in
+   *   Safari, whose shared workers cannot store the agent's key.
+   * - A function that starts your own worker, if your bundler or security policy needs that. The worker must import
+   *   `@conclave/client/worker`. It is terminated when the endpoint closes or the page is suspended, and started again on resuming.
+   * - Such a worker that already runs. It is never terminated, so it keeps the store from other tabs while its page is frozen or in
+   *   the back/forward cache. Prefer the function.
    */
-  readonly worker?: false | "shared" | "dedicated" | Worker | SharedWorker;
+  readonly worker?: false | "shared" | "dedicated" | Worker | SharedWorker | (() => Worker | SharedWorker);
   /** Cancels opening. Has no effect once the endpoint is open. */
   readonly signal?: AbortSignal;
   /** Called with the progress of opening, which takes a while for a long history. */

@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 import { toCore } from "./errors.js";
+import { requireKeyStorage } from "./host/keys/seed_vault.js";
 import { tabOptions } from "./owner/local_endpoint.js";
 import { CHECKER_NAME, serveChecks, startCheckers } from "./owner/stored_evidence/workers.js";
 import { hold, onReleased, workerLockName } from "./tabs/lock.js";
@@ -13,6 +14,7 @@ import type { WorkerRequest, WorkerMessage } from "./tabs/worker_host.js";
 import { Connection } from "./transport/connection.js";
 
 const workerName = (globalThis as { name?: unknown }).name;
+const isSharedWorker = "onconnect" in globalThis;
 /** An app's own worker is never started again, because its script may do anything. */
 const startThreads = workerName === "conclave" ? startCheckers : undefined;
 
@@ -45,6 +47,8 @@ async function serve(port: MessagePort, { settings, credential, http, page }: Wo
   );
   post({ kind: "started" });
   try {
+    // Find out now, and not only when this worker takes over from another tab.
+    if (isSharedWorker) await requireKeyStorage();
     const connection = new Connection(settings.url, credential === null ? requestToken : credential, http);
     const client = await TabClient.open(
       tabOptions(settings, connection, (progress) => post({ kind: "opening", progress }), startThreads),
@@ -70,7 +74,7 @@ function listen(target: EventTarget): void {
   });
 }
 
-if ("onconnect" in globalThis) {
+if (isSharedWorker) {
   globalThis.addEventListener("connect", (event) => {
     const [port] = (event as MessageEvent).ports;
     if (port === undefined) return;

@@ -1,9 +1,9 @@
 /** Decides whether an endpoint runs in a worker, and in which one. */
 import { compileCore } from "./core.js";
-import { OpenError } from "./errors.js";
+import { OpenError, StoreError } from "./errors.js";
 import type { EndpointSettings } from "./owner/local_endpoint.js";
 import type { TabOptions } from "./tabs/tab_client.js";
-import { runInWorker, watchEarly } from "./tabs/worker_host.js";
+import { runInWorker, watchEarly, type WorkerChoice } from "./tabs/worker_host.js";
 import { parseHttpOptions } from "./transport/http_options.js";
 import type { OpenOptions } from "./types.js";
 
@@ -14,7 +14,9 @@ export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
   const { worker, credential, onOpening, wasm } = options;
   if (worker === undefined) return defaultStarter(options);
   if (worker === false) return undefined;
-  const isOwn = typeof worker === "object" && worker !== null && ("postMessage" in worker || "port" in worker);
+  const isOwn =
+    typeof worker === "function" ||
+    (typeof worker === "object" && worker !== null && ("postMessage" in worker || "port" in worker));
   if (worker !== "shared" && worker !== "dedicated" && !isOwn)
     throw new OpenError("invalid-options", "`worker` is none of its values");
   const conflict = conflictWithWorker(options);
@@ -29,8 +31,16 @@ export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
       : startDedicated;
   const http = parseHttpOptions(options);
   watchEarly(choice);
-  return (settings) => (signal) =>
-    runInWorker(choice, async () => ({ ...settings, wasm: address }), credential, http, onOpening, signal);
+  return (settings) => (signal) => {
+    const runIn = (chosen: WorkerChoice) =>
+      runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, signal);
+    return runIn(choice).catch((thrown: unknown) => {
+      // WebKit's shared workers cannot store the agent's key.
+      const cannotStore = thrown instanceof StoreError && thrown.code === "indexeddb-unavailable";
+      if (choice === startShared && cannotStore) return runIn(startDedicated);
+      throw thrown;
+    });
+  };
 }
 
 /**

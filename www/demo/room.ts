@@ -130,7 +130,7 @@ export class Room {
   /** Shows each message or counts it as unread, then acknowledges it. A reload reads it from the store. */
   async #takeMessages(): Promise<void> {
     try {
-      for await (const { message, acknowledge } of this.#endpoint.messages()) {
+      for await (const { message, acknowledge } of this.#endpoint.messages({ takeOver: true })) {
         const isShown = this.#shown?.address === message.address;
         if (isShown) await this.#shown?.refresh();
         if (!isShown || document.hidden) {

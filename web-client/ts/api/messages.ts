@@ -4,18 +4,38 @@ import type { AsyncReader } from "../util/async_reader.js";
 import { bindMembers } from "../util/proxy.js";
 import { handedOut } from "./handed_out.js";
 
-/** Iterates deliveries: the backlog in the order it was certified here, then live ones, without gap or repetition. */
+/** How to read messages. */
+export interface MessagesOptions {
+  /**
+   * Makes this loop the agent's reader if there is another, instead of failing with `already-listening`. Pass it in a page, which
+   * can be hot reloaded or opened twice.
+   *
+   * - An older loop in this page ends.
+   * - An older loop in another tab or process finishes its message and pauses. It continues when this loop ends.
+   */
+  readonly takeOver?: boolean;
+  /** Ends the iteration. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Iterates deliveries: the backlog in the order it was certified here, then live ones, without gap or repetition.
+ *
+ * @internal
+ */
 export class Messages implements AsyncReader<Delivery> {
   readonly #client: EndpointClient;
+  readonly #takesOver: boolean;
   #subscription: Subscription | undefined;
   #ended = false;
   /** The latest call of `next`, until it settles. */
   #reading: Promise<unknown> | undefined;
   readonly #removeAbortListener: () => void;
 
-  constructor(client: EndpointClient, signal: AbortSignal | undefined) {
+  constructor(client: EndpointClient, { takeOver, signal }: MessagesOptions = {}) {
     bindMembers(this);
     this.#client = client;
+    this.#takesOver = takeOver === true;
     // Ignore errors: a failed or closed endpoint has no subscription to cancel.
     const stop = (): void => void this.return().catch(() => undefined);
     this.#removeAbortListener = () => signal?.removeEventListener("abort", stop);
@@ -37,7 +57,7 @@ export class Messages implements AsyncReader<Delivery> {
     if (this.#ended) return { done: true, value: undefined };
     try {
       // Subscribe at the first read, so that an unused iterator does not block other subscribers.
-      this.#subscription ??= this.#client.subscribe();
+      this.#subscription ??= this.#client.subscribe(this.#takesOver);
       const raw = await this.#subscription.next();
       if (raw === undefined) {
         this.#end();
@@ -70,6 +90,7 @@ export class Messages implements AsyncReader<Delivery> {
   }
 }
 
+/** @internal */
 export function toDelivery(client: EndpointClient, [id, messageJson, standing, sequence, hash]: RawDelivery): Delivery {
   const acknowledge = (): Promise<void> => client.request("acknowledge", [id]);
   const projection = JSON.parse(messageJson) as Message;

@@ -1,9 +1,10 @@
 /** The host in a page or a worker: IndexedDB, Web Locks and broadcast channels. */
 import type { StoreError } from "../errors.js";
 import { hold, onReleased, storeLockName, withStoreLock } from "../tabs/lock.js";
+import { onSuspend } from "../tabs/page_lifecycle.js";
 import { requireStorage } from "./environment.js";
 import type { Host } from "./host.js";
-import { open, remove } from "./indexed_db.js";
+import { abandon, open, remove } from "./indexed_db.js";
 import { seedVault } from "./keys/seed_vault.js";
 import { singleRow, withDatabase } from "./rows.js";
 
@@ -79,7 +80,14 @@ export const browser: Host = {
         channel.onmessage = ({ data }) => onMessage(data);
         return channel;
       },
-      own: (signal) => hold(nameOf(), signal),
+      async own(signal) {
+        const release = await hold(nameOf(), signal);
+        const stopWatching = onSuspend(() => abandon(store));
+        return () => {
+          stopWatching();
+          release();
+        };
+      },
       enter: (tab, signal) => hold(nameOf(tab), signal),
       onLeft: (tab, signal, callback) => onReleased(nameOf(tab), signal, callback),
       // A query is answered after all earlier releases have taken effect.

@@ -19,6 +19,36 @@ const CODES: Readonly<Record<string, StoreErrorCode>> = {
   VersionError: "closed",
 };
 
+/** The open connections, each with a function that aborts its transactions and closes it. */
+const connections = new Map<IDBDatabase, () => void>();
+
+/**
+ * Ends this context's use of a store's databases before it returns. An open transaction of a suspended page would block the next
+ * owner, and an open connection would let the old endpoint write again when the page resumes.
+ */
+export function abandon(store: string): void {
+  for (const [{ name }, interrupt] of connections) if (`${name} `.startsWith(`${store} `)) interrupt();
+}
+
+/** Whether the browser can put `value` into IndexedDB from this context. Stores nothing. */
+export function canStore(value: unknown): Promise<boolean> {
+  return new Promise((resolve) => {
+    const request = indexedDB.open("conclave-probe");
+    request.onupgradeneeded = () => {
+      try {
+        request.result.createObjectStore("probe").put(value, 0);
+      } catch {
+        resolve(false);
+      }
+      abort(request.transaction as IDBTransaction);
+    };
+    request.onsuccess = request.onerror = (event) => {
+      event.preventDefault();
+      resolve(true);
+    };
+  });
+}
+
 /** `Databases.upgrade`, and with only a name `Databases.existing`. */
 export function open(
   name: string,
@@ -79,9 +109,25 @@ export function remove(name: string): Promise<void> {
 }
 
 function wrap(database: IDBDatabase): Database {
-  database.onclose = () => wrapped.onLost?.("the browser closed the database");
-  database.onversionchange = () => {
+  const running = new Map<IDBTransaction, (reason: unknown) => void>();
+  const close = (): void => {
+    connections.delete(database);
     database.close();
+  };
+  connections.set(database, () => {
+    close();
+    for (const [transaction, reject] of running) {
+      // Too late for a transaction that is committing. As after a crash, its writes then stay and nothing follows them.
+      abort(transaction);
+      reject(new StoreError("closed", "the page was suspended"));
+    }
+  });
+  database.onclose = () => {
+    close();
+    wrapped.onLost?.("the browser closed the database");
+  };
+  database.onversionchange = () => {
+    close();
     wrapped.onLost?.("another page upgrades or deletes the database");
   };
   const transact: Database["transact"] = (isWrite, tables, lookups, decide) =>
@@ -91,6 +137,8 @@ function wrap(database: IDBDatabase): Database {
         isWrite ? "readwrite" : "readonly",
         isWrite ? { durability: "strict" } : {},
       );
+      running.set(transaction, reject);
+      for (const end of ["complete", "abort"]) transaction.addEventListener(end, () => running.delete(transaction));
       transaction.oncomplete = () => resolve();
       transaction.onabort = () =>
         reject(transaction.error ?? new StoreError("closed", "the transaction was aborted: the database is closing"));
@@ -112,7 +160,7 @@ function wrap(database: IDBDatabase): Database {
     version: database.version,
     tables: [...database.objectStoreNames],
     transact,
-    close: () => database.close(),
+    close,
   };
   return wrapped;
 }
@@ -144,7 +192,7 @@ function abort(transaction: IDBTransaction): void {
   try {
     transaction.abort();
   } catch {
-    // It has already aborted.
+    // It has already aborted or committed.
   }
 }
 

@@ -1,5 +1,5 @@
 /** Reads and writes rows without the wasm module. */
-import type { Database, Databases, Key, Lookup, Row } from "./host.js";
+import type { Database, Databases, Decide, Key, Lookup, Row } from "./host.js";
 
 export async function readRows(database: Database, lookup: Lookup): Promise<readonly Row[]> {
   let rows: readonly Row[] = [];
@@ -18,16 +18,20 @@ export async function withDatabase<T>(
 
 /** One row in a database of one table. The first write creates the database. */
 export function singleRow(databases: Databases, name: string, table: string, key: Key) {
+  const change = (lookups: readonly Lookup[], decide: Decide) =>
+    withDatabase(
+      databases.upgrade(name, 1, [table], () => []),
+      (database) => database.transact(true, [table], lookups, decide),
+    );
   return {
     read: () =>
       withDatabase(
         databases.existing(name),
         async (database) => (await readRows(database, [table, "at", key, 1]))[0]?.[1],
       ),
-    write: (value: unknown) =>
-      withDatabase(
-        databases.upgrade(name, 1, [table], () => []),
-        (database) => database.transact(true, [table], [], () => [[table, key, value]]),
-      ),
+    write: (value: unknown) => change([], () => [[table, key, value]]),
+    /** Keeps a value that is already there. */
+    writeFirst: (value: unknown) =>
+      change([[table, "at", key, 1]], ([found]) => (found?.[0]?.[1] ? [] : [[table, key, value]])),
   };
 }

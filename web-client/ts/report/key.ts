@@ -15,8 +15,17 @@ function shorten(thumbprint: Uint8Array): string {
   );
 }
 
-/** Returns the start of a key's RFC 7638 thumbprint, as eight groups of four hexadecimal digits. A key rotation does not change it. */
+/**
+ * Returns the start of a key's RFC 7638 thumbprint, as eight groups of four hexadecimal digits. A key rotation does not change it.
+ *
+ * @throws {@link VerifyError} `crypto-unavailable` in a page on plain http.
+ */
 export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
+  if (globalThis.crypto?.subtle === undefined)
+    throw new VerifyError(
+      "crypto-unavailable",
+      "there is no Web Crypto here: serve the page over https or from localhost",
+    );
   return shorten(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(keyJson(key)))));
 }
 

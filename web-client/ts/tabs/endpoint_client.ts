@@ -29,11 +29,11 @@ export interface EndpointClient {
   /** Returns a function that stops watching. */
   watch(watcher: Watcher): () => void;
   /**
-   * The one subscription to deliveries. It is taken at the first read.
+   * The one subscription to deliveries. It is taken at the first read. For `takesOver`, see `MessagesOptions`.
    *
    * @throws {@link ListenError} `already-listening`
    */
-  subscribe(): Subscription;
+  subscribe(takesOver: boolean): Subscription;
   /** Resolves when this tab has released the store. */
   close(): Promise<void>;
 }

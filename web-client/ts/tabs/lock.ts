@@ -1,12 +1,24 @@
 /** Web Lock helpers. A lock is released however its tab ends, so waiting for one detects that a tab has gone. */
 import { StoreError } from "../errors.js";
 import { startTimer } from "../util/timer.js";
+import { onSuspend } from "./page_lifecycle.js";
 
-/** Acquires a lock and returns its release function. Rejects with the signal's reason if it aborts first. */
+/**
+ * Acquires a lock and returns its release function. The lock is also released when the page is suspended. Rejects with the signal's
+ * reason if it aborts first.
+ */
 export function hold(name: string, signal: AbortSignal): Promise<() => void> {
   return new Promise((resolve, reject) => {
+    const keep = (unlock: () => void): void => {
+      const release = (): void => {
+        stopWatching();
+        unlock();
+      };
+      const stopWatching = onSuspend(release);
+      resolve(release);
+    };
     navigator.locks
-      .request(name, { signal }, () => new Promise<void>((release) => resolve(release)))
+      .request(name, { signal }, () => new Promise<void>(keep))
       .catch((cause: unknown) => reject(signal.aborted ? (signal.reason as unknown) : unavailable(cause)));
   });
 }
@@ -20,7 +32,7 @@ export function onReleased(name: string, signal: AbortSignal, callback: () => vo
   hold(name, signal).then(granted, () => undefined);
 }
 
-/** See `Host.withLock`. */
+/** See `Host.withLock`. A suspended page keeps this lock, because the action would later go on deleting or replacing the store. */
 export async function withStoreLock<T>(store: string, action: () => Promise<T>, waitMs = 0): Promise<T> {
   let isAnswered = false;
   const deadline = new AbortController();

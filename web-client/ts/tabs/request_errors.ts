@@ -12,6 +12,14 @@ export function tooManyRequests(operation: string): ConclaveError {
   return new (operation === "acknowledge" ? AcknowledgeError : HistoryError)("persistence-failed", message, options);
 }
 
+/** The error for a second reader of messages that does not take over. */
+export function alreadyListening(): ListenError {
+  return new ListenError(
+    "already-listening",
+    "messages are already being read, here or in another tab or process: end that loop, or pass `takeOver: true`",
+  );
+}
+
 /** The endpoint has ended for this tab. */
 export class Ended {
   /** The failure that ended it; `undefined` after `close`. */

@@ -1,9 +1,10 @@
 /** Runs the requests of all tabs in the tab that owns the store. The owner's own requests take the same path. */
-import { ListenError, toCore } from "../errors.js";
+import { toCore } from "../errors.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { whenAborted } from "../util/abort.js";
 import { IN_FLIGHT_MAX, type Post, type TabMessage } from "./protocol.js";
-import { tooManyRequests } from "./request_errors.js";
+import { type Reader, Readers } from "./readers.js";
+import { alreadyListening, tooManyRequests } from "./request_errors.js";
 
 /** The server's end of the connection to one tab. */
 export interface RpcSession {
@@ -15,12 +16,14 @@ export interface RpcSession {
 export class RpcServer {
   readonly #endpoint: LocalEndpoint;
   readonly #epoch: string;
+  readonly #readers: Readers;
   /** Resolves once every tab that has already died has been detected. */
   readonly #flushLocks: () => Promise<unknown>;
 
   constructor(endpoint: LocalEndpoint, epoch: string, flushLocks: () => Promise<unknown>) {
     this.#endpoint = endpoint;
     this.#epoch = epoch;
+    this.#readers = new Readers(endpoint);
     this.#flushLocks = flushLocks;
   }
 
@@ -28,15 +31,31 @@ export class RpcServer {
   accept(post: Post): RpcSession {
     const open = new Map<number, AbortController>();
     let isClosed = false;
-    let subscription: unknown;
     const epoch = this.#epoch;
     // A tab keeps only its latest subscription, so one that it cancelled while subscribing cannot block the next.
-    const resubscribe = async (): Promise<unknown> => {
-      if (subscription !== undefined) this.#unsubscribe(subscription);
+    let subscription: (Reader & { readonly id: number }) | undefined;
+    const unsubscribe = (): void => {
+      if (subscription !== undefined) this.#readers.leave(subscription);
       subscription = undefined;
-      return (subscription = await this.#subscribe());
     };
-    let subscribing: Promise<unknown> | undefined;
+    /** Without a rank, the tab wants to be the only reader. */
+    const subscribe = async (id: number, rank: unknown): Promise<number> => {
+      unsubscribe();
+      const hasRank = Number.isFinite(rank);
+      const mine = (subscription = { id, rank: hasRank ? Number(rank) : 0 });
+      // The other reader may be a tab that died just now.
+      if (!hasRank && !this.#readers.isEmpty) await this.#flushLocks();
+      if (!hasRank && !this.#readers.isEmpty) throw alreadyListening();
+      if (subscription === mine) this.#readers.join(mine);
+      return id;
+    };
+    const perform = (number: number, operation: string, args: readonly unknown[], signal: AbortSignal): unknown => {
+      const named = subscription?.id === args[0] ? subscription : undefined;
+      if (operation === "subscribe") return subscribe(number, args[0]);
+      if (operation === "next") return named && this.#readers.next(named);
+      if (operation === "unsubscribe") return named && unsubscribe();
+      return this.#endpoint.request(operation, args, signal);
+    };
     const reply: Post = (message) => {
       if (!isClosed) post(message);
     };
@@ -53,15 +72,8 @@ export class RpcServer {
           const stop = this.#endpoint.watch((events) => reply({ kind: "events", epoch, number, events }));
           await whenAborted(signal);
           stop();
-        } else if (operation === "subscribe") {
-          const mine = (subscribing = subscribing?.then(resubscribe, resubscribe) ?? resubscribe());
-          const result = await mine.finally(() => {
-            if (subscribing === mine) subscribing = undefined;
-          });
-          if (isClosed) this.#unsubscribe(result);
-          reply({ kind: "response", epoch, number, result });
         } else {
-          const result = await this.#endpoint.request(operation, args, signal);
+          const result = await perform(number, operation, args, signal);
           reply({ kind: "response", epoch, number, result });
         }
       } catch (thrown) {
@@ -78,24 +90,8 @@ export class RpcServer {
       close: () => {
         isClosed = true;
         for (const controller of open.values()) controller.abort();
-        if (subscription !== undefined) this.#unsubscribe(subscription);
+        unsubscribe();
       },
     };
-  }
-
-  async #subscribe(): Promise<unknown> {
-    try {
-      return await this.#endpoint.request("subscribe", []);
-    } catch (thrown) {
-      if (!(thrown instanceof ListenError)) throw thrown;
-      // The subscriber may be a tab that died just now.
-      await this.#flushLocks();
-      return this.#endpoint.request("subscribe", []);
-    }
-  }
-
-  #unsubscribe(subscription: unknown): void {
-    // An endpoint that ended has no subscription either.
-    this.#endpoint.request("unsubscribe", [subscription]).catch(() => undefined);
   }
 }

@@ -7,6 +7,8 @@ import { type RpcClient, DISCONNECTED } from "./rpc_client.js";
 export class TabSubscription implements Subscription {
   readonly #connected: () => Promise<RpcClient>;
   readonly #free: () => void;
+  /** The place among the readers of all tabs; see `readers.ts`. Without one, another reader is an error. */
+  #rank: number | undefined;
   readonly #cancelled = new AbortController();
   /** The first attempt to subscribe. */
   #begun: Promise<void> | undefined;
@@ -16,9 +18,10 @@ export class TabSubscription implements Subscription {
   readonly #delivered = new Set<string>();
 
   /** `connected` gives the current connection to an owner, or the next one; `free` is called when the subscription has ended. */
-  constructor(connected: () => Promise<RpcClient>, free: () => void) {
+  constructor(connected: () => Promise<RpcClient>, free: () => void, rank?: number) {
     this.#connected = connected;
     this.#free = free;
+    this.#rank = rank;
   }
 
   /** Subscribes at the current owner, unless the endpoint has ended or the subscription is cancelled. */
@@ -28,15 +31,17 @@ export class TabSubscription implements Subscription {
     try {
       while (this.#current === undefined) {
         const rpc = await abortable(this.#connected(), this.#cancelled.signal);
-        const id = await rpc.request("subscribe", []).catch(ignoreDisconnect);
+        const id = await rpc.request("subscribe", [this.#rank ?? null]).catch(ignoreDisconnect);
         if (id !== undefined) this.#current = { rpc, id };
       }
+      // Another reader may reach the next owner first.
+      this.#rank ??= 0;
       // `cancel` was called while subscribing.
       if (this.#cancelled.signal.aborted) await this.cancel();
     } catch (thrown) {
       this.#free();
       if (thrown instanceof Ended && thrown.failure !== undefined) throw thrown.errorFor("next", wasReading);
-      if (!(thrown instanceof Ended) && thrown !== DISCONNECTED) throw thrown;
+      if (!(thrown instanceof Ended) && !this.#cancelled.signal.aborted) throw thrown;
     }
   }
 
@@ -46,13 +51,15 @@ export class TabSubscription implements Subscription {
     while (!signal.aborted && this.#current !== undefined) {
       const { rpc, id } = this.#current;
       const delivery = (await rpc.request("next", [id]).catch(ignoreDisconnect)) as RawDelivery | undefined;
+      // A delivery that was on its way belongs to the next reader.
+      if (signal.aborted) break;
       if (delivery) {
         const [token] = delivery;
         if (!this.#delivered.has(token)) {
           this.#delivered.add(token);
           return delivery;
         }
-      } else if (!signal.aborted) {
+      } else {
         // The owner's endpoint ended. Continue at the next owner, unless this tab's endpoint has ended too.
         await rpc.disconnected.promise;
         await this.#subscribe();

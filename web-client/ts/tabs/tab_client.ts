@@ -5,7 +5,7 @@
  * as soon as the current one closes or crashes. Tabs then resend their unanswered requests. That is safe: posts carry
  * their id, acknowledgments are idempotent, and the subscription skips repeated deliveries.
  */
-import { type ConclaveError, ListenError, OpenError } from "../errors.js";
+import { type ConclaveError, OpenError } from "../errors.js";
 import type { RoleEvent } from "../events.js";
 import type { Channel, Peers } from "../host/host.js";
 import { hostOf } from "../host/select.js";
@@ -14,8 +14,9 @@ import { abortable, whenAborted } from "../util/abort.js";
 import { Deferred } from "../util/deferred.js";
 import type { EndpointClient, Subscription, Watcher } from "./endpoint_client.js";
 import { locked } from "./lock.js";
+import { onResume, onSuspend } from "./page_lifecycle.js";
 import { type OwnerState, parse, withVersion, type TabMessage, TABS_MAX } from "./protocol.js";
-import { Ended } from "./request_errors.js";
+import { alreadyListening, Ended } from "./request_errors.js";
 import { RequestQueue } from "./request_queue.js";
 import { RpcClient } from "./rpc_client.js";
 import { RpcServer } from "./rpc_server.js";
@@ -27,6 +28,12 @@ const OWNER_WAIT_MS = 10_000;
 
 /** How long a tab that does not share waits for the lock. After a reload, the old page may still hold it. */
 const LOCK_WAIT_MS = 1500;
+
+/** The reason for leaving a store only until the page resumes. */
+const SUSPENDED = Symbol("the page is suspended");
+
+/** The clients of this page or process that have not ended. After a hot reload, several have one store. */
+const clients = new Set<TabClient>();
 
 /** How a tab joins a store. */
 export interface TabOptions {
@@ -83,11 +90,14 @@ export class TabClient implements EndpointClient {
   #sendHello: () => void = () => undefined;
   /** Stops the timer that limits the wait for an owner. */
   #stopOwnerTimer: () => void = () => undefined;
+  readonly #stopWatchingPage: readonly (() => void)[];
 
   private constructor(options: TabOptions) {
     this.#options = options;
     this.#peers = hostOf(options.store).peers(options.store);
     this.#channel = this.#peers.channel(undefined, (data) => this.#onStoreMessage(parse(data)));
+    this.#stopWatchingPage = [onSuspend(() => this.#suspend()), onResume(() => this.#resume())];
+    clients.add(this);
   }
 
   /**
@@ -104,7 +114,6 @@ export class TabClient implements EndpointClient {
       await client.close();
       throw thrown instanceof Ended ? thrown.failure : thrown;
     }
-    for (const event of PRESENCE_EVENTS) globalThis.addEventListener?.(event, client, true);
     return client;
   }
 
@@ -114,15 +123,19 @@ export class TabClient implements EndpointClient {
     return result as ResultOf<O>;
   }
 
-  subscribe(): Subscription {
-    if (this.#subscription !== undefined) {
-      throw new ListenError("already-listening", "messages are already being read: an endpoint has one subscriber");
-    }
+  subscribe(takesOver: boolean): Subscription {
+    if (takesOver) {
+      // These loops end and do not pause: code that a hot reload has replaced must never run again.
+      for (const client of clients)
+        if (client.#options.store === this.#options.store) client.#subscription?.cancel().catch(nothing);
+    } else if (this.#subscription !== undefined) throw alreadyListening();
     const subscription = new TabSubscription(
       () => this.#connected.promise,
       () => {
         if (this.#subscription === subscription) this.#subscription = undefined;
       },
+      // The time tells every later owner which reader is the newest.
+      takesOver ? Date.now() : undefined,
     );
     this.#subscription = subscription;
     return subscription;
@@ -145,16 +158,17 @@ export class TabClient implements EndpointClient {
     }
   }
 
-  /** Leaves the store before the page may be frozen, and rejoins when the page resumes. */
-  handleEvent(event: Event): void {
-    const { type } = event;
-    if (type === "pageshow" || type === "resume") {
-      if (this.#presence.signal.aborted && this.#ended === undefined) this.#enter();
-    } else {
-      this.#disconnect();
-      // Ignore a failure to close: `#leave` has already passed it to `giveUp`.
-      this.#leave().catch(nothing);
-    }
+  /** Leaves the store. The locks, the worker and the database are released in the same event; see `page_lifecycle.ts`. */
+  #suspend(): void {
+    this.#disconnect();
+    // Ignore a failure to close: `#leave` has already passed it to `giveUp`.
+    this.#leave(SUSPENDED).catch(nothing);
+    // The endpoint may finish closing only after the page has resumed. It must not speak as the owner then.
+    this.#epoch = undefined;
+  }
+
+  #resume(): void {
+    if (this.#presence.signal.reason === SUSPENDED) this.#enter();
   }
 
   #enter(): void {
@@ -169,8 +183,8 @@ export class TabClient implements EndpointClient {
   }
 
   /** Leaves the store and its owner. Resolves when this tab has released its locks. */
-  async #leave(): Promise<void> {
-    this.#presence.abort();
+  async #leave(reason?: typeof SUSPENDED): Promise<void> {
+    this.#presence.abort(reason);
     const ownership = this.#ownership;
     if (ownership === undefined) return void (await this.#left);
     this.#stopServing();
@@ -259,7 +273,8 @@ export class TabClient implements EndpointClient {
       return failure;
     });
     const failure = await Promise.race([ended, givenUp]);
-    if (!signal.aborted || failure !== undefined) this.#end(failure);
+    // A suspension interrupts the endpoint's writes. That failure is not the store's.
+    if (!signal.aborted || (failure !== undefined && signal.reason !== SUSPENDED)) this.#end(failure);
   }
 
   /** Closes all sessions, and announces that the tabs must wait for the next owner. */
@@ -277,7 +292,8 @@ export class TabClient implements EndpointClient {
     this.#disconnect();
     this.#connected.reject(this.#ended);
     this.#requests.end(this.#ended);
-    for (const event of PRESENCE_EVENTS) globalThis.removeEventListener?.(event, this, true);
+    for (const stop of this.#stopWatchingPage) stop();
+    clients.delete(this);
     this.#closed.resolve(failure);
   }
 
@@ -389,9 +405,6 @@ export class TabClient implements EndpointClient {
     channel.postMessage(withVersion({ kind: "welcome", epoch, agent: isShared ? JSON.stringify(agent) : "" }));
   }
 }
-
-/** The events for a page that stops running, also by unloading, and for a page that resumes. */
-const PRESENCE_EVENTS = ["pagehide", "freeze", "pageshow", "resume"] as const;
 
 /** Sent instead of the agent when the owner already serves `TABS_MAX` tabs. */
 const TOO_MANY_TABS = "too-many-tabs";

@@ -10,8 +10,9 @@ import type { EndpointOptions, OpeningProgress } from "../types.js";
 import { abortable } from "../util/abort.js";
 import { Deferred } from "../util/deferred.js";
 import { hold, onReleased, workerLockName } from "./lock.js";
+import { onSuspend } from "./page_lifecycle.js";
 
-/** The caller's own worker, or a function that starts one of the package. */
+/** A worker that the app keeps, or a function that starts one for this endpoint. Only the second kind is ever terminated. */
 export type WorkerChoice = Worker | SharedWorker | (() => Worker | SharedWorker);
 
 /** How long a page waits for its worker's first message, including the time to load the script. */
@@ -77,15 +78,16 @@ export async function runInWorker(
   const page = `conclave-page/${crypto.randomUUID()}`;
   const release = await hold(page, signal);
   let worker: Worker | SharedWorker;
+  let script: Worker | MessagePort;
   try {
     worker = typeof choice === "function" ? choice() : choice;
+    script = "port" in worker ? worker.port : worker;
   } catch (cause) {
     // The script is of another origin, or the page's policy forbids it.
     release();
     throw workerUnavailable("can not be started", cause);
   }
   const { port1: port, port2: theirs } = new MessageChannel();
-  const script = "port" in worker ? worker.port : worker;
   const { promise: failed, reject: fail } = new Deferred<never>();
   const ready = new Deferred();
   const closed = new Deferred();
@@ -117,14 +119,21 @@ export async function runInWorker(
     // Errors after the start are not load failures, so ignore them.
     if (!hasStarted) fail(workerUnavailable("can not be loaded"));
   });
+  const discard = (): void => {
+    stopWatchingPage();
+    closed.resolve();
+    port.close();
+    if (typeof choice === "function" && "terminate" in worker) worker.terminate();
+    release();
+  };
+  // A dedicated worker is suspended with its page, and would keep the store. Any other worker sees that the page's lock is free.
+  const stopWatchingPage = onSuspend(discard);
   const close = async (): Promise<void> => {
     port.postMessage("close");
     const wait = setTimeout(closed.resolve, CLOSE_WAIT_MS);
     await closed.promise;
     clearTimeout(wait);
-    port.close();
-    if (typeof choice === "function" && worker instanceof Worker) worker.terminate();
-    release();
+    discard();
   };
   try {
     const settings = await abortable(Promise.race([getSettings(), failed]), signal);

@@ -32,7 +32,11 @@ export class Playground {
   static async open(mayRename: boolean): Promise<{ playground: Playground; guest: Endpoint }> {
     const release = await lock();
     const playground = new Playground();
-    const close = () => playground.#close().finally(release);
+    const stopWatching = onSuspend(() => {
+      playground.#worker.terminate();
+      release();
+    });
+    const close = () => playground.#close().finally(stopWatching).finally(release);
     try {
       if (!hasCast()) drawCast();
       // The guest goes first, so that a refusal by the Registry costs one attempt and not four.
@@ -138,6 +142,21 @@ export class Playground {
 
 async function roomAt(endpoint: Endpoint) {
   return (await endpoint.conversations()).find(({ address }) => address === roomAddress());
+}
+
+/**
+ * A frozen or cached page would keep its worker and its lock, and no other page could open the playground. `release` must free them
+ * inside the event. The page loads again if it resumes. Returns a function that stops watching.
+ */
+function onSuspend(release: () => void): () => void {
+  const watching = new AbortController();
+  const suspend = (): void => {
+    release();
+    for (const type of ["pageshow", "resume"]) addEventListener(type, () => location.reload(), true);
+  };
+  for (const type of ["pagehide", "freeze"])
+    addEventListener(type, suspend, { capture: true, signal: watching.signal });
+  return () => watching.abort();
 }
 
 /** Keeps the playground in one window. A second window would take over each member that the first sends away. */

@@ -1,6 +1,8 @@
 /** Encrypts the seed of an agent's key before it is stored. `docs/keys.md` explains what this protects against, and what not. */
+import { StoreError } from "../../errors.js";
 import { fromBase64url, toBase64url } from "../../util/base64url.js";
 import type { Host } from "../host.js";
+import { canStore } from "../indexed_db.js";
 import { singleRow } from "../rows.js";
 
 /**
@@ -20,16 +22,38 @@ const NONCE_BYTES = 12;
 /** The name of the only table, and the key of its only row. */
 const KEY = "key";
 
+const newKey = () => crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, false, ["encrypt", "decrypt"]);
+
+/**
+ * In a shared worker, WebKit refuses to store a `CryptoKey`, and reads a stored one as `null`. That must not look like a lost key.
+ *
+ * @throws {@link StoreError} `indexeddb-unavailable` if this context cannot keep a key.
+ */
+export async function requireKeyStorage(): Promise<void> {
+  if (await canStore(await newKey())) return;
+  throw new StoreError(
+    "indexeddb-unavailable",
+    "this browser cannot store a CryptoKey here, as WebKit cannot in a shared worker: open the agent in a page or a dedicated worker",
+  );
+}
+
 /** Returns a store's vault: an AES-GCM key that scripts cannot export. It has its own database, because a store has only bytes. */
 export function seedVault(host: Host, store: string): SeedVault {
   const name = `${store} key`;
   const row = singleRow(host, name, KEY, [KEY]);
-  const readKey = () => row.read() as Promise<CryptoKey | undefined>;
+  const readKey = async (): Promise<CryptoKey | undefined> => {
+    const key = (await row.read()) as CryptoKey | null | undefined;
+    if (key === null) await requireKeyStorage();
+    return key ?? undefined;
+  };
   return {
     async wrap(seed) {
       if (!(await readKey())) {
-        const key = await crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, false, ["encrypt", "decrypt"]);
-        await row.write(key);
+        // If the page is suspended here, another tab may take over and make the key first.
+        await row.writeFirst(await newKey()).catch(async (thrown: unknown) => {
+          await requireKeyStorage();
+          throw thrown;
+        });
       }
       const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
       // Use the stored copy: a browser that cannot read the key back must fail now, before the seed depends on it.
