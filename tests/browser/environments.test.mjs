@@ -54,6 +54,18 @@ describe("the package in unusual places", () => {
     assertTour(await tourIn(page, "http"), withoutStore(/^StoreError locks-unavailable final: .*https/));
   });
 
+  test("on plain http a report says that it needs https", async (t) => {
+    const page = await open(t, { host: "plain.test" });
+    const failures = await page.evaluate(async (dist) => {
+      const { checkExport, fingerprintOf } = await import(`/${dist}/report.js`);
+      const key = { crv: "Ed25519", kty: "OKP", x: "A".repeat(43) };
+      const file = new Blob([`{"kind":"export_header","registryKey":"${key.x}"}\n`]);
+      const calls = [checkExport(file), checkExport(file, { key }), fingerprintOf(key)];
+      return Promise.all(calls.map((call) => call.catch((error) => `${error.name} ${error.code}: ${error.message}`)));
+    }, DIST);
+    for (const failure of failures) assert.match(failure, /^VerifyError crypto-unavailable: .*https/);
+  });
+
   test("in a service worker everything works", async (t) => {
     project.write(
       "service.js",

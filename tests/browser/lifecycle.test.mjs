@@ -1,0 +1,99 @@
+// Tests pages that Chromium really freezes.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { startChromium } from "../support/engines/puppeteer.mjs";
+import { eventually, inEngine } from "../support/engines/suite.mjs";
+
+describe("in Chromium with a real page lifecycle", () => {
+  const { newTab, open, post, texts, deployment } = inEngine(startChromium);
+
+  /** Freezes `owner`, and waits until `heir` owns the store. No new timer fires in either tab meanwhile. */
+  async function takeOver(t, owner, heir) {
+    await heir.evaluate(() => {
+      const { setTimeout } = window;
+      const isOwner = (async () => {
+        for await (const event of window.endpoint.events()) if (event.role === "owner") return;
+      })();
+      window.setTimeout = (callback, ms) => setTimeout(() => isOwner.then(callback), ms);
+      void isOwner.then(() => (window.ownedAt = Date.now()));
+    });
+    await owner.evaluate(() => addEventListener("freeze", () => (window.frozenAt = Date.now()), true));
+    const start = Date.now();
+    await owner.setFrozen(true);
+    const ownedAt = await eventually("the other tab to take over", () => heir.evaluate(() => window.ownedAt));
+    t.diagnostic(`the takeover took ${ownedAt - start} ms`);
+  }
+
+  async function resume(tab) {
+    await tab.setFrozen(false);
+    assert.ok(await tab.evaluate(() => window.frozenAt), "the page was frozen");
+  }
+
+  for (const [where, name, worker] of [
+    ["the package's worker", "frozen-worker", undefined],
+    ["a worker that the app's function starts", "frozen-own", "own"],
+  ]) {
+    // CONV-G18
+    test(`another tab takes over from a frozen tab whose agent runs in ${where}, and serves it later`, async (t) => {
+      const [owner, heir] = [await newTab(), await newTab()];
+      await open(owner, name, worker);
+      await open(heir, name, false);
+      await takeOver(t, owner, heir);
+      await post(heir, "during the freeze");
+      await resume(owner);
+      await post(owner, "after it");
+      assert.deepEqual(await texts(heir), ["during the freeze", "after it"]);
+    });
+  }
+
+  // CONV-G18
+  test("a page that is frozen in the middle of a write blocks nobody, and its post is certified once", async (t) => {
+    const [owner, heir] = [await newTab(), await newTab()];
+    await open(owner, "frozen-page", false);
+    await open(heir, "frozen-page", false);
+    await post(owner, "before");
+    await owner.evaluate(
+      () =>
+        new Promise((isWriting) => {
+          const { transaction } = IDBDatabase.prototype;
+          IDBDatabase.prototype.transaction = function (tables, mode, options) {
+            const begun = transaction.call(this, tables, mode, options);
+            if (mode !== "readwrite") return begun;
+            IDBDatabase.prototype.transaction = transaction;
+            // A transaction stays open while it has a request.
+            const stay = () => (begun.objectStore(tables[0]).get(0).onsuccess = () => (isWriting(), stay()));
+            stay();
+            return begun;
+          };
+          window.endpoint.send("agent:peer", "interrupted").catch(() => undefined);
+        }),
+    );
+    await takeOver(t, owner, heir);
+    await post(heir, "during the freeze");
+    await resume(owner);
+    await post(owner, "after it");
+    assert.deepEqual(await texts(owner), ["before", "during the freeze", "interrupted", "after it"]);
+  });
+
+  test("a page that is frozen while it opens an agent blocks nobody, and finishes opening later", async () => {
+    const [early, other] = [await newTab(), await newTab()];
+    await early.evaluate(async (url) => {
+      const { Endpoint } = await import("/client/index.js");
+      const { fetch } = window;
+      const resumed = new Promise((resolve) => addEventListener("resume", resolve, true));
+      // The store's lock is held by the time the agent registers.
+      await new Promise((isRegistering) => {
+        let gate;
+        const onOpening = ({ phase }) => phase === "registering" && ((gate = resumed), isRegistering());
+        const slow = async (...args) => (await gate, fetch(...args));
+        void Endpoint.open({ url, name: "frozen-early", fetch: slow, onOpening }).then((it) => (window.endpoint = it));
+      });
+    }, deployment().url);
+    await early.setFrozen(true);
+    await open(other, "frozen-early");
+    await early.setFrozen(false);
+    await eventually("the opening to finish", () => early.evaluate(() => window.endpoint !== undefined));
+    await post(early, "at last");
+  });
+});
