@@ -21,7 +21,7 @@ function visitor(): string {
 
 /** Answers a question with its length. */
 async function answerQuestion(endpoint: Endpoint): Promise<void> {
-  for await (const { message, acknowledge } of endpoint.messages()) {
+  for await (const { message, acknowledge } of endpoint.messages({ takeOver: true })) {
     const [part] = message.content;
     if (part?.type === "text") await endpoint.send(message.sender, `that has ${part.text.length} letters`);
     // Acknowledge last, so that the question is delivered again if the page closes before this point.
@@ -41,7 +41,7 @@ try {
   show(`asked: ${question}`);
   console.log("certified as", postId);
 
-  for await (const { message, acknowledge } of asker.messages()) {
+  for await (const { message, acknowledge } of asker.messages({ takeOver: true })) {
     const [part] = message.content;
     show(`answered: ${part?.type === "text" ? part.text : "no text"}`);
     await acknowledge();

@@ -50,26 +50,28 @@ async function chat(endpoint) {
   };
   element("export").onclick = () => save(endpoint).catch(showProblem);
 
+  const events = endpoint.events(); // before the history is read, so that no post falls in between
   const conversations = await endpoint.conversations();
   if (conversations.some(({ address }) => address === other)) {
     for await (const post of endpoint.history(other)) show(post, "certified");
   }
   element("chat").hidden = false;
-  await Promise.all([receive(endpoint), followOwnPosts(endpoint)]);
+  await Promise.all([receive(endpoint), followPosts(events)]);
 }
 
+/** One tab at a time receives an agent's messages. With `takeOver`, it is the newest. */
 async function receive(endpoint) {
-  for await (const { message, acknowledge } of endpoint.messages()) {
+  for await (const { message, acknowledge } of endpoint.messages({ takeOver: true })) {
     if (message.address === other) show(message, "certified");
     await acknowledge(); // without this, the message is delivered again after a reload
   }
 }
 
-/** A post is recorded, proposed, stored and then certified. It waits while the other window is closed. */
-async function followOwnPosts(endpoint) {
-  for await (const event of endpoint.events()) {
-    if (event.kind !== "post" || event.address !== other || event.author === other) continue;
-    show(event, event.stage);
+/** Every tab sees a post being recorded, proposed, stored and certified. It waits while the other window is closed. */
+async function followPosts(events) {
+  for await (const event of events) {
+    if (event.kind !== "post" || event.address !== other) continue;
+    if (event.author !== other || event.stage === "certified") show(event, event.stage);
   }
 }
 

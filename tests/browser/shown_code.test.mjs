@@ -1,0 +1,204 @@
+// Runs the code that the README, the guides and the starter show: after a hot reload, in React's StrictMode and in a second tab.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, describe, test } from "node:test";
+import { watch } from "../support/browser.mjs";
+import { makeProject, root } from "../support/project.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
+
+/** The loops over `messages()` that a file shows, also in a doc comment. */
+const loopsIn = (file) => read(file).match(/^( \* )?for await .*\.messages\(.*\{$/gm) ?? [];
+
+const html = (script) => `<!doctype html><div id="root"></div><script type="module" src="${script}"></script>`;
+
+describe("the code that we show", () => {
+  const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*" } });
+  const project = makeProject();
+  let vite, bob;
+
+  /** The README's example without its own post. It logs `version` with each message. */
+  const readmeApp = (version) =>
+    /^```ts\n([^]*?)^```$/m
+      .exec(read("README.md"))[1]
+      .replace("http://127.0.0.1:8787", suite.deployment.url)
+      .replace(/^.*alice\.(send|export).*$/gm, "")
+      .replace("console.log(", `console.log("${version}", `)
+      .replace(/^for await [^]*/m, (loop) => `(async () => {${loop}})();\nwindow.version = "${version}";`)
+      .concat("import.meta.hot.accept();");
+
+  /** The guide's component, with `version` in each line of its list. */
+  const component = (version) =>
+    /^```jsx\n([^]*?)^```$/m
+      .exec(read("docs/messages.md"))[1]
+      .replace("http://127.0.0.1:8787", suite.deployment.url)
+      .replace('name: "alice"', 'name: "reactor"')
+      .replace("<ul>", `<ul data-version="${version}">`)
+      .replace("setMessages((before)", `console.log("${version}", message.content); $&`);
+
+  before(async () => {
+    for (const name of ["react", "react-dom"])
+      fs.symlinkSync(path.join(root, "node_modules", name), path.join(project.path, "node_modules", name));
+    project.write("readme.html", html("/readme.js"));
+    project.write("readme.js", readmeApp("old"));
+    project.write("react.html", html("/main.jsx"));
+    project.write("Inbox.jsx", component("old"));
+    project.write(
+      "main.jsx",
+      `import { StrictMode } from "react";
+      import { createRoot } from "react-dom/client";
+      import { Inbox } from "./Inbox.jsx";
+      createRoot(document.getElementById("root")).render(<StrictMode><Inbox /></StrictMode>);`,
+    );
+    const [{ createServer }, { default: react }] = await Promise.all([import("vite"), import("@vitejs/plugin-react")]);
+    vite = await createServer({
+      root: project.path,
+      logLevel: "warn",
+      configFile: false,
+      plugins: [react()],
+      // `edit` reports each change, because a watcher that is still starting misses some.
+      server: { port: 0, host: "127.0.0.1", watch: null },
+    });
+    await vite.listen();
+    const { Endpoint } = await import(path.join(project.path, "node_modules/@conclave/client/dist/node/index.js"));
+    bob = await Endpoint.open({ url: suite.deployment.url, name: "bob", store: path.join(project.path, "bob.db") });
+  });
+  after(async () => {
+    await Promise.all([vite?.close(), bob?.close()]);
+    project.remove();
+  });
+
+  const edit = (file, content) => {
+    project.write(file, content);
+    vite.watcher.emit("change", path.join(vite.config.root, file));
+  };
+
+  const send = (name, text) =>
+    bob.send(`agent:${name}`, text).catch((error) => assert.equal(error.code, "delivery-pending"));
+
+  /** Opens a page of the project. `handled` lists each message that it logs as `version text`. */
+  async function visit(context, file) {
+    const page = await context.newPage();
+    page.setDefaultTimeout(2 * SOON_MS);
+    await page.route("**/favicon.ico", (route) => route.fulfill({ status: 204 }));
+    await page.addInitScript(() => {
+      window.handled = [];
+      console.log = (version, ...rest) =>
+        rest.at(-1)?.[0]?.text && window.handled.push(`${version} ${rest.at(-1)[0].text}`);
+    });
+    const said = watch(page, file);
+    const hot = page.waitForEvent("console", (line) => line.text().includes("[vite] connected"));
+    await page.goto(vite.resolvedUrls.local[0] + file);
+    await hot;
+    return Object.assign(page, { said });
+  }
+
+  const handled = (page) => page.evaluate(() => window.handled);
+
+  /**
+   * Sends numbered messages until `page` handles one with the code of `version`. An earlier loop may rightly get those that
+   * arrive before the new loop has reached the store's owner.
+   */
+  async function takesOver(name, page, version, pages) {
+    const all = async () => (await Promise.all(pages.map(handled))).flat();
+    for (let attempt = 0; attempt < 20; attempt += 1) {
+      const text = crypto.randomUUID();
+      await send(name, text);
+      await until(`the message to be handled`, async () => (await all()).some((line) => line.endsWith(text)));
+      assert.deepEqual(page.said, []);
+      if ((await handled(page)).includes(`${version} ${text}`)) return;
+    }
+    assert.fail(`the ${version} code got no message: ${await all()}`);
+  }
+
+  /** Checks that from now on only `page` gets messages, with the code of `version`. */
+  async function readsAlone(name, page, version, pages) {
+    await takesOver(name, page, version, pages);
+    const text = crypto.randomUUID();
+    await send(name, text);
+    await until("the message to be handled", async () => (await handled(page)).includes(`${version} ${text}`));
+    const lines = (await Promise.all(pages.map(handled))).flat();
+    assert.equal(lines.filter((line) => line.endsWith(text)).length, 1);
+  }
+
+  const runs = (page, version) => page.waitForFunction((wanted) => window.version === wanted, version);
+
+  test("the README's loop moves to the new code after a hot reload, to a second tab, and back when that closes", async () => {
+    const context = await suite.browser.newContext();
+    const first = await visit(context, "readme.html");
+    await runs(first, "old");
+    await readsAlone("alice", first, "old", [first]);
+    edit("readme.js", readmeApp("new"));
+    await runs(first, "new");
+    await readsAlone("alice", first, "new", [first]);
+    assert.match((await handled(first))[0], /^old /, "the page was not loaded again");
+
+    const second = await visit(context, "readme.html");
+    await runs(second, "new");
+    await readsAlone("alice", second, "new", [first, second]);
+    await second.close();
+    await readsAlone("alice", first, "new", [first]);
+  });
+
+  test("the guide's component works in StrictMode, and after a fast refresh", async () => {
+    const page = await visit(await suite.browser.newContext(), "react.html");
+    await until("the agent to register", () => bob.isRegistered("agent:reactor"), 2 * SOON_MS, 250);
+    await readsAlone("reactor", page, "old", [page]);
+    edit("Inbox.jsx", component("new"));
+    await page.locator('[data-version="new"]').waitFor();
+    await readsAlone("reactor", page, "new", [page]);
+    const texts = new Set((await handled(page)).map((line) => line.split(" ")[1]));
+    await until(
+      "each message to be listed once",
+      async () => (await page.getByRole("listitem").count()) === texts.size,
+    );
+  });
+
+  test("every page shows the loop that these tests run", () => {
+    for (const file of [
+      "README.md",
+      "web-client/README.md",
+      "web-client/ts/endpoint.ts",
+      "docs/messages.md",
+      "docs/quick-start.md",
+    ]) {
+      assert.notDeepEqual(loopsIn(file), [], file);
+      for (const loop of loopsIn(file)) assert.match(loop, /takeOver: true/, file);
+    }
+  });
+
+  test("the starter shows every post in both tabs of one agent, and goes on in either", async () => {
+    const context = await suite.browser.newContext();
+    context.setDefaultTimeout(2 * SOON_MS);
+    await context.route("**/app/**", (route) => {
+      const file = new URL(route.request().url()).pathname.replace(/\/$/, "/index.html");
+      return route.fulfill({ path: path.join(root, "apps/cli/init/template", file) });
+    });
+    const [first, second] = [await context.newPage(), await context.newPage()];
+    await first.goto(`${suite.deployment.url}/app/`);
+    await first.getByLabel("Your name").fill("starter");
+    await first.getByText("Start", { exact: true }).click();
+    await first.getByLabel("Message").waitFor();
+    await second.goto(first.url());
+    await second.getByLabel("Message").waitFor();
+    const shows = async (page, text) => {
+      const post = page.getByRole("listitem").filter({ hasText: text }).filter({ hasText: "certified" });
+      await post
+        .or(page.getByRole("alert").filter({ hasText: /./ }))
+        .first()
+        .waitFor();
+      assert.equal(await page.getByRole("alert").textContent(), "");
+    };
+    await send("starter", "to both");
+    await second.getByLabel("Message").fill("from the second");
+    await second.getByText("Send", { exact: true }).click();
+    for (const page of [first, second]) for (const text of ["to both", "from the second"]) await shows(page, text);
+    await first.close();
+    await send("starter", "to the last");
+    await shows(second, "to the last");
+  });
+});
