@@ -6,6 +6,7 @@ use conclave_credentials::bearer;
 use conclave_grpc_web::{
     Encoding, Status,
     server::{self, Accepted},
+    socket_calls,
 };
 use conclave_topiclog::{Configuration, StreamSession};
 use worker::web_sys::{Headers, Response};
@@ -76,7 +77,13 @@ impl Call {
     /// The headers of the handshake. A browser that offered subprotocols requires the server to choose one.
     fn socket_headers(&self, router_instance: Option<&str>, retry_after: Option<&str>) -> Headers {
         let offered = self.head.header(SUBPROTOCOL_HEADER);
-        let chosen = offered.and_then(|offered| bearer::chosen_subprotocol(&offered));
+        // Only `call_socket` may choose its subprotocol, which clients offer first.
+        let chosen = offered.and_then(|offered| {
+            let others = offered
+                .split(',')
+                .filter(|name| name.trim() != socket_calls::SUBPROTOCOL);
+            bearer::chosen_subprotocol(&others.collect::<Vec<_>>().join(","))
+        });
         let field = chosen.as_deref().map(|chosen| (SUBPROTOCOL_HEADER, chosen));
         let retry_after = retry_after.map(|seconds| ("retry-after", seconds));
         self.headers(

@@ -50,7 +50,7 @@ const post = (fields, { headers, body = publish() } = {}) =>
 /** Opens a socket and sends `messages`. Collects the messages with a head frame in `answers`, and the others in `frames`. */
 async function openSocket(t, messages, headers = {}) {
   const socket = new WebSocket(deployment.url.replace("http", "ws") + SUBSCRIBE, {
-    protocols: ["grpc-web", "conclave.calls"],
+    protocols: ["conclave.calls", "grpc-web"],
     headers,
   });
   t.after(() => socket.close());
