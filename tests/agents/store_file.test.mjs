@@ -22,7 +22,8 @@ before(() => machine.start());
 afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
-const openOffline = (store, release = Endpoint) => release.open({ url: "http://127.0.0.1:1", name: "alice", store });
+const openOffline = (store, release = Endpoint) =>
+  release.open({ url: "http://127.0.0.1:1", name: "alice", store, confirmAddress: true });
 
 /** Writes the recorded store to a file, and returns its path. */
 function recordedFile(name, change = () => undefined) {

@@ -129,7 +129,7 @@ describe("owner reads", () => {
     assert.equal(codes.foreign, "invalid-continuation");
     assert.match(codes.invented, /invalid-continuation$/);
     assert.equal(codes.unknownRecord, "not-found");
-    assert.equal(codes.nobody, "not-found");
+    assert.equal(codes.nobody, "taken");
     assert.equal(codes.address, "invalid-address");
     assert.deepEqual([...new Set(codes.refused)], ["invalid-options"]);
     assert.equal(codes.aborted, "enough");

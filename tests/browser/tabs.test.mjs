@@ -29,7 +29,7 @@ describe("many tabs", () => {
             (error) => error,
           );
         const refused = await caught(window.endpoint.send("agent:nobody-here", "hi"));
-        const missing = await caught(window.endpoint.history("agent:stranger"));
+        const missing = await caught(window.endpoint.export("agent:stranger"));
         const controller = new AbortController();
         const sending = window.endpoint.send("agent:mirror", "given up", { signal: controller.signal });
         controller.abort(new RangeError("enough"));

@@ -192,6 +192,13 @@ describe("the connection of an endpoint", () => {
       socket.send(started);
       socket.close({ code: 1001 });
     });
+    // The endpoint soon gives such WebSockets up.
+    const startedStatic = encode("xmtp.backend.v1.SubscribeStaticResponse", {
+      response: { case: "started", value: {} },
+    });
+    await window.page.route("**/SubscribeStatic", (route) =>
+      route.fulfill({ contentType: "application/grpc-web+proto", body: frame(Buffer.from(startedStatic)) }),
+    );
     await window.page.goto(`${suite.deployment.url}/favicon.svg`);
     await open(window, "five-a", { worker: false });
     const waits = await window.page.evaluate(async () => {

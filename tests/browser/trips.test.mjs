@@ -48,7 +48,7 @@ describe("the calls of an endpoint on another origin", () => {
   });
 
   test("a deployment that knows no head frames gets HTTP headers, and the proof in the handshake", async () => {
-    relay.editRequest = (text) => text.replace("; format=grpc-web", "").replace(", conclave.calls", "");
+    relay.editRequest = (text) => text.replace("; format=grpc-web", "").replace("conclave.calls, ", "");
     const [page] = await tabs(1, "newer", { url: relay.url });
     await send(await peer("newer-peer"), "agent:newer", "hello");
     assert.ok(relay.calls.includes("OPTIONS Publish") && !relay.calls.includes("socket Publish"));

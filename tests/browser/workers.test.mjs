@@ -47,6 +47,7 @@ describe("workers and frames", () => {
       await window.endpoint.close();
       window.endpoint = await Endpoint.open({
         url: "http://127.0.0.1:1",
+        confirmAddress: true,
         name: "by-default",
         storageName: `conclave ${location.origin} by-default`,
       });

@@ -91,7 +91,7 @@ test("a refusal in the response headers ends a feed with the deployment's reason
   for (const code of [3, 7, 11, 12, 16]) {
     const world = start(t, { failures: [trailersOnly(code)] });
     const { detail } = await until("the refusal", () => world.eventsOf("refused")[0]);
-    assert.match(detail, /: the reason$/);
+    assert.match(detail, /: the reason(\. |$)/);
     assert.deepEqual(world.takeAll(), []);
   }
 });

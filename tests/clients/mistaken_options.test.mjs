@@ -1,10 +1,14 @@
-// A malformed credential must not appear in an error, and a malformed key must not be reported as a false Registry.
+// Unknown options are refused. A malformed credential must not appear in an error,
+// and a malformed key must not be reported as a false Registry.
 
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import { Endpoint } from "../../target/client-package/dist/index.js";
+import { Backend, Endpoint } from "../../target/client-package/dist/index.js";
 import { CredentialSource } from "../../target/client-package/dist/transport/credential.js";
+
+const DIST = new URL("../../target/client-package/dist/", import.meta.url);
 
 test("a credential that cannot be a header is refused, without showing it", async () => {
   for (const credential of ["secret\nmore", async () => "<html>\nsecret</html>", "secret…"]) {
@@ -37,7 +41,51 @@ test("a token is checked once, however many calls use it", async (context) => {
   }
 });
 
-test("a fingerprint as `registryKey` is a wrong option", async () => {
-  const options = { url: "http://127.0.0.1:1", name: "alice", registryKey: "2AB1 7B76 91F7 1598 42E9 BFCE 64EE 6BA8" };
-  await assert.rejects(Endpoint.open(options), { code: "invalid-options", message: /fingerprint/ });
+test("a text that is no key is a wrong `registryKey`", async () => {
+  for (const registryKey of ["2AB1 7B76 91F7 1598", "urn:nonsense", {}]) {
+    const options = { url: "http://127.0.0.1:1", name: "alice", registryKey };
+    await assert.rejects(Endpoint.open(options), { code: "invalid-options", message: /`registryKey`/ });
+  }
+});
+
+test("a mistaken option is refused with the name that was meant, and without its value", async () => {
+  const open = (options) => Endpoint.open({ url: "http://127.0.0.1:1", name: "alice", ...options });
+  await assert.rejects(open({ token: "secret" }), {
+    message: "there is no option `token`; did you mean `credential`?",
+  });
+  await assert.rejects(open({ storagename: "a" }), { message: /did you mean `storageName`/ });
+  await assert.rejects(open({ shareBytes: { strangers: 1 } }), { message: /`shareBytes`.*`strangers`/ });
+  await assert.rejects(open({ signal: new AbortController() }), { message: /`signal`/ });
+});
+
+/** The exported functions and public methods in a declaration file that have a parameter named `options`, with its position. */
+function takingOptions(file) {
+  const declarations = fs.readFileSync(new URL(file, DIST), "utf8").replace(/\/\*\*.*?\*\//gs, "");
+  const signatures =
+    /^(?:export declare function |    (?:static )?)(\w+)(?:<[^(]*>)?\(((?:[^;]|;(?=\n {4,}(?:\}|    )))*?)\boptions\??:/gm;
+  return [...declarations.matchAll(signatures)].map(([, name, before]) => [
+    name,
+    before.match(/\w\??: /g)?.length ?? 0,
+  ]);
+}
+
+test("every public function that takes options refuses unknown ones, before it looks at anything else", async () => {
+  const checked = [];
+  for (const [file, ...holders] of [
+    ["endpoint.d.ts", Endpoint, Endpoint.prototype],
+    ["backend/backend.d.ts", Backend, Backend.prototype],
+    ["verify.d.ts", await import(new URL("verify.js", DIST))],
+    ["report.d.ts", await import(new URL("report.js", DIST))],
+  ]) {
+    for (const [name, position] of takingOptions(file)) {
+      const run = holders.map((holder) => Object.hasOwn(holder, name) && holder[name]).find(Boolean);
+      for (const options of [{ nonsense: 1 }, AbortSignal.abort()]) {
+        const call = async () => (await run(...Array(position), options)).next();
+        await assert.rejects(call, { code: /^invalid-/, message: /no option `nonsense`|must be an object/ }, name);
+      }
+      checked.push(name);
+    }
+  }
+  for (const name of ["open", "reset", "moveFile", "send", "events", "connect", "newest", "verify", "checkExport"])
+    assert.ok(checked.includes(name), `the declaration of ${name} was not understood`);
 });

@@ -32,7 +32,7 @@ for (const fixture of fs.readdirSync(FIXTURES)) {
     after(() => user.stop());
 
     const open = (name, store) =>
-      user.spawn([process.execPath, "member.mjs", JSON.stringify({ url, name, store })], Member);
+      user.spawn([process.execPath, "member.mjs", JSON.stringify({ url, name, store, confirmAddress: true })], Member);
     const verify = (code, text) => {
       user.write("history.jsonl", text);
       return user.run(code, "verify", "history.jsonl", "--key", "key.json");

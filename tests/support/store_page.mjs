@@ -96,7 +96,7 @@ export const open = (page, { url = NOWHERE, name = "alice" } = {}) =>
         return plain(error);
       }
     },
-    { url, name, storageName: STORE },
+    { url, name, storageName: STORE, confirmAddress: true },
   );
 
 /** @param {Page} page */

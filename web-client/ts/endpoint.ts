@@ -9,6 +9,7 @@ import { History, type HistoryOptions, Snapshots } from "./api/history.js";
 import { type InboxOptions, readInbox } from "./api/inbox.js";
 import { Messages, type MessagesOptions } from "./api/messages.js";
 import { connectionOf, openEndpoint } from "./api/opening.js";
+import { checkOptions } from "./api/options.js";
 import { type PostProof, type ProofOptions, readProof } from "./api/proof.js";
 import { type Contact, type ConversationRequest, requestOf } from "./api/requests.js";
 import { SelectedStore, type StoreInspection, type StoreOptions } from "./api/store.js";
@@ -104,12 +105,13 @@ export class Endpoint {
   /**
    * Opens the agent's store, registers the name if this store has not done so, and connects.
    *
-   * The store belongs to the deployment's identifier, so every address of a deployment opens the same agent. At an address that was
-   * used before, the endpoint also opens offline and connects when it can.
+   * The store belongs to the deployment's identifier, so every address of a deployment opens the same agent. A second address needs
+   * `confirmAddress` once. At an address that was used before, the endpoint also opens offline and connects when it can.
    *
    * @throws {@link OpenError}, {@link StoreError}, or the signal's reason.
    */
   static async open(options: OpenOptions): Promise<Endpoint> {
+    checkOptions.open(options);
     return openEndpoint(options, (settings, client) => new Endpoint(settings, client));
   }
 
@@ -123,6 +125,7 @@ export class Endpoint {
    * @throws {@link MoveError}, {@link OpenError}, {@link StoreError}, or the signal's reason.
    */
   static async arrive(file: Blob | BufferSource, passphrase: string, options: ArriveOptions = {}): Promise<Endpoint> {
+    checkOptions.open(options);
     const [host, named] = selectHost(options);
     const { backend, url, signal, credential, headers, fetch } = options;
     // A stranger's file could name any server.
@@ -131,7 +134,11 @@ export class Endpoint {
     }
     const moved = await abortable(readMovedAgent(file, passphrase), signal);
     const name = moved.agent.agent_name;
-    const opening = { ...options, name, url: backend === undefined ? (url ?? moved.url) : url } as OpenOptions;
+    if (((options as Partial<OpenOptions>).name ?? name) !== name)
+      throw new OpenError("invalid-options", `the file has the agent ${name}: leave out \`name\``);
+    const address = backend === undefined ? (url ?? moved.url) : url;
+    // The caller has chosen this agent for this address. The server had no say in that.
+    const opening = { confirmAddress: true, ...options, name, url: address } as OpenOptions;
     const connection = connectionOf(opening);
     await unpackStore(
       named ?? (await host.defaultStore(await identify(host, connection, signal), connection.url, name)),
@@ -198,6 +205,7 @@ export class Endpoint {
     content: string | Content | (Parts & AsJson<Parts>),
     options: SendOptions = {},
   ): Promise<SentPost> {
+    checkOptions.send(options);
     const { signal } = options;
     signal?.throwIfAborted();
     if (typeof to !== "string") throw new SendError("invalid-address", "an address is a string");
@@ -216,6 +224,7 @@ export class Endpoint {
    * Iterating throws {@link ListenError}.
    */
   messages(options: MessagesOptions = {}): AsyncReader<Delivery> {
+    checkOptions.messages(options);
     return new Messages(this.#client, options);
   }
 
@@ -226,6 +235,7 @@ export class Endpoint {
    * Iterating throws {@link HistoryError}, also when the endpoint is closed.
    */
   inbox(options: InboxOptions = {}): AsyncIterableIterator<Delivery> {
+    checkOptions.inbox(options);
     return readInbox(this.#client, options);
   }
 
@@ -243,7 +253,8 @@ export class Endpoint {
    *
    * @throws {@link SendError} for invalid arguments, {@link HistoryError} if the endpoint closes, or the signal's reason.
    */
-  ask(agents: readonly AgentAddress[], question: string, options: AskOptions = {}): Promise<AskOutcome[]> {
+  async ask(agents: readonly AgentAddress[], question: string, options: AskOptions = {}): Promise<AskOutcome[]> {
+    checkOptions.ask(options);
     return ask(this, handedOut(this.#client), agents, question, options);
   }
 
@@ -253,6 +264,7 @@ export class Endpoint {
    * Iterating throws the {@link SendError} `network-unavailable`, or the signal's reason.
    */
   async *agents(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<AgentAddress> {
+    checkOptions.agents(options);
     for (let after: string | undefined = ""; after !== undefined; ) {
       const page: AgentPage = await this.#client.request("agents", [after], options.signal);
       yield* page.agents;
@@ -265,10 +277,13 @@ export class Endpoint {
    * `for await` yields every post. Both read a snapshot that excludes later posts. Each post's row, hashes and
    * signatures are verified, as at start-up.
    *
+   * A conversation that has not begun has an empty history.
+   *
    * Nothing is read until you await or iterate. Reading throws {@link HistoryError}; a `corrupt` error names the
    * invalid row.
    */
   history(address: Address, options: HistoryOptions = {}): History {
+    checkOptions.history(options);
     return new History(this.#client, this.#snapshots, address, options);
   }
 
@@ -286,7 +301,8 @@ export class Endpoint {
    *
    * @throws {@link HistoryError}
    */
-  proof(address: Address, postId: string, options: ProofOptions = {}): Promise<PostProof> {
+  async proof(address: Address, postId: string, options: ProofOptions = {}): Promise<PostProof> {
+    checkOptions.proof(options);
     return readProof(this.#client, address, postId, options);
   }
 
@@ -306,7 +322,8 @@ export class Endpoint {
    *
    * @throws {@link HistoryError}, or the signal's reason.
    */
-  export(address: Address, options: ExportOptions = {}): Promise<ExportedHistory> {
+  async export(address: Address, options: ExportOptions = {}): Promise<ExportedHistory> {
+    checkOptions.export(options);
     return exportConversation(this.#client, this.address, address, options);
   }
 
@@ -317,6 +334,7 @@ export class Endpoint {
    * `network-unavailable`. {@link HistoryError} if the endpoint is closed. Or the signal's reason.
    */
   async isRegistered(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<boolean> {
+    checkOptions.isRegistered(options);
     options.signal?.throwIfAborted();
     if (typeof agent !== "string") throw new SendError("invalid-address", "an address is a string");
     return this.#client.request("isRegistered", [agent], options.signal);
@@ -329,6 +347,7 @@ export class Endpoint {
    * @throws the errors of {@link isRegistered}, and the {@link SendError} `unknown-agent`.
    */
   async safetyNumber(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<string> {
+    checkOptions.safetyNumber(options);
     if (typeof agent !== "string") throw new SendError("invalid-address", "an address is a string");
     return this.#client.request("safetyNumber", [this.address, agent], options.signal);
   }
@@ -415,6 +434,7 @@ export class Endpoint {
    * ```
    */
   events(options: { readonly signal?: AbortSignal } = {}): AsyncReader<EndpointEvent> {
+    checkOptions.events(options);
     return this.#events.subscribe(this.#live.current(), options.signal);
   }
 

@@ -6,6 +6,8 @@
  *
  * One exception: an operation cancelled by its `AbortSignal` rejects with the signal's reason, as `fetch` does.
  */
+import { describeError } from "./util/foreign_error.js";
+import { isError } from "./util/kinds.js";
 
 /** Why a send failed. */
 export type SendErrorCode =
@@ -29,6 +31,12 @@ export type SendErrorCode =
    * arrays or strings.
    */
   | "content-invalid"
+  /** An option is unknown. Final: correct the option that the message names. */
+  | "invalid-options"
+  /** The deployment rejects the credential, which may have expired. Nothing was sent. Final: open with a valid credential. */
+  | "unauthenticated"
+  /** The `credential` function failed, or returned no token. Nothing was sent. Retryable: the message has the function's error. */
+  | "credential-failed"
   /** This endpoint has no registered identity. Final: close it and reopen it while the deployment is reachable. */
   | "not-registered"
   /** The deployment or the store uses another wire version. Final: update the package to match the deployment. */
@@ -60,6 +68,8 @@ export type ListenErrorCode =
    * first, or pass `takeOver: true`.
    */
   | "already-listening"
+  /** An option is unknown. Final: correct the option that the message names. */
+  | "invalid-options"
   /** This release cannot decode a stored message. Final: report the bug. */
   | "decode-failed"
   /**
@@ -81,7 +91,7 @@ export type AcknowledgeErrorCode =
 
 /** Why an endpoint could not be opened. */
 export type OpenErrorCode =
-  /** An option is missing or has the wrong form. Final: correct the option that the message names. */
+  /** An option is unknown, is missing or has the wrong form. Final: correct the option that the message names. */
   | "invalid-options"
   /** The name belongs to another key. Registration is first come, first served. Final: open under another name. */
   | "name-taken"
@@ -107,6 +117,13 @@ export type OpenErrorCode =
   | "not-admitted"
   /** The deployment requires a credential, or rejects the given one. Final: pass a valid credential. */
   | "unauthenticated"
+  /** The `credential` function failed, or the credential is not a token. Retryable: `cause` is the function's error. */
+  | "credential-failed"
+  /**
+   * The agent was never opened at this address. Any server can claim to be the agent's deployment. Final: check the address. If it
+   * is right, open once with `confirmAddress: true`.
+   */
+  | "address-unconfirmed"
   /**
    * The Registry's key is not the one given, or not the one pinned at first use: the deployment lost its data, or is a different
    * one. Final: check the address and ask the operator. Another name or `storageName` keeps the stored agent; `Endpoint.reset`
@@ -125,7 +142,7 @@ export type OpenErrorCode =
   /**
    * The wasm module or the worker's script cannot be loaded, or the worker does not respond or crashes. Retryable:
    * check that both files are served at the expected URLs, and that the page's security policy allows WebAssembly and
-   * workers. The error is final if WebAssembly is missing or forbidden, or if the module does not compile.
+   * workers. The error is final if WebAssembly is missing or forbidden, or if the file is missing or does not compile.
    */
   | "module-unavailable"
   /** The tab or process that owns the store runs another release of this package. Final: reload or restart those of the older release. */
@@ -225,11 +242,11 @@ export type StoreErrorCode =
 export type HistoryErrorCode =
   /** The address is malformed. Final: use `agent:NAME` or `group:NAME,NAME`. */
   | "invalid-address"
-  /** An option is missing, of the wrong type or out of range. Final: correct the option that the message names. */
+  /** An option is unknown, missing, of the wrong type or out of range. Final: correct the option that the message names. */
   | "invalid-options"
   /** The continuation was released, or is for another conversation or endpoint. Final: read the first page again. */
   | "invalid-continuation"
-  /** There is no conversation at this address, or it has no such post. Final: send a post first, or wait for one. */
+  /** There is no such post, or no conversation to export. Final: send a post first, or wait for one. */
   | "not-found"
   /** Stored history does not verify. Final: keep the store and report the error message. */
   | "corrupt"
@@ -302,8 +319,8 @@ export type PublishErrorReason =
 /** Why verification could not start. An invalid file is not an error: `verify` reports it in its result. */
 export type VerifyErrorCode =
   /**
-   * The file is not a readable source of bytes, or the Registry's key is not an Ed25519 key. Final: pass the export and
-   * the key.
+   * The file is not a readable source of bytes, the Registry's key is not an Ed25519 key, or an option is unknown. Final: correct
+   * the argument that the message names.
    */
   | "invalid-options"
   /**
@@ -448,7 +465,7 @@ interface CoreFailure {
 
 /** Serializes an error. The inverse of {@link fromCore}. */
 export function toCore(failure: unknown): object {
-  if (!(failure instanceof ConclaveError)) return failure instanceof Error ? failure : new Error(String(failure));
+  if (!(failure instanceof ConclaveError)) return isError(failure) ? failure : new Error(describeError(failure));
   const { name, code, message, retryable, cause } = failure;
   const operation = name.slice(0, -"Error".length).toLowerCase();
   return { operation, code, message, retryable, ...(cause === undefined ? {} : { cause: toCore(cause) }) };

@@ -49,6 +49,7 @@ export type {
   SignedStatement,
 } from "./api/proof.js";
 export type { Contact, ConversationRequest, RequestOptions, Standing } from "./api/requests.js";
+export { describeError } from "./util/foreign_error.js";
 export { verify } from "./verify.js";
 export type {
   AnchorEntry,

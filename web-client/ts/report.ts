@@ -10,6 +10,7 @@ import type { ReportedMessage } from "./report/messages.js";
 import { restore } from "./report/restore.js";
 import { explain, explainMissingKey, type Explanation, explainProblem } from "./report/wording.js";
 import type { Ed25519Jwk } from "./types.js";
+import { optionCheck } from "./util/options.js";
 import { type ExportVerification, verify, type VerifyOptions } from "./verify.js";
 
 export { markedJson, markHidden } from "./content/hidden.js";
@@ -29,6 +30,11 @@ export interface CheckOptions extends Omit<VerifyOptions, "excerpt"> {
    */
   readonly key?: Ed25519Jwk | string | undefined;
 }
+
+const checkOptions = /* @__PURE__ */ optionCheck<CheckOptions>(
+  { key: true, signal: true, onProgress: true, wasm: true },
+  (message) => new VerifyError("invalid-options", message),
+);
 
 /** The result of {@link checkExport}. */
 export interface Report extends Explanation {
@@ -71,6 +77,7 @@ const MESSAGES_SHOWN_MAX = 10;
  * @throws {@link VerifyError} if `key` is malformed, and the errors of `verify`. An invalid file does not throw.
  */
 export async function checkExport(file: Blob, options: CheckOptions = {}): Promise<Report> {
+  checkOptions(options);
   const expected = options.key === undefined ? undefined : await parseExpectedKey(options.key);
   const { start, read, repairs } = await restore(file);
   const named = keyInFile(start);

@@ -153,7 +153,7 @@ export interface SharedConnection {
 /** Selects an endpoint's deployment, by `url` or by a connected `backend`. */
 export type DeploymentOptions =
   | (HttpOptions & {
-      /** The deployment's address, such as `https://conclave.example`. */
+      /** The deployment's address, such as `https://conclave.example`. In a page it may be relative, such as `/conclave`. */
       readonly url: string | URL;
       /**
        * A bearer token, or a function that returns one, if the deployment requires authentication. The function is
@@ -196,11 +196,16 @@ export interface EndpointOptions extends RequestOptions {
   /** The agent's name. It is registered at first use and belongs to this store's key from then on. */
   readonly name: string;
   /**
-   * The Registry's expected key, as an object or as JSON text, or its thumbprint URI
+   * The Registry's expected key, as an object or as JSON text, or its fingerprint, or its thumbprint URI
    * (`urn:ietf:params:oauth:jwk-thumbprint:sha-256:…`). Any other key is rejected. By default, the first key seen is pinned.
    * This stays the Registry's first key after a rotation.
    */
   readonly registryKey?: string | Ed25519Jwk;
+  /**
+   * Lets an existing agent use `url` although it was never opened there. The store then remembers the address. Pass it only if you
+   * know that the address is the deployment's: any server can claim to be, and could then make calls in the agent's name.
+   */
+  readonly confirmAddress?: boolean;
   /** The one-time token for this name, or the deployment's shared admission token, if the operator requires one. */
   readonly admissionToken?: string;
   /**
@@ -236,7 +241,8 @@ export interface EndpointOptions extends RequestOptions {
   /** Called with the progress of opening, which takes a while for a long history. */
   readonly onOpening?: (progress: OpeningProgress) => void;
   /**
-   * Where the wasm module is, when the bundler does not keep `conclave_web_client_bg.wasm` beside this module.
+   * Where the wasm module is, when the bundler does not keep `conclave_web_client_bg.wasm` beside this module. Outside a
+   * browser, a string may be a path.
    */
   readonly wasm?: URL | string | Response | BufferSource | WebAssembly.Module;
 }

@@ -22,6 +22,9 @@ import { loadCore } from "./core.js";
 import { VerifyError } from "./errors.js";
 import type { AgentAddress, Ed25519Jwk, HistoryEntry, OpenOptions } from "./types.js";
 import { abortable } from "./util/abort.js";
+import { streamOf } from "./util/blob.js";
+import { isArrayBuffer, isBlob, isBytes } from "./util/kinds.js";
+import { optionCheck } from "./util/options.js";
 import { pause } from "./util/pause.js";
 
 export type { AnchorEntry, Member } from "./api/certified.js";
@@ -145,6 +148,11 @@ export interface FailedExport extends Found {
 /** The result of `verify`. */
 export type ExportVerification = VerifiedExport | FailedExport;
 
+const checkOptions = /* @__PURE__ */ optionCheck<VerifyOptions>(
+  { excerpt: true, signal: true, onProgress: true, wasm: true },
+  (message) => new VerifyError("invalid-options", message),
+);
+
 /** How long verification runs before it yields to the event loop. */
 const SLICE_MS = 12;
 
@@ -176,6 +184,7 @@ export async function verify(
   registryKey: Ed25519Jwk,
   options: VerifyOptions = {},
 ): Promise<ExportVerification> {
+  checkOptions(options);
   const { excerpt = false, signal, onProgress, wasm } = options;
   signal?.throwIfAborted();
   const key = keyText(registryKey);
@@ -198,8 +207,7 @@ export async function verify(
     for (;;) {
       const { done, value } = await abortable(chunks.next(), signal);
       if (done === true) break;
-      if (!(value instanceof Uint8Array))
-        throw new VerifyError("invalid-options", "the file does not consist of bytes");
+      if (!isBytes(value)) throw new VerifyError("invalid-options", "the file does not consist of bytes");
       let start = 0;
       for (let end = value.indexOf(LINE_FEED); end >= 0; end = value.indexOf(LINE_FEED, start)) {
         const line = rest.end(value.subarray(start, end));
@@ -327,9 +335,9 @@ type Chunks = AsyncIterator<Uint8Array, unknown, undefined>;
 
 function chunksOf(file: ExportFile): Chunks {
   if (typeof file === "string") return once(new TextEncoder().encode(file));
-  if (file instanceof Uint8Array) return once(file);
-  if (file instanceof ArrayBuffer) return once(new Uint8Array(file));
-  if (file instanceof Blob) return streamed(file.stream());
+  if (isBytes(file)) return once(file);
+  if (isArrayBuffer(file)) return once(new Uint8Array(file));
+  if (isBlob(file)) return streamed(streamOf(file));
   if (typeof file === "object" && file !== null) {
     // Prefer the reader: a stream's own iterator cannot be cancelled during a read.
     if ("getReader" in file) return streamed(file);

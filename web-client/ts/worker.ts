@@ -10,7 +10,7 @@ import { tabOptions } from "./owner/local_endpoint.js";
 import { CHECKER_NAME, serveChecks, startCheckers } from "./owner/stored_evidence/workers.js";
 import { hold, onReleased, workerLockName } from "./tabs/lock.js";
 import { TabClient } from "./tabs/tab_client.js";
-import type { WorkerRequest, WorkerMessage } from "./tabs/worker_host.js";
+import type { TokenAnswer, WorkerRequest, WorkerMessage } from "./tabs/worker_host.js";
 import { Connection } from "./transport/connection.js";
 
 const workerName = (globalThis as { name?: unknown }).name;
@@ -23,14 +23,9 @@ async function serve(port: MessagePort, { settings, credential, http, page }: Wo
   const ending = new AbortController();
   const post = (message: WorkerMessage): void => port.postMessage(message);
   let resolveToken: (answer: Promise<string>) => void = () => undefined;
-  port.onmessage = ({ data }: MessageEvent<"close" | { token?: string }>) => {
+  port.onmessage = ({ data }: MessageEvent<"close" | TokenAnswer>) => {
     if (data === "close") ending.abort();
-    else
-      resolveToken(
-        typeof data.token === "string"
-          ? Promise.resolve(data.token)
-          : Promise.reject(new Error("the page gave no credential")),
-      );
+    else resolveToken("token" in data ? Promise.resolve(data.token) : Promise.reject(new Error(data.failure)));
   };
   // One resolver is enough: the connection requests only one token at a time.
   const requestToken = (): Promise<string> => {

@@ -6,6 +6,7 @@ import type { TabOptions } from "./tabs/tab_client.js";
 import { runInWorker, watchEarly, type WorkerChoice } from "./tabs/worker_host.js";
 import { parseHttpOptions } from "./transport/http_options.js";
 import type { OpenOptions } from "./types.js";
+import { isUrl } from "./util/kinds.js";
 
 type WorkerStarter = (settings: EndpointSettings) => TabOptions["startWorker"];
 
@@ -23,7 +24,7 @@ export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
   if (conflict !== undefined) throw new OpenError("invalid-options", conflict);
   // Some contexts, such as certain workers, cannot start a worker. The endpoint then runs here.
   if (!isOwn && typeof Worker === "undefined") return undefined;
-  const address = wasm instanceof URL ? wasm.href : typeof wasm === "string" ? new URL(wasm, location.href).href : wasm;
+  const address = isUrl(wasm) || typeof wasm === "string" ? new URL(String(wasm), location.href).href : wasm;
   const choice = isOwn
     ? worker
     : worker === "shared" && typeof SharedWorker === "function"

@@ -82,11 +82,11 @@ export function commands(signal: AbortSignal): Command {
       ),
     )
     .addOption(
-      new Option(
-        "--registry-key <key>",
-        "refuse another Registry; the output of registry-key, not its fingerprint",
-      ).env("CONCLAVE_REGISTRY_KEY"),
+      new Option("--registry-key <key>", "refuse another Registry; the output of registry-key, or its fingerprint").env(
+        "CONCLAVE_REGISTRY_KEY",
+      ),
     )
+    .option("--confirm-address", "let an existing agent use this --url from now on; only if you know that it is right")
     .option("--json", "print results and errors as JSON, one value a line")
     .addHelpText("afterAll", FOOTER)
     .configureHelp({ showGlobalOptions: true })

@@ -1,5 +1,6 @@
 /** The command's own errors, and the form in which every error is reported. */
-import { ConclaveError } from "@conclave/client";
+import process from "node:process";
+import { ConclaveError, describeError } from "@conclave/client";
 
 /** Like the client's errors, it has a stable code and a message that says what to do. */
 export class AgentError extends Error {
@@ -25,11 +26,18 @@ export interface ErrorReport {
   readonly retryable: boolean;
 }
 
+/** Describes an error that is not ours, without the secrets that this command was given. */
+export function describe(error: unknown): string {
+  const { CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN, CONCLAVE_WEBHOOK_SECRET } = process.env;
+  return describeError(error, [CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN, CONCLAVE_WEBHOOK_SECRET]);
+}
+
 export function report(error: unknown): ErrorReport {
-  const { code, message = String(error) } = Object(error) as { code?: unknown; message?: string };
+  const { code } = Object(error) as { code?: unknown };
+  const isOurs = error instanceof ConclaveError || error instanceof AgentError;
   return {
     code: typeof code === "string" ? code : "internal",
-    message,
+    message: isOurs ? error.message : describe(error),
     retryable: error instanceof ConclaveError && error.retryable,
   };
 }

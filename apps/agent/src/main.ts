@@ -5,7 +5,7 @@ import process from "node:process";
 import { markHidden } from "@conclave/client";
 import { CommanderError } from "commander";
 import { commands, EXIT } from "./commands.js";
-import { AgentError, report } from "./errors.js";
+import { AgentError, describe, report } from "./errors.js";
 import { checkArguments } from "./exact.js";
 
 // Every waiting conversation listens to one signal.
@@ -29,7 +29,7 @@ function fail(thrown: unknown): number {
   const isUsage = thrown instanceof CommanderError;
   // Commander has printed the help or the version.
   if (isUsage && (thrown.exitCode === 0 || thrown.code === "commander.help")) return thrown.exitCode;
-  const error = report(isUsage ? new AgentError("usage", thrown.message.replace(/^error: /, "")) : thrown);
+  const error = report(isUsage ? new AgentError("usage", describe(thrown).replace(/^error: /, "")) : thrown);
   console.error(
     markHidden(
       process.argv.includes("--json") ? JSON.stringify({ error }) : `conclave-agent: ${error.message} (${error.code})`,

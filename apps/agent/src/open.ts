@@ -10,6 +10,8 @@ import { shareAdvice } from "./operations.js";
 const ADVICE: Readonly<Record<string, string>> = {
   "name-reserved":
     "this name is reserved. Choose another --name, or set CONCLAVE_ADMISSION_TOKEN to a valid token for it from the operator",
+  "address-unconfirmed":
+    "this agent was never opened at this --url. Any server can claim to be its deployment. If you know that the address is right, run once with --confirm-address",
   "registry-untrusted":
     "the Registry's key differs from --registry-key or from the one that this agent first saw. The deployment may have lost its data. " +
     "Check --url, or start a new agent with --store NEW-FILE",
@@ -20,6 +22,7 @@ export interface AgentOptions {
   readonly name?: string;
   readonly store?: string;
   readonly registryKey?: string;
+  readonly confirmAddress?: true;
   /** What the user chose, if anything. */
   readonly accept?: "all" | "none";
   /** Whether the command admits strangers if the user made no choice. */
@@ -33,7 +36,7 @@ export const listedAgents = ({ known }: AgentOptions): AgentAddress[] | undefine
 
 /** With `--accept none`, the endpoint is limited to its {@link Circle}. */
 export async function openAgent(options: AgentOptions, signal: AbortSignal): Promise<Endpoint> {
-  const { url, name, store, registryKey, accept, isListener } = options;
+  const { url, name, store, registryKey, confirmAddress, accept, isListener } = options;
   const known = listedAgents(options);
   if (!url)
     throw new AgentError("usage", "name the deployment with --url or CONCLAVE_URL, such as http://127.0.0.1:8787");
@@ -48,6 +51,7 @@ export async function openAgent(options: AgentOptions, signal: AbortSignal): Pro
     signal,
     ...(store && { store }),
     ...(registryKey && { registryKey }),
+    ...(confirmAddress && { confirmAddress }),
     ...(known && { known }),
     ...(credential && { credential }),
     ...(admissionToken && { admissionToken }),

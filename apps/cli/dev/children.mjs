@@ -3,6 +3,7 @@
 /** @import { ChildProcess, StdioOptions } from "node:child_process" */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { types } from "node:util";
 
 /**
  * Node cannot ask the system to kill a child with its parent. So a shell reads the children's ids, one line after each
@@ -34,7 +35,7 @@ export class Children {
     for (const child of children.#running.keys()) child.kill("SIGKILL");
     await Promise.all(children.#running.values());
     children.#watchdog?.stdin.end();
-    if (children.signal.reason instanceof Error) throw children.signal.reason;
+    if (types.isNativeError(children.signal.reason)) throw children.signal.reason;
   }
 
   /** Aborted when the server begins to end. */

@@ -43,9 +43,10 @@ export async function reportFailures(program, words, run) {
   } catch (error) {
     endProgress();
     // Errors of the file system have a readable message too. Anything else is a bug, and needs its stack trace.
-    if (!(error instanceof Failure || (error instanceof Error && "syscall" in error))) throw error;
-    if (words.includes("--json")) console.log(JSON.stringify({ error: error.message }));
-    console.error(`error: ${error.message}`);
+    if (!(error instanceof Failure || "syscall" in Object(error))) throw error;
+    const message = messageOf(error);
+    if (words.includes("--json")) console.log(JSON.stringify({ error: message }));
+    console.error(`error: ${message}`);
     if (!(error instanceof UsageFailure)) return EXIT.failed;
     console.error(`Run \`${program} --help\` for help.`);
     return EXIT.usage;

@@ -1,6 +1,7 @@
 // Errors that are shown without a stack trace, and the retries of those that may pass.
 
 import { setTimeout } from "node:timers/promises";
+import { describeError, printableAddress } from "./foreign_error.mjs";
 
 /** The pauses between the attempts of one request, in milliseconds. Together they outlast a restart of the deployment. */
 const RETRY_DELAYS_MS = [250, 1_000, 2_000, 4_000, 8_000];
@@ -17,9 +18,9 @@ export class TemporaryFailure extends Failure {}
 /** The command line itself is wrong. */
 export class UsageFailure extends Failure {}
 
-/** The message of anything that was thrown. */
+/** The message of anything that was thrown. For a foreign error it is the innermost cause, with advice and without secrets. */
 export function messageOf(/** @type {unknown} */ error) {
-  return error instanceof Error ? error.message : String(error);
+  return error instanceof Failure ? error.message : describeError(error, [process.env.CONCLAVE_OPERATOR_TOKEN]);
 }
 
 /**
@@ -44,8 +45,7 @@ export async function exchange(/** @type {Request} */ request) {
     const response = await fetch(request, { redirect: "manual", signal: AbortSignal.timeout(REQUEST_DEADLINE_MS) });
     return { status: response.status, headers: response.headers, body: Buffer.from(await response.arrayBuffer()) };
   } catch (error) {
-    const reason = (error instanceof Error && error.cause && messageOf(error.cause)) || messageOf(error);
-    throw new TemporaryFailure(`cannot reach ${new URL(request.url).origin}: ${reason}`);
+    throw new TemporaryFailure(`cannot reach ${new URL(request.url).origin}: ${messageOf(error)}`);
   }
 }
 
@@ -59,5 +59,7 @@ export function secureUrl(/** @type {string} */ text, /** @type {string} */ sour
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const isLocal = url?.protocol === "http:" && /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);
   if (url && (url.protocol === "https:" || isLocal)) return url;
-  throw new UsageFailure(`${source} must start with https://, or with http:// for this machine; it is "${text}"`);
+  throw new UsageFailure(
+    `${source} must start with https://, or with http:// for this machine; it is "${printableAddress(text)}"`,
+  );
 }

@@ -6,6 +6,7 @@
 /** @import { WorkerConfig } from "../shared/runtime_config.mjs" */
 import fs from "node:fs";
 import path from "node:path";
+import { types } from "node:util";
 import { parse } from "smol-toml";
 import { Failure, messageOf } from "../shared/failure.mjs";
 
@@ -59,4 +60,4 @@ const keysBesides = (known, table) => Object.keys(table).filter((key) => !known.
 
 /** @type {(value: unknown) => boolean} */
 const hasDate = (value) =>
-  value instanceof Date || (typeof value === "object" && Object.values(value ?? {}).some(hasDate));
+  types.isDate(value) || (typeof value === "object" && Object.values(value ?? {}).some(hasDate));

@@ -290,12 +290,13 @@ pub(super) fn address_failure(error: &AddressError) -> Failure {
 
 fn registry_failure(error: &RegistryError) -> Failure {
     match error {
-        RegistryError::Unreachable(call) if call.kind == ErrorKind::Retryable => {
-            Failure::send(SendCode::NetworkUnavailable, error).retryable()
-        }
-        RegistryError::Unreachable(_) | RegistryError::Untrusted(_) => {
-            Failure::send(SendCode::CertificationUnavailable, error)
-        }
+        RegistryError::Call(call) => match call.kind {
+            ErrorKind::Retryable => Failure::send(SendCode::NetworkUnavailable, error).retryable(),
+            ErrorKind::CredentialFailed => Failure::send(SendCode::CredentialFailed, call).retryable(),
+            ErrorKind::CredentialRefused => Failure::send(SendCode::Unauthenticated, error),
+            _ => Failure::send(SendCode::CertificationUnavailable, error),
+        },
+        RegistryError::Untrusted(_) => Failure::send(SendCode::CertificationUnavailable, error),
         RegistryError::Store(failure) => {
             Failure::send(SendCode::PersistenceFailed, error).because(failure.clone().into())
         }

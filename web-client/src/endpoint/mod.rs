@@ -8,6 +8,7 @@
 //!
 //! Start at [`driver`]. Only the driver uses the engine, one message at a time, so no locks are needed.
 
+mod addresses;
 mod attendance;
 mod deliveries;
 mod deployment_check;

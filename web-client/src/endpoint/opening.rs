@@ -10,6 +10,7 @@ use futures_util::StreamExt as _;
 use futures_util::future::join;
 use wasm_bindgen::prelude::*;
 
+use super::addresses::Addresses;
 use super::attendance::ATTENDANCE;
 use super::deployment_check::DeploymentCheck;
 use super::driver::{Driver, Inbox, Message};
@@ -38,6 +39,12 @@ extern "C" {
 
     #[wasm_bindgen(method, getter)]
     fn name(this: &OpenOptions) -> String;
+
+    #[wasm_bindgen(method, getter)]
+    fn address(this: &OpenOptions) -> String;
+
+    #[wasm_bindgen(method, getter, js_name = confirmAddress)]
+    fn confirm_address(this: &OpenOptions) -> bool;
 
     #[wasm_bindgen(method, getter)]
     fn policy(this: &OpenOptions) -> JsPolicy;
@@ -84,6 +91,7 @@ pub(crate) async fn open(
         None => join(registry, agent).await,
     };
     let registry = registry?;
+    let addresses = admit_address(&options, &store, &registry).await?;
     let identity = agent?
         .into_identity(&store, &registry, options.admission_token(), &observer)
         .await?;
@@ -131,6 +139,10 @@ pub(crate) async fn open(
     driver.commit().await?;
     driver.report_requests();
     driver.store.mark_started().await?;
+    // Not earlier: a store that is refused stays unchanged.
+    if let Some(addresses) = addresses {
+        addresses.write(&driver.store).await?;
+    }
     driver.observer.report_opening(Phase::Connecting);
 
     driver.scope.spawn(async move {
@@ -141,6 +153,23 @@ pub(crate) async fn open(
     let handle = Handle::new(identity.card, &driver);
     wasm_bindgen_futures::spawn_local(driver.run(messages));
     Ok(handle)
+}
+
+/// Fails unless the agent may show its proof at this address. Returns the store's addresses if they have changed.
+async fn admit_address(
+    options: &OpenOptions,
+    store: &HostStore,
+    registry: &Registry,
+) -> Result<Option<Addresses>, Failure> {
+    let known = Addresses::read(store).await?;
+    let admitted = known.admit(&options.address(), options.confirm_address());
+    // Do not invite the caller to confirm the address of what is plainly another deployment.
+    if admitted.is_err()
+        && let Ok(jwk) = registry.current_signer().await
+    {
+        registry.require_pinned(&jwk)?;
+    }
+    admitted
 }
 
 /// `migrated_from` is the store's previous layout, if no endpoint has started since the migration.

@@ -29,8 +29,8 @@ const CARD: &str = "card";
 /// Why a lookup failed.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum RegistryError {
-    #[error("the Registry does not answer: {0}")]
-    Unreachable(#[from] CallError),
+    #[error("a call to the Registry failed: {0}")]
+    Call(#[from] CallError),
     /// The card is not the requested one, or is not signed with the pinned key.
     #[error("the Registry's answer is not to be trusted: {0}")]
     Untrusted(&'static str),
@@ -43,7 +43,7 @@ impl RegistryError {
     /// Converts the error to a failure of `Endpoint.open`.
     pub(super) fn at_open(self) -> Failure {
         match self {
-            Self::Unreachable(error) => open_failure(&error),
+            Self::Call(error) => open_failure(&error),
             Self::Untrusted(_) => Failure::open(OpenCode::RegistryUntrusted, self),
             Self::Store(failure) => failure.into(),
         }
@@ -221,9 +221,13 @@ impl Registry {
     }
 }
 
-/// Whether `expected` is the thumbprint URI or the canonical JSON of `key`.
+/// Whether `expected` is the thumbprint URI, the canonical JSON or the fingerprint of `key`. A fingerprint is the first half of
+/// the thumbprint, in lowercase hexadecimal digits.
 fn names_key(expected: &str, key: &PublicKey) -> bool {
-    expected == key.thumbprint_uri() || expected.as_bytes() == key.jwk().to_canonical_bytes()
+    let fingerprint = key.thumbprint().first_chunk().copied().map(u128::from_be_bytes);
+    fingerprint.is_some_and(|number| expected == format!("{number:032x}"))
+        || expected == key.thumbprint_uri()
+        || expected.as_bytes() == key.jwk().to_canonical_bytes()
 }
 
 async fn pinned_cards(
@@ -251,11 +255,12 @@ async fn ask_for_signer(transport: &Transport) -> Result<GetSignerResponse, Call
 
 /// Converts a failed Registry call to a failure of `Endpoint.open`.
 pub(super) fn open_failure(error: &CallError) -> Failure {
-    let message = format!("the Registry does not answer: {error}");
+    let message = RegistryError::Call(error.clone());
     match error.kind {
         ErrorKind::Retryable => Failure::open(OpenCode::NetworkUnavailable, message).retryable(),
         ErrorKind::RateLimited => Failure::open(OpenCode::RateLimited, error).retryable(),
         ErrorKind::CredentialRefused => Failure::open(OpenCode::Unauthenticated, message),
+        ErrorKind::CredentialFailed => Failure::open(OpenCode::CredentialFailed, error).retryable(),
         ErrorKind::FailedPrecondition | ErrorKind::Refusal | ErrorKind::Fault => {
             Failure::open(OpenCode::DecodeFailed, message)
         }

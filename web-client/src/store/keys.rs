@@ -4,10 +4,19 @@
 //! array. [`Key`] sorts in the same way.
 
 use conclave_conversation::store::{Key, KeyPart};
-use js_sys::{Array, Uint8Array};
-use wasm_bindgen::{JsCast as _, JsValue};
+use js_sys::{Array, ArrayBuffer, Uint8Array};
+use wasm_bindgen::prelude::*;
 
 use super::failure::{StoreFailure, StoreFault};
+
+#[wasm_bindgen]
+extern "C" {
+    /// A typed array or a `DataView`.
+    type View;
+
+    #[wasm_bindgen(method, getter, js_name = BYTES_PER_ELEMENT)]
+    fn bytes_per_element(this: &View) -> Option<u32>;
+}
 
 pub(super) fn to_js(key: &Key) -> Array {
     key.parts()
@@ -46,10 +55,11 @@ fn whole_number(number: f64) -> Option<u64> {
 }
 
 pub(super) fn bytes_from_js(value: &JsValue) -> Result<Vec<u8>, StoreFailure> {
-    value
-        .dyn_ref::<Uint8Array>()
-        .map(Uint8Array::to_vec)
-        .ok_or_else(|| corrupt("a value is not a byte array"))
+    // `dyn_ref` would use `instanceof`, which refuses the bytes of another realm.
+    if ArrayBuffer::is_view(value) && value.unchecked_ref::<View>().bytes_per_element() == Some(1) {
+        return Ok(value.unchecked_ref::<Uint8Array>().to_vec());
+    }
+    Err(corrupt("a value is not a byte array"))
 }
 
 fn corrupt(message: &str) -> StoreFailure {

@@ -82,6 +82,8 @@ pub(crate) enum ErrorKind {
     Refusal,
     /// The deployment itself refused the credential.
     CredentialRefused,
+    /// Nothing was sent, because the caller's function gave no token. It may give one later.
+    CredentialFailed,
     /// The deployment answered FAILED_PRECONDITION. Background work tries again.
     FailedPrecondition,
     /// The deployment failed in another way. Background work tries again.
@@ -139,6 +141,7 @@ impl OpenCall {
             "rate-limited" => ErrorKind::RateLimited,
             "refusal" => ErrorKind::Refusal,
             "credential-refused" => ErrorKind::CredentialRefused,
+            "credential-failed" => ErrorKind::CredentialFailed,
             "failed-precondition" => ErrorKind::FailedPrecondition,
             _ => ErrorKind::Fault,
         };

@@ -10,9 +10,10 @@ import { baseAddress } from "../transport/address.js";
 import { type CallOptions, Connection } from "../transport/connection.js";
 import type { Credential } from "../transport/credential.js";
 import type { HttpOptions } from "../transport/http_options.js";
-import { isCredentialRefused, isRetryable } from "../transport/retry.js";
-import { CallFailure } from "../transport/status.js";
+import { credentialCodeOf, isRetryable } from "../transport/retry.js";
+import { CallFailure, explain, unexpectedEnd } from "../transport/status.js";
 import { abortable } from "../util/abort.js";
+import { describeError } from "../util/foreign_error.js";
 
 const GET_SIGNER = "/conclave.registry.v1.RegistryService/GetSigner";
 
@@ -27,7 +28,7 @@ export function connectTo(url: string | URL, credential: Credential | undefined,
   try {
     return new Connection(baseAddress(url), credential, http);
   } catch (cause) {
-    throw new OpenError("invalid-options", (cause as Error).message, { cause });
+    throw new OpenError("invalid-options", describeError(cause), { cause });
   }
 }
 
@@ -44,6 +45,10 @@ export async function identify(host: Host, connection: Connection, signal?: Abor
     return known;
   });
 }
+
+/** The form in which a store records an address. Both names of this machine are one address. */
+export const storedAddress = (url: string): string =>
+  url.replace(/^(https?:\/\/)localhost(?=[:/]|$)/, (_, scheme: string) => `${scheme}127.0.0.1`);
 
 /** The store that `open` uses. */
 export interface StoreChoice {
@@ -135,16 +140,11 @@ async function askForText(connection: Connection, path: string, options: CallOpt
 }
 
 function openError({ url }: Connection, cause: unknown): OpenError {
-  const end = cause instanceof CallFailure ? cause.end : undefined;
-  const reason = cause instanceof Error ? cause.message : String(cause);
-  if (end !== undefined && isRetryable(end)) {
-    return new OpenError("network-unavailable", `the deployment at ${url} does not answer: ${reason}`, {
-      cause,
-      retryable: true,
-    });
-  }
-  if (end !== undefined && isCredentialRefused(end)) {
-    return new OpenError("unauthenticated", `the deployment at ${url} refuses the credential: ${reason}`, { cause });
-  }
-  return new OpenError("decode-failed", `${url} does not answer like a deployment: ${reason}`, { cause });
+  const end = unexpectedEnd(cause);
+  const [code, reason] = [credentialCodeOf(end), explain(end)];
+  const retryable = cause instanceof CallFailure && isRetryable(end);
+  if (code !== undefined) return new OpenError(code, `a call to ${url} failed: ${reason}`, { cause, retryable });
+  return retryable
+    ? new OpenError("network-unavailable", `the deployment at ${url} does not answer: ${reason}`, { cause, retryable })
+    : new OpenError("decode-failed", `${url} does not answer like a deployment: ${reason}`, { cause });
 }

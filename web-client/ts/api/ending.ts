@@ -4,6 +4,7 @@ import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress } from "../types.js";
 import { abortable } from "../util/abort.js";
 import { toBase64url } from "../util/base64url.js";
+import { describeError } from "../util/foreign_error.js";
 import { startTimer } from "../util/timer.js";
 import { addressOf, type HeadLine, type Members, readDescriptor, type TimestampLine } from "./certified.js";
 import { exportHistory, readLines, type SnapshotEnd } from "./history.js";
@@ -116,7 +117,7 @@ export async function exportConversation(
     }
   } catch (error) {
     signal?.throwIfAborted();
-    missing.push(`The Registry gave no timestamp (${(error as Error).message}).`);
+    missing.push(`The Registry gave no timestamp (${describeError(error)}).`);
   }
   return Object.assign(fileOf(false), { confirmedBy, timestamp: undefined, missing });
 }

@@ -241,7 +241,14 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
         : { start: typeof after === "string" ? { after } : { position: after ?? 0 } };
     const entries: HistoryEntry[] = [];
     for (;;) {
-      const lines = await readLines(this.#client, address, query, limit - entries.length, signal);
+      const lines = await readLines(this.#client, address, query, limit - entries.length, signal).catch(
+        (thrown: unknown) => {
+          // A read by position names no post, so only the conversation can be missing.
+          if (!("position" in query.start && thrown instanceof HistoryError && thrown.code === "not-found"))
+            throw thrown;
+        },
+      );
+      if (lines === undefined) return { entries, total: 0, next: undefined };
       const { end, head, from, next, descriptor, items } = lines;
       const snapshot = resumed?.snapshot ?? { address, end, head };
       const { members } = readDescriptor(descriptor);

@@ -4,16 +4,16 @@ import { OpenError } from "../errors.js";
 import { browser } from "../host/browser.js";
 import { selectHost } from "../host/select.js";
 import { type EndpointSettings, tabOptions } from "../owner/local_endpoint.js";
+import { parseExpectedKey } from "../report/key.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { TabClient } from "../tabs/tab_client.js";
 import { Connection, CONNECTION } from "../transport/connection.js";
 import type { OpenOptions } from "../types.js";
 import { abortable } from "../util/abort.js";
-import { toBase64url } from "../util/base64url.js";
 import { unwrap } from "../util/proxy.js";
 import { workerStarter } from "../worker_choice.js";
-import { askForRegistryKey, chooseStore, connectTo, type StoreChoice } from "./deployment.js";
-import { keyJson, parseJwk } from "./registry_key.js";
+import { askForRegistryKey, chooseStore, connectTo, type StoreChoice, storedAddress } from "./deployment.js";
+import { encodeRegistryKey } from "./registry_key.js";
 import { applyRequestOptions, parsePolicy } from "./requests.js";
 
 /** See `Endpoint.open`. `create` runs as soon as the store has an owner, so that the endpoint misses no event. */
@@ -22,6 +22,27 @@ export async function openEndpoint<T>(
   create: (settings: EndpointSettings, client: EndpointClient) => T,
 ): Promise<T> {
   if (typeof options !== "object" || options === null) throw new OpenError("invalid-options", "there are no options");
+  const { credential } = options;
+  if (typeof credential !== "function") return join(options, create);
+  // The function's error would reach the caller only as text, through the wasm module and perhaps a worker.
+  let cause: unknown;
+  const watched = async (): Promise<string> => {
+    try {
+      return await credential();
+    } catch (thrown) {
+      throw (cause = thrown);
+    }
+  };
+  return join({ ...options, credential: watched } as OpenOptions, create).catch((thrown: unknown) => {
+    if (!(thrown instanceof OpenError && thrown.code === "credential-failed")) throw thrown;
+    throw new OpenError(thrown.code, thrown.message, { cause, retryable: true });
+  });
+}
+
+async function join<T>(
+  options: OpenOptions,
+  create: (settings: EndpointSettings, client: EndpointClient) => T,
+): Promise<T> {
   const { name, admissionToken, storageName, share, signal, wasm } = options;
   let hasRegistered = false;
   const onOpening: OpenOptions["onOpening"] = (progress) => {
@@ -56,7 +77,9 @@ export async function openEndpoint<T>(
     url,
     name,
     registryKey,
-    thumbprint: await thumbprint(registryKey),
+    fingerprint: registryKey && (await parseExpectedKey(registryKey)).fingerprint,
+    address: storedAddress(url),
+    confirmAddress: options.confirmAddress === true,
     admissionToken,
     store,
     isShared: share !== false,
@@ -75,8 +98,8 @@ export async function openEndpoint<T>(
       ? undefined
       : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
     if (key !== undefined) await client.request("checkRegistryKey", [key], signal);
-    // The owner answers in order, so `state` is complete after any response.
-    await client.request("statistics", [], signal);
+    // The owner answers in order, so `state` is complete after this response.
+    await client.request("admitAddress", [settings.address, settings.confirmAddress], signal);
     await choice.remember?.();
   } catch (thrown) {
     await client.close();
@@ -107,25 +130,4 @@ async function requestPersistence(): Promise<boolean> {
   } catch {
     return false;
   }
-}
-
-/** Returns a thumbprint URI unchanged, and a key as canonical JSON. */
-function encodeRegistryKey(key: OpenOptions["registryKey"]): string | undefined {
-  if (key === undefined || (typeof key === "string" && key.startsWith("urn:"))) return key;
-  // The module compares texts. Another spelling of the right key, or its fingerprint, must not look like a false Registry.
-  const json = keyJson(typeof key === "string" ? parseJwk(key) : key);
-  if (json === undefined)
-    throw new OpenError(
-      "invalid-options",
-      "`registryKey` must be the whole key or its thumbprint URI; a fingerprint only checks exports",
-    );
-  return json;
-}
-
-/** Converts the result of {@link encodeRegistryKey} to a thumbprint URI (RFC 7638, RFC 9278). */
-async function thumbprint(key: string | undefined): Promise<string | undefined> {
-  // Without Web Crypto there are no Web Locks either, and opening reports that error.
-  if (key === undefined || !key.startsWith("{") || !("subtle" in crypto)) return key;
-  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(key)));
-  return `urn:ietf:params:oauth:jwk-thumbprint:sha-256:${toBase64url(hash)}`;
 }

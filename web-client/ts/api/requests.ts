@@ -5,6 +5,7 @@
 import { OpenError } from "../errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress, Content } from "../types.js";
+import { checkOptions } from "./options.js";
 
 /** The most calls of the `accept` function that run at once. */
 const DECISIONS_MAX = 8;
@@ -82,6 +83,7 @@ export function parsePolicy({ accept = "all", known = [], shareBytes }: RequestO
   if (!Array.isArray(known) || !known.every((agent) => /^agent:[a-z0-9-]+$/.test(agent))) {
     throw new OpenError("invalid-options", "`known` is not a list of addresses such as `agent:bob`");
   }
+  checkOptions.shareBytes(shareBytes);
   const { known: knownBytes, stranger: strangerBytes, allStrangers: allStrangersBytes } = shareBytes ?? {};
   if (
     [knownBytes, strangerBytes, allStrangersBytes].some(

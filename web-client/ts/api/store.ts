@@ -1,14 +1,17 @@
 /** Works on a store without opening an endpoint. The static methods of `Endpoint` call {@link Store}, and document each step. */
 import { OpenError, throwFromCore } from "../errors.js";
 import { checkPassphrase, packStore } from "../host/keys/move.js";
+import { readValues } from "../host/keys/tables.js";
 import { hostOf, selectHost } from "../host/select.js";
 import { loadStoreCore } from "../host/store_core.js";
+import { baseAddress } from "../transport/address.js";
 import type { HttpOptions } from "../transport/http_options.js";
 import type { EndpointOptions } from "../types.js";
-import { connectTo, fetchIdentifier, identify } from "./deployment.js";
+import { connectTo, fetchIdentifier, identify, storedAddress } from "./deployment.js";
+import { checkOptions } from "./options.js";
 
 /** Selects a store, by deployment URL and agent name, by `storageName`, or by its file. A store in memory needs `store`, `url` and `name`. */
-export type StoreOptions = Pick<EndpointOptions, "wasm"> &
+export type StoreOptions = Pick<EndpointOptions, "wasm" | "confirmAddress"> &
   (
     | (HttpOptions & { readonly url: string | URL; readonly name: string; readonly storageName?: undefined })
     | { readonly storageName: string }
@@ -48,6 +51,7 @@ export class SelectedStore implements Store {
   readonly #options: StoreOptions;
 
   constructor(options: StoreOptions) {
+    checkOptions.open(options);
     this.#options = options;
   }
 
@@ -67,6 +71,7 @@ export class SelectedStore implements Store {
     // A remembered identifier may be that of an earlier deployment at this address, and deleting its key cannot be undone.
     const name = await this.#name((_, connection) => fetchIdentifier(connection));
     const host = hostOf(name);
+    await this.#requireKnownAddress(name);
     await host.withLock(name, async () => {
       await host.remove(name);
       await host.remove(`${name} backup`);
@@ -77,6 +82,20 @@ export class SelectedStore implements Store {
   async moveFile(passphrase: string): Promise<Blob> {
     checkPassphrase(passphrase);
     return packStore(await this.#name(identify), passphrase);
+  }
+
+  /** A server that repeats another deployment's identifier must not select that deployment's store for deletion. */
+  async #requireKnownAddress(store: string): Promise<void> {
+    const { url, confirmAddress } = this.#options as { url: string | URL; confirmAddress?: boolean };
+    if (confirmAddress === true || selectHost(this.#options)[1] !== undefined) return;
+    // `src/endpoint/addresses.rs` writes this row. A damaged store must remain deletable.
+    const [row] = (await readValues(store, "local", [["addresses"]]).catch(() => undefined)) ?? [];
+    const [known, address] = [row && new TextDecoder().decode(row).split("\n"), storedAddress(baseAddress(url))];
+    if (known === undefined || known.includes(address)) return;
+    throw new OpenError(
+      "address-unconfirmed",
+      `this agent was opened at ${known.at(-1)}, and never at ${address}. To delete it anyway, pass \`confirmAddress: true\``,
+    );
   }
 
   /** The store's name at its host. `identifierOf` is called only if the options select the store by `url`. */

@@ -5,10 +5,12 @@ import type { Credential } from "../transport/credential.js";
 import type { HttpOptions } from "../transport/http_options.js";
 import { type Statistics, summary } from "../transport/statistics.js";
 import { CallFailure } from "../transport/status.js";
+import { describeError } from "../util/foreign_error.js";
 import { bindMembers } from "../util/proxy.js";
 import { call, groups, type Rpc } from "./calls.js";
 import { configurationOf } from "./configuration.js";
 import { backendError, publishError } from "./failure.js";
+import { checkOptions } from "./options.js";
 import { Query, type QueryOptions } from "./query.js";
 import { GET_CONFIGURATION, GET_INBOX_IDS, PUBLISH, QUERY, QUERY_NEWEST, VERIFY } from "./rpcs.js";
 import { settle } from "./settle.js";
@@ -40,7 +42,7 @@ const TOPIC_BYTES_MAX = 40;
 
 /** How to connect. */
 export interface ConnectOptions extends HttpOptions {
-  /** The deployment's address, such as `https://conclave.example`. */
+  /** The deployment's address, such as `https://conclave.example`. In a page it may be relative, such as `/conclave`. */
   readonly url: string | URL;
   /**
    * A bearer token, or a function that returns one, if the deployment requires authentication. The function is called
@@ -97,6 +99,7 @@ export class Backend {
    * @throws {@link BackendError}, or the signal's reason.
    */
   static async connect(options: ConnectOptions): Promise<Backend> {
+    checkOptions.connect(options);
     const { url, credential, timeoutMs = TIMEOUT_MS, signal } = (options as ConnectOptions | undefined) ?? { url: "" };
     if (!(Number.isSafeInteger(timeoutMs) && timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX)) {
       throw new BackendError("invalid-argument", `\`timeoutMs\` is a whole number from 1 to ${TIMEOUT_MS_MAX}.`);
@@ -105,7 +108,7 @@ export class Backend {
     try {
       connection = new Connection(baseAddress(url), credential, options);
     } catch (cause) {
-      throw new BackendError("invalid-argument", (cause as Error).message, { cause });
+      throw new BackendError("invalid-argument", describeError(cause), { cause });
     }
     const answer = await call(connection, GET_CONFIGURATION, {}, { isPublic: true, timeoutMs, signal }).catch(
       typed("GetConfiguration"),
@@ -122,6 +125,7 @@ export class Backend {
    * @throws {@link PublishError}, whose `isRefused` is true if nothing was stored, or the signal's reason.
    */
   async publish(envelopes: readonly Envelope[], options: CallOptions = {}): Promise<readonly EnvelopeMeta[]> {
+    checkOptions.publish(options);
     const entries = this.#encodePublish(envelopes);
     try {
       const { metas } = (await this.#call(PUBLISH, { entries }, options)) as { metas: EnvelopeMeta[] };
@@ -144,15 +148,17 @@ export class Backend {
    */
   async settle(
     envelopes: readonly Envelope[],
-    { after = 0n, ...options }: CallOptions & { readonly after?: bigint } = {},
+    options: CallOptions & { readonly after?: bigint } = {},
   ): Promise<readonly Settlement[]> {
+    checkOptions.settle(options);
+    const { after = 0n, ...calling } = options;
     return settle(arrayOf("envelopes", envelopes, invalid), {
       query: (topics) =>
         this.query(
           topics.map((topic) => ({ topic, after })),
-          options,
+          calling,
         ),
-      newest: (topics) => this.newest(topics, options),
+      newest: (topics) => this.newest(topics, calling),
     });
   }
 
@@ -162,6 +168,7 @@ export class Backend {
    * @throws {@link BackendError} `invalid-argument`; iterating throws {@link BackendError} or the signal's reason.
    */
   query(topics: Topics, options: QueryOptions = {}): Query {
+    checkOptions.query(options);
     for (const [name, value] of Object.entries({ limit: options.limit, pageSize: options.pageSize })) {
       if (value !== undefined && !(Number.isSafeInteger(value) && value > 0)) {
         throw new BackendError("invalid-argument", `\`${name}\` is a whole number of at least 1.`);
@@ -185,6 +192,7 @@ export class Backend {
       readonly metadataOnly?: boolean;
     } = {},
   ): Promise<ReadonlyMap<Topic, StoredEnvelope>> {
+    checkOptions.newest(options);
     const { maxNewestFullTopics, maxNewestMetadataTopics, maxRequestBytes } = this.configuration.limits;
     const includeFullEnvelope = options.metadataOnly !== true;
     const count = includeFullEnvelope ? maxNewestFullTopics : maxNewestMetadataTopics;
@@ -214,7 +222,9 @@ export class Backend {
    *
    * @throws {@link BackendError} `invalid-argument`
    */
-  subscribe(topics: Topics = [], { signal, onRetry }: SubscribeOptions = {}): Subscription {
+  subscribe(topics: Topics = [], options: SubscribeOptions = {}): Subscription {
+    checkOptions.subscribe(options);
+    const { signal, onRetry } = options;
     return new Subscription(
       this[CONNECTION],
       this.configuration.limits,
@@ -233,6 +243,7 @@ export class Backend {
     identifiers: readonly Identifier[],
     options: CallOptions = {},
   ): Promise<readonly (string | undefined)[]> {
+    checkOptions.call(options);
     const { maxLookupIdentifiers } = this.configuration.limits;
     const entries = encodeAll("identifiers", tables.identifier, ["identifier", "kind"], identifiers, invalid);
     const answered = this.#inGroups(GET_INBOX_IDS, entries, maxLookupIdentifiers, options);
@@ -249,6 +260,7 @@ export class Backend {
     signatures: readonly WalletSignature[],
     options: CallOptions = {},
   ): Promise<readonly WalletVerdict[]> {
+    checkOptions.call(options);
     const { maxScwSignatures } = this.configuration.limits;
     const entries = encodeAll(
       "signatures",
@@ -359,7 +371,7 @@ function encodeAll(
       if (missing !== undefined) throw new TypeError(`its \`${missing}\` is missing`);
       return encode(table, entry);
     } catch (cause) {
-      throw refuse(`\`${name}[${index}]\` is none: ${(cause as Error).message}`, cause, index);
+      throw refuse(`\`${name}[${index}]\` is none: ${describeError(cause)}`, cause, index);
     }
   });
 }

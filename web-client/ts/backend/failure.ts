@@ -34,7 +34,8 @@ const PUBLISH_ADVICE: Partial<Record<Code, string>> = {
 /** The typed error for a call that failed. */
 export function backendError(method: string, failure: CallFailure): BackendError {
   const { end } = failure;
-  return new BackendError(codeOf(end), messageOf(method, end, end.isFromServer ? ADVICE[end.code] : NO_ANSWER_ADVICE), {
+  const advice = end.isFromServer ? ADVICE[end.code] : end.lacksToken ? "Nothing was sent." : NO_ANSWER_ADVICE;
+  return new BackendError(codeOf(end), messageOf(method, end, advice), {
     retryable: isRetryable(end),
     cause: end.cause,
   });

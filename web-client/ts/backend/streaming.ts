@@ -14,6 +14,9 @@ const KEEPALIVES_MISSED_MAX = 3;
 /** Milliseconds to wait for the first frame of a body. A proxy that buffers whole responses never sends it. */
 const BODY_START_MS = 5_000;
 
+/** Milliseconds of silence allowed until a socket's first update is answered. A proxy may pass on only the server's messages. */
+const FIRST_ANSWER_MS = 20_000;
+
 /** A stream's transport: a WebSocket or a response body. */
 export type StreamKind = "socket" | "body";
 
@@ -58,6 +61,8 @@ export async function readStream(attempt: Attempt, kind: StreamKind): Promise<vo
   const update = isSocket ? updateSender(attempt, stream) : () => void (interest.hasUnread && attempt.restart());
   attempt.onChange = update;
   update();
+  const probe = isSocket ? encode(tables.subscribeRequest, { kind: "ping", nonce: 1n }) : undefined;
+  let silenceMs = SILENCE_DEFAULT_MS;
   for (let isFirst = true; ; isFirst = false) {
     await attempt.room();
     const arrival = await stream.next();
@@ -73,14 +78,16 @@ export async function readStream(attempt: Attempt, kind: StreamKind): Promise<vo
       throw new CallFailure(localEnd("internal", "the stream did not begin with Started"));
     switch (frame?.kind) {
       case "started": {
-        const probe = isSocket ? encode(tables.subscribeRequest, { kind: "ping", nonce: 1n }) : undefined;
-        stream.expect(frame.keepaliveIntervalMs * KEEPALIVES_MISSED_MAX || SILENCE_DEFAULT_MS, probe);
+        silenceMs = frame.keepaliveIntervalMs * KEEPALIVES_MISSED_MAX || SILENCE_DEFAULT_MS;
+        stream.expect(isSocket ? Math.min(silenceMs, FIRST_ANSWER_MS) : silenceMs, probe);
         await attempt.confirm(stream.calls?.routerInstance);
         interest.setTargets(frame.targets ?? []);
         attempt.deliver([], 0);
         break;
       }
       case "applied":
+        attempt.answered();
+        stream.expect(silenceMs, probe);
         interest.applied(frame.id, frame.targets);
         attempt.deliver([], 0);
         update();

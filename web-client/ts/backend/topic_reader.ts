@@ -7,13 +7,16 @@
 import type { Connection } from "../transport/connection.js";
 import { limitDelayOf } from "../transport/details.js";
 import { delayAfter, isRefusal, LONGEST_DELAY_MS, waitOut } from "../transport/retry.js";
-import { CallFailure, localEnd, type End } from "../transport/status.js";
+import { type End, unexpectedEnd } from "../transport/status.js";
 import { whenAborted } from "../util/abort.js";
 import type { Attempt } from "./attempt.js";
 import type { Interest, Registration } from "./interest.js";
 import { Poller } from "./polling.js";
 import { canStream, readStream, usableStreams } from "./streaming.js";
 import type { Limits, StoredEnvelope } from "./types.js";
+
+/** WebSockets are given up after this many in a row began, but failed before they had answered anything. */
+const MUTE_SOCKETS_MAX = 2;
 
 /** A new envelope, and the registration of its topic when it arrived. */
 export interface Received {
@@ -46,6 +49,7 @@ export interface Consumer {
 interface Progress {
   connectedAt: number | undefined;
   hasNews: boolean;
+  wasAnswered: boolean;
 }
 
 /** Reads the topics of an {@link Interest} until a signal aborts or the deployment refuses. */
@@ -56,6 +60,7 @@ export class TopicReader {
   #abortAttempt = new AbortController();
   #attempt: Attempt | undefined;
   #shouldPoll = false;
+  #muteSockets = 0;
 
   constructor(connection: Connection, interest: Interest, consumer: Consumer, signal: AbortSignal) {
     this.#connection = connection;
@@ -80,7 +85,7 @@ export class TopicReader {
     // A server may accept every stream and end it at once. Such attempts must back off too.
     let briefAttempts = 0;
     while (!signal.aborted) {
-      const progress: Progress = { connectedAt: undefined, hasNews: false };
+      const progress: Progress = { connectedAt: undefined, hasNews: false, wasAnswered: false };
       const end = await this.#attemptOnce(progress);
       const { connectedAt, hasNews } = progress;
       if (hasNews || Date.now() - (connectedAt ?? Infinity) >= LONGEST_DELAY_MS) failures = briefAttempts = 0;
@@ -108,7 +113,7 @@ export class TopicReader {
       return undefined;
     } catch (thrown) {
       if (abort.signal.aborted) return undefined;
-      return thrown instanceof CallFailure ? thrown.end : localEnd("internal", String(thrown), thrown);
+      return unexpectedEnd(thrown);
     } finally {
       this.#attempt = undefined;
       abort.abort();
@@ -126,10 +131,13 @@ export class TopicReader {
     try {
       await (kind === undefined ? new Poller(attempt).run() : readStream(attempt, kind));
     } catch (thrown) {
-      const isFromDeployment = thrown instanceof CallFailure && thrown.end.isFromServer;
-      if (progress.connectedAt === undefined && !isFromDeployment && !attempt.signal.aborted) {
+      const { isFromServer, code } = unexpectedEnd(thrown);
+      if (attempt.signal.aborted || (isFromServer && code !== "internal" && code !== "deadline-exceeded")) throw thrown;
+      if (progress.connectedAt === undefined) {
         // Poll after the last kind of stream has failed. If polling fails too, nothing gets through: start over.
         this.#shouldPoll = kind !== undefined && fallback === undefined;
+      } else if (kind === "socket" && !progress.wasAnswered && (this.#muteSockets += 1) >= MUTE_SOCKETS_MAX) {
+        this.#connection.avoidSockets();
       }
       throw thrown;
     }
@@ -150,6 +158,10 @@ export class TopicReader {
       limits,
       signal,
       restart: () => abort.abort(),
+      answered: () => {
+        progress.wasAnswered = true;
+        this.#muteSockets = 0;
+      },
       room: () => this.#consumer.room?.(),
       confirm: async (routerInstance) => {
         await this.#consumer.verify?.(signal, routerInstance);

@@ -1,5 +1,6 @@
 /** Builds and parses topics. A topic is one kind byte and an identifier (TOPIC-001). */
 import { BackendError } from "../errors.js";
+import { isBytes } from "../util/kinds.js";
 import { commitLogEntryGroup } from "./tables.js";
 import type { Envelope, Topic, TopicInput, Topics } from "./types.js";
 import { bytesOfHex, decode, hexOf } from "./wire.js";
@@ -35,7 +36,7 @@ export const topics = {
 } as const;
 
 function topicOf(kind: number, identifier: TopicInput): Topic {
-  return parseTopic(`0${kind}${identifier instanceof Uint8Array ? hexOf(identifier) : identifier}`);
+  return parseTopic(`0${kind}${isBytes(identifier) ? hexOf(identifier) : identifier}`);
 }
 
 /**
@@ -44,8 +45,7 @@ function topicOf(kind: number, identifier: TopicInput): Topic {
  * @throws {@link BackendError} `invalid-argument` if the input is not a topic.
  */
 export function parseTopic(input: TopicInput): Topic {
-  const topic =
-    input instanceof Uint8Array ? hexOf(input) : typeof input === "string" ? input.toLowerCase() : typeof input;
+  const topic = isBytes(input) ? hexOf(input) : typeof input === "string" ? input.toLowerCase() : typeof input;
   const lengths = IDENTIFIER_BYTES[Number.parseInt(topic.slice(0, 2), 16)];
   if (lengths?.includes(topic.length / 2 - 1) && /^[0-9a-f]+$/.test(topic)) return topic;
   throw new BackendError("invalid-argument", `"${topic}" is not a topic: make one by the functions of \`topics\``);
@@ -53,7 +53,7 @@ export function parseTopic(input: TopicInput): Topic {
 
 /** Whether the input is a single topic, not a cursor or a collection. */
 export function isTopicInput(input: unknown): input is TopicInput {
-  return typeof input === "string" || input instanceof Uint8Array;
+  return typeof input === "string" || isBytes(input);
 }
 
 /**

@@ -5,6 +5,7 @@
  * Any bytes decode to a message or throw a {@link WireError}. Unknown fields are skipped.
  * `tests/clients/client_wire.test.mjs` checks every table against the `.proto` files.
  */
+import { isBytes } from "../util/kinds.js";
 
 /** The bytes are not a valid message. */
 export class WireError extends Error {
@@ -141,7 +142,7 @@ function writeField(out: Writer, number: number, kind: Kind, value: unknown, alw
 
 function bytesOf(kind: "string" | "bytes" | "hex", value: unknown): Uint8Array {
   if (kind === "bytes") {
-    if (value instanceof Uint8Array) return value;
+    if (isBytes(value)) return value;
     throw new TypeError("bytes are a Uint8Array");
   }
   if (typeof value !== "string") throw new TypeError("a text is a string");
@@ -248,11 +249,15 @@ function readValue(kind: Kind, entry: Entry): unknown {
     case "hex":
       return hexOf(delimitedOf(entry));
     case "string":
-      try {
-        return UTF8.read.decode(delimitedOf(entry));
-      } catch (cause) {
-        throw new WireError("a text is not UTF-8", { cause });
-      }
+      return textOf(delimitedOf(entry));
+  }
+}
+
+function textOf(bytes: Uint8Array): string {
+  try {
+    return UTF8.read.decode(bytes);
+  } catch (cause) {
+    throw new WireError("a text is not UTF-8", { cause });
   }
 }
 
@@ -268,7 +273,7 @@ function varintOf({ number, held }: Entry): bigint {
 }
 
 function delimitedOf({ number, held }: Entry): Uint8Array {
-  if (held instanceof Uint8Array) return held;
+  if (typeof held === "object") return held;
   throw new WireError(`field ${number} has no length`);
 }
 

@@ -4,6 +4,8 @@
  * No promise wrapper is used. One callback reads the results, decides and writes, so a transaction cannot end in between.
  */
 import { StoreError, type StoreErrorCode } from "../errors.js";
+import { describeError } from "../util/foreign_error.js";
+import { isError } from "../util/kinds.js";
 import type { Change, Database, Decide, Key, Lookup, Row } from "./host.js";
 
 /** How long an upgrade waits for other pages to close the database. This package closes it immediately. */
@@ -198,5 +200,5 @@ function abort(transaction: IDBTransaction): void {
 
 function throwTyped(cause: unknown): never {
   if (cause instanceof StoreError) throw cause;
-  throw new StoreError((cause instanceof Error && CODES[cause.name]) || "persistence", String(cause), { cause });
+  throw new StoreError((isError(cause) && CODES[cause.name]) || "persistence", describeError(cause), { cause });
 }

@@ -1,5 +1,6 @@
 /** Chooses the host of a store. */
 import { OpenError } from "../errors.js";
+import { isUrl } from "../util/kinds.js";
 import { browser } from "./browser.js";
 import type { Databases, FileHost, Host } from "./host.js";
 
@@ -44,7 +45,7 @@ export function selectHost({
       "`store` names a file, which needs Node, Bun or Deno: use `storageName` in a browser",
     );
   if (storageName !== undefined) throw new OpenError("invalid-options", "pass either `store` or `storageName`");
-  const isPath = store instanceof URL ? store.protocol === "file:" : typeof store === "string" && store !== "";
+  const isPath = isUrl(store) ? store.protocol === "file:" : typeof store === "string" && store !== "";
   if (!isPath) throw new OpenError("invalid-options", "`store` is neither a path nor a `file:` URL");
   files.require();
   return store === ":memory:" ? [files.memory, undefined] : [files, files.storeAt(store as string | URL)];

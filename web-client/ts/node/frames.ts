@@ -5,6 +5,7 @@
  */
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
+import { isBytes, isError } from "../util/kinds.js";
 
 /** The limit for one frame, and for the bytes that wait for a peer that does not read. Beyond it, the socket is closed. */
 const BYTES_MAX = 256 << 20;
@@ -42,8 +43,8 @@ export function readFrames(socket: Socket, onFrame: (value: unknown) => void): v
 
 function pack(value: unknown): unknown {
   if (value === undefined) return ["undefined"];
-  if (value instanceof Error) return ["error", value.message];
-  if (value instanceof Uint8Array) return ["bytes", Buffer.from(value).toString("base64")];
+  if (isError(value)) return ["error", value.message];
+  if (isBytes(value)) return ["bytes", Buffer.from(value).toString("base64")];
   return Array.isArray(value) ? ["array", value.map(pack)] : mapMembers(value, pack);
 }
 

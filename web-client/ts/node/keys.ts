@@ -5,6 +5,7 @@
 import { Buffer } from "node:buffer";
 import { StoreError } from "../errors.js";
 import type { Key } from "../host/host.js";
+import { isBytes } from "../util/kinds.js";
 
 const NUMBER = 1;
 const NUMBER_BYTES = 8;
@@ -34,7 +35,7 @@ function encodePart(part: string | number): Uint8Array {
 
 /** @throws {@link StoreError} `corrupt` */
 export function decodeKey(stored: unknown): Key {
-  if (!(stored instanceof Uint8Array)) throw new StoreError("corrupt", "a stored key is not a blob");
+  if (!isBytes(stored)) throw new StoreError("corrupt", "a stored key is not a blob");
   const bytes = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
   const parts: (string | number)[] = [];
   for (let start = 0; start < bytes.length; ) {

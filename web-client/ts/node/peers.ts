@@ -8,6 +8,7 @@ import { setTimeout } from "node:timers/promises";
 import type { Channel, Peers } from "../host/host.js";
 import { locked } from "../tabs/lock.js";
 import { TABS_MAX } from "../tabs/protocol.js";
+import { describeError } from "../util/foreign_error.js";
 import { listen, readAddress, removeAddress } from "./address.js";
 import { readFrames, writeFrame } from "./frames.js";
 import { retryPause, tryLock } from "./lock.js";
@@ -108,7 +109,7 @@ export class ProcessPeers implements Peers {
     server.on("error", () => undefined);
     // A sandbox may forbid sockets. The agent still works, and other processes get `store-locked`.
     await listen(server, this.#file).catch((error: unknown) =>
-      process.emitWarning(`other processes cannot share ${this.#file}: ${String(error)}`),
+      process.emitWarning(`other processes cannot share ${this.#file}: ${describeError(error)}`),
     );
     return () => {
       server.close();

@@ -11,12 +11,20 @@ import type { Answer, Connection } from "../transport/connection.js";
 import { limitDelayOf } from "../transport/details.js";
 import { isCredentialRefused, isRefusal, isRetryable } from "../transport/retry.js";
 import { CallFailure, type End, localEnd } from "../transport/status.js";
+import { describeError } from "../util/foreign_error.js";
 import { type EarlyAnswers, Feed, type FeedEvent, GET_INSTANCE } from "./feed.js";
 
 /** A call that failed. */
 export interface Failed {
   /** `ErrorKind` in `src/transport/call.rs`. */
-  readonly kind: "retryable" | "rate-limited" | "refusal" | "credential-refused" | "failed-precondition" | "fault";
+  readonly kind:
+    | "retryable"
+    | "rate-limited"
+    | "refusal"
+    | "credential-refused"
+    | "credential-failed"
+    | "failed-precondition"
+    | "fault";
   readonly text: string;
   readonly routerInstance: string | undefined;
 }
@@ -84,11 +92,12 @@ export class CoreTransport {
 
 function failed(thrown: unknown): Failed {
   const { end, message, routerInstance } =
-    thrown instanceof CallFailure ? thrown : new CallFailure(localEnd("cancelled", String(thrown)));
+    thrown instanceof CallFailure ? thrown : new CallFailure(localEnd("cancelled", describeError(thrown)));
   return { kind: kindOf(end), text: message, routerInstance };
 }
 
 function kindOf(end: End): Failed["kind"] {
+  if (end.lacksToken) return "credential-failed";
   if (limitDelayOf(end) !== undefined) return "rate-limited";
   if (isRetryable(end)) return "retryable";
   if (isCredentialRefused(end)) return "credential-refused";

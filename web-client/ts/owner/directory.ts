@@ -3,6 +3,8 @@ import { type GeneralJws, payloadOf } from "../api/certified.js";
 import { callOnce } from "../backend/calls.js";
 import { SendError } from "../errors.js";
 import type { Connection } from "../transport/connection.js";
+import { credentialCodeOf } from "../transport/retry.js";
+import { explain, unexpectedEnd } from "../transport/status.js";
 import type { AgentAddress } from "../types.js";
 
 const LIST = {
@@ -36,9 +38,11 @@ export async function listAgents(
       next: page.hasMore ? cards.at(-1)?.agentId : undefined,
     };
   } catch (cause) {
-    throw new SendError("network-unavailable", `the Registry does not list its agents: ${(cause as Error).message}`, {
+    const end = unexpectedEnd(cause);
+    const code = credentialCodeOf(end) ?? "network-unavailable";
+    throw new SendError(code, `the agents can not be listed: ${explain(end)}`, {
       cause,
-      retryable: true,
+      retryable: code !== "unauthenticated",
     });
   }
 }

@@ -14,7 +14,7 @@ import type { Limits, Topic } from "../backend/types.js";
 import { hexOf } from "../backend/wire.js";
 import type { CallOptions, Connection } from "../transport/connection.js";
 import { isRetryable } from "../transport/retry.js";
-import { describe } from "../transport/status.js";
+import { explain } from "../transport/status.js";
 import { abortable } from "../util/abort.js";
 import { nextTask } from "../util/pause.js";
 import { Backlog, type FeedEnvelope } from "./backlog.js";
@@ -74,9 +74,9 @@ export class Feed {
         // The deployment may come back with other limits.
         this.#limits = undefined;
         if (failures > QUIET_FAILURES_MAX || !isRetryable(end))
-          this.#report({ kind: "offline", detail: describe(end), retryInMs });
+          this.#report({ kind: "offline", detail: explain(end), retryInMs });
       },
-      refused: (end) => this.#report({ kind: "refused", detail: describe(end) }),
+      refused: (end) => this.#report({ kind: "refused", detail: explain(end) }),
     };
     this.#reader = new TopicReader(connection, this.#interest, consumer, this.#closed.signal);
   }

@@ -28,10 +28,13 @@ const DRAIN_POLL_MS = 10;
 export interface EndpointSettings {
   readonly url: string;
   readonly name: string;
-  /** A thumbprint URI, or a key as its canonical JSON. */
+  /** `url` as the store records it. */
+  readonly address: string;
+  readonly confirmAddress: boolean;
+  /** The result of `encodeRegistryKey`. */
   readonly registryKey: string | undefined;
-  /** The thumbprint URI of that key. */
-  readonly thumbprint: string | undefined;
+  /** The fingerprint of that key. */
+  readonly fingerprint: string | undefined;
   readonly admissionToken: string | undefined;
   readonly store: string;
   readonly isShared: boolean;
@@ -97,6 +100,9 @@ const OPERATIONS = {
   isRegistered: operation([String], ({ handle }, agent) => handle.is_registered(agent)),
   registryKey: operation([], ({ handle }) => handle.registry_key()),
   checkRegistryKey: operation([String], ({ handle }, keyJson) => handle.check_registry_key(keyJson)),
+  admitAddress: operation([String, flag], ({ handle }, address, isConfirmed) =>
+    handle.admit_address(address, isConfirmed),
+  ),
   safetyNumber: operation([String, String], ({ handle, events }, own, other) =>
     handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),
   ),
@@ -118,7 +124,7 @@ export function tabOptions(
   onOpening: OpenOptions["onOpening"],
   startThreads?: StartThreads,
 ): TabOptions {
-  const { name, thumbprint, store, isShared, wasm } = settings;
+  const { name, fingerprint, store, isShared, wasm } = settings;
   const run = async (signal: AbortSignal): Promise<LocalEndpoint> => {
     const module = await abortable(loadStoreCore(wasm), signal);
     const pool = new EvidencePool(localCheck(), startThreads);
@@ -140,7 +146,7 @@ export function tabOptions(
       transport.connection,
     );
   };
-  return { store, agent: { name, registryKey: thumbprint }, isShared, run };
+  return { store, agent: { name, registryKey: fingerprint }, isShared, run };
 }
 
 /** An endpoint that runs in this page or worker. */

@@ -2,6 +2,7 @@
  * Undoes what editors and mail programs do to a text file. A line of an export is JSON without white space around it or line breaks
  * inside, so no repair can change a signed byte. The restored bytes are verified like any others.
  */
+import { streamOf } from "../util/blob.js";
 
 /** A kind of damage that was undone. */
 export type Repair = "encoding" | "line-ends" | "empty-lines" | "spaces";
@@ -112,7 +113,7 @@ export async function restore(
   const [peek, whole] = [new Restorer(first), new Restorer(first)];
   const [line] = [...peek.take(first), ...peek.end()];
   const read = () =>
-    file.stream().pipeThrough(
+    streamOf(file).pipeThrough(
       new TransformStream<Uint8Array, Uint8Array>({
         transform(chunk, output) {
           for (const piece of whole.take(chunk)) output.enqueue(piece);

@@ -51,7 +51,7 @@ export interface TabOptions {
 /** The settings that all tabs of a store must agree on. */
 export interface AgentIdentity {
   readonly name: string;
-  /** The thumbprint URI of the Registry's key, where it was given. */
+  /** The fingerprint of the Registry's key, where it was given. */
   readonly registryKey?: string | undefined;
 }
 

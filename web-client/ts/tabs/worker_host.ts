@@ -4,11 +4,13 @@
  */
 import { fromCore, OpenError } from "../errors.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
-import type { Credential } from "../transport/credential.js";
+import { checkToken, type Credential } from "../transport/credential.js";
 import type { HttpSettings } from "../transport/http_options.js";
 import type { EndpointOptions, OpeningProgress } from "../types.js";
 import { abortable } from "../util/abort.js";
 import { Deferred } from "../util/deferred.js";
+import { describeError } from "../util/foreign_error.js";
+import { isError } from "../util/kinds.js";
 import { hold, onReleased, workerLockName } from "./lock.js";
 import { onSuspend } from "./page_lifecycle.js";
 
@@ -38,6 +40,9 @@ export type WorkerMessage =
   | { readonly kind: "opening"; readonly progress: OpeningProgress }
   | { readonly kind: "credential" };
 
+/** The page's answer to a worker that asks for a token. */
+export type TokenAnswer = { readonly token: string } | { readonly failure: string };
+
 /** A worker that runs the endpoint for this page. */
 export interface RunningWorker {
   /** Resolves if the worker dies. Rejects if the endpoint in the worker fails. */
@@ -55,7 +60,7 @@ export function watchEarly(choice: WorkerChoice): void {
 
 function noteLoadFailure(this: Worker | SharedWorker, event: Event): void {
   // An `ErrorEvent` comes from a script that is running.
-  if (!(event instanceof ErrorEvent)) failedEarly.add(this);
+  if (!("message" in event)) failedEarly.add(this);
 }
 
 /**
@@ -106,12 +111,14 @@ export async function runInWorker(
     else if (data.kind === "opening") onOpening?.(data.progress);
     else if (data.kind === "failed") fail(fromCore(data.failure));
     else if (data.kind === "credential" && typeof credential === "function") {
-      // If the function fails, send no token. The worker's connection reports that.
-      port.postMessage({
-        token: await Promise.resolve()
-          .then(credential)
-          .catch(() => undefined),
-      });
+      const answer: TokenAnswer = await Promise.resolve()
+        .then(credential)
+        .then(checkToken)
+        .then(
+          (token) => ({ token }),
+          (cause: unknown) => ({ failure: describeError(cause) }),
+        );
+      port.postMessage(answer);
     }
   };
   if (failedEarly.has(worker)) fail(workerUnavailable("can not be loaded"));
@@ -155,7 +162,7 @@ export async function runInWorker(
     // Wait only for an aborted worker that has started, because it may hold the store's lock.
     if (!signal.aborted || !hasStarted) closed.resolve();
     await close();
-    throw thrown instanceof DOMException && thrown.name === "DataCloneError"
+    throw isError(thrown) && thrown.name === "DataCloneError"
       ? new OpenError("invalid-options", "`wasm` can not be handed to a worker in this form", { cause: thrown })
       : thrown;
   } finally {

@@ -12,9 +12,9 @@ import { type HttpOptions, type HttpSettings, parseHttpOptions } from "./http_op
 import { HttpSender } from "./http_sender.js";
 import { request, type RequestOptions } from "./response.js";
 import { delayAfter, waitOut } from "./retry.js";
-import { carryBySocket, connectEarly } from "./socket.js";
+import { carryBySocket, connectEarly, hasWebSockets } from "./socket.js";
 import { Counters } from "./statistics.js";
-import { CallFailure, localEnd } from "./status.js";
+import { CallFailure, localEnd, unexpectedEnd } from "./status.js";
 import { type Carrier, type Carry, Stream } from "./stream.js";
 
 /** The default timeout of a unary call. */
@@ -167,7 +167,12 @@ export class Connection {
   get isDuplexBlocked(): boolean {
     // A WebSocket would bypass the caller's headers and `fetch`.
     if (this.#http.headers !== undefined || this.#http.fetch !== undefined) return true;
-    return typeof WebSocket !== "function" || Date.now() < this.#shared.socketsBlockedUntil;
+    return !hasWebSockets() || Date.now() < this.#shared.socketsBlockedUntil;
+  }
+
+  /** Uses no WebSockets for a while. Call it when they open, but do not work. */
+  avoidSockets(): void {
+    this.#shared.socketsBlockedUntil = Date.now() + SOCKETS_BLOCKED_MS;
   }
 
   /** Waits `delayMs` before a retry. Resolves early on {@link reconnectNow} or when the signal aborts. */
@@ -287,9 +292,7 @@ export class Connection {
       isPulling = true;
       const arrival = await response
         .then(async ({ arrivals }) => (await arrivals.next()).value)
-        .catch((thrown: unknown) =>
-          thrown instanceof CallFailure ? { end: thrown.end } : { end: localEnd("internal", String(thrown), thrown) },
-        );
+        .catch((thrown: unknown) => ({ end: unexpectedEnd(thrown) }));
       isPulling = false;
       if (arrival === undefined || !("message" in arrival)) this.#shared.suspect = undefined;
       else if (this.#shared.suspect !== undefined) this.#try(this.#shared.suspect, caller);
@@ -317,10 +320,7 @@ export class Connection {
       (gotThrough) => {
         this.#shared.isTrying = false;
         this.#shared.suspect = undefined;
-        if (!gotThrough) {
-          this.#shared.socketsBlockedUntil = Date.now() + SOCKETS_BLOCKED_MS;
-          return;
-        }
+        if (!gotThrough) return this.avoidSockets();
         trial.close();
         for (const stream of [...this.#shared.bodies]) stream.reopen();
       },

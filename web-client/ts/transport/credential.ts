@@ -1,4 +1,5 @@
 /** Supplies and renews the bearer token for a deployment that requires authentication. */
+import { describeError } from "../util/foreign_error.js";
 import { CallFailure, localEnd } from "./status.js";
 
 /**
@@ -22,18 +23,14 @@ export function fieldsOf({ token, proof }: Caller): Record<string, string> {
   };
 }
 
-/** Returns a token that can be a header, and refuses any other. The error of `fetch` would quote it, and could end up in a log. */
-function checkToken(token: string): string {
+/** Returns a token that can be a header, and refuses anything else. The error of `fetch` would quote it, and could end up in a log. */
+export function checkToken(token: unknown): string {
+  if (typeof token !== "string") throw new TypeError(`it is ${token === null ? null : typeof token}, not a string`);
   try {
     new Headers(fieldsOf({ token }));
     return token;
   } catch {
-    throw new CallFailure(
-      localEnd(
-        "unauthenticated",
-        "the credential is not a token: it has a line break or another character that no header can have",
-      ),
-    );
+    throw new TypeError("it is not a token: it has a line break or another character that no header can have");
   }
 }
 
@@ -59,10 +56,10 @@ export class CredentialSource {
   async token(refused?: string): Promise<string | undefined> {
     const credential = this.#credential;
     if (credential === undefined) return undefined;
-    if (typeof credential === "string") return (this.#token ??= Promise.resolve(credential).then(checkToken));
+    const ask = typeof credential === "string" ? () => credential : credential;
     let isRenewed = false;
     for (;;) {
-      const asked = (this.#token ??= Promise.resolve().then(credential).then(checkToken));
+      const asked = (this.#token ??= Promise.resolve().then(ask).then(checkToken));
       const forget = () => {
         if (this.#token === asked) this.#token = undefined;
       };
@@ -71,9 +68,10 @@ export class CredentialSource {
         token = await asked;
       } catch (cause) {
         forget();
-        throw new CallFailure(localEnd("unauthenticated", "the credential can not be obtained", cause));
+        const message = `the credential can not be obtained: ${describeError(cause)}`;
+        throw new CallFailure({ ...localEnd("unauthenticated", message, cause), lacksToken: true });
       }
-      if (token !== refused) return token;
+      if (token !== refused || !this.isRenewable) return token;
       forget();
       // The renewal returned the same token, so use it.
       if (isRenewed) return token;

@@ -1,4 +1,5 @@
 /** The options that take requests past a login or a proxy in front of the deployment. */
+import { isPromise } from "../util/kinds.js";
 
 /**
  * How HTTP requests are sent.
@@ -46,7 +47,7 @@ export function parseHttpOptions({ credentials = "same-origin", headers, fetch }
 
 function parseHeaders(headers: HeadersInit): HttpSettings["headers"] {
   // `Headers` would read a function or a promise as no headers at all.
-  if (typeof headers !== "object" || headers instanceof Promise) {
+  if (typeof headers !== "object" || isPromise(headers)) {
     throw new TypeError(
       "`headers` must be an object of names and values; set headers that change in a `fetch` of your own",
     );

@@ -28,6 +28,11 @@ export class HttpSender {
     this.#framesFrom = isCrossOrigin && !isBehindProxy ? 0 : Infinity;
   }
 
+  /** The values of the caller's headers. No error may show them. */
+  get secrets(): readonly string[] {
+    return Object.values(this.#http.headers ?? {});
+  }
+
   /** Posts a framed message. `fields` are the call's headers. */
   async send(path: string, fields: Fields, body: UnsharedBytes, signal: AbortSignal): Promise<Response> {
     // Browsers refuse a `fetch` that is called as a method of another object.

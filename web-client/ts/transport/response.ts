@@ -1,5 +1,6 @@
 /** Sends gRPC-Web requests on a WebSocket or with `fetch`, and reads their responses. */
 import { abortable } from "../util/abort.js";
+import { describeError } from "../util/foreign_error.js";
 import { type Caller, fieldsOf } from "./credential.js";
 import { type Arrival, FrameReader, ROUTER_INSTANCE } from "./frames.js";
 import type { HttpSender } from "./http_sender.js";
@@ -42,19 +43,23 @@ export async function request(
   const fields = fieldsOf(options);
   if (timeoutMs !== undefined) fields["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;
   if (expectedRouterInstance !== undefined) fields[EXPECTED_ROUTER_INSTANCE] = expectedRouterInstance;
+  const lost = (cause: unknown): End => {
+    const reason = describeError(cause, [options.token, options.proof, ...http.secrets]);
+    return localEnd("unavailable", `the deployment can not be reached: ${reason}`, cause);
+  };
   try {
     const answer = socket && (await abortable(socket.call(path, fields, body), signal));
     // The caller's own `fetch` may ignore the signal.
     const response = answer ?? (await abortable(http.send(path, fields, body, signal), signal));
     const now = Number(response.headers.get("conclave-now"));
     if (now > 0) onTime?.(now);
-    return { routerInstance: response.headers.get(ROUTER_INSTANCE) ?? undefined, arrivals: read(response) };
+    return { routerInstance: response.headers.get(ROUTER_INSTANCE) ?? undefined, arrivals: read(response, lost) };
   } catch (cause) {
     throw new CallFailure(lost(cause));
   }
 }
 
-async function* read(response: Response): AsyncGenerator<Arrival, undefined> {
+async function* read(response: Response, lost: (cause: unknown) => End): AsyncGenerator<Arrival, undefined> {
   const end = endOfHead(response);
   const frames = new FrameReader();
   try {
@@ -71,8 +76,4 @@ async function* read(response: Response): AsyncGenerator<Arrival, undefined> {
     return;
   }
   yield { end: end ?? frames.finish() };
-}
-
-function lost(cause: unknown): End {
-  return localEnd("unavailable", `the deployment can not be reached: ${String(cause)}`, cause);
 }

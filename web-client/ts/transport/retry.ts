@@ -39,6 +39,12 @@ export function isCredentialRefused({ code, isFromServer }: End): boolean {
   return isFromServer && (code === "unauthenticated" || code === "permission-denied");
 }
 
+/** An endpoint's error code for a call that failed because of the credential; `undefined` for any other call. */
+export function credentialCodeOf(end: End): "credential-failed" | "unauthenticated" | undefined {
+  if (end.lacksToken) return "credential-failed";
+  return isCredentialRefused(end) ? "unauthenticated" : undefined;
+}
+
 /** Milliseconds to wait after `failures` failures in a row. 20% jitter keeps clients from retrying together. */
 export function delayAfter(failures: number, longestMs = LONGEST_DELAY_MS): number {
   const delay = Math.min(FIRST_DELAY_MS * 2 ** (failures - 1), longestMs);

@@ -3,10 +3,11 @@
  * message is a trailer frame. An endpoint's socket also carries head frames and calls (docs/decisions/0033).
  */
 import { toBase64url } from "../util/base64url.js";
+import { isArrayBuffer } from "../util/kinds.js";
 import { type Caller, fieldsOf } from "./credential.js";
 import { type Arrival, frame, FrameReader, withHead } from "./frames.js";
 import { SocketCalls } from "./socket_calls.js";
-import { CODES, localEnd, type End } from "./status.js";
+import { type Code, CODES, describe, localEnd, type End } from "./status.js";
 import { type Carrier, REOPEN } from "./stream.js";
 
 /** How long a WebSocket may take to open and to bring its first frame, in milliseconds. */
@@ -19,12 +20,37 @@ const TOKEN_SUBPROTOCOL = "conclave.bearer.";
 const PROOF_SUBPROTOCOL = "conclave.agent.";
 /** A subprotocol for the server to choose, so that it echoes neither of them. */
 const SUBPROTOCOL = "grpc-web";
-/** The subprotocol of a socket that starts with a head frame. An older deployment does not choose it. */
+/**
+ * The subprotocol of a socket that starts with a head frame. The deployment prefers it. It is offered first, because some proxies
+ * tell the client that the first was chosen, whatever the server said.
+ */
 const CALLS_SUBPROTOCOL = "conclave.calls";
 /** On such a socket, a longer message must wait until the server has admitted the caller. */
 const EARLY_BYTES_MAX = 16 * 1024;
 
+/** The statuses that are about the caller or the deployment. Any other status at the start may be the fault of the way there. */
+const UNDERSTOOD: readonly Code[] = ["unauthenticated", "permission-denied", "resource-exhausted", "unavailable"];
+
 const connect = (url: string, protocols: string[]) => new WebSocket(url.replace(/^http/, "ws"), protocols);
+
+/**
+ * Whether this runtime has a WebSocket that works. Under a test runner with jsdom, Node's WebSocket makes its events from jsdom's
+ * global class, and then refuses them with an exception that nobody can catch.
+ */
+export function hasWebSockets(): boolean {
+  if (typeof WebSocket !== "function") return false;
+  const { process } = globalThis as {
+    process?: { getBuiltinModule?(name: "node:perf_hooks"): { performance: Partial<EventTarget> } };
+  };
+  try {
+    // Any target of Node's own will do.
+    process?.getBuiltinModule?.("node:perf_hooks").performance.dispatchEvent?.(new Event("conclave"));
+    return true;
+  } catch {
+    // A window of Electron has Node too, but the browser's WebSocket.
+    return String(WebSocket).includes("[native code]");
+  }
+}
 
 /**
  * Connects before the caller is known. Returns a function that hands the socket over once, if it is still usable. A
@@ -33,7 +59,7 @@ const connect = (url: string, protocols: string[]) => new WebSocket(url.replace(
 export function connectEarly(url: string, signal: AbortSignal): () => WebSocket | undefined {
   let socket: WebSocket | undefined;
   try {
-    socket = connect(url, [SUBPROTOCOL, CALLS_SUBPROTOCOL]);
+    socket = connect(url, [CALLS_SUBPROTOCOL, SUBPROTOCOL]);
   } catch {
     // The stream's own attempt reports this.
   }
@@ -53,8 +79,8 @@ export function connectEarly(url: string, signal: AbortSignal): () => WebSocket 
 }
 
 /**
- * Opens a WebSocket at `url`. Calls `onVerdict` with true when the first frame arrives, or with false if the socket
- * fails before that. `early` is a socket from {@link connectEarly}.
+ * Opens a WebSocket at `url`. Calls `onVerdict` with true if the first frame shows that both sides understand each other, and
+ * with false after anything else. Such a failure never counts as the deployment's answer. `early` is a socket from {@link connectEarly}.
  */
 export function carryBySocket(
   url: string,
@@ -64,8 +90,9 @@ export function carryBySocket(
   early?: WebSocket,
 ): Carrier {
   const protocols = token === undefined ? [] : [TOKEN_SUBPROTOCOL + toBase64url(new TextEncoder().encode(token))];
-  if (proof !== undefined) protocols.push(PROOF_SUBPROTOCOL + proof, CALLS_SUBPROTOCOL);
+  if (proof !== undefined) protocols.push(PROOF_SUBPROTOCOL + proof);
   if (protocols.length > 0) protocols.unshift(SUBPROTOCOL);
+  if (proof !== undefined) protocols.unshift(CALLS_SUBPROTOCOL);
   let socket: WebSocket;
   try {
     socket = early ?? connect(url, protocols);
@@ -118,19 +145,22 @@ export function carryBySocket(
   else socket.addEventListener("open", onOpen);
   socket.addEventListener("message", ({ data }: MessageEvent<unknown>) => {
     if (isOver) return;
+    const bytes = isArrayBuffer(data) ? new Uint8Array(data) : new Uint8Array();
+    const carriesCalls = socket.protocol === CALLS_SUBPROTOCOL;
+    const arrival = carriesCalls && calls.receive(bytes) ? undefined : singleFrame(bytes);
     if (!hasBegun) {
+      const problem = arrival && problemAtStart(arrival, carriesCalls);
+      if (problem !== undefined) {
+        onVerdict(false);
+        return end(problem);
+      }
       hasBegun = true;
       clearTimeout(start);
       flush();
       onVerdict(true);
     }
-    const bytes = data instanceof ArrayBuffer ? new Uint8Array(data) : new Uint8Array();
-    if (socket.protocol === CALLS_SUBPROTOCOL && calls.receive(bytes)) return;
-    const frames = new FrameReader();
-    const [arrival, another] = frames.push(bytes);
-    if (arrival === undefined || another !== undefined || !frames.isAtBoundary) {
-      end(localEnd("internal", "a WebSocket message is not one frame"));
-    } else if ("end" in arrival) end(arrival.end);
+    if (arrival === undefined) return;
+    if ("end" in arrival) end(arrival.end);
     else sink(arrival);
   });
   socket.addEventListener("close", ({ code }) => {
@@ -150,4 +180,20 @@ export function carryBySocket(
     },
     close,
   };
+}
+
+function singleFrame(bytes: Uint8Array): Arrival {
+  const frames = new FrameReader();
+  const [arrival, another] = frames.push(bytes);
+  const isOne = arrival !== undefined && another === undefined && frames.isAtBoundary;
+  return isOne ? arrival : { end: localEnd("internal", "a WebSocket message is not one frame") };
+}
+
+/** Judges a socket's first frame, if that is not a greeting. Returns `undefined` if the socket works. */
+function problemAtStart(arrival: Arrival, expectsGreeting: boolean): End | undefined {
+  if ("message" in arrival)
+    return expectsGreeting ? localEnd("internal", "the server did not choose the WebSocket's subprotocol") : undefined;
+  const { end } = arrival;
+  if (!end.isFromServer) return end;
+  return UNDERSTOOD.includes(end.code) ? undefined : localEnd("unavailable", `the WebSocket failed (${describe(end)})`);
 }

@@ -1,4 +1,5 @@
 /** Defines the gRPC status codes and reads a call's status from headers or trailers. */
+import { describeError } from "../util/foreign_error.js";
 
 /** The codes in the order of their numbers, 0 to 16. */
 export const CODES = [
@@ -38,6 +39,8 @@ export interface End {
   readonly isFromServer: boolean;
   /** The underlying error, if the status is not from the server. */
   readonly cause?: unknown;
+  /** Set if nothing was sent, because there is no token to send. */
+  readonly lacksToken?: true;
 }
 
 /** A status that the client makes because the server sent none. */
@@ -50,6 +53,17 @@ export function describe({ code, message }: End): string {
   return message === "" ? code : `${code}: ${message}`;
 }
 
+/** The status for a bug, or for a failure of the platform. */
+export function unexpectedEnd(thrown: unknown): End {
+  return thrown instanceof CallFailure ? thrown.end : localEnd("internal", describeError(thrown), thrown);
+}
+
+/** Like {@link describe}, with advice if the deployment has refused the credential. */
+export function explain(end: End): string {
+  if (!end.isFromServer || end.code !== "unauthenticated") return describe(end);
+  return `${describe(end).replace(/\.$/, "")}. The deployment wants a valid credential: pass a new one if yours has expired`;
+}
+
 /** A call that failed. */
 export class CallFailure extends Error {
   readonly end: End;
@@ -57,7 +71,7 @@ export class CallFailure extends Error {
   readonly routerInstance: string | undefined;
 
   constructor(end: End, routerInstance?: string) {
-    super(describe(end), end.cause === undefined ? undefined : { cause: end.cause });
+    super(explain(end), end.cause === undefined ? undefined : { cause: end.cause });
     this.end = end;
     this.routerInstance = routerInstance;
   }
@@ -72,10 +86,20 @@ export function endOfHead({ status, headers }: Pick<Response, "status" | "header
   // After OK in the headers, the message and the real status are still to come.
   if (fromServer !== undefined && fromServer.code !== "ok") return fromServer;
   // Browsers show a redirect that they did not follow as status 0.
-  if (status !== 200)
-    return localEnd(codeOfHttpStatus(status), status === 0 ? "an HTTP redirect" : `HTTP status ${status}`);
+  if (status !== 200) {
+    const answer = status === 0 ? "an HTTP redirect" : `HTTP status ${status}`;
+    return localEnd(codeOfHttpStatus(status), `${answer}: ${adviceForHttpStatus(status)}`);
+  }
   if (/^\s*application\/grpc-web(\+proto)?\s*(;|$)/i.test(headers.get("content-type") ?? "")) return undefined;
   return localEnd("unknown", "the response is not gRPC-Web: check the address");
+}
+
+/** The deployment's own failures have a `grpc-status`, so something else gave this answer. */
+function adviceForHttpStatus(status: number): string {
+  if (status === 413) return "a proxy limits the size of requests";
+  if (status >= 502 && status <= 504) return "the deployment is down, or a proxy cannot reach it";
+  if (status < 400 || [401, 403, 407].includes(status)) return "check the address, and any proxy that wants a login";
+  return "check the address, and any proxy in front of the deployment";
 }
 
 /** Maps the HTTP status of a non-gRPC response to a gRPC code. */

@@ -7,7 +7,7 @@ import type { ProofSource } from "./agent_proof.js";
 import type { Caller, CredentialSource } from "./credential.js";
 import type { Arrival } from "./frames.js";
 import type { SocketCalls } from "./socket_calls.js";
-import { CallFailure, localEnd } from "./status.js";
+import { localEnd, unexpectedEnd } from "./status.js";
 
 /** How long a stream may be silent until the server has announced its keepalive interval. */
 export const SILENCE_DEFAULT_MS = 30_000;
@@ -128,9 +128,7 @@ export class Stream {
     try {
       caller = { token: await this.#credential.token(refused), proof: await this.#proofs?.proof() };
     } catch (thrown) {
-      const end =
-        thrown instanceof CallFailure ? thrown.end : localEnd("internal", "the stream can not be opened", thrown);
-      return this.#end({ end });
+      return this.#end({ end: unexpectedEnd(thrown) });
     }
     if (this.#isClosed) return;
     const carrier = this.#carry(caller, (arrival) => {

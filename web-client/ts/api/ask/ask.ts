@@ -8,6 +8,7 @@ import type { Endpoint } from "../../endpoint.js";
 import { SendError } from "../../errors.js";
 import type { Address, AgentAddress, Content, Post } from "../../types.js";
 import { abortable } from "../../util/abort.js";
+import { describeError } from "../../util/foreign_error.js";
 import { startTimer } from "../../util/timer.js";
 import { encodeContent } from "../content.js";
 import { checkResponse, questionContent, type QuestionResponse } from "./question.js";
@@ -71,7 +72,7 @@ export async function ask(
     if (!isObject(answers)) throw new TypeError("`answers` is not a JSON Schema object");
     check = compile(answers);
   } catch (cause) {
-    throw new SendError("content-invalid", (cause as Error).message, { cause });
+    throw new SendError("content-invalid", describeError(cause), { cause });
   }
   signal?.throwIfAborted();
   const end = new AbortController();
@@ -121,7 +122,6 @@ async function askOne(
   }
   let after = (await counts).get(agent) ?? 0;
   const find = async (): Promise<AskOutcome | undefined> => {
-    if (((await postCounts(endpoint)).get(agent) ?? 0) <= after) return undefined;
     for await (const post of endpoint.history(agent, { after })) {
       after += 1;
       const response = read(post);

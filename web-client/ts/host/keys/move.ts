@@ -5,6 +5,7 @@
  * and packing changes nothing. So a file always has the agent's last signature, and a lost file can be made again.
  */
 import { MoveError, StoreError } from "../../errors.js";
+import { isArrayBuffer, isBlob } from "../../util/kinds.js";
 import { hostOf } from "../select.js";
 import { openFile, sealFile } from "./move_file.js";
 import { createDatabase, type Page, readPages, readValues } from "./tables.js";
@@ -70,13 +71,10 @@ export function packStore(store: string, passphrase: string): Promise<Blob> {
 
 /** Decrypts a file. Writes nothing. */
 export async function readMovedAgent(file: Blob | BufferSource, passphrase: string): Promise<MovedAgent> {
-  if (
-    !(file instanceof Blob || file instanceof ArrayBuffer || ArrayBuffer.isView(file)) ||
-    typeof passphrase !== "string"
-  ) {
+  if (!(isBlob(file) || isArrayBuffer(file) || ArrayBuffer.isView(file)) || typeof passphrase !== "string") {
     throw new MoveError("invalid-options", "pass the file as a Blob or as bytes, and the passphrase as a string");
   }
-  const pages = await openFile(new Blob([file]), passphrase);
+  const pages = await openFile(isBlob(file) ? file : new Blob([file]), passphrase);
   const localPages = pages.filter(({ table }) => table === LOCAL);
   const rows = new Map(localPages.flatMap(({ keys, values }) => keys.map((key, index) => [key.join(), values[index]])));
   const locals = toLocals(LOCAL_NAMES.map((name) => rows.get(name)));

@@ -5,6 +5,7 @@
  * tests the passphrase, and the last shows that the file is complete. Each frame between them is one page of rows.
  */
 import { MoveError } from "../../errors.js";
+import { describeError } from "../../util/foreign_error.js";
 import type { Page } from "./tables.js";
 
 const MAGIC = "conclave-move/1\n";
@@ -70,7 +71,7 @@ export async function openFile(file: Blob, passphrase: string): Promise<Page[]> 
     return pages;
   } catch (cause) {
     if (cause instanceof MoveError) throw cause;
-    throw new MoveError("damaged-file", `reading the file stopped at byte ${offset}: ${(cause as Error).message}`, {
+    throw new MoveError("damaged-file", `reading the file stopped at byte ${offset}: ${describeError(cause)}`, {
       cause,
     });
   }

@@ -55,7 +55,7 @@ async function startChecker(signal: AbortSignal): Promise<Check> {
 export function serveChecks(): void {
   let check: Check;
   const answer = async (message: Bytes | WebAssembly.Module): Promise<boolean> => {
-    if (!(message instanceof WebAssembly.Module)) return check(message);
+    if (ArrayBuffer.isView(message)) return check(message as Bytes);
     await loadCore(message);
     check = localCheck();
     return true;

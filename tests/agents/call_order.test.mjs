@@ -1,0 +1,32 @@
+// Every function that posts takes its place when it is called, not when it has finished some preparation.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { Machine, texts } from "../support/machine.mjs";
+import { until } from "../support/until.mjs";
+
+const machine = new Machine();
+before(() => machine.start());
+after(() => machine.stop());
+
+test("questions and sends without `await` are certified in the order of their calls, also by an attached endpoint", async () => {
+  const open = (name) => Endpoint.open({ url: machine.url, name, store: machine.file(`${name}.db`) });
+  await using bob = await open("bob");
+  await using owner = await open("alice");
+  await using attached = await open("alice");
+  const stop = new AbortController();
+  const { signal } = stop;
+  const expected = [];
+  const next = () => String(expected.push(String(expected.length + 1)));
+  for (const alice of [owner, attached]) {
+    const calls = [1, 2].flatMap(() => [
+      alice.ask([bob.address], next(), { signal, within: 600_000 }),
+      alice.send(bob.address, next(), { signal }),
+    ]);
+    void Promise.allSettled(calls);
+    await until("the posts", async () => (await alice.conversations())[0]?.posts === expected.length);
+  }
+  stop.abort();
+  assert.deepEqual(await texts(owner, bob.address), expected);
+});

@@ -1,0 +1,79 @@
+// The package where its files or its globals are not the usual ones: in a bundle for a server, and under a test runner.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, afterEach, before, test } from "node:test";
+import { temporaryFolder } from "../support/deployment.mjs";
+import { Machine } from "../support/machine.mjs";
+import { tool } from "../support/project.mjs";
+
+const machine = new Machine();
+before(() => machine.start());
+afterEach(() => machine.stopChildren());
+after(() => machine.stop());
+
+/** Runs a command, and returns all that it printed. */
+async function output(...command) {
+  const child = machine.spawn(command);
+  await child.ended;
+  return child.lines.join("\n") + child.stderr;
+}
+
+const node = (...args) => output(process.execPath, "--no-warnings", ...args);
+
+const OPENS = `import { Endpoint } from "@conclave/client";
+  Endpoint.open({ url: process.env.CONCLAVE_URL, name: "bundled", wasm: process.argv[2] }).then(
+    (endpoint) => endpoint.close().then(() => console.log("open")),
+    (error) => console.log(error.code, error.retryable, error.message),
+  );`;
+
+for (const [format, file, place] of [
+  ["esm", "app.mjs", (folder) => `${path.basename(folder)}/conclave_web_client_bg.wasm`],
+  ["cjs", "app.cjs", () => "import.meta.url"],
+]) {
+  test(`esbuild's ${format} bundle for Node finds the installed module, and elsewhere says what it tried`, async (t) => {
+    machine.project.write("opens.js", OPENS);
+    const flags = ["--bundle", "--platform=node", `--format=${format}`, `--outfile=out/${file}`, "--log-level=error"];
+    assert.equal(await output(tool("esbuild"), "opens.js", ...flags), "");
+    assert.equal(await node(`out/${file}`), "open");
+
+    const elsewhere = temporaryFolder();
+    t.after(elsewhere.remove);
+    const alone = path.join(elsewhere.path, file);
+    fs.copyFileSync(machine.file(`out/${file}`), alone);
+    const said = await node(alone);
+    assert.match(said, /^module-unavailable false .*the option `wasm`/);
+    assert.ok(said.includes(place(elsewhere.path)) && !said.includes("policy"), said);
+    assert.equal(await node(alone, "node_modules/@conclave/client/dist/conclave_web_client_bg.wasm"), "open");
+  });
+}
+
+test("everything works when the globals are those of another realm, as under Vitest with jsdom", async () => {
+  machine.project.write(
+    "realm.mjs",
+    `import vm from "node:vm";
+    const [NativeBlob, NativeUrl] = [Blob, URL];
+    // Node's own modules keep making values of the first realm.
+    await (await fetch(process.env.CONCLAVE_URL)).arrayBuffer();
+    for (const name of ["Uint8Array", "ArrayBuffer"]) globalThis[name] = vm.runInNewContext(name);
+    globalThis.Event = class {};
+    globalThis.Blob = class extends NativeBlob { stream = undefined; };
+    globalThis.URL = class extends NativeUrl {};
+    const { Backend, Endpoint, topics, verify } = await import("@conclave/client");
+    const { checkExport } = await import("@conclave/client/report");
+    const url = process.env.CONCLAVE_URL;
+    const open = (name) => Endpoint.open({ url, name, store: new NativeUrl(name + ".db", import.meta.url) });
+    const [first, bob] = [await open("realm-a"), await open("realm-b")];
+    await first.send(bob.address, "hello");
+    await first.close();
+    const alice = await open("realm-a");
+    const [file, key] = [await alice.export(bob.address), await alice.registryKey()];
+    const bytes = await file.arrayBuffer();
+    for (const form of [new NativeBlob([bytes]), bytes, Buffer.from(bytes)]) console.log((await verify(form, key)).verified);
+    console.log((await checkExport(file, { key })).result.verified);
+    console.log((await (await Backend.connect({ url })).newest(topics.groupMessages(Buffer.alloc(16)))).size);
+    await Promise.all([alice.close(), bob.close()]);`,
+  );
+  assert.equal(await node("realm.mjs"), "true\ntrue\ntrue\ntrue\n0");
+});

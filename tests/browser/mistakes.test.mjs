@@ -1,0 +1,38 @@
+// Mistakes and surprises that need a page: a relative address, a server without the module's file, and a login that fails in a worker.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { inBrowser } from "../support/suite.mjs";
+import { tabsOf } from "../support/tabs.mjs";
+
+describe("in a page", () => {
+  const suite = inBrowser({ shards: 1 });
+  const { tab, open } = tabsOf(suite);
+
+  /** Opens an agent with the options that `source` evaluates to, and returns the error. */
+  const failureOf = (page, source) =>
+    page.evaluate(`import("/client/index.js")
+      .then(({ Endpoint }) => Endpoint.open({ url: location.origin, name: "mistaken", ...${source} }))
+      .then(() => ({}), ({ code, message, retryable, cause }) => ({ code, message, retryable, cause: cause?.name }))`);
+
+  test("a missing module is reported with its address and the option, and the policy is not blamed", async () => {
+    const page = await tab(await suite.browser.newContext());
+    // Angular's server answers with one of these, depending on its configuration.
+    for (const answer of [{ status: 404 }, { contentType: "text/html", body: "<!doctype html>" }]) {
+      await page.route("**/*.wasm", (route) => route.fulfill(answer));
+      const { code, message, retryable } = await failureOf(page, "{ worker: false }");
+      assert.deepEqual([code, retryable], ["module-unavailable", false]);
+      assert.ok(message.includes(`${suite.deployment.url}/client/conclave_web_client_bg.wasm`), message);
+      assert.match(message, /^(?!.*policy).*the option `wasm`/);
+    }
+  });
+
+  test("a failing credential function is reported with its own error, and a relative address works", async () => {
+    const page = await tab(await suite.browser.newContext());
+    const { code, message, cause } = await failureOf(page, `{ credential() { throw new RangeError("signed out"); } }`);
+    assert.deepEqual([code, cause], ["credential-failed", "RangeError"]);
+    assert.match(message, /signed out/);
+    assert.equal(await open(page, "relative", { url: "/" }), undefined);
+    assert.equal(await open(page, "relative", { url: "conclave.example" }), "OpenError invalid-options");
+  });
+});

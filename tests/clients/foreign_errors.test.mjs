@@ -1,0 +1,94 @@
+// What the client and the command say when the network fails: the innermost cause, what to do, and no secret.
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import fs from "node:fs";
+import http from "node:http";
+import https from "node:https";
+import { test } from "node:test";
+import { inspect } from "node:util";
+import * as client from "../../target/client-package/dist/index.js";
+import { failure } from "../support/backend_client.mjs";
+import { listen } from "../support/listen.mjs";
+import { root } from "../support/project.mjs";
+
+const { Backend } = client;
+
+async function start(t, server) {
+  t.after(() => server.close().closeAllConnections());
+  return listen(server);
+}
+
+async function untrusted(t) {
+  const pem = fs.readFileSync(new URL("../fixtures/self_signed.pem", import.meta.url));
+  return (await start(t, https.createServer({ key: pem, cert: pem }))).replace("http:", "https:");
+}
+
+/** Runs Node, and returns all that it printed. */
+const node = (args, env) =>
+  new Promise((resolve) =>
+    execFile(process.execPath, args, { cwd: root, env }, (_, stdout, stderr) => resolve(stdout + stderr)),
+  );
+
+/** No test listens on a port below 1024, and `fetch` does not forbid this one. */
+const CLOSED = "http://127.0.0.1:2";
+
+const messageAt = async (url, options) => (await failure(() => Backend.connect({ url, ...options }))).message;
+
+test("a closed port, an unknown authority and a port without TLS are told apart", async (t) => {
+  const plain = await start(t, http.createServer());
+  const urls = [CLOSED, await untrusted(t), plain.replace("http:", "https:")];
+  const [closed, unknown, withoutTls] = await Promise.all(urls.map((url) => messageAt(url)));
+  assert.match(closed, /ECONNREFUSED 127\.0\.0\.1:2\. Nothing listens/);
+  assert.match(unknown, /self-signed certificate.*NODE_EXTRA_CA_CERTS/);
+  assert.match(withoutTls, /try http:\/\//);
+});
+
+test("a proxy that refuses, or that Node does not use, is named without its password", async (t) => {
+  const proxy = http.createServer().on("connect", (_, socket) => socket.end("HTTP/1.1 403 Forbidden\r\n\r\n"));
+  const HTTPS_PROXY = (await start(t, proxy)).replace("//", "//user:hunter2@");
+  const script = `const { Backend } = await import("./target/client-package/dist/backend/index.js");
+    await Backend.connect({ url: "https://127.0.0.1:2" }).catch((error) => console.log(error.message));`;
+  const [used, unused] = await Promise.all(
+    [{ NODE_USE_ENV_PROXY: "1" }, {}].map((env) =>
+      node(["--input-type=module", "-e", script], { HTTPS_PROXY, ...env }),
+    ),
+  );
+  assert.match(used, /403.*The proxy refused/);
+  assert.match(unused, /HTTPS_PROXY is set.*NODE_USE_ENV_PROXY=1/);
+  assert.doesNotMatch(used + unused, /hunter2/);
+});
+
+test("neither an address nor the error of the caller's `fetch` shows a secret", async () => {
+  for (const url of ["https://user:hunter2@host", "https://user:hunter2@ho st", "hunter2@host", "/?hunter2"])
+    assert.doesNotMatch(inspect(await failure(() => Backend.connect({ url })), { depth: null }), /hunter2/);
+  const fetch = (_, { headers }) => Promise.reject(new Error(`refused ${headers["x-login"]}`));
+  assert.match(await messageAt(CLOSED, { fetch, headers: { "x-login": "hunter2" } }), /refused \[hidden\]/);
+});
+
+test("the command gives the same advice, and prints no password of an address", async (t) => {
+  const status = (url) =>
+    node(["apps/cli/conclave.mjs", "operate", "status", "--url", url], { CONCLAVE_OPERATOR_TOKEN: "a-token" });
+  assert.match(await status(await untrusted(t)), /self-signed certificate.*NODE_EXTRA_CA_CERTS/);
+  assert.match(await status("http://user:hunter2@conclave.example/?key=hunter2"), /"http:\/\/conclave\.example\/"/);
+});
+
+test("any thrown value gets a short description without secrets", () => {
+  const circle = new Error("round");
+  circle.cause = circle;
+  const wrapped = (cause) => new TypeError("fetch failed", { cause });
+  for (const [error, expected] of [
+    [circle, "round"],
+    [undefined, "an error without a message"],
+    [Object.create(null), "an error without a message"],
+    [wrapped(new Error("")), "fetch failed"],
+    [wrapped(new AggregateError([new Error("first"), new Error("last")])), "last"],
+    ["no https://a:p@ss/w@hooks.example/T0/secret?x=1.", "no https://hooks.example."],
+    ["Bearer abcdefgh12 and eyJhbGci.eyJzdWIi.c2ln", "Bearer [hidden] and [hidden]"],
+    ['--token=abc {"api_key":"abc"}', '--token=[hidden] {"api_key":"[hidden]"}'],
+    [`Unexpected token 'e', "eyJhbGciOi"... is not valid JSON`, "Unexpected token 'e', the text is not valid JSON"],
+    ["a\x1b[2J", "a [2J"],
+    ["x".repeat(1e6), `${"x".repeat(400)}…`],
+  ])
+    assert.equal(client.describeError(error), expected);
+});

@@ -1,0 +1,71 @@
+/**
+ * The option names of `Endpoint`'s functions. Each function runs its check before anything else.
+ *
+ * A new option does not compile until it is listed here. A new function without a check fails `tests/clients/mistaken_options.test.mjs`.
+ */
+import type { Endpoint } from "../endpoint.js";
+import { HistoryError, ListenError, OpenError, SendError } from "../errors.js";
+import type { OpenOptions, SendOptions } from "../types.js";
+import { type Names, optionCheck } from "../util/options.js";
+import type { AskOptions } from "./ask/ask.js";
+import type { ExportOptions } from "./ending.js";
+import type { HistoryOptions } from "./history.js";
+import type { InboxOptions } from "./inbox.js";
+import type { ProofOptions } from "./proof.js";
+
+/** The options of a method that declares them in its signature, as its parameter number `Index`. */
+type OptionsOf<Method extends (...args: never[]) => unknown, Index extends number> = NonNullable<
+  Parameters<Method>[Index]
+>;
+
+const ofOpen = (message: string) => new OpenError("invalid-options", message);
+const ofSend = (message: string) => new SendError("invalid-options", message);
+const ofListen = (message: string) => new ListenError("invalid-options", message);
+const ofHistory = (message: string) => new HistoryError("invalid-options", message);
+
+const OPEN: Names<OpenOptions> = {
+  name: true,
+  url: true,
+  backend: true,
+  credential: true,
+  credentials: true,
+  headers: true,
+  fetch: true,
+  registryKey: true,
+  confirmAddress: true,
+  admissionToken: true,
+  store: true,
+  storageName: true,
+  share: true,
+  worker: true,
+  signal: true,
+  onOpening: true,
+  wasm: true,
+  accept: true,
+  known: true,
+  shareBytes: true,
+};
+
+/** @internal */
+export const checkOptions = {
+  /** Also for `arrive` and the functions that select a store, so that they can be given the options of `open`. */
+  open: optionCheck<OpenOptions>(OPEN, ofOpen),
+  shareBytes: optionCheck<NonNullable<OpenOptions["shareBytes"]>>(
+    { known: true, stranger: true, allStrangers: true },
+    (message) => ofOpen(`in \`shareBytes\`, ${message}`),
+  ),
+  send: optionCheck<SendOptions>({ signal: true }, ofSend),
+  ask: optionCheck<AskOptions>({ answers: true, within: true, after: true, signal: true }, ofSend),
+  agents: optionCheck<OptionsOf<Endpoint["agents"], 0>>({ signal: true }, ofSend),
+  isRegistered: optionCheck<OptionsOf<Endpoint["isRegistered"], 1>>({ signal: true }, ofSend),
+  safetyNumber: optionCheck<OptionsOf<Endpoint["safetyNumber"], 1>>({ signal: true }, ofSend),
+  messages: optionCheck<OptionsOf<Endpoint["messages"], 0>>({ takeOver: true, signal: true }, ofListen),
+  events: optionCheck<OptionsOf<Endpoint["events"], 0>>({ signal: true }, ofListen),
+  inbox: optionCheck<InboxOptions>({ from: true, follow: true, signal: true }, ofHistory),
+  history: optionCheck<HistoryOptions>({ after: true, continuation: true, limit: true, signal: true }, ofHistory),
+  proof: optionCheck<ProofOptions>({ author: true, signal: true }, ofHistory),
+  export: optionCheck<ExportOptions>(
+    { confirm: true, timestamp: true, ending: true, within: true, signal: true },
+    ofHistory,
+  ),
+};

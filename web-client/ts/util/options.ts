@@ -1,0 +1,46 @@
+/** Refuses an options object with a name that its function does not know. Ignoring it would hide a mistake, such as a lost token. */
+import type { ConclaveError } from "../errors.js";
+import { tagOf } from "./kinds.js";
+
+/** The keys of every alternative of a union. */
+type KeysOf<T> = T extends unknown ? keyof T : never;
+
+/** Lists each option of a type. The compiler refuses a list that lacks one, or has one too many. */
+export type Names<Options> = Readonly<Record<KeysOf<Options>, true>>;
+
+/** Throws unless its argument is `undefined`, or an object with known names only. */
+export type OptionCheck = (options: unknown) => void;
+
+/** The names that other libraries use for our options. */
+const SYNONYMS: readonly (readonly [RegExp, string])[] = [
+  [/token|auth|api_?key|bearer|jwt/i, "credential"],
+  [/url|host|server|endpoint/i, "url"],
+  [/timeout|deadline/i, "within"],
+  [/timeout/i, "timeoutMs"],
+  [/timeout|abort/i, "signal"],
+  [/fingerprint|key/i, "registryKey"],
+  [/key/i, "key"],
+];
+
+/** Makes the check for one function's options. Its errors never show a value, which may be a secret. */
+export function optionCheck<Options>(names: Names<Options>, refuse: (message: string) => ConclaveError): OptionCheck {
+  const known = Object.keys(names);
+  return (options) => {
+    if (options === undefined) return;
+    if (tagOf(options) !== "Object") throw refuse(`the options must be an object with some of: ${known.join(", ")}`);
+    for (const [name, value] of Object.entries(options as object)) {
+      if (value === undefined) continue;
+      if (!known.includes(name)) throw refuse(`there is no option \`${name}\`; ${suggest(name, known)}`);
+      if (name === "signal" && value !== null && typeof (value as Partial<AbortSignal>).aborted !== "boolean")
+        throw refuse("`signal` is not an AbortSignal");
+    }
+  };
+}
+
+function suggest(name: string, known: readonly string[]): string {
+  const plain = name.toLowerCase().replaceAll("_", "");
+  const meant =
+    known.find((option) => option.toLowerCase() === plain) ??
+    SYNONYMS.find(([pattern, option]) => pattern.test(name) && known.includes(option))?.[1];
+  return meant === undefined ? `the options are: ${known.join(", ")}` : `did you mean \`${meant}\`?`;
+}
