@@ -18,8 +18,13 @@ describe("a failure on purpose", () => {
   let deployment;
   let client;
   const fail = (path) => request(deployment.url, `/fail/${path}`, { method: "GET" });
-  const rows = async () => Number((await fail("shard/rows")).body.toString());
-  const sockets = async () => Number((await fail("shard/sockets")).body.toString());
+  const count = async (what) => {
+    const { status, body } = await fail(`shard/${what}`);
+    assert.equal(status, OK, `the shard did not count its ${what}`);
+    return Number(body.toString());
+  };
+  const rows = () => count("rows");
+  const sockets = () => count("sockets");
 
   before(async () => {
     // A disconnect may be noticed only at the next write, so send keepalives often.
@@ -61,19 +66,7 @@ describe("a failure on purpose", () => {
     assert.equal((await waiting).status, LOST);
   });
 
-  test("a call that takes longer than its caller waits is DEADLINE_EXCEEDED", async () => {
-    const body = frame(
-      Buffer.from(
-        encode("xmtp.backend.v1.PublishRequest", { envelopes: [envelopes.groupMessage(envelopes.groupId(), "late")] }),
-      ),
-    );
-    const headers = { "content-type": "application/grpc-web", "grpc-timeout": "100m" };
-    await fail("shard/hold");
-    const late = await request(deployment.url, "/xmtp.backend.v1.PublishService/Publish", { headers, body });
-    assert.equal(grpcStatus(late), DEADLINE_EXCEEDED);
-    await fail("shard/release");
-  });
-
+  // No publish may come before this test: the shard goes on working after it has answered one.
   test("a panic in the Worker is UNAVAILABLE to its caller and unnoticed by an idle shard", async () => {
     const before = await rows();
     const headers = { "content-type": "application/grpc-web+proto" };
@@ -122,5 +115,19 @@ describe("a failure on purpose", () => {
     leaving.abort();
     await assert.rejects(stream.next());
     await until("the message stream to be closed", async () => (await sockets()) === open);
+  });
+
+  // The last test, because the late publish is still in the shard when it ends.
+  test("a call that takes longer than its caller waits is DEADLINE_EXCEEDED", async () => {
+    const body = frame(
+      Buffer.from(
+        encode("xmtp.backend.v1.PublishRequest", { envelopes: [envelopes.groupMessage(envelopes.groupId(), "late")] }),
+      ),
+    );
+    const headers = { "content-type": "application/grpc-web", "grpc-timeout": "100m" };
+    await fail("shard/hold");
+    const late = await request(deployment.url, "/xmtp.backend.v1.PublishService/Publish", { headers, body });
+    assert.equal(grpcStatus(late), DEADLINE_EXCEEDED);
+    await fail("shard/release");
   });
 });
