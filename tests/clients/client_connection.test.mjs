@@ -79,20 +79,29 @@ describe("a connection", () => {
     globalThis.removeEventListener = browser.removeEventListener.bind(browser);
     try {
       const connection = new Connection("http://127.0.0.1");
-      const pauses = [connection.pause(LONG_MS), connection.pause(LONG_MS)];
+      const pauses = [connection.nextPause()(LONG_MS), connection.nextPause()(LONG_MS)];
       connection.reconnectNow();
       await Promise.all(pauses);
-      const pause = connection.pause(LONG_MS);
+      const pause = connection.nextPause()(LONG_MS);
       browser.dispatchEvent(new Event("online"));
       await pause;
       const abort = new AbortController();
-      const ended = connection.pause(LONG_MS, abort.signal);
+      const ended = connection.nextPause()(LONG_MS, abort.signal);
       abort.abort();
       await ended;
     } finally {
       delete globalThis.addEventListener;
       delete globalThis.removeEventListener;
     }
+  });
+
+  test("does not pause after an attempt during which it was told to reconnect, and pauses after the next", async () => {
+    mock.timers.enable({ apis: ["setTimeout"] });
+    const connection = new Connection("http://127.0.0.1");
+    const isOver = (pause) => Promise.race([pause(LONG_MS).then(() => true), settle().then(() => false)]);
+    const interrupted = connection.nextPause();
+    connection.reconnectNow();
+    assert.deepEqual([await isOver(interrupted), await isOver(connection.nextPause())], [true, false]);
   });
 
   test("asks an open stream for a sign of life when it is told to reconnect, and gives up one that gives none", async () => {

@@ -22,13 +22,14 @@ export interface Rpc {
 export async function call(connection: Connection, rpc: Rpc, value: unknown, options: CallOptions): Promise<unknown> {
   const request = encode(rpc.request, value);
   for (let attempt = 1; ; attempt += 1) {
+    const pause = connection.nextPause();
     try {
       return await send(connection, rpc, request, options);
     } catch (thrown) {
       if (!(thrown instanceof CallFailure) || attempt === ATTEMPTS_MAX || !isRetryable(thrown.end)) throw thrown;
       // The connection has already waited for this limit as often as it may.
       if (limitDelayOf(thrown.end) !== undefined) throw thrown;
-      await connection.pause(delayAfter(attempt), options.signal);
+      await pause(delayAfter(attempt), options.signal);
     }
   }
 }

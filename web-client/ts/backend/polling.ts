@@ -40,8 +40,9 @@ export class Poller {
     while (!signal.aborted && interest.size > 0 && Date.now() < endAt) {
       const hasChanged = wake.signal.aborted;
       wake = new AbortController();
+      const pause = connection.nextPause();
       idleRounds = (await this.#round()) || hasChanged ? 0 : idleRounds + 1;
-      await connection.pause(delayAfter(idleRounds + 1, IDLE_DELAY_MS_MAX), wake.signal);
+      await pause(delayAfter(idleRounds + 1, IDLE_DELAY_MS_MAX), wake.signal);
     }
   }
 

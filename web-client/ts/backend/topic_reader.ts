@@ -86,6 +86,7 @@ export class TopicReader {
     let briefAttempts = 0;
     while (!signal.aborted) {
       const progress: Progress = { connectedAt: undefined, hasNews: false, wasAnswered: false };
+      const pause = this.#connection.nextPause();
       const end = await this.#attemptOnce(progress);
       const { connectedAt, hasNews } = progress;
       if (hasNews || Date.now() - (connectedAt ?? Infinity) >= LONGEST_DELAY_MS) failures = briefAttempts = 0;
@@ -98,7 +99,7 @@ export class TopicReader {
       const limitMs = limitDelayOf(end) ?? 0;
       this.#consumer.retrying(end, failures, limitMs + delayMs);
       if (limitMs > 0) await waitOut(limitMs, signal);
-      await this.#connection.pause(delayMs, signal);
+      await pause(delayMs, signal);
     }
   }
 

@@ -46,6 +46,9 @@ export interface Answer {
   readonly routerInstance: string | undefined;
 }
 
+/** Waits `delayMs` before a retry, or until the signal aborts. */
+export type Pause = (delayMs: number, signal?: AbortSignal) => Promise<void>;
+
 /** The state that a connection shares with its views for agents. */
 class Shared {
   readonly credential: CredentialSource;
@@ -55,6 +58,8 @@ class Shared {
   /** The streams that use a response body instead of a WebSocket. */
   readonly bodies = new Set<Stream>();
   readonly pauses = new Set<() => void>();
+  /** Counts the calls of {@link reconnect}. */
+  wakes = 0;
   isTrying = false;
   /** The path at which a WebSocket failed. That suggests blocking only if a response body gets through. */
   suspect: string | undefined;
@@ -66,6 +71,7 @@ class Shared {
   }
 
   readonly reconnect = (): void => {
+    this.wakes += 1;
     for (const stop of [...this.pauses]) stop();
     for (const stream of [...this.streams]) stream.check();
   };
@@ -175,8 +181,18 @@ export class Connection {
     this.#shared.socketsBlockedUntil = Date.now() + SOCKETS_BLOCKED_MS;
   }
 
-  /** Waits `delayMs` before a retry. Resolves early on {@link reconnectNow} or when the signal aborts. */
-  pause(delayMs: number, signal?: AbortSignal): Promise<void> {
+  /**
+   * Call this before an attempt. It returns the pause before the next one, which {@link reconnectNow} ends. That holds
+   * during the attempt too: it may still fail because of the old network.
+   */
+  nextPause(): Pause {
+    const { wakes } = this.#shared;
+    return async (delayMs, signal) => {
+      if (wakes === this.#shared.wakes) await this.#pause(delayMs, signal);
+    };
+  }
+
+  #pause(delayMs: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const stop = () => {
         cancel();
