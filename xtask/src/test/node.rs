@@ -67,8 +67,10 @@ fn run_file(
         .args(filter.map(|text| format!("--test-name-pattern={}", literal_pattern(text))))
         .arg(file.path());
     let status = children::finish(&file.path(), node.stdout(output.try_clone()?).stderr(output))?;
-    eprint!("{}", String::from_utf8_lossy(&fs::read(log)?));
-    Ok(Outcome::of_tap(file.name(), &fs::read_to_string(report)?).ended(status.success()))
+    let log = String::from_utf8_lossy(&fs::read(log)?).into_owned();
+    eprint!("{log}");
+    let outcome = Outcome::of_tap(file.name(), &fs::read_to_string(report)?);
+    Ok(outcome.explained_by(&log).ended(status.success()))
 }
 
 /// Escapes `text` for a regular expression.

@@ -4,6 +4,9 @@ use std::time::Duration;
 
 use super::counts::Counts;
 
+/// How many lines explain the failures of one file at the end of a run.
+const REASON_LINES_MAX: usize = 20;
+
 /// How long one test ran.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct Timed {
@@ -27,6 +30,8 @@ impl Timed {
 pub(super) struct Outcome {
     pub(super) counts: Counts,
     pub(super) tests: Vec<Timed>,
+    /// The runner's own words on why tests failed.
+    pub(super) reasons: String,
 }
 
 impl Outcome {
@@ -48,6 +53,16 @@ impl Outcome {
             }
         }
         outcome
+    }
+
+    /// Keeps the start of the list of failures that ends the `log` of Node's test runner.
+    pub(super) fn explained_by(mut self, log: &str) -> Self {
+        let failures = log.split_once("failing tests:").map_or("", |(_, list)| list);
+        let lines = failures.lines().filter(|line| !line.trim().is_empty());
+        for line in lines.take(REASON_LINES_MAX) {
+            self.reasons.extend(["    ", line, "\n"]);
+        }
+        self
     }
 
     /// Counts a failure if the runner failed without reporting one, for example after a crash.

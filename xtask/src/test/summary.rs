@@ -26,7 +26,7 @@ struct Step {
 #[derive(Debug, Default)]
 pub(super) struct Summary {
     steps: Mutex<Vec<Step>>,
-    /// The steps and files that failed.
+    /// The steps and files that failed, each with its reasons. The end of a long log may be all that a reader gets.
     failures: Mutex<Vec<String>>,
 }
 
@@ -53,7 +53,7 @@ impl Summary {
         let is_failed = outcome.counts.failed > 0;
         let end = if is_failed { "FAILED" } else { "done" };
         progress::step(format_args!("{part}: {end} after {:.1} s", time.as_secs_f64()));
-        lock(&self.failures).extend(is_failed.then(|| part.to_owned()));
+        lock(&self.failures).extend(is_failed.then(|| format!("  {part}\n{}", outcome.reasons)));
         let mut steps = lock(&self.steps);
         if let Some(step) = steps.iter_mut().find(|step| step.name == name) {
             step.time += time;
@@ -92,7 +92,7 @@ impl Summary {
         [
             section("The slowest tests:", slowest),
             section("The steps, of which several run at a time:", timed_steps),
-            section("Failed:", failures.iter().map(|name| format!("  {name}\n"))),
+            section("Failed:", failures.iter().cloned()),
             remark.map_or_else(String::new, |remark| format!("\n{remark}\n")),
             format!("\n{total}\n"),
         ]
@@ -163,6 +163,18 @@ mod tests {
                 .ends_with("Failed:\n  a build\n\n1 passed, 1 failed\n")
         );
         assert!(!summary.is_success());
+    }
+
+    #[test]
+    fn a_failed_file_is_listed_with_its_reason() {
+        let summary = Summary::default();
+        let log = "✔ another\n✖ failing tests:\n\n✖ it holds\n  1 !== 2\n";
+        summary.test("a file", || Ok(Outcome::from(false).explained_by(log)));
+        assert!(
+            summary
+                .text(None)
+                .contains("Failed:\n  a file\n    ✖ it holds\n      1 !== 2\n\n")
+        );
     }
 
     #[test]
