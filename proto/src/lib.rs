@@ -3,7 +3,7 @@
     missing_docs,
     reason = "the .proto files carry the documentation of the generated types"
 )]
-//! The wire types, generated from this crate's `.proto` files.
+//! The wire types, generated from this crate's `.proto` files. After you edit one, run `cargo xtask proto`.
 //!
 //! - `xmtp.backend.v1`: the published API, with the `xmtp.identity` and `xmtp.mls` types it imports;
 //! - `conclave.registry.v1`, `conclave.router.v1` and `conclave.operator.v1`: Conclave's own services;
@@ -15,13 +15,13 @@
 use prost::Message;
 
 mod generated {
-    include!(concat!(env!("OUT_DIR"), "/_all.rs"));
+    include!("generated/_all.rs");
 }
 
 pub use generated::{conclave, google, grpc, xmtp};
 
 /// The file descriptor set of every `.proto` file here, for clients that build their types at run time.
-pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.binpb"));
+pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!("generated/descriptors.binpb");
 
 /// How many messages travel in each direction of an RPC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

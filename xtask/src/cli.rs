@@ -47,6 +47,8 @@ pub(crate) enum Command {
     Build(BuildArguments),
     /// Generate the documentation of sizes and error codes, and the client's API reference.
     Docs,
+    /// Generate the Rust types of the wire again, after a change to a .proto file.
+    Proto,
     /// Build every npm package into one folder, with checksums. Publishes nothing.
     Release(release::Arguments),
     /// List every requirement with its tests. Fails if a requirement has none.
@@ -351,6 +353,10 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
             }
         }
         Command::Docs => docs::run(&workspace)?,
+        Command::Proto => {
+            let arguments = ["run", "--quiet", "--package", "conclave-proto-generate"];
+            children::run("generating the wire types", workspace.cargo().args(arguments))?;
+        }
         Command::Release(arguments) => release::run(&workspace, &arguments)?,
         Command::Requirements(arguments) => {
             let mut node = Tools::ready(&workspace)?.node();

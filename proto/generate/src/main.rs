@@ -1,6 +1,13 @@
-//! Generates the wire types, the RPC descriptions and the descriptor set from the `.proto` files of this folder.
+//! `cargo xtask proto`: writes the wire types, the RPC descriptions and the descriptor set into `proto/src/generated`.
+//!
+//! Those files are committed, so that no build has to compile a protobuf compiler first. A test keeps them current.
 
-use std::{env, fmt::Write as _, fs, path::PathBuf};
+use std::{fmt::Write as _, path::Path};
+
+use fs_err as fs;
+
+const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+const GENERATED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../src/generated");
 
 const FILES: &[&str] = &[
     "xmtp/backend/v1/envelope.proto",
@@ -83,20 +90,39 @@ fn to_camel(name: &str) -> String {
         .collect()
 }
 
-fn main() -> Result<(), Box<dyn std::error::Error>> {
-    for file in FILES {
-        println!("cargo::rerun-if-changed={file}");
-    }
-    let descriptors = protox::compile(FILES, ["."])?;
-    let out = PathBuf::from(env::var_os("OUT_DIR").ok_or("cargo sets OUT_DIR")?);
-    fs::write(
-        out.join("descriptors.binpb"),
-        prost::Message::encode_to_vec(&descriptors),
-    )?;
+fn generate(folder: &Path) -> anyhow::Result<()> {
+    let descriptors = protox::compile(FILES, [SOURCES])?;
+    fs::write(folder.join("descriptors.binpb"), prost::Message::encode_to_vec(&descriptors))?;
     prost_build::Config::new()
         .bytes(["."])
         .service_generator(Box::new(RpcTypes))
+        .out_dir(folder)
         .include_file("_all.rs")
         .compile_fds(descriptors)?;
     Ok(())
+}
+
+fn main() -> anyhow::Result<()> {
+    generate(Path::new(GENERATED))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{collections::BTreeMap, ffi::OsString};
+
+    use super::*;
+
+    fn files(folder: &Path) -> anyhow::Result<BTreeMap<OsString, Vec<u8>>> {
+        let read = |entry: fs::DirEntry| Ok((entry.file_name(), fs::read(entry.path())?));
+        fs::read_dir(folder)?.map(|entry| read(entry?)).collect()
+    }
+
+    #[test]
+    fn the_committed_code_is_that_of_the_proto_files() -> anyhow::Result<()> {
+        let current = tempfile::tempdir()?;
+        generate(current.path())?;
+        let is_current = files(current.path())? == files(Path::new(GENERATED))?;
+        assert!(is_current, "a .proto file changed: run `cargo xtask proto`");
+        Ok(())
+    }
 }
