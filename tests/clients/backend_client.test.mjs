@@ -332,7 +332,7 @@ describe("the backend's client", () => {
     }
     for (const nothing of [undefined, null]) {
       cases.push(
-        [() => Backend.connect(nothing), /`url` is not/],
+        [() => Backend.connect(nothing), /`url` is not|must be an object with some of: url/],
         [async () => topics.welcomes(nothing), /is not a topic/],
       );
     }
