@@ -122,7 +122,11 @@ describe("a connection", () => {
     assert.deepEqual(socket.sent, [frame(Buffer.from("ping")).toString("hex")], "one probe at a time");
     socket.say("pong");
     assert.equal(Buffer.from((await answeredInTime).message).toString(), "pong");
+    stream.probeAnswered();
     connection.reconnectNow();
+    assert.equal(socket.sent.length, 2, "another probe after the answer");
+    socket.say("was on its way");
+    assert.equal(Buffer.from((await stream.next()).message).toString(), "was on its way");
     const next = stream.next();
     mock.timers.tick(LONG_MS / 2);
     const { end } = await next;

@@ -98,6 +98,9 @@ export async function readStream(attempt: Attempt, kind: StreamKind): Promise<vo
       case "ping":
         stream.send(encode(tables.subscribeRequest, { kind: "pong", nonce: frame.nonce }));
         break;
+      case "pong":
+        stream.probeAnswered();
+        break;
       default:
     }
   }

@@ -11,7 +11,7 @@ import { localEnd, unexpectedEnd } from "./status.js";
 
 /** How long a stream may be silent until the server has announced its keepalive interval. */
 export const SILENCE_DEFAULT_MS = 30_000;
-/** How long the answer to a probe may take, in milliseconds. */
+/** How long a stream may be silent until its probe is answered, in milliseconds. */
 const PROBE_ANSWER_MS = 5_000;
 /**
  * The maximum number of bytes queued for the reader. WebSockets have no backpressure, so beyond this the stream fails,
@@ -113,6 +113,11 @@ export class Stream {
     if (this.#reader !== undefined) this.#restartSilenceTimer();
   }
 
+  /** The reader has read the probe's answer. No other message proves anything: it may have arrived before the network broke. */
+  probeAnswered(): void {
+    this.#isProbing = false;
+  }
+
   /** Ends the stream with `REOPEN`, so that its reader opens another. */
   reopen(): void {
     this.#end({ end: REOPEN });
@@ -153,7 +158,6 @@ export class Stream {
       return;
     }
     this.#unconfirmed = undefined;
-    this.#isProbing = false;
     if (this.#reader === undefined) {
       this.#waitingBytes += arrival.message.length;
       this.#arrived.push(arrival);
