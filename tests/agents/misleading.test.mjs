@@ -20,6 +20,8 @@ before(async () => {
   process.env.XDG_STATE_HOME = machine.env.XDG_STATE_HOME;
   // The command needs the client beside it.
   fs.cpSync(path.join(root, "apps/cli"), machine.file("cli"), { recursive: true });
+  // Packing replaces this file in the same way, because it points into the checkout.
+  fs.copyFileSync(path.join(root, "web-client/ts/util/foreign_error.js"), machine.file("cli/shared/foreign_error.mjs"));
 });
 after(() => machine.stop());
 
