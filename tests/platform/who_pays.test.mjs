@@ -59,9 +59,13 @@ test("a user who fills the storage with an app's key does not stop another user"
 
 test("an address pays for each delivery to its WebSockets", { skip }, async (t) => {
   const { url, victim } = await start(t, multiplyDelivery, { CONCLAVE_RATE_TRANSFER: "2000/86400" });
-  const { delivered } = await whileRefused(multiplyDelivery.attack, url, "ended", victim.act);
+  const { delivered } = await whileRefused(multiplyDelivery.attack, url, "ended", async (counts) => {
+    await victim.act();
+    // The end of one stream may overtake the deliveries to the others.
+    await until("the deliveries that were paid for", () => counts.delivered > MIB);
+  });
   // Each publish would make 10 MB. Live delivery has 2 MB, and so has reading, whose last pages may exceed that.
-  assert.ok(delivered > MIB && delivered < 12 * MIB, `${delivered} bytes`);
+  assert.ok(delivered < 12 * MIB, `${delivered} bytes`);
 });
 
 test("ten networks of one IPv6 site get the rates of two", { skip }, async (t) => {

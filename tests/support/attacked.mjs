@@ -8,7 +8,7 @@ export const ATTACKER = "127.0.0.2";
 /**
  * Attacks until the limit `category` refuses a call, runs `beside` while the attack goes on, and returns its counts.
  * @param {(target: Attacker) => Promise<unknown>} attack @param {string} url @param {string} category
- * @param {() => Promise<unknown>} beside
+ * @param {(counts: Counts) => Promise<unknown>} beside
  */
 export async function whileRefused(attack, url, category, beside) {
   const controller = new AbortController();
@@ -19,7 +19,7 @@ export async function whileRefused(attack, url, category, beside) {
     await until(`a refusal by the ${category} limit`, () => counts[category]).catch((cause) => {
       throw new Error(`the attack's counts are ${JSON.stringify(counts)}`, { cause });
     });
-    await beside();
+    await beside(counts);
   } finally {
     controller.abort();
     await running;
