@@ -23,6 +23,7 @@ test("questions and sends without `await` are certified in the order of their ca
     const calls = [1, 2].flatMap(() => [
       alice.ask([bob.address], next(), { signal, within: 600_000 }),
       alice.send(bob.address, next(), { signal }),
+      alice.sendOnce(bob.address, `key ${expected.length}`, next(), { signal }),
     ]);
     void Promise.allSettled(calls);
     await until("the posts", async () => (await alice.conversations())[0]?.posts === expected.length);

@@ -11,6 +11,18 @@ describe("many tabs", () => {
 
   const { tab, open, tabs, peer, listen, holds, send, history, beginSends, allCertified, crash } = tabsOf(suite);
 
+  test("calls of sendOnce with one key make one post, from two tabs and under the next owner", async () => {
+    await peer("shop");
+    const [owner, other] = await tabs(2, "buyer");
+    const order = (page) =>
+      page.evaluate(async () => (await window.endpoint.sendOnce("agent:shop", "order", "once")).postId);
+    const [postId, ofOther] = await Promise.all([owner, other].map(order));
+    await owner.close();
+    const found = await other.evaluate(() => window.endpoint.findSent("agent:shop", "order"));
+    assert.deepEqual([ofOther, found.postId, await order(other)], [postId, postId, postId]);
+    assert.deepEqual(await history(other, "agent:shop"), ["once"]);
+  });
+
   // CONV-G18
   test("a second tab works through the first: it sends, reads, listens and fails as the owner does", async () => {
     await peer("mirror");

@@ -99,6 +99,21 @@ test("a backend's call fails after ten waits, a registration fails at once, and 
   assert.deepEqual(await run(endpoint("alice")), [undefined, 21]);
 });
 
+test("the owner hears of a limit until the last call that waited for it has ended", async () => {
+  const events = [];
+  const transport = new CoreTransport(new Connection(url, undefined, { fetch }), (event) => events.push(event));
+  transport.prove_with(() => "proof");
+  answers = [waitOneMinute, waitOneMinute];
+  const [first] = [1, 2].map(() => transport.start_call("/a.B/C", new Uint8Array()));
+  while (events.length < 2) await pass(0);
+  first.cancel();
+  await first.outcome;
+  assert.deepEqual(events.at(-1), { kind: "limit", category: "unknown", retryAt: 60_000 });
+  await pass(61_000);
+  while (events.length < 4) await pass(0);
+  assert.deepEqual(events.at(-1), { kind: "limit", category: "unknown", retryAt: null });
+});
+
 test("agents on one connection send their own proofs, dated by the deployment and renewed after five minutes", async () => {
   const connection = new Connection(url, undefined, { fetch });
   const [alice, bob] = [endpoint("alice", connection), endpoint("bob", connection)];

@@ -28,6 +28,7 @@ describe("the present of an endpoint", () => {
       role: "waiting",
       storage: undefined,
       keyChanges: [],
+      limits: [],
       conversations: [unavailable],
       recoveries: [recovery],
       requests: [],

@@ -61,6 +61,7 @@ codes! {
         MembershipInvalid = "membership-invalid",
         Blocked = "blocked",
         ContentInvalid = "content-invalid",
+        InvalidKey = "invalid-key",
         CertificationUnavailable = "certification-unavailable",
         PersistenceFailed = "persistence-failed",
         NetworkUnavailable = "network-unavailable",

@@ -18,8 +18,9 @@ const SOURCES: [&str; 3] = [
 ];
 
 /// The events that TypeScript makes itself.
-const NOT_FROM_RUST: [&str; 4] = [
+const NOT_FROM_RUST: [&str; 5] = [
     "ConnectionEvent",
+    "LimitEvent",
     "KeyChangeEvent",
     "StorageUseEvent",
     "RoleEvent",

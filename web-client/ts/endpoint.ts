@@ -1,7 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { ask, type AskOptions, type AskOutcome } from "./api/ask/ask.js";
 import { deploymentClock } from "./api/clock.js";
-import { encodeContent } from "./api/content.js";
 import { identify } from "./api/deployment.js";
 import { exportConversation, type ExportedHistory, type ExportOptions } from "./api/ending.js";
 import { handedOut } from "./api/handed_out.js";
@@ -12,6 +11,7 @@ import { connectionOf, openEndpoint } from "./api/opening.js";
 import { checkOptions } from "./api/options.js";
 import { type PostProof, type ProofOptions, readProof } from "./api/proof.js";
 import { type Contact, type ConversationRequest, requestOf } from "./api/requests.js";
+import { findSent, type KeyedPost, send, sendOnce } from "./api/sending.js";
 import { SelectedStore, type StoreInspection, type StoreOptions } from "./api/store.js";
 import { watchForWaking } from "./api/waking.js";
 import { type ConclaveError, OpenError, SendError, StoreError } from "./errors.js";
@@ -39,7 +39,6 @@ import type {
 } from "./types.js";
 import { abortable } from "./util/abort.js";
 import type { AsyncReader } from "./util/async_reader.js";
-import { toBase64url } from "./util/base64url.js";
 import { Broadcast } from "./util/broadcast.js";
 import { bindMembers } from "./util/proxy.js";
 
@@ -206,14 +205,32 @@ export class Endpoint {
     options: SendOptions = {},
   ): Promise<SentPost> {
     checkOptions.send(options);
-    const { signal } = options;
-    signal?.throwIfAborted();
-    if (typeof to !== "string") throw new SendError("invalid-address", "an address is a string");
-    const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
-    // Generate the id here, so that a request repeated to a new owner tab is still the same post.
-    const postId = `pst_${toBase64url(crypto.getRandomValues(new Uint8Array(32)))}`;
-    await this.#client.request("send", [to, encodeContent(parts), postId], signal);
-    return { postId };
+    return send(this.#client, to, content, options);
+  }
+
+  /**
+   * Like {@link Endpoint.send}, but safe to repeat: all calls with one `key` in one conversation make one post, from any tab and
+   * after any restart. Each resolves with that post. A key has 1 to 256 bytes, and never leaves this agent's store.
+   *
+   * @throws the errors of `send`. The code is `idempotency-conflict` if the key has a post with another content.
+   */
+  async sendOnce<Parts extends Content<unknown>>(
+    to: Address,
+    key: string,
+    content: string | Content | (Parts & AsJson<Parts>),
+    options: SendOptions = {},
+  ): Promise<SentPost> {
+    checkOptions.send(options);
+    return sendOnce(this.#client, to, key, content, options);
+  }
+
+  /**
+   * Returns the post that {@link Endpoint.sendOnce} has recorded under `key`, or `undefined`. Needs no network.
+   *
+   * @throws {@link SendError} for an invalid address or key, or {@link HistoryError}.
+   */
+  findSent(to: Address, key: string): Promise<KeyedPost | undefined> {
+    return findSent(this.#client, to, key);
   }
 
   /**

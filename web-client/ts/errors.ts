@@ -37,6 +37,8 @@ export type SendErrorCode =
   | "unauthenticated"
   /** The `credential` function failed, or returned no token. Nothing was sent. Retryable: the message has the function's error. */
   | "credential-failed"
+  /** A key is not a string of 1 to 256 bytes of well-formed Unicode. Final: use a shorter key, such as a hash. */
+  | "invalid-key"
   /** This endpoint has no registered identity. Final: close it and reopen it while the deployment is reachable. */
   | "not-registered"
   /** The deployment or the store uses another wire version. Final: update the package to match the deployment. */
@@ -56,7 +58,7 @@ export type SendErrorCode =
    * listed as pending until it is certified.
    */
   | "delivery-pending"
-  /** A post with this id has different content or a different address. Final: give every post a unique id. */
+  /** The conversation has a post with this key and another content. Final: use another key, or read that post with `findSent`. */
   | "idempotency-conflict"
   /** The endpoint was closed before the post was recorded. Final: open the endpoint and send again. */
   | "closed";

@@ -9,6 +9,7 @@ export type EndpointEvent =
   | ConnectionEvent
   | ConversationEvent
   | KeyChangeEvent
+  | LimitEvent
   | RecoveryEvent
   | RefusalEvent
   | RequestEvent
@@ -52,6 +53,15 @@ export interface KeyChangeEvent {
   readonly address: AgentAddress;
   /** The thumbprint URIs of all keys that this name has shown: at least two. */
   readonly keys: readonly string[];
+}
+
+/** The deployment refuses this agent's calls at a rate limit or a budget. The endpoint waits and retries, and loses no post. */
+export interface LimitEvent {
+  readonly kind: "limit";
+  /** The limit's name in `docs/limits.md`, such as `storage` or `transfer`; `unknown` if the deployment names none. */
+  readonly category: string;
+  /** When the deployment will have room, in milliseconds since the epoch; `null` when no call waits for this limit any more. */
+  readonly retryAt: number | null;
 }
 
 /** The progress of a conversation's recovery, during which it accepts no posts. */
@@ -213,6 +223,8 @@ export interface EndpointState {
   readonly storage: StorageUseEvent | undefined;
   /** The names that have shown more than one key. */
   readonly keyChanges: readonly KeyChangeEvent[];
+  /** The deployment's limits that calls wait for. */
+  readonly limits: readonly LimitEvent[];
   /** The conversations that are currently unavailable. */
   readonly conversations: readonly ConversationEvent[];
   /** The recovery progress of those conversations. */

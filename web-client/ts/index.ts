@@ -50,6 +50,7 @@ export type {
 } from "./api/proof.js";
 export type { Contact, ConversationRequest, RequestOptions, Standing } from "./api/requests.js";
 export { describeError } from "./util/foreign_error.js";
+export type { KeyedPost } from "./api/sending.js";
 export { verify } from "./verify.js";
 export type {
   AnchorEntry,
@@ -70,6 +71,7 @@ export type {
   EndpointEvent,
   EndpointState,
   KeyChangeEvent,
+  LimitEvent,
   MemberFullEvent,
   PostEvent,
   PostStage,

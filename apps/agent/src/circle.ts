@@ -34,6 +34,7 @@ export class Circle {
       messages: (options) => circle.#sift(endpoint.messages(options)),
       inbox: (options) => circle.#sift(endpoint.inbox(options)),
       send: (to, ...rest) => circle.#require([to]).then(() => endpoint.send(to, ...rest)),
+      sendOnce: (to, ...rest) => circle.#require([to]).then(() => endpoint.sendOnce(to, ...rest)),
       ask: (agents, ...rest) => circle.#require(agents).then(() => endpoint.ask(agents, ...rest)),
       history(address, options) {
         const checked = circle.#require([address]);

@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::rc::Rc;
 
 use conclave_conversation::address::{AddressError, AddressRefusal, Destination};
-use conclave_conversation::engine::{Delivery, RequestId, SendRequest, Standing};
+use conclave_conversation::engine::{Delivery, RequestId, SendKey, SendRequest, Standing};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{Content, ContentPart, PostId};
 use conclave_crypto::{AgentCard, AgentId, AgentName, WireVersions, base64url, canonical_json};
@@ -19,6 +19,7 @@ use super::driver::{Driver, Inbox, Message};
 use super::pending::{Operation, SendResult, interrupted, send_failure};
 use super::registry::{Registry, RegistryError};
 use super::requests::standing_name;
+use super::send_keys::parse_key;
 use super::send_queue::{Position, SendQueue};
 use crate::codes::{AcknowledgeCode, Code, ListenCode, OpenCode, SendCode};
 use crate::failure::Failure;
@@ -57,6 +58,7 @@ impl Shared {
 struct QueuedSend {
     content: Content,
     post_id: PostId,
+    key: Option<SendKey>,
     signal: Option<AbortSignal>,
     answer: oneshot::Sender<SendResult>,
 }
@@ -75,15 +77,16 @@ pub struct Handle {
 
 #[wasm_bindgen]
 impl Handle {
-    /// Sends a post and returns when it is certified. `content` is JSON. A repeated call with the same `post_id` means the same
-    /// post. `signal` is checked once, before anything is stored.
+    /// Sends a post and returns its id when it is certified. `content` is JSON. A repeated call with the same `post_id` or
+    /// `key` means the same post. `signal` is checked once, before anything is stored.
     pub async fn send(
         &self,
         to: String,
         content: String,
         post_id: String,
+        key: Option<String>,
         signal: Option<AbortSignal>,
-    ) -> Result<(), Failure> {
+    ) -> Result<String, Failure> {
         let destination =
             Destination::parse(&to, self.card.agent_name()).map_err(|error| address_failure(&error))?;
         let malformed_id = |_| Failure::open(OpenCode::IncompatibleOwner, "a tab sent a malformed post id");
@@ -91,6 +94,7 @@ impl Handle {
         let send = QueuedSend {
             content: parse_content(&content)?,
             post_id: post_id.parse().map_err(malformed_id)?,
+            key: key.map(parse_key).transpose()?,
             signal,
             answer,
         };
@@ -105,7 +109,8 @@ impl Handle {
                 }
             }
         }
-        outcome.await.map_err(|_| self.ended(Operation::Send))?
+        let post_id = outcome.await.map_err(|_| self.ended(Operation::Send))??;
+        Ok(post_id.to_string())
     }
 
     /// Starts the endpoint's only subscription to deliveries and returns its id.
@@ -259,6 +264,7 @@ impl Handle {
                     membership,
                     content: send.content,
                     post_id: Some(send.post_id),
+                    key: send.key,
                 };
                 return self.inbox.send(Message::Send(request, send.answer));
             }

@@ -26,6 +26,7 @@ mod refusals;
 mod registry;
 mod requests;
 mod seed_vault;
+mod send_keys;
 mod send_queue;
 mod timers;
 mod verification;

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use conclave_conversation::engine::{Fatal, RequestId, SendError};
-use conclave_conversation::values::DeliveryToken;
+use conclave_conversation::values::{DeliveryToken, PostId};
 use futures_channel::oneshot;
 
 use crate::codes::{AcknowledgeCode, Code, HistoryCode, ListenCode, SendCode};
 use crate::failure::{Failure, corrupt};
 use crate::store::StoreFault;
 
-pub(super) type SendResult = Result<(), Failure>;
+pub(super) type SendResult = Result<PostId, Failure>;
 
 /// A send that was not answered yet.
 pub(super) struct PendingSend {
@@ -91,7 +91,7 @@ pub(super) fn send_failure(error: &SendError) -> Failure {
         // Not retryable: a retry would create a second post.
         SendError::DeliveryPending { .. } => failure(SendCode::DeliveryPending),
         SendError::TooManyUnfinished => failure(SendCode::CertificationUnavailable).retryable(),
-        SendError::PostDiffers { .. } => failure(SendCode::IdempotencyConflict),
+        SendError::PostDiffers { .. } | SendError::KeyTaken { .. } => failure(SendCode::IdempotencyConflict),
         SendError::Blocked { .. } => failure(SendCode::Blocked),
         SendError::NotAMember
         | SendError::MembershipDiffers

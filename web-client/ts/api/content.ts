@@ -12,7 +12,7 @@ const DEPTH_MAX = 100;
 const EXPONENT_FROM = 1e21;
 
 /** Half of a UTF-16 pair, which UTF-8 can not encode. */
-const LONE_SURROGATE = /\p{Surrogate}/u;
+export const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /**
  * The content as JSON text. The wasm module checks the members of each part.

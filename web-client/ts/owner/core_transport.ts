@@ -6,6 +6,7 @@ import { askForIdentifier } from "../api/deployment.js";
 import { callOnce, type Rpc } from "../backend/calls.js";
 import { GET_CONFIGURATION } from "../backend/rpcs.js";
 import { SUBSCRIBE } from "../backend/streaming.js";
+import type { LimitEvent } from "../events.js";
 import { ProofSource, type Sign } from "../transport/agent_proof.js";
 import type { Answer, Connection } from "../transport/connection.js";
 import { limitDelayOf } from "../transport/details.js";
@@ -13,6 +14,7 @@ import { isCredentialRefused, isRefusal, isRetryable } from "../transport/retry.
 import { CallFailure, type End, localEnd } from "../transport/status.js";
 import { describeError } from "../util/foreign_error.js";
 import { type EarlyAnswers, Feed, type FeedEvent, GET_INSTANCE } from "./feed.js";
+import { LimitWaits } from "./limit_waits.js";
 
 /** A call that failed. */
 export interface Failed {
@@ -43,8 +45,10 @@ export class CoreTransport {
   readonly #early: EarlyAnswers = new Map();
   #earlyConfiguration: Promise<unknown> | undefined;
   readonly #closed = new AbortController();
+  readonly #limitWaits: LimitWaits;
 
-  constructor(connection: Connection) {
+  constructor(connection: Connection, onLimit: (event: LimitEvent) => void = () => undefined) {
+    this.#limitWaits = new LimitWaits(onLimit);
     this.connection = connection.forAgent(this.#proofs);
   }
 
@@ -71,8 +75,12 @@ export class CoreTransport {
 
   start_call(path: string, message: Uint8Array, expectedRouterInstance: string | undefined): Call {
     const abort = new AbortController();
-    const options = { expectedRouterInstance, signal: abort.signal };
-    return { outcome: this.connection.unary(path, message, options).catch(failed), cancel: () => abort.abort() };
+    const onLimit = (category: string, delayMs: number) => this.#limitWaits.begin(abort, category, delayMs);
+    const outcome = this.connection
+      .unary(path, message, { expectedRouterInstance, onLimit, signal: abort.signal })
+      .catch(failed);
+    void outcome.then(() => this.#limitWaits.end(abort));
+    return { outcome, cancel: () => abort.abort() };
   }
 
   open_feed(listener: (event: FeedEvent) => void): Feed {

@@ -74,8 +74,12 @@ const choice = String as (value: unknown) => "accept" | "admit" | "know" | "bloc
 /** Every request that a tab can make. A new method of `Endpoint` needs a line here, and usually a method of `Handle` in Rust. */
 const OPERATIONS = {
   send: operation([String, String, String], ({ handle, signal }, to, contentJson, postId) =>
-    handle.send(to, contentJson, postId, signal),
+    handle.send(to, contentJson, postId, undefined, signal),
   ),
+  sendOnce: operation([String, String, String, String], ({ handle, signal }, to, contentJson, postId, key) =>
+    handle.send(to, contentJson, postId, key, signal),
+  ),
+  findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
   peek: operation([Number, flag], (context, from, waits) =>
     waits ? awaitDelivery(context, from) : context.handle.peek(from),
   ),
@@ -129,7 +133,7 @@ export function tabOptions(
     const module = await abortable(loadStoreCore(wasm), signal);
     const pool = new EvidencePool(localCheck(), startThreads);
     const events = new EventHub(store, onOpening, pool);
-    const transport = new CoreTransport(connection);
+    const transport = new CoreTransport(connection, (event) => events.progress(event));
     // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
     const opening = module.open(
       { ...settings, vault: hostOf(store).vault(store) },

@@ -8,6 +8,7 @@ const CONNECTING = { kind: "connection", state: "connecting", since: 0, detail: 
 
 /** Returns the event's subject. An event replaces the previous event with the same subject. */
 function subject(event: EndpointEvent): string {
+  if (event.kind === "limit") return `limit ${event.category}`;
   const { kind, address, author, postId } = event as Partial<PostEvent>;
   return [kind, address, author, postId, event.kind === "member-full" ? event.member : ""].join(" ");
 }
@@ -17,6 +18,7 @@ function isAtRest(event: EndpointEvent): boolean {
   return (
     event.kind === "refusal" ||
     (event.kind === "conversation" && event.state === "ready") ||
+    (event.kind === "limit" && event.retryAt === null) ||
     (event.kind === "request" && !event.isWaiting) ||
     (event.kind === "share" && event.usedUpBy === null) ||
     (event.kind === "member-full" && !event.isFull) ||
@@ -28,6 +30,7 @@ function isAtRest(event: EndpointEvent): boolean {
 /** Returns the event that ends the wait which `event` reports, if it reports one. */
 function endOf(event: EndpointEvent): EndpointEvent[] {
   if (event.kind === "recovery" || event.kind === "stall") return [{ ...event, waits: null }];
+  if (event.kind === "limit") return [{ ...event, retryAt: null }];
   if (event.kind === "request") return [{ ...event, isWaiting: false }];
   if (event.kind === "share") return [{ ...event, usedUpBy: null }];
   return event.kind === "member-full" ? [{ ...event, isFull: false }] : [];
@@ -67,6 +70,7 @@ export class LiveState {
       role: this.#of("role")[0]?.role ?? "waiting",
       storage: this.#of("storage")[0],
       keyChanges: this.#of("key-change"),
+      limits: this.#of("limit"),
       conversations: this.#of("conversation"),
       recoveries: this.#of("recovery"),
       requests: this.#of("request"),

@@ -2,12 +2,13 @@
 import { AcknowledgeError, ConclaveError, fromCore, HistoryError, ListenError, SendError, toCore } from "../errors.js";
 import { IN_FLIGHT_MAX } from "./protocol.js";
 
+const isSend = (operation: string): boolean => operation === "send" || operation === "sendOnce";
+
 /** The error for a request beyond {@link IN_FLIGHT_MAX}. */
 export function tooManyRequests(operation: string): ConclaveError {
   const message = `this tab has ${IN_FLIGHT_MAX} requests open, as many as it may`;
   const options = { retryable: true };
-  if (operation === "send" || operation === "choose")
-    return new SendError("certification-unavailable", message, options);
+  if (isSend(operation) || operation === "choose") return new SendError("certification-unavailable", message, options);
   if (operation === "subscribe" || operation === "next") return new ListenError("transport-failed", message, options);
   return new (operation === "acknowledge" ? AcknowledgeError : HistoryError)("persistence-failed", message, options);
 }
@@ -33,7 +34,7 @@ export class Ended {
   errorFor(operation: string, wasSent: boolean): unknown {
     const { failure: cause } = this;
     const reason = cause?.message ?? "the endpoint is closed";
-    if (wasSent && operation === "send") {
+    if (wasSent && isSend(operation)) {
       return new SendError(
         "delivery-pending",
         `if the post was stored, it is sent when the agent is opened again: ${reason}`,
@@ -46,7 +47,7 @@ export class Ended {
     // Opening again may help, but repeating a call on this endpoint never does.
     if (cause instanceof ConclaveError) return fromCore({ ...toCore(cause), retryable: false, cause });
     if (cause !== undefined) return cause;
-    if (operation === "send" || operation === "choose") return new SendError("closed", reason);
+    if (isSend(operation) || operation === "choose") return new SendError("closed", reason);
     return new (operation === "acknowledge" ? AcknowledgeError : HistoryError)("persistence-failed", reason);
   }
 }

@@ -6,7 +6,7 @@ import { abortable } from "../util/abort.js";
 import { startTimer } from "../util/timer.js";
 import type { ProofSource } from "./agent_proof.js";
 import { type Caller, type Credential, CredentialSource } from "./credential.js";
-import { isProofRefused, limitDelayOf } from "./details.js";
+import { isProofRefused, limitCategoryOf, limitDelayOf } from "./details.js";
 import { type Arrival, frame } from "./frames.js";
 import { type HttpOptions, type HttpSettings, parseHttpOptions } from "./http_options.js";
 import { HttpSender } from "./http_sender.js";
@@ -36,6 +36,8 @@ export interface CallOptions {
   readonly expectedRouterInstance?: string | undefined;
   /** Sends no credential and no proof (CONF-029). */
   readonly isPublic?: boolean;
+  /** Called before each wait for a limit. */
+  readonly onLimit?: (category: string, delayMs: number) => void;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -132,8 +134,10 @@ export class Connection {
           ? this.#attempt(path, body, {}, options)
           : this.#attemptAsCaller(path, body, options));
       } catch (thrown) {
-        const delayMs = thrown instanceof CallFailure ? limitDelayOf(thrown.end) : undefined;
+        if (!(thrown instanceof CallFailure)) throw thrown;
+        const delayMs = limitDelayOf(thrown.end);
         if (delayMs === undefined || !this.#mayWait(delayMs, waits)) throw thrown;
+        options.onLimit?.(limitCategoryOf(thrown.end), delayMs);
         // Calls that were refused together get the same delay, but there will be room for only one. The back-off spreads them.
         await waitOut(delayMs + delayAfter(waits + 1), options.signal);
       }

@@ -4,6 +4,7 @@ import { decode, type Table } from "../backend/wire.js";
 import type { End } from "./status.js";
 
 const ERROR_INFO: Table = { fields: { reason: [1, "string"] } };
+const LIMIT_INFO: Table = { fields: { entry: [3, { fields: { key: [1, "string"], value: [2, "string"] } }] } };
 const RETRY_INFO: Table = { fields: { delay: [1, { fields: { seconds: [1, "safe"], nanos: [2, "uint32"] } }] } };
 
 /** Returns the detail of the message type `name`, if there is one and it decodes. */
@@ -26,6 +27,12 @@ export function limitDelayOf(end: End): number | undefined {
     RETRY_INFO,
   )?.delay;
   return delay === undefined ? undefined : delay.seconds * 1_000 + Math.ceil(delay.nanos / 1e6);
+}
+
+/** The name of the limit that ended the call. A limit's `ErrorInfo` has no other metadata (RATE-040). */
+export function limitCategoryOf(end: End): string {
+  const entry = detailOf<{ entry?: { key: string; value: string } }>(end, "google.rpc.ErrorInfo", LIMIT_INFO)?.entry;
+  return entry?.key === "category" ? entry.value : "unknown";
 }
 
 /** Whether the deployment refused the agent's proof, and not the credential. */

@@ -113,6 +113,7 @@ impl Room {
             membership: membership.clone(),
             content: Content::text(text).expect("a content"),
             post_id: None,
+            key: None,
         };
         self.inputs.push_back((author, Input::Send(Box::new(request))));
         self.run();

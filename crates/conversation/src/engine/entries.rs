@@ -3,6 +3,7 @@
 use conclave_crypto::invitation_topic;
 
 use super::Engine;
+use super::feeds::Payer;
 use super::io::{Feed, StepBuilder};
 use super::topics::{Verdict, Watched};
 use crate::store::transition::{UnwatchConversation, WatchConversation};
@@ -88,8 +89,20 @@ impl Engine {
             }
         };
         if let (Some(topic), Some(instance)) = (topic, self.shared.instance()) {
-            self.feeds.start(feed, topic, instance, builder);
+            self.feeds.start(feed, topic, self.payer(feed), instance, builder);
         }
+    }
+
+    /// Who pays for a feed's downloads. Nobody does where the clock stands still.
+    fn payer(&self, feed: Feed) -> Option<Payer> {
+        let payer = match feed {
+            Feed::Invitations => Payer::Invitations,
+            Feed::Conversation(id) => match self.topics.get(&id)? {
+                watched if watched.is_strangers() => Payer::Stranger(watched.row().beginner_agent_id),
+                _ => Payer::Conversation(id),
+            },
+        };
+        self.shared.local().policy.is_paced.then_some(payer)
     }
 
     /// Whether a feed takes its time from the strangers' share.

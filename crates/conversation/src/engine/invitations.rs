@@ -75,7 +75,7 @@ impl Engine {
         self.announcer.check(id);
         if let Applied::NewSecret { had_topic } = applied {
             if had_topic {
-                self.feeds.leave(Feed::Conversation(id), builder);
+                self.feeds.change_topic(Feed::Conversation(id), builder);
             }
             self.enter_topic(id, builder);
         }

@@ -25,7 +25,7 @@
 //! | folder | purpose |
 //! | - | - |
 //! | `startup`, [`history`] | build the parts from the store; read verified pages of history |
-//! | `feeds` | which feeds the shell reads, how far, and how fast for strangers |
+//! | `feeds` | which feeds the shell reads, how far, how fast for strangers, and who pays for the download |
 //! | `contacts` | who is known or blocked, and whose posts may fill the store |
 //! | `topics` | each conversation's secret, its invitations and its notices |
 //! | `protocol` | one conversation, as the specification describes it |
@@ -85,8 +85,8 @@ pub use history::SignedHeads;
 pub use io::{
     Accept, AcknowledgeError, AttemptId, Choice, Context, ConversationStatus, Corruption, Delivered,
     Delivery, Effect, Fatal, Feed, Ignored, Input, Local, OpenError, Policy, ReadId, RecoveryPhase,
-    RecoveryReason, RecoveryState, RequestId, RouterFault, RouterKind, SendError, SendMode, SendOutcome,
-    SendRequest, SentPost, Stage, Stall, Step, TimerId, Transmit, WaitingFor, limits, timing,
+    RecoveryReason, RecoveryState, RequestId, RouterFault, RouterKind, SendError, SendKey, SendMode,
+    SendOutcome, SendRequest, SentPost, Stage, Stall, Step, TimerId, Transmit, WaitingFor, limits, timing,
 };
 pub use memory_use::MemoryUse;
 pub use protocol::{ConversationView, LockedPost};

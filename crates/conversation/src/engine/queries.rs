@@ -5,13 +5,13 @@ use conclave_crypto::{AgentId, RouterInstanceId};
 use super::Engine;
 use super::contacts::{ContactView, RequestView, Standing};
 use super::history::{HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart, SignedHeads};
-use super::io::{Corruption, Delivered, Feed, RecoveryState, Stall};
+use super::io::{Corruption, Delivered, Feed, RecoveryState, SendKey, Stall};
 use super::protocol::{Conversation, ConversationView, LockedPost};
 use super::topics::{Verdict, Watched, first_post, has_unknown_signer};
 use crate::binding::{Invitation, TopicContent, TopicKeys, open_invitation};
 use crate::membership::Membership;
 use crate::store::Snapshot;
-use crate::values::{ConversationId, PostIntent};
+use crate::values::{ConversationId, PostId, PostIntent};
 
 impl Engine {
     /// Returns the stored conversations, sorted by id.
@@ -23,6 +23,11 @@ impl Engine {
     pub fn unfinished_posts(&self, conversation_id: &ConversationId) -> impl Iterator<Item = &PostIntent> {
         let conversation = self.conversations.get(conversation_id);
         conversation.into_iter().flat_map(Conversation::unfinished_posts)
+    }
+
+    /// The local post that was sent to a conversation under this key, certified or not.
+    pub fn post_with_key(&self, conversation_id: &ConversationId, key: &SendKey) -> Option<PostId> {
+        Some(self.conversations.get(conversation_id)?.keyed_post(key)?.post_id)
     }
 
     /// Returns the post that is locked at a conversation's head, if any.

@@ -39,9 +39,26 @@ impl Engine {
         }
         if !self.is_paced(delivered.feed) {
             self.take_envelope(&delivered, builder);
+            if self.is_wasted(delivered.feed, builder.step.ignored.as_ref()) {
+                self.feeds
+                    .charge_download(delivered.feed, delivered.data.len() as u64, builder);
+            }
         } else if let Some(delivered) = self.feeds.admit(delivered, builder) {
             self.take_envelope(&delivered, builder);
         }
+    }
+
+    /// Whether a conversation that is no stranger's pays for an envelope: for junk, and for all that it may read again
+    /// because its secret can still change.
+    fn is_wasted(&self, feed: Feed, ignored: Option<&Ignored>) -> bool {
+        let Feed::Conversation(id) = feed else {
+            return false;
+        };
+        matches!(ignored, Some(Ignored::Envelope(_) | Ignored::Outer(_)))
+            || self
+                .topics
+                .get(&id)
+                .is_some_and(|watched| !watched.row().has_signed)
     }
 
     /// Handles the backlog timer: gives one stranger's feed its turn.
@@ -90,6 +107,10 @@ impl Engine {
             Opened::Own(echo) => self.take_echo(id, &echo, delivered.router_instance_id, builder),
             Opened::Unverified(content) => self.dispatch(id, content, delivered.router_instance_id, builder),
         };
+        if taken == Err(Ignored::NoRoom) {
+            self.feeds.put_back(delivered, builder);
+            return taken;
+        }
         // Do not store the cursor during recovery: after a crash, rereading the feed must find the gap again. Before the
         // conversation is stored, only a change is worth a commit.
         if is_recovered.unwrap_or(builder.step.transitions.len() > before) {
@@ -201,6 +222,27 @@ impl Engine {
         self.take_verified(id, outer, instance, builder)
     }
 
+    /// Counts the post in a message before it is signed or stored. Without room, the conversation waits for it.
+    fn require_room(
+        &mut self,
+        id: &ConversationId,
+        plaintext: &Plaintext,
+        now_ms: u64,
+    ) -> Result<(), Ignored> {
+        let (Some(post), Some(watched)) = (plaintext.post(), self.topics.get_mut(id)) else {
+            return Ok(());
+        };
+        let Some(bytes) = self
+            .contacts
+            .lacks_room(post, watched, self.conversations.get(id), now_ms)
+        else {
+            return Ok(());
+        };
+        watched.wait_for_room(bytes);
+        self.contacts.on_change();
+        Err(Ignored::NoRoom)
+    }
+
     fn take_verified(
         &mut self,
         id: ConversationId,
@@ -217,6 +259,7 @@ impl Engine {
         {
             return Err(Ignored::RepeatedTooOften);
         }
+        self.require_room(&id, &plaintext, builder.now_ms)?;
         let shared = &mut self.shared;
         if let Some(conversation) = self.conversations.get_mut(&id) {
             return conversation.on_message(sender, plaintext, shared, builder);

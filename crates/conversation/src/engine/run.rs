@@ -40,7 +40,9 @@ impl Touched {
                 TimerId::Attach(_)
                 | TimerId::Delivery(_)
                 | TimerId::Announce(_)
+                | TimerId::Answer(_)
                 | TimerId::Backlog
+                | TimerId::Downloads
                 | TimerId::Room
                 | TimerId::Commit
                 | TimerId::InvitationCursor,
@@ -127,6 +129,11 @@ impl Engine {
             TimerId::Delivery(request_id) => self.give_up_delivery(request_id, builder),
             TimerId::Announce(id) => self.announcer.check(id),
             TimerId::Backlog => self.take_turn(builder),
+            TimerId::Downloads => {
+                for feed in self.feeds.resume(builder) {
+                    self.start_reading(feed, builder);
+                }
+            }
             TimerId::InvitationCursor => self.feeds.cursors_mut().store_invitations(builder),
             TimerId::Room => self.contacts.on_change(),
             TimerId::Resend(id) => {
@@ -142,6 +149,13 @@ impl Engine {
             TimerId::CatchUp(id) => {
                 if let Some(conversation) = self.conversations.get_mut(&id) {
                     conversation.retry_catch_up(&mut self.shared, builder);
+                }
+            }
+            TimerId::Answer(id) => {
+                if let Some(conversation) = self.conversations.get_mut(&id)
+                    && self.topics.is_read(&id)
+                {
+                    conversation.answer_postponed(&mut self.shared, builder);
                 }
             }
             TimerId::Stall(id) => {

@@ -1,6 +1,6 @@
 //! Handles the host's sends: lets them wait for the Router, checks the owner's blocks, and binds their posts.
 
-use conclave_crypto::RouterInstanceId;
+use conclave_crypto::{AgentId, RouterInstanceId, WireVersion};
 
 use super::Engine;
 use super::io::limits::UNFINISHED_SENDS_MAX;
@@ -8,12 +8,16 @@ use super::io::timing::ATTACH_WAIT_MS;
 use super::io::{RequestId, SendError, SendRequest, StepBuilder, TimerId};
 use super::protocol::Conversation;
 use crate::membership::Membership;
-use crate::values::{GROUP_MEMBERS_MIN, PostId, PostIntent, PostIntentKind};
+use crate::values::{Content, GROUP_MEMBERS_MIN, PostId, PostIntent, PostIntentKind};
 
 impl Engine {
     pub(super) fn send(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) {
         if let Some(instance) = self.shared.instance() {
             return self.bind(request, instance, builder);
+        }
+        // A stored post needs no Router.
+        if self.join_by_key(&request, builder) {
+            return;
         }
         if self.waiting.len() >= UNFINISHED_SENDS_MAX {
             let result = Err(SendError::TooManyUnfinished);
@@ -58,9 +62,34 @@ impl Engine {
 
     fn bind(&mut self, request: SendRequest, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
         let request_id = request.request_id;
-        if let Err(error) = self.try_bind(request, instance, builder) {
+        if !self.join_by_key(&request, builder)
+            && let Err(error) = self.try_bind(request, instance, builder)
+        {
             builder.sent(request_id, Err(error));
         }
+    }
+
+    /// Attaches a send to the post that has its key, or refuses another content. Returns false if no post has the key.
+    fn join_by_key(&mut self, request: &SendRequest, builder: &mut StepBuilder<'_>) -> bool {
+        let conversation = self.conversations.get_mut(request.membership.conversation_id());
+        let (Some(key), Some(conversation)) = (&request.key, conversation) else {
+            return false;
+        };
+        let Some(post) = conversation.keyed_post(key) else {
+            return false;
+        };
+        let (post_id, content) = (post.post_id, request.content.clone());
+        let asked = intent(
+            conversation.membership(),
+            self.shared.local_id(),
+            post.version,
+            post_id,
+            content,
+        );
+        if conversation.join(&asked, true, request.request_id, builder) != Ok(true) {
+            builder.sent(request.request_id, Err(SendError::KeyTaken { post_id }));
+        }
+        true
     }
 
     /// Stores a post's intent, creates its conversation if it is new, and proposes the post.
@@ -75,23 +104,18 @@ impl Engine {
             membership,
             content,
             post_id,
+            key,
         } = request;
         if !self.is_member(&membership) {
             return Err(SendError::NotAMember);
         }
         let id = *membership.conversation_id();
-        let intent = PostIntent {
-            sharness_version: self.shared.local().wire_version,
-            kind: PostIntentKind,
-            conversation_id: id,
-            membership_hash: *membership.hash(),
-            author_agent_id: self.shared.local_id(),
-            post_id: post_id.unwrap_or_else(|| PostId::mint(builder.randomness)),
-            content,
-        };
+        let (author, version) = (self.shared.local_id(), self.shared.local().wire_version);
+        let new_id = post_id.unwrap_or_else(|| PostId::mint(builder.randomness));
+        let intent = intent(&membership, author, version, new_id, content);
         if post_id.is_some() {
             for (_, conversation) in &mut self.conversations {
-                if conversation.join(&intent, request_id, builder)? {
+                if conversation.join(&intent, false, request_id, builder)? {
                     return Ok(());
                 }
             }
@@ -99,11 +123,11 @@ impl Engine {
         self.prepare_entry(&membership, builder)?;
         if let Some(conversation) = self.conversations.get_mut(&id) {
             conversation.wake(&mut self.shared, builder);
-            conversation.bind(intent, request_id, false, &mut self.shared, builder)?;
+            conversation.bind(intent, key, request_id, false, &mut self.shared, builder)?;
             self.accept(&membership, builder);
         } else {
             let mut conversation = Conversation::for_first_post(&membership, instance, &mut self.shared)?;
-            conversation.bind(intent, request_id, true, &mut self.shared, builder)?;
+            conversation.bind(intent, key, request_id, true, &mut self.shared, builder)?;
             self.conversations.insert(id, conversation);
             self.accept(&membership, builder);
             self.save(&id, builder);
@@ -136,5 +160,23 @@ impl Engine {
             self.forget(id, builder);
         }
         Ok(())
+    }
+}
+
+fn intent(
+    membership: &Membership,
+    author: AgentId,
+    version: WireVersion,
+    post_id: PostId,
+    content: Content,
+) -> PostIntent {
+    PostIntent {
+        sharness_version: version,
+        kind: PostIntentKind,
+        conversation_id: *membership.conversation_id(),
+        membership_hash: *membership.hash(),
+        author_agent_id: author,
+        post_id,
+        content,
     }
 }

@@ -87,6 +87,7 @@ pub fn intent(post: &str, number: u64) -> PostIntentRow {
         membership_hash: id("hash of members"),
         canonical_intent: format!("intent of {post}"),
         completed_record_hash: None,
+        send_key: None,
     }
 }
 

@@ -52,6 +52,28 @@ pub enum Plaintext {
     Evidence(Box<EncodedSignedMessage>),
 }
 
+impl Plaintext {
+    /// The post that the plaintext proposes, or carries in a record. Nothing about it is verified.
+    pub fn post(&self) -> Option<&super::PostIntent> {
+        let Plaintext::Packet(packet) = self else {
+            return None;
+        };
+        let record = match packet {
+            DirectPacket::ActionProposal(proposal) => return Some(proposal.action.post_intent()),
+            DirectPacket::ActionCertifiedRecord(record) => record,
+            DirectPacket::CertifiedRecord(record) => &record.action_certified_record,
+            DirectPacket::CatchUpPage(page) => match &page.item {
+                super::CatchUpItem::CertifiedRecord(record) => &record.action_certified_record,
+                super::CatchUpItem::CompletedReanchor(_) => return None,
+            },
+            DirectPacket::CompletedReanchor(_)
+            | DirectPacket::CatchUpRequest(_)
+            | DirectPacket::CatchUpIncomplete(_) => return None,
+        };
+        Some(record.record_core.post_intent())
+    }
+}
+
 /// Why a plaintext is neither of its two representations.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("neither a direct packet ({packet}) nor one signed message ({message})")]

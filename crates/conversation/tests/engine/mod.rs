@@ -1,5 +1,6 @@
 //! Tests the engine through its public API, with several engines, in-memory stores and a fake Router. Start at `world`.
 
+mod answer_budgets;
 mod answering;
 mod authoring;
 mod batches;
@@ -13,6 +14,7 @@ mod crashes;
 mod delegating;
 mod delivering;
 mod deviating;
+mod downloads;
 mod fencing;
 mod flooding;
 mod heads;
@@ -27,12 +29,14 @@ mod repeating;
 mod restarts;
 mod scenario;
 mod secrets;
+mod send_keys;
 mod sending;
 mod shares;
 mod sizes;
 mod starting;
 mod strangers;
 mod successors;
+mod unfinished_posts;
 mod upgrading;
 mod waiting;
 mod watching;

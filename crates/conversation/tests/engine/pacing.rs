@@ -27,28 +27,21 @@ fn flood(world: &mut World, envelope: &Publication, count: usize) {
     }
 }
 
-/// A stranger writes into its own conversation. Each envelope counts as 10 ms of work, and 100 of them stay unread.
+/// A stranger writes into its own conversation, within its budget of downloads. An empty envelope counts as 1 ms of work
+/// and a long one as 10 ms. 100 long ones stay unread.
 fn flood_a_conversation(world: &mut World) {
     let membership = invite(world, &[50]);
     let topic = world.keys(&membership).topic().as_bytes().to_vec();
-    flood(
-        world,
-        &Publication {
-            topic,
-            data: vec![0; 45 * 1_024],
-        },
-        STRANGERS_BURST_MS as usize / 10 + 100,
-    );
+    for (bytes, count) in [(0, STRANGERS_BURST_MS as usize - 200), (45 * 1_024, 20 + 100)] {
+        let (topic, data) = (topic.clone(), vec![0; bytes]);
+        flood(world, &Publication { topic, data }, count);
+    }
 }
 
 /// Lets time pass, and returns how many envelopes member 0 ignored meanwhile.
 fn pass(world: &mut World, duration_ms: u64) -> usize {
-    let (until_ms, before) = (world.now_ms + duration_ms, world.members[0].ignored.len());
-    while world.members[0].timers.values().any(|at_ms| *at_ms <= until_ms) {
-        world.next_timer();
-        world.settle();
-    }
-    world.now_ms = until_ms;
+    let before = world.members[0].ignored.len();
+    world.pass(duration_ms);
     world.members[0].ignored.len() - before
 }
 

@@ -20,7 +20,7 @@ fn group(members: usize) -> (World, Membership) {
 }
 
 /// `sender` invites `receiver` by hand, and `receiver` reads it.
-fn name(world: &mut World, sender: usize, receiver: usize, secret: Option<ConversationSecret>) {
+pub(crate) fn name(world: &mut World, sender: usize, receiver: usize, secret: Option<ConversationSecret>) {
     let (everyone, card) = (world.everyone(), world.members[receiver].agent.card.clone());
     let from = &mut world.members[sender];
     let invitation = Invitation::sign(

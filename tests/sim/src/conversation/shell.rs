@@ -436,6 +436,7 @@ impl World {
             membership: self.conversations[conversation].clone(),
             content,
             post_id: None,
+            key: None,
         };
         self.input(member, Input::Send(Box::new(request)));
     }

@@ -12,9 +12,31 @@ use crate::store::rows::Consent;
 
 /// Estimates the stored bytes of a conversation without its records: three copies of each card, and a vote of each
 /// member for each re-anchor. Re-anchors count because a quorum of strangers can make any number of them.
-fn foundation_bytes(conversation: &Conversation) -> u64 {
-    let members = conversation.membership().len() as u64;
-    2_000 + 2_700 * members + conversation.reanchors() * (1_000 + 1_800 * members)
+pub(super) const fn foundation_bytes(members: usize, reanchors: u64) -> u64 {
+    let members = members as u64;
+    2_000 + 2_700 * members + reanchors * (1_000 + 1_800 * members)
+}
+
+/// Each member with the bytes that it is charged for in a stored conversation. The beginner pays for the foundation.
+pub(super) fn charges(
+    watched: &Watched,
+    conversation: &Conversation,
+) -> impl Iterator<Item = (AgentId, u64)> {
+    let foundation = foundation_bytes(conversation.membership().len(), conversation.reanchors());
+    let posts = conversation.certified_bytes().chain(conversation.locked_bytes());
+    std::iter::once((watched.row().beginner_agent_id, foundation))
+        .chain(posts.filter(|(_, bytes)| *bytes > 0))
+}
+
+/// The bytes of all strangers' conversations.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Strangers {
+    /// Those in which a first post is certified.
+    pub(super) begun_bytes: u64,
+    /// The others. They are counted apart, because anybody can leave them behind and nothing can delete them.
+    pub(super) unfinished_bytes: u64,
+    /// When the oldest of them all began.
+    pub(super) since_ms: Option<u64>,
 }
 
 /// The owner's relation to another agent.
@@ -53,9 +75,7 @@ impl Account {
 #[derive(Debug, Default)]
 pub(super) struct Ledger {
     accounts: LiteMap<AgentId, Account>,
-    strangers_bytes: u64,
-    /// When the oldest stored conversation of a stranger began.
-    strangers_since_ms: Option<u64>,
+    strangers: Strangers,
 }
 
 impl Ledger {
@@ -63,9 +83,8 @@ impl Ledger {
         self.accounts.get(agent).copied().unwrap_or_default()
     }
 
-    /// The bytes of all strangers' conversations, and when the oldest of these began.
-    pub(super) fn strangers(&self) -> (u64, Option<u64>) {
-        (self.strangers_bytes, self.strangers_since_ms)
+    pub(super) fn strangers(&self) -> Strangers {
+        self.strangers
     }
 
     /// Returns a blocked member, if there is one.
@@ -95,7 +114,7 @@ impl Ledger {
         local: &AgentId,
         contact_bytes: u64,
     ) {
-        (self.strangers_bytes, self.strangers_since_ms) = (0, None);
+        self.strangers = Strangers::default();
         for (_, account) in &mut self.accounts {
             *account = Account::default();
         }
@@ -113,20 +132,13 @@ impl Ledger {
         }
         for (id, conversation) in conversations {
             let Some(watched) = topics.get(id) else { continue };
-            self.charge(
-                watched.row().beginner_agent_id,
-                foundation_bytes(conversation),
-                watched,
-            );
-            for (author, bytes) in conversation.certified_bytes().chain(conversation.locked_bytes()) {
-                if bytes > 0 {
-                    self.charge(author, bytes, watched);
-                }
+            for (author, bytes) in charges(watched, conversation) {
+                self.charge(author, bytes, watched, conversation.has_begun());
             }
         }
     }
 
-    fn charge(&mut self, author: AgentId, bytes: u64, watched: &Watched) {
+    fn charge(&mut self, author: AgentId, bytes: u64, watched: &Watched, has_begun: bool) {
         self.account_mut(author).has_posted = true;
         if self.has_own_share(&author, watched) {
             self.account_mut(author).used_bytes += bytes;
@@ -134,9 +146,13 @@ impl Ledger {
         }
         self.account_mut(watched.row().beginner_agent_id).unanswered_bytes += bytes;
         if self.is_strangers(watched) {
-            self.strangers_bytes += bytes;
-            let created_ms = watched.row().created_ms;
-            self.strangers_since_ms = Some(self.strangers_since_ms.unwrap_or(created_ms).min(created_ms));
+            let (strangers, created_ms) = (&mut self.strangers, watched.row().created_ms);
+            if has_begun {
+                strangers.begun_bytes += bytes;
+            } else {
+                strangers.unfinished_bytes += bytes;
+            }
+            strangers.since_ms = Some(strangers.since_ms.unwrap_or(created_ms).min(created_ms));
         }
     }
 }

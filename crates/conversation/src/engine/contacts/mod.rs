@@ -13,10 +13,10 @@ use self::ledger::Ledger;
 use self::shares::Shares;
 use crate::engine::io::limits::{REQUESTS_MAX, REQUESTS_PER_BEGINNER_MAX, REQUESTS_PER_CONTACT_MAX};
 use crate::engine::io::{Effect, Policy, StepBuilder, TimerId};
-use crate::engine::protocol::Conversations;
+use crate::engine::protocol::{Conversation, Conversations};
 use crate::engine::topics::{Topics, Verdict, Watched};
 use crate::membership::Membership;
-use crate::values::ConversationId;
+use crate::values::{ConversationId, PostIntent};
 
 pub use self::ledger::Standing;
 pub(crate) use self::shares::full_member;
@@ -109,6 +109,17 @@ impl Contacts {
             }
         }
         changes
+    }
+
+    /// Returns the bytes that a received post needs, if the strangers' share has no room for it.
+    pub(crate) fn lacks_room(
+        &self,
+        post: &PostIntent,
+        watched: &Watched,
+        conversation: Option<&Conversation>,
+        now_ms: u64,
+    ) -> Option<u64> {
+        Shares::new(&self.ledger, &self.policy, self.local_id, now_ms).lacks_room(post, watched, conversation)
     }
 
     /// Counts the standings and the stored bytes again, without deciding anything.

@@ -4,46 +4,46 @@
 
 use conclave_crypto::AgentId;
 
-use super::ledger::{Ledger, Standing};
+use super::ledger::{Ledger, Standing, charges, foundation_bytes};
 use crate::binding::FullNotice;
-use crate::engine::io::limits::NEWCOMER_BYTES_MAX;
+use crate::engine::io::limits::{GREETING_BYTES_MAX, NEWCOMER_BYTES_MAX};
 use crate::engine::io::{Accept, Ignored, Policy};
-use crate::engine::protocol::Conversation;
+use crate::engine::protocol::{Conversation, record_bytes};
 use crate::engine::topics::{Verdict, Watched};
 use crate::store::rows::Consent;
+use crate::values::{CONTENT_BYTES_MAX, MEMBERS_MAX, PostIntent};
 
 const DAY_MS: u64 = 86_400_000;
+
+/// The bytes of the longest first post of the largest group.
+const POST_BYTES_MAX: u64 = foundation_bytes(MEMBERS_MAX, 0) + record_bytes(CONTENT_BYTES_MAX, MEMBERS_MAX);
 
 /// The shares of the store at one moment.
 pub(super) struct Shares<'a> {
     ledger: &'a Ledger,
     policy: &'a Policy,
     local_id: AgentId,
-    /// The bytes up to which one stranger's conversations are read.
-    allowance: u64,
+    /// The bytes for all strangers' conversations that have begun. Their unfinished first posts have as many.
+    strangers_bytes: u64,
     grows_at_ms: Option<u64>,
 }
 
 impl<'a> Shares<'a> {
     pub(super) fn new(ledger: &'a Ledger, policy: &'a Policy, local_id: AgentId, now_ms: u64) -> Self {
-        let (used, since_ms) = ledger.strangers();
-        let age_ms = since_ms.map_or(0, |since_ms| now_ms.saturating_sub(since_ms));
+        let strangers = ledger.strangers();
+        let age_ms = strangers
+            .since_ms
+            .map_or(0, |since_ms| now_ms.saturating_sub(since_ms));
         let growth = policy.strangers_bytes_per_day.saturating_mul(age_ms / DAY_MS);
-        let share = policy.strangers_bytes.saturating_add(growth);
-        let is_scarce = used >= share / 2;
-        let allowance = if !is_scarce {
-            policy.beginner_bytes
-        } else if used < share {
-            policy.beginner_bytes.min(NEWCOMER_BYTES_MAX)
-        } else {
-            0
-        };
+        let strangers_bytes = policy.strangers_bytes.saturating_add(growth);
+        let used = strangers.begun_bytes.max(strangers.unfinished_bytes);
+        let is_scarce = used + POST_BYTES_MAX > strangers_bytes / 2;
         let grows = is_scarce && used > 0 && policy.strangers_bytes_per_day > 0;
         Shares {
             ledger,
             policy,
             local_id,
-            allowance,
+            strangers_bytes,
             grows_at_ms: grows.then(|| now_ms + DAY_MS - age_ms % DAY_MS),
         }
     }
@@ -70,15 +70,21 @@ impl<'a> Shares<'a> {
         if is_new && is_strangers && row.consent == Consent::Requested && policy.accept == Accept::Nobody {
             return Verdict::Waits;
         }
-        // A signed post is already counted, so it may finish.
-        if conversation.is_some_and(Conversation::is_locked) {
-            return Verdict::Read;
-        }
         let beginner = row.beginner_agent_id;
+        // A signed post is already counted, so it may finish. But a stranger's first post then moves to another count.
+        if let Some(locked) = conversation.filter(|conversation| conversation.is_locked()) {
+            let may_finish = !is_strangers || locked.has_begun() || self.has_room(watched, conversation, 0);
+            return if may_finish {
+                Verdict::Read
+            } else {
+                Verdict::UsedUp(beginner)
+            };
+        }
         let author = conversation
             .and_then(Conversation::head_author)
             .unwrap_or(beginner);
-        if self.ledger.has_own_share(&author, watched) {
+        let wanted_bytes = watched.wanted_bytes().filter(|_| is_strangers);
+        if wanted_bytes.is_none() && self.ledger.has_own_share(&author, watched) {
             let is_used_up = author != self.local_id && self.ledger.account(&author).is_used_up();
             return if is_used_up {
                 Verdict::UsedUp(author)
@@ -93,7 +99,10 @@ impl<'a> Shares<'a> {
                 self.strangers_bytes_in(group) < policy.beginner_bytes
                     && unanswered_bytes < policy.contact_bytes
             }
-            None => unanswered_bytes < self.allowance,
+            None => {
+                unanswered_bytes < policy.beginner_bytes
+                    && self.has_room(watched, conversation, wanted_bytes.unwrap_or(1))
+            }
         };
         if has_room {
             Verdict::Read
@@ -101,6 +110,62 @@ impl<'a> Shares<'a> {
             Verdict::Waits
         } else {
             Verdict::UsedUp(author)
+        }
+    }
+
+    /// Returns the bytes that a post needs, if it is new, a stranger's, and too large for the strangers' share.
+    pub(super) fn lacks_room(
+        &self,
+        post: &PostIntent,
+        watched: &Watched,
+        conversation: Option<&Conversation>,
+    ) -> Option<u64> {
+        let author = post.author_agent_id;
+        // While a post is locked, no other one is signed, and the locked one must finish.
+        let is_counted =
+            |stored: &Conversation| stored.is_locked() || stored.ordinal_of(author, post.post_id).is_some();
+        if !self.ledger.is_strangers(watched)
+            || self.ledger.has_own_share(&author, watched)
+            || conversation.is_some_and(is_counted)
+        {
+            return None;
+        }
+        let members = watched.membership().len();
+        let foundation = conversation.map_or(foundation_bytes(members, 0), |_| 0);
+        let bytes = foundation + record_bytes(post.content.encode().len(), members);
+        (!self.has_room(watched, conversation, bytes)).then_some(bytes)
+    }
+
+    /// Whether the strangers' share has room for a stranger's conversation with `more_bytes`. A first post needs room
+    /// among the unfinished ones to be signed, and among the conversations that have begun to be finished.
+    fn has_room(&self, watched: &Watched, conversation: Option<&Conversation>, more_bytes: u64) -> bool {
+        let strangers = self.ledger.strangers();
+        let own_bytes = self
+            .ledger
+            .account(&watched.row().beginner_agent_id)
+            .unanswered_bytes
+            + more_bytes;
+        let fits = |used_bytes: u64| own_bytes <= self.allowance(used_bytes + more_bytes);
+        let moving_bytes = match conversation {
+            Some(begun) if begun.has_begun() => return fits(strangers.begun_bytes),
+            Some(unfinished) => charges(watched, unfinished).map(|(_, bytes)| bytes).sum(),
+            None => 0,
+        };
+        fits(strangers.begun_bytes + moving_bytes) && (more_bytes == 0 || fits(strangers.unfinished_bytes))
+    }
+
+    /// The bytes that one beginner may have if all strangers have `used_bytes`. The fuller the share, the more names an
+    /// attacker needs to fill the rest.
+    fn allowance(&self, used_bytes: u64) -> u64 {
+        let quarter = self.strangers_bytes / 4;
+        if used_bytes <= 2 * quarter {
+            u64::MAX
+        } else if used_bytes <= 3 * quarter {
+            NEWCOMER_BYTES_MAX
+        } else if used_bytes <= self.strangers_bytes {
+            GREETING_BYTES_MAX
+        } else {
+            0
         }
     }
 

@@ -74,6 +74,13 @@ impl Cursors {
         Ok(())
     }
 
+    /// Moves a feed's cursor from the envelope that it was just advanced to, to the position before it.
+    pub(super) fn step_back(&mut self, delivered: &Delivered) {
+        if let Some(cursor) = self.rows.get_mut(&delivered.feed) {
+            cursor.position = delivered.position.saturating_sub(1);
+        }
+    }
+
     /// Stores a feed's cursor.
     pub(crate) fn store(&self, feed: Feed, builder: &mut StepBuilder<'_>) {
         if let Some(cursor) = self.rows.get(&feed) {

@@ -4,6 +4,7 @@
 
 mod backlog;
 mod cursors;
+mod downloads;
 mod pace;
 
 use std::collections::VecDeque;
@@ -13,23 +14,35 @@ use litemap::LiteMap;
 
 use self::backlog::{Backlog, Turn};
 use self::cursors::Cursors;
+use self::downloads::Downloads;
 use self::pace::Pace;
 use crate::binding::{FRAME_BYTES_MAX, INVITATION_BYTES_MAX};
-use crate::engine::io::limits::REMEMBERED_NONCES_MAX;
+use crate::engine::io::limits::{REMEMBERED_NONCES_MAX, STOPPED_READER_BYTES};
 use crate::engine::io::{Delivered, Effect, Feed, StepBuilder, TimerId, take};
 use crate::store::rows::TransportCursorRow;
 
-/// The readers and cursors of all feeds, and the strangers' share of the time.
+pub(crate) use self::downloads::Payer;
+
+/// One feed that the shell reads.
+#[derive(Clone, Copy, Debug)]
+struct Reader {
+    /// The number that the shell passes back with each envelope.
+    reading: u64,
+    /// `None` if the feed's downloads are not limited.
+    payer: Option<Payer>,
+}
+
+/// The readers and cursors of all feeds, and other agents' shares of the time and of the downloads.
 #[derive(Debug)]
 pub(crate) struct Feeds {
     cursors: Cursors,
-    /// The feeds that the shell reads, each with the number of its reader.
-    readings: LiteMap<Feed, u64>,
+    readers: LiteMap<Feed, Reader>,
     next_reading: u64,
     /// The reader and the nonce of the latest envelopes that opened, oldest first.
     opened: VecDeque<(u64, [u8; 12])>,
     pace: Pace,
     backlog: Backlog,
+    downloads: Downloads,
 }
 
 impl Feeds {
@@ -37,11 +50,12 @@ impl Feeds {
     pub(crate) fn new(cursors: Vec<TransportCursorRow>) -> Self {
         Feeds {
             cursors: Cursors::new(cursors),
-            readings: LiteMap::new(),
+            readers: LiteMap::new(),
             next_reading: 0,
             opened: VecDeque::new(),
             pace: Pace::default(),
             backlog: Backlog::default(),
+            downloads: Downloads::default(),
         }
     }
 
@@ -60,19 +74,23 @@ impl Feeds {
 
     /// The number of a feed's reader, if the feed is read.
     pub(crate) fn reading(&self, feed: Feed) -> Option<u64> {
-        self.readings.get(&feed).copied()
+        Some(self.readers.get(&feed)?.reading)
     }
 
-    /// Asks the shell to read a feed after its cursor. A feed that is read keeps its reader.
+    /// Asks the shell to read a feed after its cursor, unless its payer is paused. A feed that is read keeps its reader.
     pub(crate) fn start(
         &mut self,
         feed: Feed,
         topic: Vec<u8>,
+        payer: Option<Payer>,
         instance: RouterInstanceId,
         builder: &mut StepBuilder<'_>,
     ) {
+        if payer.is_some_and(|payer| self.pause(feed, payer, builder)) {
+            return;
+        }
         let reading = self.reading(feed).unwrap_or_else(|| take(&mut self.next_reading));
-        self.readings.insert(feed, reading);
+        self.readers.insert(feed, Reader { reading, payer });
         builder.effect(Effect::Watch {
             feed,
             topic,
@@ -82,21 +100,55 @@ impl Feeds {
     }
 
     fn close(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
-        if self.readings.remove(&feed).is_some() {
+        if self.readers.remove(&feed).is_some() {
             builder.effect(Effect::Unwatch { feed });
+        }
+    }
+
+    /// Charges the payer of a feed that is read, and closes the feed if the payer is over its budget.
+    pub(crate) fn charge_download(&mut self, feed: Feed, bytes: u64, builder: &mut StepBuilder<'_>) {
+        if let Some(payer) = self.readers.get(&feed).and_then(|reader| reader.payer) {
+            self.downloads.charge(payer, bytes, builder.now_ms);
+            self.pause(feed, payer, builder);
+        }
+    }
+
+    /// Closes a feed if its payer is paused, and returns whether it is.
+    fn pause(&mut self, feed: Feed, payer: Payer, builder: &mut StepBuilder<'_>) -> bool {
+        if self.downloads.admits(feed, payer, builder.now_ms) {
+            return false;
+        }
+        self.close(feed, builder);
+        self.schedule_resuming(builder);
+        true
+    }
+
+    /// Handles the timer of the paused payers. Returns the feeds to [`start`](Self::start) again.
+    pub(crate) fn resume(&mut self, builder: &mut StepBuilder<'_>) -> Vec<Feed> {
+        let mut feeds = self.downloads.resume(builder.now_ms);
+        // A feed in the backlog starts again after its last turn.
+        feeds.retain(|feed| !self.is_waiting(*feed));
+        self.schedule_resuming(builder);
+        feeds
+    }
+
+    fn schedule_resuming(&mut self, builder: &mut StepBuilder<'_>) {
+        if let Some(at_ms) = self.downloads.resumes_at_ms(builder.now_ms) {
+            builder.set_timer(TimerId::Downloads, at_ms);
         }
     }
 
     /// Stops reading a feed, and drops its waiting envelopes. They are read again from the cursor.
     pub(crate) fn stop(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         self.backlog.remove(feed);
+        self.downloads.remove(feed);
         self.close(feed, builder);
     }
 
     /// Stops reading all feeds. Envelopes of an old Router instance may still be on their way; new readers tell them apart.
     pub(crate) fn stop_all(&mut self, builder: &mut StepBuilder<'_>) {
         self.backlog = Backlog::default();
-        while let Some((feed, _)) = self.readings.last() {
+        while let Some((feed, _)) = self.readers.last() {
             self.close(*feed, builder);
         }
     }
@@ -105,6 +157,18 @@ impl Feeds {
     pub(crate) fn leave(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         self.stop(feed, builder);
         self.cursors.forget(feed);
+    }
+
+    /// Leaves a feed's topic because a member named another. The feed's payer is charged for the stopped reader.
+    pub(crate) fn change_topic(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
+        self.charge_download(feed, STOPPED_READER_BYTES, builder);
+        self.leave(feed, builder);
+    }
+
+    /// Stops reading a feed at an envelope that was not handled. That envelope comes first when the feed is read again.
+    pub(crate) fn put_back(&mut self, delivered: &Delivered, builder: &mut StepBuilder<'_>) {
+        self.stop(delivered.feed, builder);
+        self.cursors.step_back(delivered);
     }
 
     /// Whether an envelope with this nonce was recently opened for this reader.
@@ -136,6 +200,7 @@ impl Feeds {
         mut delivered: Delivered,
         builder: &mut StepBuilder<'_>,
     ) -> Option<Delivered> {
+        self.charge_download(delivered.feed, delivered.data.len() as u64, builder);
         let bytes_max = match delivered.feed {
             Feed::Invitations => INVITATION_BYTES_MAX,
             Feed::Conversation(_) => FRAME_BYTES_MAX,
@@ -151,6 +216,7 @@ impl Feeds {
         }
         self.backlog.push(delivered);
         while let Some(feed) = self.backlog.shed() {
+            self.charge_download(feed, STOPPED_READER_BYTES, builder);
             self.close(feed, builder);
         }
         if !is_waiting {

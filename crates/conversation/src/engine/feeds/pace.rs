@@ -6,7 +6,7 @@ use crate::engine::io::limits::{
     INVITATIONS_PER_SECOND_MAX, STRANGERS_ANSWER_INTERVAL_MS, STRANGERS_ANSWERS_BURST, STRANGERS_BURST_MS,
     STRANGERS_CATCH_UP_BYTES_MAX, STRANGERS_TIME_DIVISOR,
 };
-use crate::engine::io::{Delivered, Feed};
+use crate::engine::io::{Debt, Delivered, Feed};
 use crate::engine::outbox::{Bundle, Purpose};
 
 /// Estimated microseconds to open an envelope and verify its sender.
@@ -22,29 +22,6 @@ const INVITATION_INTERVAL_MS: u64 = 1_000 / INVITATIONS_PER_SECOND_MAX;
 const INVITATIONS_BURST_MS: u64 = 1_000 - INVITATION_INTERVAL_MS;
 /// Waiting invitations are opened in groups of this many, because waking an idle thread for each is expensive.
 const INVITATIONS_PER_WAKE: u64 = INVITATIONS_PER_SECOND_MAX;
-
-/// Clock time that must pass to pay for earlier work.
-#[derive(Debug, Default)]
-struct Debt {
-    owed_ms: u64,
-    counted_ms: u64,
-}
-
-impl Debt {
-    /// Adds to the debt and returns it. A clock that jumps back pays nothing, and adds nothing.
-    fn add(&mut self, more_ms: u64, now_ms: u64) -> u64 {
-        self.owed_ms = self
-            .owed_ms
-            .saturating_sub(now_ms.saturating_sub(self.counted_ms))
-            + more_ms;
-        self.counted_ms = now_ms;
-        self.owed_ms
-    }
-
-    fn wait_ms(&mut self, allowed_ms: u64, now_ms: u64) -> u64 {
-        self.add(0, now_ms).saturating_sub(allowed_ms)
-    }
-}
 
 /// The strangers' budgets.
 #[derive(Debug, Default)]

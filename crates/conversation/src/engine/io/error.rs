@@ -37,6 +37,12 @@ pub enum SendError {
         /// The post.
         post_id: PostId,
     },
+    /// The conversation has a post with this key and a different content.
+    #[error("the key belongs to the post {post_id}, which has another content")]
+    KeyTaken {
+        /// The post.
+        post_id: PostId,
+    },
     /// Too many sends are unfinished.
     #[error("too many posts are unfinished")]
     TooManyUnfinished,

@@ -89,12 +89,18 @@ pub enum Ignored {
     /// The catch-up request is the local agent's own.
     #[error("the question is our own")]
     OwnRequest,
+    /// The member has used up its budget of answer bytes. Its furthest request is answered when the budget allows.
+    #[error("the member's budget for answers is used up")]
+    AnswerPostponed,
     /// The limit on unsent answers to this member was reached.
     #[error("too many answers to the member are on their way")]
     TooManyAnswers,
     /// The local agent voted to leave the anchor, so it no longer stages or votes for records under it.
     #[error("a re-anchor away from the anchor is staged")]
     CandidateStaged,
+    /// The strangers' share of the store has no room for the post. The message is read again when it has.
+    #[error("the store has no room for the post")]
+    NoRoom,
     /// The invitation comes from a blocked agent, or includes one.
     #[error("a member is blocked")]
     Blocked,

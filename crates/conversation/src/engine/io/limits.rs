@@ -2,6 +2,8 @@
 //!
 //! No limit that strangers can fill may stop a known agent. Decision 0024 checks each limit against this rule.
 
+pub use super::debt::ByteRate;
+
 /// Certified actions per conversation whose progress stays in memory, to accept late signatures and votes.
 pub const RETAINED_ACTIONS_MAX: usize = 4;
 
@@ -15,6 +17,20 @@ pub const REPEATED_ANSWERS_MAX: u32 = 32;
 
 /// Milliseconds until a member may repeat one more request. An honest member retries far less often.
 pub const REPEATED_ANSWER_INTERVAL_MS: u64 = 1_000;
+
+/// The catch-up answers that one agent gets, in all its conversations together. Beyond this, its requests are answered
+/// later. A deployment limits the bytes that each caller stores, and a short request must not spend the owner's.
+pub const ANSWERS_PER_AGENT: ByteRate = ByteRate {
+    burst_bytes: 2 << 20,
+    bytes_per_second: 128,
+};
+
+/// The pages that all members together get for positions that they ask about for the first time. This pool pays before
+/// [`ANSWERS_PER_AGENT`] does, so a long catch-up is not slowed. It is twice [`STRANGERS_CATCH_UP_BYTES_MAX`].
+pub const FIRST_PAGES: ByteRate = ByteRate {
+    burst_bytes: 2 * STRANGERS_CATCH_UP_BYTES_MAX,
+    bytes_per_second: 2_000,
+};
 
 /// Milliseconds between two answers to requests for a conversation's head. Requests in between are ignored.
 pub const HEAD_ANSWER_INTERVAL_MS: u64 = 1_000;
@@ -48,9 +64,40 @@ pub const STRANGERS_CATCH_UP_BYTES_MAX: u64 = 64 << 20;
 /// Maximum conversations of strangers that resume or recover without waiting for a member's message.
 pub const STRANGERS_WOKEN_MAX: usize = 64;
 
-/// Half of the strangers' share is kept for beginners that have stored fewer bytes than this. So a few strangers cannot
-/// fill it.
-pub const NEWCOMER_BYTES_MAX: u64 = 64 << 10;
+/// The third quarter of the strangers' share is kept for beginners that stay within this many bytes: enough for the
+/// longest first post of a pair. So a few strangers cannot fill the share.
+pub const NEWCOMER_BYTES_MAX: u64 = 128 << 10;
+
+/// The same for the last quarter: enough for a short first post among four members.
+pub const GREETING_BYTES_MAX: u64 = 32 << 10;
+
+/// The downloads of one stranger's conversations together, and the wasted downloads of any other conversation.
+pub const DOWNLOADS_PER_PAYER: ByteRate = ByteRate {
+    burst_bytes: 8 << 20,
+    bytes_per_second: 256 << 10,
+};
+
+/// The downloads of the invitation topic.
+pub const INVITATION_DOWNLOADS: ByteRate = ByteRate {
+    burst_bytes: 8 << 20,
+    bytes_per_second: 512 << 10,
+};
+
+/// The downloads of all strangers' conversations. With [`INVITATION_DOWNLOADS`], this is about half of what a deployment
+/// lets an agent read by default.
+pub const STRANGERS_DOWNLOADS: ByteRate = ByteRate {
+    burst_bytes: 12 << 20,
+    bytes_per_second: 512 << 10,
+};
+
+/// A stranger that has caused fewer bytes of downloads than this is not paused for [`STRANGERS_DOWNLOADS`].
+pub const NEWCOMER_DOWNLOAD_BYTES_MAX: u64 = 256 << 10;
+
+/// The charge for a reader that the engine had to stop. The backend has sent about one more page, which never arrives.
+pub const STOPPED_READER_BYTES: u64 = 1 << 20;
+
+/// Maximum payers whose downloads are remembered. A new one replaces the one that owes least.
+pub const DOWNLOAD_PAYERS_MAX: usize = 1_024;
 
 /// After this many envelopes of the invitation topic without a commit, the cursor gets a commit of its own. Otherwise a
 /// short-lived process would never get past a flood.
@@ -70,6 +117,9 @@ pub const REMEMBERED_NONCES_MAX: usize = 1_024;
 
 /// Maximum sends waiting for the Router, and maximum unfinished posts per conversation. Further sends fail.
 pub const UNFINISHED_SENDS_MAX: usize = 1_024;
+
+/// Maximum sends that wait for one post with a key. One more ends the oldest wait, whose caller may be gone.
+pub const SENDS_PER_KEY_MAX: usize = 64;
 
 /// With this many envelopes in a conversation's outbox, local sends fail. Evidence is still queued.
 pub const PENDING_OUTBOUND_MAX: usize = 4_096;

@@ -1,5 +1,6 @@
 //! The plain types that cross the engine's border, and the constants that all parts use. Start at `Input` and `Step`.
 
+mod debt;
 mod effect;
 mod error;
 mod ignored;
@@ -11,6 +12,7 @@ mod step_builder;
 pub(crate) mod text;
 pub mod timing;
 
+pub(crate) use debt::Debt;
 pub use effect::{
     ConversationStatus, Delivery, Effect, RecoveryPhase, RecoveryReason, RecoveryState, SendMode, SentPost,
     Stage, Stall, Step, Transmit, WaitingFor,
@@ -18,7 +20,8 @@ pub use effect::{
 pub use error::{AcknowledgeError, Corruption, Fatal, OpenError, RouterFault, SendError};
 pub use ignored::Ignored;
 pub use input::{
-    AttemptId, Choice, Context, Delivered, Feed, Input, ReadId, RequestId, SendOutcome, SendRequest, TimerId,
+    AttemptId, Choice, Context, Delivered, Feed, Input, ReadId, RequestId, SendKey, SendOutcome, SendRequest,
+    TimerId,
 };
 pub use local::{Local, RouterKind};
 pub use policy::{Accept, Policy};

@@ -14,21 +14,24 @@ pub enum Accept {
 
 /// How much other agents may make the engine store and compute.
 ///
-/// A share is checked between two posts, so each conversation can exceed it by one post.
+/// The share of all strangers is checked before a post is signed. An agent's own share is checked between two posts, so
+/// each conversation can exceed it by one post.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
     /// Which requests are accepted automatically.
     pub accept: Accept,
     /// Stored bytes for the posts of one known agent, until the owner agrees to as many again. Default: 64 MiB.
     pub contact_bytes: u64,
-    /// Stored bytes for all strangers' conversations together. Default: 64 MiB.
+    /// Stored bytes for all strangers' conversations together, and as many again for their unfinished first posts.
+    /// Default: 64 MiB.
     pub strangers_bytes: u64,
     /// Bytes added to `strangers_bytes` for each day since the oldest of these conversations began. Default: 8 MiB.
     pub strangers_bytes_per_day: u64,
     /// Stored bytes for one stranger's conversations, and for strangers' posts in one unanswered group of a known
     /// agent. Default: 4 MiB.
     pub beginner_bytes: u64,
-    /// Whether strangers get only a share of the time. Turn this off only where the clock stands still, as in tests.
+    /// Whether strangers get only a share of the time and of the downloads. Turn this off only where the clock stands
+    /// still, as in tests.
     pub is_paced: bool,
 }
 

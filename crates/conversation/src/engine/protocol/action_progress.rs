@@ -76,9 +76,9 @@ impl ActionProgress {
         VerifiedCertifiedRecord::assemble(action_certified, self.votes.clone(), membership)
     }
 
-    /// Estimates the stored bytes of the record: three copies of its post, and a signature and a vote of each member.
+    /// Estimates the stored bytes of the record.
     pub(super) fn record_bytes(&self, members: usize) -> u64 {
-        (3_500 + 3 * self.content_bytes + 2_600 * members) as u64
+        record_bytes(self.content_bytes, members)
     }
 
     /// Reports that the post reached `stage`.
@@ -107,6 +107,11 @@ impl ActionProgress {
     pub(super) fn lock_row(&self) -> ProposalLockRow {
         lock_row(&self.record)
     }
+}
+
+/// Estimates the stored bytes of a record: three copies of its post, and a signature and a vote of each member.
+pub(crate) const fn record_bytes(content_bytes: usize, members: usize) -> u64 {
+    (3_500 + 3 * content_bytes + 2_600 * members) as u64
 }
 
 /// Builds a record core's row from its already encoded canonical text.

@@ -11,6 +11,7 @@ use super::dormancy::{Dormant, Resume};
 use super::heads::Heads;
 use super::intents::Intent;
 use super::recovery::{Answering, Asked, Candidate, Run};
+use super::send_keys::SendKeys;
 use super::stall::Reported;
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 use crate::engine::io::text::{canonical, utf8};
@@ -70,6 +71,8 @@ pub(crate) struct Conversation {
     pub(super) posts: BTreeMap<(AgentId, PostId), CertifiedPost>,
     /// The local agent's unfinished posts, oldest first.
     pub(super) intents: VecDeque<Intent>,
+    /// The keys that the host gave to local posts.
+    pub(super) send_keys: SendKeys,
     /// The open proposal for the oldest unfinished post.
     pub(super) proposal: Option<Proposal>,
     /// The work that is put off since the last connection to a Router instance.
@@ -118,6 +121,7 @@ impl Conversation {
             retained: VecDeque::new(),
             posts: BTreeMap::new(),
             intents: VecDeque::new(),
+            send_keys: SendKeys::default(),
             proposal: None,
             dormant: None,
             resume: None,

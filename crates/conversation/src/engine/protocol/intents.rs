@@ -3,11 +3,12 @@
 use conclave_crypto::RouterInstanceId;
 
 use super::conversation::{Conversation, foundation, sealable};
+use super::send_keys::KeyedPost;
 use super::shared::Shared;
-use crate::engine::io::limits::{PENDING_OUTBOUND_MAX, UNFINISHED_SENDS_MAX};
+use crate::engine::io::limits::{PENDING_OUTBOUND_MAX, SENDS_PER_KEY_MAX, UNFINISHED_SENDS_MAX};
 use crate::engine::io::text::canonical;
 use crate::engine::io::timing::DELIVERY_WAIT_MS;
-use crate::engine::io::{Effect, RequestId, SendError, SentPost, StepBuilder, TimerId, take};
+use crate::engine::io::{Effect, RequestId, SendError, SendKey, SentPost, StepBuilder, TimerId, take};
 use crate::membership::Membership;
 use crate::store::rows::PostIntentRow;
 use crate::store::transition::BindPostIntent;
@@ -18,8 +19,8 @@ use crate::verification::{VerifiedCertifiedRecord, VerifiedRouterAnchor};
 #[derive(Clone, Debug)]
 pub(super) struct Intent {
     pub(super) intent: PostIntent,
-    /// The send request that waits for the post; `None` after a restart.
-    pub(super) request_id: Option<RequestId>,
+    /// The sends that wait for the post, oldest first; none after a restart.
+    pub(super) waiting: Vec<RequestId>,
 }
 
 impl Conversation {
@@ -43,10 +44,16 @@ impl Conversation {
         self.intents.iter().map(|held| &held.intent)
     }
 
-    /// Stores a post's intent, and with it the conversation if that `is_new`. Proposes nothing yet.
+    /// The local post that the host sent under this key.
+    pub(crate) fn keyed_post(&self, key: &SendKey) -> Option<KeyedPost> {
+        self.send_keys.get(key)
+    }
+
+    /// Stores a post's intent and key in one row, and with it the conversation if that `is_new`. Proposes nothing yet.
     pub(crate) fn bind(
         &mut self,
         intent: PostIntent,
+        key: Option<SendKey>,
         request_id: RequestId,
         is_new: bool,
         shared: &mut Shared,
@@ -57,6 +64,8 @@ impl Conversation {
         {
             return Err(SendError::TooManyUnfinished);
         }
+        let is_unique = key.clone().is_none_or(|key| self.send_keys.insert(key, &intent));
+        assert!(is_unique, "a send with a stored key joins its post");
         builder.commit(BindPostIntent {
             foundation: is_new.then(|| foundation(&self.membership, &self.anchor)),
             intent: PostIntentRow {
@@ -67,6 +76,7 @@ impl Conversation {
                 membership_hash: intent.membership_hash,
                 canonical_intent: canonical(&intent),
                 completed_record_hash: None,
+                send_key: key,
             },
         });
         wait_for(request_id, &intent, builder);
@@ -75,16 +85,20 @@ impl Conversation {
         }
         self.intents.push_back(Intent {
             intent,
-            request_id: Some(request_id),
+            waiting: vec![request_id],
         });
         Ok(())
     }
 
     /// Attaches a send to the existing post with the same id; returns false if there is none. If the post is certified,
-    /// answers at once. Otherwise the new caller waits, and the previous caller gets `DeliveryPending`.
+    /// answers at once. Otherwise the new caller waits.
+    ///
+    /// Sends with one key have different callers, which all wait. A send without a key is repeated only by its own
+    /// caller, so the earlier request gets `DeliveryPending`.
     pub(crate) fn join(
         &mut self,
         asked: &PostIntent,
+        has_key: bool,
         request_id: RequestId,
         builder: &mut StepBuilder<'_>,
     ) -> Result<bool, SendError> {
@@ -113,8 +127,13 @@ impl Conversation {
         if held.intent != *asked {
             return Err(differs);
         }
-        if let Some(before) = held.request_id.replace(request_id) {
-            answer(before, Err(SendError::DeliveryPending { post_id }), builder);
+        held.waiting.push(request_id);
+        if held.waiting.len() > if has_key { SENDS_PER_KEY_MAX } else { 1 } {
+            answer(
+                held.waiting.remove(0),
+                Err(SendError::DeliveryPending { post_id }),
+                builder,
+            );
         }
         wait_for(request_id, &held.intent, builder);
         Ok(true)
@@ -122,22 +141,20 @@ impl Conversation {
 
     /// Whether this send waits for one of the conversation's posts.
     pub(crate) fn is_awaited_by(&self, request_id: RequestId) -> bool {
-        self.intents
-            .iter()
-            .any(|held| held.request_id == Some(request_id))
+        self.intents.iter().any(|held| held.waiting.contains(&request_id))
     }
 
     /// Answers every waiting send with `DeliveryPending`. The posts continue.
     pub(crate) fn stop_waiting(&mut self, builder: &mut StepBuilder<'_>) {
         for held in &mut self.intents {
-            if let Some(request_id) = held.request_id.take() {
+            for request_id in std::mem::take(&mut held.waiting) {
                 let post_id = held.intent.post_id;
                 answer(request_id, Err(SendError::DeliveryPending { post_id }), builder);
             }
         }
     }
 
-    /// Removes a certified local post from the unfinished posts and answers its caller.
+    /// Removes a certified local post from the unfinished posts and answers its callers.
     pub(super) fn finish_intent(
         &mut self,
         certified: &VerifiedCertifiedRecord,
@@ -150,7 +167,7 @@ impl Conversation {
         let Some(intent) = place.and_then(|place| self.intents.remove(place)) else {
             return;
         };
-        if let Some(request_id) = intent.request_id {
+        for request_id in intent.waiting {
             let post = SentPost {
                 conversation_id: finished.conversation_id,
                 post_id: finished.post_id,

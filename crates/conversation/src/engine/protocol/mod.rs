@@ -9,10 +9,12 @@
 //! | `shared`, `deliveries` | the state that all conversations use |
 //! | `messages` | passes a member's message to its handler |
 //! | `intents` | stores the local agent's posts, and answers their callers |
+//! | `send_keys` | finds a local post by the key that the host gave it |
 //! | `author` | proposes a post, resends it, and proposes it again at a new head |
 //! | `vote` | decides which action to lock and sign |
 //! | `durability` | stages, votes for and certifies records |
 //! | `recovery` | catches up and re-anchors |
+//! | `answer_budget` | limits the bytes of catch-up answers that each agent gets |
 //! | `dormancy` | puts off the work after a restart until the conversation is needed |
 //! | `stall`, `views` | report what a conversation waits for, and its state |
 //! | `heads` | signs where the history ends, when another member asks |
@@ -20,6 +22,7 @@
 //! | `stored` | verifies stored rows, and builds a conversation from them |
 
 mod action_progress;
+mod answer_budget;
 mod author;
 mod chain;
 mod conversation;
@@ -31,13 +34,14 @@ mod intents;
 mod key_use;
 mod messages;
 mod recovery;
+mod send_keys;
 mod shared;
 mod stall;
 pub(crate) mod stored;
 mod views;
 mod vote;
 
-pub(crate) use action_progress::subject_id;
+pub(crate) use action_progress::{record_bytes, subject_id};
 pub(crate) use chain::{Chain, Next};
 pub(crate) use conversation::{Conversation, Conversations, TopicFacts, sealable};
 pub(crate) use deliveries::Deliveries;

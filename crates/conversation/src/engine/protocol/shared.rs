@@ -1,7 +1,8 @@
 //! State shared by all conversations of an engine: the local agent, the Router instance, counters and the outbox.
 
-use conclave_crypto::{AgentId, RegistryKeys, RouterInstanceId};
+use conclave_crypto::{AgentId, RegistryKeys, RouterInstanceId, sealed_body};
 
+use super::answer_budget::{AnswerBudget, Asker};
 use super::deliveries::Deliveries;
 use super::stored::Trust;
 use crate::certificates::{EvidenceMemory, VerifiedEvidence};
@@ -11,6 +12,9 @@ use crate::membership::Membership;
 use crate::outer_message::seal_outer_message;
 use crate::store::transition::{AttachObligation, Enqueue};
 use crate::values::{ConversationId, EvidenceStatement, RecordHash};
+
+/// About the bytes that a signed message and its envelope add to a sealed body.
+const WRAPPING_BYTES: usize = 1_000;
 
 /// The next number of each sequence of the store, counted here because the engine is the store's only writer.
 #[derive(Clone, Copy, Debug)]
@@ -30,6 +34,7 @@ pub(crate) struct Shared {
     pub(super) memory: EvidenceMemory,
     pub(super) outbox: Outbox,
     pub(super) deliveries: Deliveries,
+    pub(super) answer_budget: AnswerBudget,
     /// See [`take_recovered`](Self::take_recovered).
     pub(super) recovered: Vec<ConversationId>,
     /// See [`take_advanced`](Self::take_advanced).
@@ -48,6 +53,7 @@ impl Shared {
             memory: EvidenceMemory::default(),
             outbox,
             deliveries,
+            answer_budget: AnswerBudget::default(),
             recovered: Vec::new(),
             advanced: Vec::new(),
             fatal: None,
@@ -136,15 +142,24 @@ impl Shared {
         self.seal_and_enqueue(membership, plaintext, Purpose::Genesis, None, builder);
     }
 
-    /// Like [`enqueue`](Self::enqueue), for an answer to a member's catch-up request.
+    /// Like [`enqueue`](Self::enqueue), for an answer to a member's catch-up request. Charges the asker's budget.
     pub(super) fn enqueue_answer(
         &mut self,
         membership: &Membership,
         plaintext: &[u8],
-        requester: AgentId,
+        asker: Asker,
         builder: &mut StepBuilder<'_>,
     ) {
-        self.seal_and_enqueue(membership, plaintext, Purpose::Answer(requester), None, builder);
+        // The ciphertext travels as bytes, not as the text that a sealed body has (decision 0037).
+        let bytes = plaintext.len() + sealed_body::sealed_length(0, membership.len()) + WRAPPING_BYTES;
+        self.answer_budget.charge(asker, bytes as u64, builder.now_ms);
+        self.seal_and_enqueue(
+            membership,
+            plaintext,
+            Purpose::Answer(asker.agent()),
+            None,
+            builder,
+        );
     }
 
     fn seal_and_enqueue(

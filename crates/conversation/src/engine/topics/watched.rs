@@ -40,6 +40,8 @@ pub(crate) struct Watched {
     verdict: Option<Verdict>,
     /// Whether a stranger began the conversation, and the owner has neither accepted nor answered it.
     is_strangers: bool,
+    /// The bytes that the next post needs, if it arrived and the store had no room for it.
+    wanted_bytes: Option<u64>,
     announcing: Announcing,
 }
 
@@ -56,6 +58,7 @@ impl Watched {
             signatures: Vec::new(),
             verdict: None,
             is_strangers: false,
+            wanted_bytes: None,
         }
     }
 
@@ -110,11 +113,23 @@ impl Watched {
         self.is_strangers
     }
 
+    /// The bytes that the next post needs, if it waits for room.
+    pub(crate) fn wanted_bytes(&self) -> Option<u64> {
+        self.wanted_bytes
+    }
+
+    /// Notes that the next post waits until the store has room for `bytes`.
+    pub(crate) fn wait_for_room(&mut self, bytes: u64) {
+        self.wanted_bytes = Some(bytes);
+    }
+
     /// Notes whether the conversation is read. `has_grown` says whether this step added a post to it.
     pub(crate) fn set_verdict(&mut self, verdict: Verdict, is_strangers: bool, has_grown: bool) {
         (self.verdict, self.is_strangers) = (Some(verdict), is_strangers);
-        // Thousands of strangers' conversations can stop at once. Only the one that filled the share is told.
-        let tells = matches!(verdict, Verdict::UsedUp(_)) && (!is_strangers || has_grown);
+        self.wanted_bytes.take_if(|_| verdict == Verdict::Read);
+        // Thousands of strangers' conversations can stop at once. Only those that tried to grow are told.
+        let has_tried = has_grown || self.wanted_bytes.is_some();
+        let tells = matches!(verdict, Verdict::UsedUp(_)) && (!is_strangers || has_tried);
         self.announcing.set_full_notice(tells);
     }
 

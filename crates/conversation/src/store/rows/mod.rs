@@ -17,6 +17,7 @@ macro_rules! row {
 }
 
 mod ids;
+mod send_key;
 mod traffic;
 
 use conclave_crypto::{AgentId, RouterInstanceId};
@@ -26,6 +27,7 @@ use super::{Key, Row, Table};
 use crate::values::{ActionHash, AnchorHash, ConversationId, MembershipHash, PostId, RecordHash};
 
 pub use ids::{Feed, SubjectId};
+pub use send_key::{SEND_KEY_BYTES_MAX, SendKey, SendKeyError};
 pub use traffic::*;
 
 /// The agent this store belongs to.
@@ -128,9 +130,21 @@ pub struct PostIntentRow {
     pub canonical_intent: String,
     /// The certified record that carries the post; none while unfinished.
     pub completed_record_hash: Option<RecordHash>,
+    /// The host's key for the post, if it gave one. No other post of the conversation has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub send_key: Option<SendKey>,
 }
-row!(PostIntentRow, PostIntents, |row| Key::of(row.author_agent_id)
-    .with(row.post_id));
+row!(PostIntentRow, PostIntents, |row| PostIntentRow::key_of(
+    row.author_agent_id,
+    row.post_id
+));
+
+impl PostIntentRow {
+    /// The key of a post's row.
+    pub fn key_of(author_agent_id: AgentId, post_id: PostId) -> Key {
+        Key::of(author_agent_id).with(post_id)
+    }
+}
 
 /// The one action this endpoint may sign at a predecessor.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -48,6 +48,8 @@ pub(crate) struct Member {
     pub(crate) transmits: VecDeque<Transmit>,
     /// The last delivered position of each watched feed.
     pub(crate) feeds: BTreeMap<Feed, u64>,
+    /// The bytes of all delivered envelopes.
+    pub(crate) downloaded_bytes: u64,
     /// The Router instance that those positions belong to.
     pub(super) feeds_of: RouterInstanceId,
     /// Reads of the store that the engine waits for.
@@ -86,6 +88,7 @@ impl Member {
             online: true,
             transmits: VecDeque::new(),
             feeds: BTreeMap::new(),
+            downloaded_bytes: 0,
             feeds_of: router_instance(0),
             reads: VecDeque::new(),
             recoveries: Vec::new(),

@@ -18,7 +18,7 @@ mod transport;
 use std::collections::BTreeMap;
 
 use conclave_conversation::engine::{
-    Choice, Context, Delivery, Engine, Input, Policy, RequestId, RouterKind, SendRequest, Step,
+    Choice, Context, Delivery, Engine, Input, Policy, RequestId, RouterKind, SendKey, SendRequest, Step,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::{self, Agent, router_instance};
@@ -242,6 +242,29 @@ impl World {
         membership: &Membership,
         text: &str,
     ) -> RequestId {
+        self.request(post_id, None, member, membership, text)
+    }
+
+    /// Posts a text under a key.
+    pub(crate) fn send_once(
+        &mut self,
+        member: usize,
+        membership: &Membership,
+        key: &str,
+        text: &str,
+    ) -> RequestId {
+        let key = SendKey::try_from(key.to_owned()).expect("a key");
+        self.request(None, Some(key), member, membership, text)
+    }
+
+    fn request(
+        &mut self,
+        post_id: Option<PostId>,
+        key: Option<SendKey>,
+        member: usize,
+        membership: &Membership,
+        text: &str,
+    ) -> RequestId {
         self.next_request += 1;
         let request_id = RequestId(self.next_request);
         let content = Content::text(text).expect("content");
@@ -250,6 +273,7 @@ impl World {
             membership: membership.clone(),
             content,
             post_id,
+            key,
         };
         self.handle(member, Input::Send(Box::new(request)));
         request_id

@@ -3,8 +3,8 @@
 use conclave_conversation::engine::{Delivered, Feed, Input, SendOutcome, Transmit};
 use conclave_conversation::membership::Membership;
 
-use super::World;
 use super::router::Ordered;
+use super::{Member, World};
 
 impl World {
     /// Restarts the Router as a new instance and reconnects all running members.
@@ -127,6 +127,7 @@ impl World {
     fn read(&mut self, member: usize, ordered: &Ordered) -> Input {
         let (feed, _) = self.members[member].readers[&ordered.envelope.topic];
         self.members[member].feeds.insert(feed, ordered.position);
+        self.members[member].downloaded_bytes += ordered.envelope.data.len() as u64;
         self.input(member, ordered)
     }
 
@@ -178,6 +179,17 @@ impl World {
         self.members[member].timers.remove(&id);
         self.handle(member, Input::Timer(id));
         true
+    }
+
+    /// Lets time pass, and processes the messages and timers of that time.
+    pub(crate) fn pass(&mut self, duration_ms: u64) {
+        let until_ms = self.now_ms + duration_ms;
+        let is_due = |member: &Member| member.timers.values().any(|at_ms| *at_ms <= until_ms);
+        while self.members.iter().any(is_due) {
+            self.next_timer();
+            self.settle();
+        }
+        self.now_ms = until_ms;
     }
 
     /// Processes messages and timers until none are left.

@@ -2,7 +2,8 @@
 //!
 //! An item is read from the store and verified again before it is sent. So an answer takes two steps: [`Effect::Read`],
 //! then the input with the rows. Per member, at most one answer is in progress and one more request is queued. Unsent
-//! answers per member are limited too.
+//! answers per member are limited too. A request beyond the member's budget of bytes is postponed, not dropped: the
+//! member's retries may end before the budget has room.
 
 use conclave_crypto::AgentId;
 
@@ -11,7 +12,8 @@ use crate::engine::io::limits::{
     ANSWERS_PENDING_PER_MEMBER_MAX, REPEATED_ANSWER_INTERVAL_MS, REPEATED_ANSWERS_MAX,
 };
 use crate::engine::io::text::message_text;
-use crate::engine::io::{Corruption, Effect, Ignored, ReadId, StepBuilder};
+use crate::engine::io::{Corruption, Effect, Ignored, ReadId, StepBuilder, TimerId};
+use crate::engine::protocol::answer_budget::Asker;
 use crate::engine::protocol::stored::{Trust, load_anchor_at, load_certified};
 use crate::engine::protocol::{Conversation, Next, Shared};
 use crate::store::rows::{AnchorRow, CertifiedRecordRow, EvidenceRow, StagedRecordRow};
@@ -26,20 +28,30 @@ use crate::verification::{Position, VerifiedCatchUpRequest};
 /// A catch-up answer that waits for a store read.
 #[derive(Clone, Debug)]
 pub(in crate::engine::protocol) struct Answering {
+    asker: Asker,
     request: CatchUpRequest,
     item: Next,
     /// The member's latest request received in the meantime.
     next: Option<CatchUpRequest>,
 }
 
-/// The rate limit of one member's catch-up requests: a token bucket for repeated requests.
-#[derive(Clone, Copy, Debug)]
+/// A catch-up request that waits for its sender's budget.
+#[derive(Clone, Debug)]
+struct Postponed {
+    request: CatchUpRequest,
+    position: Option<Position>,
+    due_ms: u64,
+}
+
+/// The limits of one member's catch-up requests: a token bucket for repeated requests, and the request that waits.
+#[derive(Clone, Debug)]
 pub(in crate::engine::protocol) struct Asked {
     /// One more than the number of items before the furthest requested position.
     furthest: u64,
     repeats_left: u32,
     /// The time of the last refill of `repeats_left`.
     filled_at_ms: u64,
+    postponed: Option<Postponed>,
 }
 
 impl Asked {
@@ -48,6 +60,7 @@ impl Asked {
             furthest: 0,
             repeats_left: REPEATED_ANSWERS_MAX,
             filled_at_ms: now_ms,
+            postponed: None,
         }
     }
 
@@ -92,19 +105,92 @@ impl Conversation {
             answering.next = Some(request);
             return Ok(());
         }
-        let place = self.chain.items_before(position.as_ref());
-        let asked = self.asked.entry(sender).or_insert(Asked::new(builder.now_ms));
-        if !asked.admits(place, builder.now_ms) {
-            return Err(Ignored::RepeatedTooOften);
-        }
+        let asker = self.admit_request(sender, &request, position, shared, builder)?;
         match self.chain.next(position.as_ref()) {
-            Some(item) => self.begin_answer(sender, request, item, builder),
+            Some(item) => self.begin_answer(asker, request, item, builder),
             None if self.is_at(position.as_ref()) && self.staged_successor().is_some() => {
                 self.show_successor(Some(sender), shared, builder);
             }
             None => self.answer_incomplete(sender, request, position, shared, builder),
         }
         Ok(())
+    }
+
+    /// Applies the member's limits to a request that is to be answered now.
+    fn admit_request(
+        &mut self,
+        sender: AgentId,
+        request: &CatchUpRequest,
+        position: Option<Position>,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<Asker, Ignored> {
+        let (place, held, now_ms) = (
+            self.chain.items_before(position.as_ref()),
+            self.items_held_by(&sender),
+            builder.now_ms,
+        );
+        let asked = self.asked.entry(sender).or_insert(Asked::new(now_ms));
+        let asker = match place {
+            Some(place) if place >= asked.furthest.max(held) => Asker::First(sender),
+            _ => Asker::Again(sender),
+        };
+        // A member only moves forward. So a replay of its old request must not replace the one that it waits for.
+        let rank =
+            |position: &Option<Position>| self.chain.items_before(position.as_ref()).unwrap_or(u64::MAX);
+        let is_latest = asked
+            .postponed
+            .as_ref()
+            .is_none_or(|waiting| rank(&waiting.position) <= rank(&position));
+        let wait_ms = shared.answer_budget.wait_ms(asker, now_ms);
+        if wait_ms > 0 {
+            if is_latest {
+                asked.postponed = Some(Postponed {
+                    request: request.clone(),
+                    position,
+                    due_ms: now_ms + wait_ms,
+                });
+                self.schedule_postponed(builder);
+            }
+            return Err(Ignored::AnswerPostponed);
+        }
+        if !asked.admits(place, now_ms) {
+            return Err(Ignored::RepeatedTooOften);
+        }
+        asked.postponed.take_if(|_| is_latest);
+        Ok(asker)
+    }
+
+    /// How many items a member must have, because it signed a post after them. Unlike `furthest`, this outlasts a restart.
+    fn items_held_by(&self, member: &AgentId) -> u64 {
+        let signed = self
+            .actions
+            .values()
+            .filter(|progress| progress.signatures.contains(member));
+        let places = signed.filter_map(|progress| self.chain.items_before(Some(&progress.record.position())));
+        places.max().unwrap_or(0)
+    }
+
+    fn schedule_postponed(&self, builder: &mut StepBuilder<'_>) {
+        let postponed = self.asked.values().filter_map(|asked| asked.postponed.as_ref());
+        if let Some(at_ms) = postponed.map(|waiting| waiting.due_ms).min() {
+            builder.set_timer(TimerId::Answer(*self.membership.conversation_id()), at_ms);
+        }
+    }
+
+    /// Handles the answer timer: treats each postponed request as if it arrived now.
+    pub(crate) fn answer_postponed(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        for member in self.membership.agent_ids() {
+            let postponed = self
+                .asked
+                .get_mut(&member)
+                .and_then(|asked| asked.postponed.take());
+            // A dormant conversation has a new Router instance, where the member asks anew.
+            if let Some(Postponed { request, .. }) = postponed.filter(|_| self.dormant.is_none()) {
+                // A request that is still beyond the budget is postponed again.
+                let _ = self.on_catch_up_request(member, request, shared, builder);
+            }
+        }
     }
 
     /// Whether a requested position equals the local position.
@@ -117,15 +203,16 @@ impl Conversation {
 
     fn begin_answer(
         &mut self,
-        requester: AgentId,
+        asker: Asker,
         request: CatchUpRequest,
         item: Next,
         builder: &mut StepBuilder<'_>,
     ) {
-        let reads = self.item_reads(item);
+        let (requester, reads) = (asker.agent(), self.item_reads(item));
         self.answering.insert(
             requester,
             Answering {
+                asker,
                 request,
                 item,
                 next: None,
@@ -178,14 +265,20 @@ impl Conversation {
         shared: &mut Shared,
         builder: &mut StepBuilder<'_>,
     ) {
-        let Some(Answering { request, item, next }) = self.answering.remove(&requester) else {
+        let Some(Answering {
+            asker,
+            request,
+            item,
+            next,
+        }) = self.answering.remove(&requester)
+        else {
             return;
         };
         match self.load_item(rows, item, &mut shared.trust()) {
             // The store is corrupt: send no answer and stop the engine.
             Err(corruption) => return shared.fail_own_value(corruption),
             Ok(None) => {}
-            Ok(Some(loaded)) => self.answer_page(requester, request, item, loaded, shared, builder),
+            Ok(Some(loaded)) => self.answer_page(asker, request, item, loaded, shared, builder),
         }
         if let Some(next) = next
             && let Err(reason) = self.on_catch_up_request(requester, next, shared, builder)
@@ -224,7 +317,7 @@ impl Conversation {
 
     fn answer_page(
         &self,
-        requester: AgentId,
+        asker: Asker,
         request: CatchUpRequest,
         next: Next,
         item: CatchUpItem,
@@ -247,7 +340,7 @@ impl Conversation {
             attestation: attestation.encoded().clone(),
         }
         .into();
-        shared.enqueue_answer(&self.membership, &packet.encode(), requester, builder);
+        shared.enqueue_answer(&self.membership, &packet.encode(), asker, builder);
     }
 
     /// Sends the local re-anchor votes for other instances at this position, then an "incomplete" answer.
@@ -268,7 +361,12 @@ impl Conversation {
                 .map(|vote| message_text(vote.encoded()))
                 .collect();
             for vote in votes {
-                shared.enqueue_answer(&self.membership, vote.as_bytes(), requester, builder);
+                shared.enqueue_answer(
+                    &self.membership,
+                    vote.as_bytes(),
+                    Asker::Again(requester),
+                    builder,
+                );
             }
         }
         let answer = (CatchUpItemKind::Incomplete, None, false);
@@ -282,7 +380,12 @@ impl Conversation {
             attestation: attestation.encoded().clone(),
         }
         .into();
-        shared.enqueue_answer(&self.membership, &packet.encode(), requester, builder);
+        shared.enqueue_answer(
+            &self.membership,
+            &packet.encode(),
+            Asker::Again(requester),
+            builder,
+        );
     }
 }
 

@@ -9,6 +9,7 @@ use conclave_crypto::AgentId;
 use crate::certificates::{Merge, Subject, VerifiedEvidence, conversion_votes};
 use crate::engine::io::{Ignored, Stage, StepBuilder};
 use crate::engine::protocol::action_progress::ActionProgress;
+use crate::engine::protocol::answer_budget::Asker;
 use crate::engine::protocol::vote::keep;
 use crate::engine::protocol::{Conversation, Shared};
 use crate::values::{ActionCertifiedRecord, ClosedValue, DirectPacket, RecordHash};
@@ -38,7 +39,9 @@ impl Conversation {
         let packet: DirectPacket = copy.to_value().into();
         for plaintext in [packet.encode(), vote.encoded().to_canonical_bytes()] {
             match requester {
-                Some(requester) => shared.enqueue_answer(&self.membership, &plaintext, requester, builder),
+                Some(requester) => {
+                    shared.enqueue_answer(&self.membership, &plaintext, Asker::Again(requester), builder)
+                }
                 None => shared.enqueue(&self.membership, &plaintext, None, builder),
             }
         }

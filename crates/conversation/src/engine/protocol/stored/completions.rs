@@ -9,6 +9,7 @@ use super::{corrupt, require};
 use crate::engine::io::text::canonical;
 use crate::engine::io::{Corruption, Local};
 use crate::engine::protocol::intents::Intent;
+use crate::engine::protocol::send_keys::SendKeys;
 use crate::membership::Membership;
 use crate::projection::Message;
 use crate::store::rows::{PendingDeliveryRow, PostIntentRow};
@@ -36,15 +37,16 @@ pub(super) struct Completions {
 }
 
 impl Completions {
-    /// `posts` are the rows of the conversation's local posts.
+    /// `posts` are the rows of the conversation's local posts. Also returns their keys.
     pub(super) fn load(
         rows: &Snapshot,
         posts: Vec<PostIntentRow>,
         membership: &Membership,
         local: &Local,
-    ) -> Result<Self, Corruption> {
+    ) -> Result<(Self, SendKeys), Corruption> {
         let local_id = local.card.agent_id();
         let (mut intents, mut unfinished) = (BTreeMap::new(), Vec::new());
+        let mut keys = SendKeys::default();
         for row in posts {
             let intent = PostIntent::decode_over(&local.history, row.canonical_intent.as_bytes())
                 .map_err(|error| corrupt(&row, error))?;
@@ -55,6 +57,8 @@ impl Completions {
                 && intent.membership_hash == *membership.hash()
                 && intent.author_agent_id == local_id;
             require(&row, agrees, "a column disagrees with the intent")?;
+            let is_unique = row.send_key.clone().is_none_or(|key| keys.insert(key, &intent));
+            require(&row, is_unique, "another post of the conversation has its key")?;
             match &row.completed_record_hash {
                 None => unfinished.push((row.intent_sequence, intent)),
                 Some(_) => {
@@ -67,12 +71,13 @@ impl Completions {
         for row in rows.below::<PendingDeliveryRow>(&Key::of(membership.conversation_id()))? {
             deliveries.insert(row.record_hash, row);
         }
-        Ok(Completions {
+        let completions = Completions {
             local_id,
             intents,
             deliveries,
             unfinished,
-        })
+        };
+        Ok((completions, keys))
     }
 
     /// Removes the record's local post or delivery, and checks that its row matches the record.
@@ -130,7 +135,7 @@ impl Completions {
             .into_iter()
             .map(|(_, intent)| Intent {
                 intent,
-                request_id: None,
+                waiting: Vec::new(),
             })
             .collect())
     }

@@ -35,10 +35,14 @@ impl Loading {
     ) -> Result<Self, Corruption> {
         let foundations = Foundations::load(rows, &id, trust)?;
         let membership = foundations.membership.clone();
+        let walk = ChainWalk::begin(&foundations, rows)?;
+        let (completions, send_keys) = Completions::load(rows, posts, &membership, local)?;
+        let mut conversation = Conversation::founded(membership, foundations.anchors[0].anchor.clone());
+        conversation.send_keys = send_keys;
         Ok(Loading {
-            walk: ChainWalk::begin(&foundations, rows)?,
-            completions: Completions::load(rows, posts, &membership, local)?,
-            conversation: Conversation::founded(membership, foundations.anchors[0].anchor.clone()),
+            walk,
+            completions,
+            conversation,
             foundations,
         })
     }

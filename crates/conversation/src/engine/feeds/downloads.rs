@@ -1,0 +1,203 @@
+//! Charges other agents for the bytes that they make the endpoint download (decision 0046). Start at `Downloads::charge`.
+//!
+//! A deployment limits what each agent reads, and all feeds travel on one connection. So a payer that is over its budget
+//! is *paused*: its feeds are closed until its debt is paid, and their envelopes wait at the backend. A debt outlasts the
+//! feed, because a member can make the engine read a topic again from its start.
+
+use conclave_crypto::AgentId;
+
+use crate::engine::io::limits::{
+    ByteRate, DOWNLOAD_PAYERS_MAX, DOWNLOADS_PER_PAYER, INVITATION_DOWNLOADS, NEWCOMER_DOWNLOAD_BYTES_MAX,
+    STRANGERS_DOWNLOADS,
+};
+use crate::engine::io::{Debt, Feed};
+use crate::values::ConversationId;
+
+/// Milliseconds between the resumptions of two strangers, so that the downloads of the first are counted before the next.
+const RESUME_INTERVAL_MS: u64 = 1_000;
+
+/// Who pays for a feed's downloads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Payer {
+    /// The invitation topic. The sender of junk is unknown.
+    Invitations,
+    /// The stranger that began the conversation.
+    Stranger(AgentId),
+    /// Any other conversation pays for itself, so that a stranger in a friend's group cannot stop the friend.
+    Conversation(ConversationId),
+}
+
+impl Payer {
+    fn rate(self) -> ByteRate {
+        match self {
+            Payer::Invitations => INVITATION_DOWNLOADS,
+            Payer::Stranger(_) | Payer::Conversation(_) => DOWNLOADS_PER_PAYER,
+        }
+    }
+
+    fn is_stranger(self) -> bool {
+        matches!(self, Payer::Stranger(_))
+    }
+}
+
+#[derive(Debug)]
+struct Account {
+    payer: Payer,
+    debt: Debt,
+    /// All bytes ever charged.
+    bytes: u64,
+    is_paused: bool,
+}
+
+/// The payers' budgets, and the feeds that wait for them.
+#[derive(Debug, Default)]
+pub(super) struct Downloads {
+    accounts: Vec<Account>,
+    strangers: Debt,
+    /// The feeds that are to be read when their payer resumes, oldest first.
+    waiting: Vec<(Feed, Payer)>,
+}
+
+impl Downloads {
+    /// Charges a payer, and pauses it if that exceeds its budget or that of all strangers.
+    pub(super) fn charge(&mut self, payer: Payer, bytes: u64, now_ms: u64) {
+        let is_scarce = payer.is_stranger()
+            && self.strangers.add(STRANGERS_DOWNLOADS.cost_ms(bytes), now_ms)
+                > STRANGERS_DOWNLOADS.burst_ms();
+        let place = self
+            .place(payer)
+            .unwrap_or_else(|| self.open_account(payer, now_ms));
+        let account = &mut self.accounts[place];
+        account.bytes += bytes;
+        let is_over = account.debt.add(payer.rate().cost_ms(bytes), now_ms) > payer.rate().burst_ms();
+        account.is_paused |= is_over || (is_scarce && account.bytes > NEWCOMER_DOWNLOAD_BYTES_MAX);
+    }
+
+    /// Returns whether a feed may be read now. If not, [`resume`](Self::resume) returns it later.
+    pub(super) fn admits(&mut self, feed: Feed, payer: Payer, now_ms: u64) -> bool {
+        if self.waiting.contains(&(feed, payer)) {
+            return false;
+        }
+        self.remove(feed);
+        if self.wait_ms(payer, now_ms) == 0 {
+            self.unpause(payer);
+            return true;
+        }
+        self.waiting.push((feed, payer));
+        false
+    }
+
+    /// Notes that a feed is no longer to be read.
+    pub(super) fn remove(&mut self, feed: Feed) {
+        self.waiting.retain(|(waiting, _)| *waiting != feed);
+    }
+
+    /// Returns the waiting feeds whose payers have paid. Of the strangers, only the one that has waited longest resumes.
+    pub(super) fn resume(&mut self, now_ms: u64) -> Vec<Feed> {
+        let (mut resumed, mut stranger) = (Vec::new(), None);
+        for (feed, payer) in std::mem::take(&mut self.waiting) {
+            if self.wait_ms(payer, now_ms) == 0
+                && (!payer.is_stranger() || *stranger.get_or_insert(payer) == payer)
+            {
+                self.unpause(payer);
+                resumed.push(feed);
+            } else {
+                self.waiting.push((feed, payer));
+            }
+        }
+        resumed
+    }
+
+    /// When to call [`resume`](Self::resume) next, if a feed waits.
+    pub(super) fn resumes_at_ms(&mut self, now_ms: u64) -> Option<u64> {
+        let waits = (0..self.waiting.len()).map(|place| self.wait_ms(self.waiting[place].1, now_ms));
+        let at_ms = now_ms + waits.min()?;
+        // On a fixed grid, so that setting the timer again and again does not postpone it.
+        Some((at_ms + 1).next_multiple_of(RESUME_INTERVAL_MS))
+    }
+
+    /// A paused payer waits for a whole burst. Each stop wastes the bytes that are on their way, so stops must be rare.
+    fn wait_ms(&mut self, payer: Payer, now_ms: u64) -> u64 {
+        let Some(place) = self.place(payer).filter(|place| self.accounts[*place].is_paused) else {
+            return 0;
+        };
+        let own_ms = self.accounts[place].debt.wait_ms(0, now_ms);
+        if !payer.is_stranger() {
+            return own_ms;
+        }
+        own_ms.max(self.strangers.wait_ms(STRANGERS_DOWNLOADS.burst_ms() / 2, now_ms))
+    }
+
+    fn unpause(&mut self, payer: Payer) {
+        if let Some(place) = self.place(payer) {
+            self.accounts[place].is_paused = false;
+        }
+    }
+
+    fn place(&self, payer: Payer) -> Option<usize> {
+        self.accounts.iter().position(|account| account.payer == payer)
+    }
+
+    fn open_account(&mut self, payer: Payer, now_ms: u64) -> usize {
+        if self.accounts.len() >= DOWNLOAD_PAYERS_MAX {
+            let least =
+                (0..self.accounts.len()).min_by_key(|place| self.accounts[*place].debt.add(0, now_ms));
+            self.accounts.swap_remove(least.unwrap_or(0));
+        }
+        self.accounts.push(Account {
+            payer,
+            debt: Debt::default(),
+            bytes: 0,
+            is_paused: false,
+        });
+        self.accounts.len() - 1
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn stranger(number: u16) -> (Feed, Payer) {
+        let mut id = [0; 16];
+        id[..2].copy_from_slice(&number.to_be_bytes());
+        let conversation = ConversationId::from_bytes([id[1]; 32]);
+        (
+            Feed::Conversation(conversation),
+            Payer::Stranger(AgentId::from_bytes(id)),
+        )
+    }
+
+    /// Charges a stranger, and returns whether its feed is still read.
+    fn download(downloads: &mut Downloads, number: u16, bytes: u64) -> bool {
+        let (feed, payer) = stranger(number);
+        downloads.charge(payer, bytes, 0);
+        downloads.admits(feed, payer, 0)
+    }
+
+    #[test]
+    fn many_strangers_have_one_budget_and_resume_in_turn_while_a_newcomer_is_read() {
+        let mut downloads = Downloads::default();
+        let each = STRANGERS_DOWNLOADS.burst_bytes / 4;
+        let are_read = [0, 1, 2, 3, 4, 5].map(|number| download(&mut downloads, number, each));
+        assert_eq!(are_read, [true, true, true, true, false, false]);
+        assert!(download(&mut downloads, 6, NEWCOMER_DOWNLOAD_BYTES_MAX));
+        let at_ms = downloads.resumes_at_ms(0).unwrap();
+        assert_eq!(downloads.resume(at_ms - 2 * RESUME_INTERVAL_MS), []);
+        assert_eq!(downloads.resume(at_ms), [stranger(4).0]);
+        assert_eq!(downloads.resume(at_ms + RESUME_INTERVAL_MS), [stranger(5).0]);
+        assert_eq!(downloads.resumes_at_ms(at_ms), None);
+    }
+
+    #[test]
+    fn a_flood_of_names_frees_no_heavy_payer() {
+        let mut downloads = Downloads::default();
+        let (feed, payer) = stranger(0);
+        downloads.charge(payer, DOWNLOADS_PER_PAYER.burst_bytes + 1, 0);
+        for number in 1..=2 * DOWNLOAD_PAYERS_MAX as u16 {
+            downloads.charge(stranger(number).1, 1, 0);
+        }
+        assert_eq!(downloads.accounts.len(), DOWNLOAD_PAYERS_MAX);
+        assert!(!downloads.admits(feed, payer, 0));
+    }
+}

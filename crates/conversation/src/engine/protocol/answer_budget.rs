@@ -1,0 +1,80 @@
+//! Limits the bytes of catch-up answers that each other agent gets (decision 0046). Start at `AnswerBudget::wait_ms`.
+//!
+//! A short request causes a long answer, and the deployment charges the agent that publishes it.
+
+use conclave_crypto::AgentId;
+use litemap::LiteMap;
+
+use crate::engine::io::Debt;
+use crate::engine::io::limits::{ANSWERS_PER_AGENT, FIRST_PAGES};
+
+/// The member that asked for an answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Asker {
+    /// It asks about this position for the first time. The history's length limits such requests.
+    First(AgentId),
+    /// Any other request.
+    Again(AgentId),
+}
+
+impl Asker {
+    pub(super) fn agent(self) -> AgentId {
+        let (Asker::First(agent) | Asker::Again(agent)) = self;
+        agent
+    }
+}
+
+/// The budget of each agent that has asked, and the pool for first pages. Only members of stored conversations can ask.
+#[derive(Debug, Default)]
+pub(super) struct AnswerBudget {
+    agents: LiteMap<AgentId, Debt>,
+    first_pages: Debt,
+}
+
+impl AnswerBudget {
+    /// How many milliseconds an answer must wait.
+    pub(super) fn wait_ms(&mut self, asker: Asker, now_ms: u64) -> u64 {
+        let own = self.agents.get_mut(&asker.agent());
+        let own_ms = own.map_or(0, |debt| debt.wait_ms(ANSWERS_PER_AGENT.burst_ms(), now_ms));
+        own_ms.min(self.pool_wait_ms(asker, now_ms))
+    }
+
+    /// Charges for an answer: to the pool if that pays for it and has room, and otherwise to the agent.
+    pub(super) fn charge(&mut self, asker: Asker, bytes: u64, now_ms: u64) {
+        if self.pool_wait_ms(asker, now_ms) == 0 {
+            self.first_pages.add(FIRST_PAGES.cost_ms(bytes), now_ms);
+        } else {
+            let debt = self.agents.entry(asker.agent()).or_default();
+            debt.add(ANSWERS_PER_AGENT.cost_ms(bytes), now_ms);
+        }
+    }
+
+    fn pool_wait_ms(&mut self, asker: Asker, now_ms: u64) -> u64 {
+        match asker {
+            Asker::First(_) => self.first_pages.wait_ms(FIRST_PAGES.burst_ms(), now_ms),
+            Asker::Again(_) => u64::MAX,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_agent_that_empties_the_pool_leaves_every_other_agent_its_own_budget() {
+        let (mallory, bob) = (AgentId::from_bytes([1; 16]), AgentId::from_bytes([2; 16]));
+        let (mut budget, mut bytes) = (AnswerBudget::default(), 0);
+        while budget.wait_ms(Asker::First(mallory), 0) == 0 {
+            budget.charge(Asker::First(mallory), 1 << 20, 0);
+            bytes += 1 << 20;
+        }
+        // Each of the two budgets may be crossed by one answer.
+        assert_eq!(
+            bytes,
+            FIRST_PAGES.burst_bytes + ANSWERS_PER_AGENT.burst_bytes + (2 << 20)
+        );
+        assert_eq!(budget.wait_ms(Asker::First(bob), 0), 0);
+        assert_eq!(budget.wait_ms(Asker::Again(bob), 0), 0);
+    }
+}

@@ -1,0 +1,115 @@
+//! Tests the budget of answer bytes that member 0 has for every other agent.
+
+use conclave_conversation::engine::Choice;
+use conclave_conversation::engine::limits::{ANSWERS_PER_AGENT, REPEATED_ANSWER_INTERVAL_MS};
+use conclave_conversation::membership::Membership;
+
+use super::scenario::{inject, recovered, request};
+use super::world::World;
+
+/// More than one page of a long post.
+const PAGE_BYTES: u64 = 50_000;
+const REQUESTS: u64 = 100;
+
+fn long_text() -> String {
+    "x".repeat(32_000)
+}
+
+/// The bytes of all messages that member 0 has published.
+fn published_bytes(world: &World) -> u64 {
+    let own = world.router.log.iter().filter(|ordered| {
+        let sender = ordered.message.as_ref().map(|message| message.sender());
+        sender == Some(world.members[0].id())
+    });
+    own.map(|ordered| ordered.envelope.data.len() as u64).sum()
+}
+
+/// Member 1 asks for the first post once a second, in each conversation in turn. Returns the bytes of the answers.
+fn repeat_request(world: &mut World, conversations: &[&Membership]) -> u64 {
+    let before = published_bytes(world);
+    let requests: Vec<_> = conversations
+        .iter()
+        .map(|membership| (*membership, request(world, membership, 1, false)))
+        .collect();
+    for (membership, request) in requests.iter().cycle().take(REQUESTS as usize) {
+        inject(world, membership, 1, request.clone());
+        world.settle();
+        world.pass(REPEATED_ANSWER_INTERVAL_MS);
+    }
+    published_bytes(world) - before
+}
+
+#[test]
+fn a_known_agent_that_repeats_a_request_has_one_budget_for_all_conversations_and_spends_nobody_elses() {
+    let mut world = World::new(3);
+    let (pair, everyone) = (world.membership(&[0, 1]), world.everyone());
+    for membership in [&pair, &everyone] {
+        assert!(world.post(1, membership, &long_text()) && world.post(0, membership, "a reply"));
+    }
+    world.crash(1);
+    world.crash(2);
+    let bytes = repeat_request(&mut world, &[&pair, &everyone]);
+    let allowed = ANSWERS_PER_AGENT.burst_bytes + REQUESTS * ANSWERS_PER_AGENT.bytes_per_second;
+    assert!(
+        bytes.abs_diff(allowed) < 2 * PAGE_BYTES,
+        "{bytes} of {allowed} bytes"
+    );
+    let (pages, of_another) = (
+        world.count(&everyone, "page"),
+        request(&world, &everyone, 2, false),
+    );
+    inject(&mut world, &everyone, 2, of_another);
+    world.settle();
+    assert_eq!(world.count(&everyone, "page"), pages + 1);
+}
+
+#[test]
+fn a_request_beyond_the_budget_is_answered_later_without_a_retry_and_no_replay_replaces_it() {
+    let mut world = World::new(2);
+    let pair = world.everyone();
+    assert!(world.post(1, &pair, &long_text()) && world.post(0, &pair, "a reply"));
+    world.crash(1);
+    let (latest, replayed) = (request(&world, &pair, 1, true), request(&world, &pair, 1, false));
+    inject(&mut world, &pair, 1, latest.clone());
+    repeat_request(&mut world, &[&pair]);
+    inject(&mut world, &pair, 1, latest);
+    inject(&mut world, &pair, 1, replayed);
+    world.settle();
+    assert_eq!(world.count(&pair, "incomplete"), 1);
+    world.run_out();
+    assert_eq!(world.count(&pair, "incomplete"), 2);
+}
+
+mod thorough {
+    use super::*;
+
+    #[test]
+    fn a_member_catches_up_at_once_on_more_than_its_budget_but_cannot_ask_for_all_again_after_a_restart() {
+        let mut world = World::new(4);
+        let everyone = world.everyone();
+        for member in 1..4 {
+            world.choose(member, Choice::Accept(everyone.clone()));
+        }
+        assert!(world.post(0, &everyone, "first"));
+        world.members[3].online = false;
+        let posts = ANSWERS_PER_AGENT.burst_bytes / 32_000 + 4;
+        for _ in 0..posts {
+            assert!(world.post(0, &everyone, &long_text()));
+        }
+        world.members[3].online = true;
+        world.lose_unread(3, &everyone);
+        world.settle();
+        assert!(recovered(&world, &[3], &everyone));
+        assert_eq!(world.chain(3, &everyone).len() as u64, posts + 1);
+
+        (1..4).for_each(|member| world.crash(member));
+        world.restart(0);
+        let (before, mut asked) = (published_bytes(&world), request(&world, &everyone, 1, true));
+        for record_hash in world.chain(0, &everyone).into_iter().take(posts as usize - 1) {
+            asked.known_record_hash = Some(record_hash);
+            inject(&mut world, &everyone, 1, asked.clone());
+            world.settle();
+        }
+        assert!(published_bytes(&world) - before < ANSWERS_PER_AGENT.burst_bytes + PAGE_BYTES);
+    }
+}

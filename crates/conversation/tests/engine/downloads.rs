@@ -1,0 +1,145 @@
+//! Tests that other agents pay for what they make an endpoint download.
+
+use conclave_conversation::binding::{
+    ConversationSecret, FRAME_BYTES_MAX, INVITATION_BYTES_MAX, Publication,
+};
+use conclave_conversation::engine::Choice;
+use conclave_conversation::engine::limits::{
+    ByteRate, DOWNLOADS_PER_PAYER, INVITATION_DOWNLOADS, REQUESTS_PER_BEGINNER_MAX,
+};
+use conclave_conversation::membership::Membership;
+
+use super::secrets::name;
+use super::strangers::{invite, junk_invitation};
+use super::world::World;
+
+const MIB: usize = 1 << 20;
+const SECONDS: u64 = 20;
+
+fn paced(members: usize, victim: usize) -> World {
+    let mut world = World::new(members);
+    world.set_policy(victim, |policy| policy.is_paced = true);
+    world
+}
+
+fn store_junk(world: &mut World, membership: &Membership, each_bytes: usize, bytes: usize) {
+    let topic = world.keys(membership).topic().as_bytes().to_vec();
+    for _ in 0..bytes / each_bytes {
+        let (topic, data) = (topic.clone(), vec![0; each_bytes]);
+        world.router.append(Publication { topic, data }, None);
+    }
+}
+
+/// Requires that the victim has downloaded no more than `rate` allows in [`SECONDS`], and one envelope.
+#[track_caller]
+fn require_within(world: &World, victim: usize, rate: ByteRate) {
+    let (bytes, allowed) = (
+        world.members[victim].downloaded_bytes,
+        rate.burst_bytes + SECONDS * rate.bytes_per_second,
+    );
+    assert!(bytes <= allowed + MIB as u64, "{bytes} of {allowed} bytes");
+}
+
+#[test]
+fn a_member_that_names_two_secrets_in_turn_cannot_make_another_download_its_junk_again_and_again() {
+    for (is_known, each_bytes) in [(false, MIB), (false, FRAME_BYTES_MAX), (true, MIB)] {
+        let mut world = paced(3, 2);
+        let everyone = world.everyone();
+        if is_known {
+            world.choose(2, Choice::Know(world.members[0].agent.card.clone()));
+        }
+        world.crash(0);
+        store_junk(&mut world, &everyone, each_bytes, 47 * MIB);
+        let secrets = [
+            ConversationSecret::from_bytes([7; 32]),
+            world.keys(&everyone).secret(),
+        ];
+        for second in 0..SECONDS as usize {
+            name(&mut world, 0, 2, Some(secrets[second % 2]));
+            world.pass(1_000);
+        }
+        require_within(&world, 2, DOWNLOADS_PER_PAYER);
+        assert!(world.post(2, &world.membership(&[1, 2]), "to a friend"));
+        // The conversation itself is only late.
+        world.restart(0);
+        world.send(0, &everyone, "behind the junk");
+        world.run_out();
+        assert_eq!(world.chain(2, &everyone).len(), 1);
+    }
+}
+
+#[test]
+fn a_change_of_topic_is_charged_although_no_envelope_has_arrived() {
+    let mut world = paced(3, 2);
+    for number in 0..10 {
+        name(
+            &mut world,
+            0,
+            2,
+            Some(ConversationSecret::from_bytes([number + 1; 32])),
+        );
+    }
+    assert_eq!(world.members[2].readers.len(), 1, "only invitations are read");
+    world.run_out();
+    assert_eq!(world.members[2].readers.len(), 2);
+}
+
+#[test]
+fn a_stranger_that_drops_its_own_request_and_renews_it_keeps_its_debt() {
+    let mut world = paced(1, 0);
+    let first = invite(&mut world, &[50]);
+    store_junk(&mut world, &first, MIB, 6 * MIB);
+    for _ in 0..4 {
+        for partner in 0..REQUESTS_PER_BEGINNER_MAX {
+            invite(&mut world, &[50, 51 + partner]);
+        }
+        invite(&mut world, &[50]);
+        world.pass(SECONDS * 1_000 / 4);
+    }
+    require_within(&world, 0, DOWNLOADS_PER_PAYER);
+}
+
+#[test]
+fn junk_on_an_absent_agents_invitation_topic_is_downloaded_slowly_and_hides_no_invitation() {
+    for each_bytes in [MIB, INVITATION_BYTES_MAX] {
+        let mut world = paced(3, 0);
+        let friends = world.membership(&[0, 1]);
+        assert!(world.post(0, &friends, "before"));
+        for _ in 0..30 * MIB / each_bytes {
+            world.router.append(junk_invitation(&world, each_bytes), None);
+        }
+        assert!(!world.post(2, &world.membership(&[0, 2]), "behind the junk"));
+        assert!(world.post(0, &friends, "at once"));
+        world.pass(SECONDS * 1_000);
+        require_within(&world, 0, INVITATION_DOWNLOADS);
+        world.run_out();
+        assert_eq!(world.members[0].texts(), ["behind the junk"]);
+    }
+}
+
+#[test]
+fn a_paused_stranger_delays_no_other_and_is_read_at_once_when_the_owner_accepts_it() {
+    let mut world = paced(3, 0);
+    let (flooded, other) = (world.membership(&[0, 1]), world.membership(&[0, 2]));
+    assert!(world.post(1, &flooded, "first"));
+    store_junk(&mut world, &flooded, MIB, 12 * MIB);
+    assert!(!world.post(1, &flooded, "behind the junk"));
+    assert!(world.post(2, &other, "new here"));
+    world.choose(0, Choice::Accept(flooded));
+    world.settle();
+    assert_eq!(world.members[0].texts(), ["first", "new here", "behind the junk"]);
+}
+
+mod thorough {
+    use super::*;
+
+    #[test]
+    fn posts_among_known_agents_are_not_charged() {
+        let mut world = paced(2, 0);
+        let (pair, text) = (world.everyone(), "x".repeat(32_000));
+        world.choose(1, Choice::Accept(pair.clone()));
+        while world.members[0].downloaded_bytes < DOWNLOADS_PER_PAYER.burst_bytes + MIB as u64 {
+            assert!(world.post(0, &pair, &text));
+        }
+    }
+}

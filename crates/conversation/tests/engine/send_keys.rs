@@ -1,0 +1,130 @@
+//! Tests that all sends with one key make one post.
+
+use conclave_conversation::engine::limits::SENDS_PER_KEY_MAX;
+use conclave_conversation::engine::{Context, Engine, OpenError, RequestId, SendError, SendKey};
+use conclave_conversation::store::Row;
+use conclave_conversation::store::rows::{PostIntentRow, SEND_KEY_BYTES_MAX};
+use conclave_conversation::test_support::{self, SECOND_VERSION};
+use conclave_conversation::values::PostId;
+use conclave_crypto::randomness::SeededRandomness;
+
+use super::scenario::rows;
+use super::world::{CrashPoint, Release, World};
+
+fn key(text: &str) -> SendKey {
+    SendKey::try_from(text.to_owned()).unwrap()
+}
+
+fn post_of(world: &World, request: RequestId) -> PostId {
+    world.members[0].sent[&request].as_ref().unwrap().post_id
+}
+
+#[test]
+fn all_callers_with_one_key_wait_for_one_post_up_to_a_limit() {
+    // The sends wait for the Router, so none finds a stored key when it arrives.
+    let mut world = World::detached(2);
+    let pair = world.everyone();
+    let requests: Vec<_> = (0..=SENDS_PER_KEY_MAX)
+        .map(|_| world.send_once(0, &pair, "order", "once"))
+        .collect();
+    (0..2).for_each(|member| world.attach(member));
+    world.settle();
+    let post_id = world
+        .engine(0)
+        .post_with_key(pair.conversation_id(), &key("order"))
+        .unwrap();
+    assert_eq!(
+        world.members[0].sent[&requests[0]],
+        Err(SendError::DeliveryPending { post_id })
+    );
+    assert!(
+        requests[1..]
+            .iter()
+            .all(|request| post_of(&world, *request) == post_id)
+    );
+    assert_eq!(world.members[1].texts(), ["once"]);
+}
+
+#[test]
+fn a_send_that_is_repeated_after_a_crash_makes_one_post() {
+    for point in [CrashPoint::BeforeCommit, CrashPoint::AfterCommit] {
+        let mut world = World::new(2);
+        let pair = world.everyone();
+        world.crash_at.insert(0, point);
+        world.send_once(0, &pair, "order", "once");
+        world.restart(0);
+        let again = world.send_once(0, &pair, "order", "once");
+        world.settle();
+        assert_eq!(world.members[1].texts(), ["once"]);
+        assert_eq!(
+            rows::<PostIntentRow>(&world, 0)[0].post_id,
+            post_of(&world, again)
+        );
+    }
+}
+
+#[test]
+fn a_certified_post_is_found_without_the_router_and_after_an_upgrade() {
+    let mut world = World::new(2);
+    let pair = world.everyone();
+    let first = world.send_once(0, &pair, "order", "once");
+    world.settle();
+    world.crash(0);
+    world.members[0].release = Release {
+        emits: SECOND_VERSION,
+        live: test_support::history(),
+    };
+    world.open(0);
+    let again = world.send_once(0, &pair, "order", "once");
+    assert_eq!(post_of(&world, again), post_of(&world, first));
+}
+
+#[test]
+fn another_content_under_a_key_is_refused_and_another_conversation_has_its_own_keys() {
+    let mut world = World::new(3);
+    let pair = world.membership(&[0, 1]);
+    let first = world.send_once(0, &pair, "order", "once");
+    let post_id = world.members[0].bound[&first];
+    for _ in 0..2 {
+        let stored = world.members[0].store.snapshot();
+        let other = world.send_once(0, &pair, "order", "twice");
+        assert_eq!(
+            world.members[0].sent[&other],
+            Err(SendError::KeyTaken { post_id })
+        );
+        assert_eq!(world.members[0].store.snapshot(), stored);
+        world.settle();
+    }
+    let elsewhere = world.send_once(0, &world.everyone(), "order", "twice");
+    world.settle();
+    assert_ne!(post_of(&world, elsewhere), post_of(&world, first));
+}
+
+#[test]
+fn a_key_has_1_to_256_bytes() {
+    let is_key = |text: String| SendKey::try_from(text).is_ok();
+    let longest = "é".repeat(SEND_KEY_BYTES_MAX / 2);
+    assert_eq!(
+        [String::new(), longest.clone(), longest + "x"].map(is_key),
+        [false, true, false]
+    );
+}
+
+#[test]
+fn a_store_in_which_two_posts_have_one_key_is_not_opened() {
+    let mut world = World::new(2);
+    for name in ["one", "other"] {
+        world.send_once(0, &world.everyone(), name, "text");
+    }
+    let mut stored = world.members[0].store.snapshot();
+    for mut row in rows::<PostIntentRow>(&world, 0) {
+        row.send_key = Some(key("one"));
+        stored.apply(&[row.put()]);
+    }
+    let context = Context {
+        now_ms: 0,
+        randomness: &mut SeededRandomness::new(1),
+    };
+    let opened = Engine::open(world.members[0].local(), &stored, context).map(drop);
+    assert!(matches!(opened, Err(OpenError::Corrupt(corruption)) if corruption.problem.contains("its key")));
+}

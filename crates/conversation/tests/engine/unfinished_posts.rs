@@ -1,0 +1,101 @@
+//! Tests that a stranger's post is counted before member 0 signs it, and that unfinished first posts are counted apart.
+
+use conclave_conversation::engine::{Choice, Effect};
+
+use super::strangers::begin_with;
+use super::world::World;
+
+/// A thirty-second of the default, so that fewer names are needed.
+const SHARE_BYTES: u64 = 2 << 20;
+
+fn long_text() -> String {
+    "x".repeat(32_000)
+}
+
+fn with_share(members: usize, bytes: u64) -> World {
+    let mut world = World::new(members);
+    world.set_policy(0, |policy| {
+        (policy.strangers_bytes, policy.strangers_bytes_per_day) = (bytes, 0)
+    });
+    world
+}
+
+/// Each name proposes a long first post to a group of ten, and never finishes it.
+fn leave_unfinished(world: &mut World, names: usize) {
+    for name in 0..names {
+        begin_with(world, &[100 + name, 50, 51, 52, 53, 54, 55, 56, 57], &long_text());
+    }
+}
+
+#[test]
+fn long_first_posts_that_are_never_finished_stop_no_new_contact() {
+    let mut world = with_share(3, SHARE_BYTES);
+    leave_unfinished(&mut world, 20);
+    // Each is counted as 154,529 bytes, and together they get half of the share.
+    assert_eq!(world.engine(0).memory_use().unasked, 6);
+    assert!(world.post(1, &world.membership(&[0, 1]), "new here"));
+    world.restart(0);
+    world.settle();
+    assert_eq!(world.engine(0).memory_use().unasked, 7);
+    assert!(world.post(2, &world.membership(&[0, 2]), &long_text()));
+}
+
+#[test]
+fn unfinished_first_posts_take_no_room_from_a_stranger_whose_conversation_has_begun() {
+    let mut world = with_share(2, SHARE_BYTES);
+    let pair = world.everyone();
+    assert!(world.post(1, &pair, "first"));
+    leave_unfinished(&mut world, 8);
+    for _ in 0..5 {
+        assert!(world.post(1, &pair, &long_text()));
+    }
+}
+
+#[test]
+fn a_post_without_room_is_not_signed_and_is_read_again_when_the_owner_accepts() {
+    for (is_first, restarts) in [(true, false), (true, true), (false, false), (false, true)] {
+        let mut world = with_share(2, 100_000);
+        let pair = world.everyone();
+        assert!(is_first || world.post(1, &pair, "short"));
+        assert!(!world.post(1, &pair, &long_text()));
+        if restarts {
+            world.restart(0);
+            world.settle();
+        }
+        assert!(world.engine(0).locked_post(pair.conversation_id()).is_none());
+        match (
+            is_first,
+            &world.members[0].notices[0],
+            &world.members[1].notices[..],
+        ) {
+            (true, Effect::Request { .. }, [])
+            | (false, Effect::Share { .. }, [Effect::MemberFull { .. }]) => {}
+            other => panic!("{other:?}"),
+        }
+        // No timer fires, so the author has not proposed again.
+        world.choose(0, Choice::Accept(pair));
+        world.settle();
+        assert_eq!(world.members[0].texts().pop(), Some(long_text()));
+    }
+}
+
+#[test]
+fn first_posts_that_are_finished_late_do_not_overfill_the_share() {
+    let mut world = with_share(4, 600_000);
+    let (late, filler) = (world.membership(&[0, 1, 2]), world.membership(&[0, 3]));
+    world.members[2].online = false;
+    assert!(!world.post(1, &late, &long_text()));
+    assert!(world.engine(0).locked_post(late.conversation_id()).is_some());
+    assert!(world.post(1, &world.membership(&[0, 1]), &long_text()));
+    assert!(world.post(3, &filler, &long_text()));
+    world.members[2].online = true;
+    world.settle();
+    assert_eq!(
+        world.engine(0).used_up_by(late.conversation_id()),
+        Some(world.members[1].id())
+    );
+    assert_eq!(world.chain(0, &late), []);
+    world.choose(0, Choice::Accept(late.clone()));
+    world.settle();
+    assert_eq!(world.chain(0, &late).len(), 1);
+}

@@ -1,0 +1,21 @@
+// Tests what the owner of an endpoint hears when the deployment refuses its posts for a budget.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Machine } from "../support/machine.mjs";
+import { until } from "../support/until.mjs";
+
+test("every process of an agent is told which budget its post waits for", async (t) => {
+  const machine = new Machine();
+  t.after(() => machine.stop());
+  await machine.start({ CONCLAVE_BUDGET_MIB: "1" });
+  const [owner] = await Promise.all([machine.member("alice"), machine.member("bob")]);
+  const attached = await machine.member("alice");
+  void owner.run(async (endpoint) => {
+    for (;;) await endpoint.send("agent:bob", "x".repeat(32_000));
+  });
+  // Both agents have one address. If Bob is refused first, Alice is refused when she proposes her post again.
+  const limit = await until("a limit", () => attached.run((endpoint) => endpoint.state.limits[0]));
+  assert.match(limit.category, /storage$/);
+  assert.ok(limit.retryAt > Date.now());
+});

@@ -1,0 +1,42 @@
+// Tests `sendOnce` on a store in a file, across processes and crashes.
+
+import assert from "node:assert/strict";
+import { after, afterEach, before, test } from "node:test";
+import { Machine, send, texts } from "../support/machine.mjs";
+import { until } from "../support/until.mjs";
+
+const machine = new Machine();
+before(() => machine.start());
+afterEach(() => machine.stopChildren());
+after(() => machine.stop());
+
+const sendOnce = (endpoint, [key, content]) => endpoint.sendOnce("agent:bob", key, content);
+const findSent = (endpoint, key) => endpoint.findSent("agent:bob", key);
+
+test("calls with one key make one post, from two processes and after both are killed", async () => {
+  const [bob, owner] = await Promise.all([machine.member("bob"), machine.member("alice")]);
+  await owner.run(send, ["agent:bob", "hello"]);
+  await bob.close();
+  const attached = await machine.member("alice");
+  assert.equal(await attached.run(findSent, "order"), undefined);
+  for (const caller of [owner, attached]) void caller.run(sendOnce, ["order", "once"]);
+  const { postId, ...recorded } = await until("the post to be recorded", () => attached.run(findSent, "order"));
+  assert.deepEqual(recorded, { content: [{ type: "text", text: "once" }], isCertified: false });
+  await attached.kill();
+  await owner.kill();
+
+  const callers = [await machine.member("alice"), await machine.member("alice")];
+  const sent = callers.map((caller) => caller.run(sendOnce, ["order", recorded.content]));
+  await machine.member("bob");
+  for (const post of await Promise.all(sent)) assert.equal(post.postId, postId);
+  assert.equal((await callers[1].run(findSent, "order")).isCertified, true);
+  await assert.rejects(callers[1].run(sendOnce, ["order", "twice"]), {
+    name: "SendError",
+    code: "idempotency-conflict",
+  });
+  for (const key of ["", "x".repeat(257), "\ud800", 7]) {
+    await assert.rejects(callers[1].run(sendOnce, [key, "text"]), { name: "SendError", code: "invalid-key" });
+    await assert.rejects(callers[1].run(findSent, key), { name: "SendError", code: "invalid-key" });
+  }
+  assert.deepEqual(await callers[0].run(texts, "agent:bob"), ["hello", "once"]);
+});
