@@ -1,5 +1,6 @@
 // `cargo xtask bench strangers`: measures what the attacks of a stranger cost an endpoint in Chromium. The endpoints run on the
 // page's thread, except in the last flood. The deployment's rate limits are raised, so the endpoint alone has to bear each attack.
+// The attacks on the default limits come first; `--victims` runs only those.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { registerAgent } from "../support/agents.mjs";
@@ -14,6 +15,7 @@ import { lookUp } from "../support/private_topics.mjs";
 import { commitsOf, countLookups, inviteAndWait } from "../support/requests.mjs";
 import { prepareCase } from "./support/cases.mjs";
 import { isQuick, report, reportValue } from "./support/figures.mjs";
+import { measureVictims } from "./support/victims.mjs";
 
 /** An endpoint opens 20 invitations a second, so these numbers decide how long the run takes. */
 const FORGERIES_WARM_UP = isQuick ? 30 : 400;
@@ -29,6 +31,9 @@ const FORGERY_CASE = 8;
 /** How many times that floor a forged invitation may cost. */
 const FORGERY_RATIO_MAX = 1.5;
 const FLOOD = isQuick ? 200 : 2_000;
+
+await measureVictims();
+if (process.argv.includes("--victims")) process.exit();
 
 const deployment = await Deployment.start({ variables: { ...CALLS_OVER_HTTP, CONCLAVE_LIMITS_FACTOR: "1000" } });
 const { url } = deployment;

@@ -11,7 +11,7 @@ import { groupTopic, privateMessage } from "./envelopes.mjs";
 
 /** @typedef {{ name: string, idBytes: Uint8Array, key: Uint8Array, card: Card }} Member The public data of an agent. */
 /** @typedef {Pick<Member, "idBytes" | "card">} Named An `Agent` or a `Member`. */
-/** @typedef {{ signer: Agent, sender?: Named, members?: Named[] }} Invitation `signer` claims to be `sender`. */
+/** @typedef {{ signer: Agent, sender?: Named, members?: Named[], secret?: Uint8Array }} Invitation `signer` claims to be `sender`. */
 /** @typedef {string | Uint8Array | number[]} Part */
 
 const CIPHER = "chacha20-poly1305";
@@ -168,8 +168,8 @@ export function inviterOf(receiver) {
   const key = hkdf(shared, domain("invitation-key"), ephemeral, receiver.key);
   const topic = invitationTopic(receiver.idBytes);
   /** `signer` signs an invitation that claims to come from `sender`. */
-  return ({ signer, sender = signer, members = [sender, receiver] }) => {
-    const head = join([2], randomBytes(16), conversationId(members), Buffer.alloc(32), memberOf(sender.card).key);
+  return ({ signer, sender = signer, members = [sender, receiver], secret = Buffer.alloc(32) }) => {
+    const head = join([2], randomBytes(16), conversationId(members), secret, memberOf(sender.card).key);
     const cards = JSON.stringify(inOrder(members).map(({ card }) => card));
     const signature = sign(null, join(domain("invitation"), receiver.idBytes, head, cards), signer.privateKey);
     const data = join(ephemeral, encrypt(key, Buffer.alloc(12), topic, join(head, signature, cards)));
