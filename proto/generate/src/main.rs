@@ -92,7 +92,10 @@ fn to_camel(name: &str) -> String {
 
 fn generate(folder: &Path) -> anyhow::Result<()> {
     let descriptors = protox::compile(FILES, [SOURCES])?;
-    fs::write(folder.join("descriptors.binpb"), prost::Message::encode_to_vec(&descriptors))?;
+    fs::write(
+        folder.join("descriptors.binpb"),
+        prost::Message::encode_to_vec(&descriptors),
+    )?;
     prost_build::Config::new()
         .bytes(["."])
         .service_generator(Box::new(RpcTypes))
