@@ -67,6 +67,27 @@ export function scan(file, text) {
 }
 
 /**
+ * Returns the names of one file's tests. A computed name is returned as it is written, with its `${…}`.
+ * @param {string} file
+ * @param {string} text
+ */
+export function testsIn(file, text) {
+  const lines = text.split("\n").map((line) => line.trim());
+  const names = [];
+  let isTest = false;
+  for (const [index, line] of lines.entries()) {
+    if (line.startsWith("#[")) {
+      isTest ||= TEST_ATTRIBUTE.test(line);
+    } else if (!line.startsWith("//")) {
+      const name = file.endsWith(".rs") ? rustTest(file, line, isTest) : scriptTest(line, lines[index + 1]);
+      if (name !== undefined) names.push(name);
+      isTest = false;
+    }
+  }
+  return names;
+}
+
+/**
  * @param {string} file
  * @param {string} line
  * @param {boolean} [hasTestAttribute]
