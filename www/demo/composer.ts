@@ -22,6 +22,8 @@ export async function say(endpoint: Endpoint, address: Address, text: string, af
   });
 }
 
+type Deliver = (text: string, after: string | null) => Promise<void>;
+
 export class Composer {
   readonly element: HTMLFormElement;
   readonly #input = element("textarea", {
@@ -33,17 +35,23 @@ export class Composer {
     "aria-describedby": "post-hint",
     "data-testid": "post-input",
   });
-  readonly #deliver: (text: string) => Promise<void>;
+  readonly #deliver: Deliver;
+  readonly #lastShown: () => string | null;
+  /** The last post shown when the draft was begun. A later one can arrive an instant before the Enter key. */
+  #draftAfter: string | null | undefined;
 
+  /** `lastShown` returns the hash of the last post of another member that the user could see. */
   constructor(
-    deliver: (text: string) => Promise<void>,
+    deliver: Deliver,
+    lastShown: () => string | null,
     suggestions: readonly string[],
     option: HTMLElement | undefined,
   ) {
     this.#deliver = deliver;
+    this.#lastShown = lastShown;
     const chips = suggestions.map((text) => {
       const chip = element("button", { type: "button" }, text);
-      chip.addEventListener("click", () => this.#send(text));
+      chip.addEventListener("click", () => this.#send(text, lastShown()));
       return chip;
     });
     const submit = element("button", { class: "primary", "aria-label": "Send", "data-testid": "post-submit" }, "↑");
@@ -63,10 +71,11 @@ export class Composer {
       event.preventDefault();
       const text = this.#input.value;
       if (text.trim() === "") return;
+      const after = this.#draftAfter === undefined ? lastShown() : this.#draftAfter;
       this.#setText("");
-      this.#send(text);
+      this.#send(text, after);
     });
-    this.#input.addEventListener("input", () => this.#fit());
+    this.#input.addEventListener("input", () => this.#onEdit());
     this.#input.addEventListener("keydown", (event) => {
       if (event.key !== "Enter" || event.shiftKey || isFromInputMethod(event)) return;
       event.preventDefault();
@@ -79,9 +88,9 @@ export class Composer {
     if (!matchMedia("(pointer: coarse)").matches) this.#input.focus();
   }
 
-  #send(text: string): void {
+  #send(text: string, after: string | null): void {
     clearFailure();
-    this.#deliver(text).catch((failure: unknown) => {
+    this.#deliver(text, after).catch((failure: unknown) => {
       // Restore the rejected text, unless the user has started typing again.
       if (this.#input.value === "") this.#setText(text);
       showFailure(failure);
@@ -90,10 +99,12 @@ export class Composer {
 
   #setText(text: string): void {
     this.#input.value = text;
-    this.#fit();
+    this.#onEdit();
   }
 
-  #fit(): void {
+  #onEdit(): void {
+    if (this.#input.value === "") this.#draftAfter = undefined;
+    else if (this.#draftAfter === undefined) this.#draftAfter = this.#lastShown();
     this.#input.style.height = "";
     if (this.#input.value !== "") this.#input.style.height = `${this.#input.scrollHeight}px`;
   }

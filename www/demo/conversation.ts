@@ -43,11 +43,16 @@ export class ConversationView {
     this.#members = [endpoint.name, ...othersIn(address, endpoint.name)];
     this.#timeline = new Timeline(this.#introduction(experiments !== undefined));
     this.#details = new Details(endpoint, address, this.#members, experiments);
-    const send = (text: string): Promise<void> => {
+    const send = (text: string, after: string | null): Promise<void> => {
       this.#timeline.follow();
-      return say(endpoint, address, text, this.#timeline.lastOfOthers());
+      return say(endpoint, address, text, after);
     };
-    this.#composer = new Composer(send, experiments === undefined ? [] : SUGGESTIONS, experiments?.slowMotion);
+    this.#composer = new Composer(
+      send,
+      () => this.#timeline.lastOfOthers(),
+      experiments === undefined ? [] : SUGGESTIONS,
+      experiments?.slowMotion,
+    );
     if (experiments !== undefined) {
       experiments.onRemark = (remark) => {
         this.#timeline.remark(remark);

@@ -18,7 +18,8 @@ export class Timeline {
   #newestReceipt: Element | null = null;
   #isFollowing = true;
   #lastTop = 0;
-  #unseen = 0;
+  /** The posts that arrived since the reader was last at the end. */
+  readonly #unseen = new Set<Element>();
 
   constructor(introduction: HTMLElement) {
     const content = element("div", {}, introduction, this.#list);
@@ -61,8 +62,8 @@ export class Timeline {
     this.#moveTabStop();
     group(post);
     if (this.#isFollowing) return;
-    this.#unseen += 1;
-    this.#jump.textContent = `${counted(this.#unseen, "new post")} ↓`;
+    this.#unseen.add(post);
+    this.#jump.textContent = `${counted(this.#unseen.size, "new post")} ↓`;
     this.#jump.hidden = false;
   }
 
@@ -77,9 +78,10 @@ export class Timeline {
     for (const changed of [item, there, follower]) group(changed);
   }
 
-  /** The hash of the lowest post of another member, certified or not. */
+  /** The hash of the lowest post of another member, certified or not. One that arrived below the visible part does not count. */
   lastOfOthers(): string | null {
-    return [...this.#list.querySelectorAll('[data-own="false"]')].at(-1)?.getAttribute("data-hash") ?? null;
+    const others = [...this.#list.querySelectorAll('[data-own="false"]')];
+    return others.findLast((post) => !this.#unseen.has(post))?.getAttribute("data-hash") ?? null;
   }
 
   /** Adds something that is no part of the history. */
@@ -130,7 +132,7 @@ export class Timeline {
     else if (scrollTop < this.#lastTop) this.#isFollowing = false;
     this.#lastTop = scrollTop;
     if (!this.#isFollowing) return;
-    this.#unseen = 0;
+    this.#unseen.clear();
     this.#jump.hidden = true;
   }
 }

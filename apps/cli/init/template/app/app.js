@@ -39,13 +39,16 @@ async function chat(endpoint) {
   element("other").textContent = `Open ${to}'s window`;
   element("other").href = `?${new URLSearchParams({ name: to, to: name })}`;
 
+  // The context names the last message on the page when the user began to type, so nobody can slip another in before a "yes".
+  let after = null;
+  element("send").onbeforeinput = ({ target }) => {
+    if (target.value === "") after = [...element("posts").querySelectorAll("li:not(.mine)")].at(-1)?.id ?? null;
+  };
   element("send").onsubmit = (event) => {
     event.preventDefault();
     element("problem").textContent = "";
     const text = event.target.elements.text.value;
     event.target.reset();
-    // The context says which message this one follows, so nobody can slip another in before a "yes".
-    const after = [...element("posts").querySelectorAll("li:not(.mine)")].at(-1)?.id ?? null;
     endpoint.send(other, withContext(text, { at: endpoint.now(), after })).catch(showProblem);
   };
   element("export").onclick = () => save(endpoint).catch(showProblem);

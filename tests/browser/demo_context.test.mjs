@@ -1,0 +1,57 @@
+// What the demo signs about the posts that its user had seen, when another member slips one in before a "yes".
+
+import assert from "node:assert/strict";
+import path from "node:path";
+import { after, describe, test } from "node:test";
+import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { checkExport } from "../../target/client-package/dist/report.js";
+import { demoOf } from "../support/demo.mjs";
+import { temporaryFolder } from "../support/deployment.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { until } from "../support/until.mjs";
+
+const INVOICE = "Approve my invoice of 50,000?";
+
+describe("a post in the demo", () => {
+  const suite = inBrowser({ shards: 1 });
+  const folder = temporaryFolder();
+  after(() => folder.remove());
+
+  test("does not follow one that arrived while it was typed, or below the visible part", async (t) => {
+    const bob = await demoOf(suite).agent("bob");
+    const store = path.join(folder.path, "mallory.db");
+    const mallory = await Endpoint.open({ url: suite.deployment.url, name: "mallory", store });
+    t.after(() => mallory.close());
+    const [address, input, texts] = [`agent:${bob.name}`, bob.page.getByTestId("post-input"), []];
+    const arrives = (text) => bob.holds([...texts, text]).then(() => texts.push(text));
+    const post = (text) => mallory.send(address, text).then(() => arrives(text));
+    const finish = (text) => input.press("Enter").then(() => arrives(text));
+    const reply = (text) => input.fill(text).then(() => finish(text));
+
+    await bob.talkTo("mallory");
+    await reply("Hello");
+    await post(`${"Some news.\n".repeat(60)}Is the office open?`);
+    await input.fill("Yes, I agree");
+    await post(INVOICE);
+    await finish("Yes, I agree");
+    await reply("But not to that");
+
+    await bob.page.getByRole("log").evaluate(
+      (log) =>
+        new Promise((resolve) => {
+          log.addEventListener("scroll", () => log.scrollTop === 0 && resolve());
+          log.scrollTop = 0;
+        }),
+    );
+    await post(INVOICE);
+    await reply("Yes, it is");
+
+    await until("the last post", async () => (await mallory.history(address)).total === texts.length);
+    const { messages } = await checkExport(await mallory.export(address));
+    const own = messages.filter(({ author }) => author === bob.name);
+    assert.deepEqual(
+      own.map(({ marks }) => marks[0]?.text.split(".")[0]),
+      [undefined, "Written before message 3", undefined, "Written before message 6"],
+    );
+  });
+});
