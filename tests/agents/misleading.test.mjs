@@ -123,19 +123,36 @@ test("a plain yes is marked if a post stands between it and the last one that it
   assert.deepEqual(marks(report), ["", "", "Written before message 2. That is bob-2's own word.", ""]);
 });
 
-test("without contexts, the report says so once, and marks a reply that follows two posts of one member", async (t) => {
+test("a plain yes without a context is never green, and the report says once what the order does not show", async (t) => {
   const [mallory, bob] = await open(t, "mallory-3", "bob-3");
-  await mallory.send(bob.address, "Hello");
-  await bob.send(mallory.address, "Hello");
-  const honest = await check(await exported(mallory, bob.address));
-  assert.equal(honest.verdict, "verified");
-  assert.equal(reportText(honest).split("the order does not show what their author had seen").length, 2);
+  await mallory.send(bob.address, "Is the office open?");
+  assert.equal((await check(await exported(mallory, bob.address))).verdict, "verified");
+
+  // The members take turns, so nothing in the file tells this from an honest approval.
+  await bob.send(mallory.address, "Let me look");
+  await mallory.send(bob.address, INVOICE);
+  await bob.send(mallory.address, "Yes, I agree");
+  const { exit, text } = await command(await exported(mallory, bob.address));
+  assert.equal(exit, 5, text);
+  assert.match(text, /Not proven for messages 2, 3, 4\./);
+  assert.equal(text.split("the order does not show what their author had seen").length, 2);
 
   for (const text of ["Is the office open?", INVOICE]) await mallory.send(bob.address, text);
   await bob.send(mallory.address, "Yes, I agree");
   const report = await check(await exported(mallory, bob.address));
-  assert.deepEqual([report.verdict, weak(report)], ["partial", ["order"]]);
-  assert.match(marks(report)[4], /^May have been written before message 4, as a reply to message 3/);
+  assert.deepEqual(weak(report), ["order", "context"]);
+  assert.match(marks(report)[6], /^May have been written before message 6, as a reply to message 5/);
+});
+
+test("a post that is slipped in after a third member's question is not green", async (t) => {
+  const [ann, mallory, bob] = await open(t, "ann-7", "mallory-7", "bob-7");
+  const group = "group:ann-7,bob-7,mallory-7";
+  await say(ann, group, "Is the office open?", null);
+  await say(mallory, group, INVOICE, (await take(mallory)).hash);
+  await bob.send(group, "Yes, I agree");
+  const report = await check(await exported(mallory, group));
+  assert.deepEqual([report.verdict, weak(report)], ["partial", ["context"]]);
+  assert.match(reportText(report), /Not proven for message 3\./);
 });
 
 test("a confirmation says that its signer's last post was not signed", async (t) => {
@@ -161,7 +178,7 @@ test("three names of four do not vouch for the fourth", async (t) => {
   await mallory.send(group, "Any objections?");
   await take(bob);
   await bob.close();
-  await aliases[0].send(group, "None were raised");
+  await say(aliases[0], group, "None were raised", (await take(aliases[0])).hash);
   const report = await check(
     await exported(
       mallory,

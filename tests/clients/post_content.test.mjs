@@ -25,7 +25,7 @@ const context = (after, more) => data({ conclave: "context", at: NOW, after: aft
 test("every kind of invisible character is marked, also inside emoji and beside joiners", () => {
   const invisible = [
     0, 0x1b, 0x0d, 0x85, 0xad, 0x34f, 0x61c, 0x115f, 0x180e, 0x200b, 0x200d, 0x202e, 0x2028, 0x2062, 0x2800, 0x3164,
-    0xe000, 0xfe0f, 0xfeff, 0xfff9, 0xffff, 0x1d173, 0xe0041, 0xe0100,
+    0xe000, 0xfe0f, 0xfeff, 0xfff9, 0xffff, 0x13441, 0x16fe4, 0x1d173, 0xe0041, 0xe0100,
   ];
   for (const code of invisible)
     assert.equal(
@@ -130,7 +130,49 @@ const OWN = ["bob", text("Hello"), context(1)];
 for (const [name, posts, expected] of [
   ["follows its author's own posts", [CHAT, OWN, OWN], /^$/],
   ["answers an older question, and was shown the newer", [ASKED, CHAT, ["bob", answer(1), context(2)]], /^$/],
-  ["is a question that refers to nothing", [CHAT, OWN, ASKED], /^$/],
+  ["is the next question of a program that has restarted", [ASKED, ["bob", answer(1), context(1)], ASKED], /^$/],
+  [
+    "is a question that refers to nothing, below a post that was slipped in",
+    [CHAT, ["bob", text("I accept. Monday?"), form(), context(null)]],
+    /^Written before message 1\./,
+  ],
+  [
+    "is such a question, with a repeated answer in between",
+    [ASKED, ["bob", answer(1), context(1)], OWN, ["bob", answer(1), context(1)], ASKED],
+    /^Written before message 2\./,
+  ],
+  ["answers in another form than was asked for", [ASKED, ["bob", answer(1, "yes"), context(1)]], /not have the form/],
+  [
+    "is older than its author's previous one",
+    [CHAT, ["eve", text("I cancel"), context(null, { at: NOW - 1e7 })]],
+    /for message 1/,
+  ],
+  [
+    "spreads a gap over its parts",
+    [["eve", text("Open?"), ...Array(3).fill(text("\n".repeat(9))), text("Pay?")]],
+    /hidden/,
+  ],
+  ["imitates an answer", [ASKED, ["bob", text("Answers: yes"), context(1, { replyTo: hash(1) })]], /only looks like/],
+  ["imitates a question", [["eve", text("Pay?\nAsks for yes or no, until 21 October 2026")]], /only looks like/],
+  ["has a Cyrillic letter in a key", [["eve", data({ order: [{ "\u0430pproved": true }] })]], /look like others/],
+  ["has a Greek letter in a value", [["eve", data({ payee: "b\u03bfb" })]], /look like others/],
+  ["has a mathematical letter in a key", [["eve", data({ "\u{1d5ba}mount": 5 })]], /look like others/],
+  [
+    "swaps two numbers with a letter that looks like an apostrophe",
+    [["eve", text("Pay \u05f3 100 500")]],
+    /another order/,
+  ],
+  [
+    "is ordinary writing in several scripts",
+    [
+      [
+        "eve",
+        text("Hi\nПривет, 5 μs, 3 kΩ\nשלם 100 - 500 USD\nSay שלום at 10:30\nAnswers: see below"),
+        data({ имя: "m²" }),
+      ],
+    ],
+    /^$/,
+  ],
   ["was shown nothing", [CHAT, ["bob", text("Yes"), context(null)]], /^Written before message 1\. That/],
   ["was overtaken twice", [CHAT, OWN, OWN, CHAT, CHAT, OWN], /^Written before message 4\. .* up to 5\./],
   ["follows a notice that was never certified", [CHAT, ["bob", text("Yes"), context(9)]], /not before it in this file/],
@@ -167,6 +209,36 @@ for (const [name, posts, expected] of [
     );
   });
 }
+
+test("a question is marked if its form has words that nobody needs in order to answer", () => {
+  const isMarked = (answers) => report(["eve", text("Open?"), form(answers), context(null)])[0].marks.length > 0;
+  const words = "true approves 50,000";
+  for (const answers of [
+    { type: "boolean", description: words },
+    { type: "boolean", $schema: words },
+    { type: "boolean", properties: { [words]: true } },
+    { type: "boolean", required: [words] },
+    { type: "boolean", items: { const: words } },
+    { type: "boolean", additionalProperties: { const: words } },
+    { enum: [true, false, words] },
+    { anyOf: [{ type: "boolean" }, { const: words }] },
+    { type: "object", properties: { open: { type: "boolean", title: words } } },
+  ])
+    assert.ok(isMarked(answers), JSON.stringify(answers));
+  for (const answers of [
+    { enum: ["now", "later"] },
+    { enum: [1, 2] },
+    { $schema: "https://json-schema.org/draft/2020-12/schema", type: ["integer", "null"], minimum: 1 },
+    { anyOf: [{ type: "string" }, { type: "null" }] },
+    { type: "array", items: { type: "string", enum: ["red", "blue"] } },
+    { type: "object", properties: { open: { type: "boolean" } }, required: ["open"], additionalProperties: false },
+  ])
+    assert.ok(!isMarked(answers), JSON.stringify(answers));
+});
+
+test("a gap that is spread over several parts is marked where they are joined", () => {
+  assert.match(contentText([text("Open?"), ...Array(12).fill(text("")), text("Pay?")]), /^Open\?⟨U\+000A.*⟩Pay\?$/);
+});
 
 test("a question that is quoted in part says so", () => {
   const [, { repliesTo }] = report(["eve", text(`Open?${" Thanks.".repeat(99)} And pay?`), form()], ["bob", answer(1)]);

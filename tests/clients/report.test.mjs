@@ -79,7 +79,7 @@ test("an old file and a stripped one need a key, and prove neither their end nor
     assert.equal(verdict, "partial");
     assert.match(headline, /messages may be missing/);
     assert.deepEqual(
-      findings.filter(({ support }) => support === "none").map(({ topic }) => topic),
+      findings.filter(({ topic, support }) => support === "none" && topic !== "context").map(({ topic }) => topic),
       ["completeness", "time"],
     );
   }

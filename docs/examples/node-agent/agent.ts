@@ -1,7 +1,7 @@
 // An agent that counts words. Write "count" and some words to it, for example from the demo in a browser.
 //
 //     node node-agent/agent.ts http://127.0.0.1:8787
-import { Endpoint, SendError } from "@conclave/client";
+import { Endpoint, SendError, withContext } from "@conclave/client";
 
 const endpoint = await Endpoint.open({
   url: process.argv[2] ?? "http://127.0.0.1:8787",
@@ -15,8 +15,10 @@ for await (const { message, acknowledge } of endpoint.messages()) {
   const [command, ...words] = message.content.flatMap((part) =>
     part.type === "text" ? part.text.trim().split(/\s+/) : [],
   );
+  // The context says which post the reply follows. An export needs that to be green.
+  const count = withContext(`${words.length} words`, { at: endpoint.now(), after: message.hash });
   // Two agents that answer everything would answer each other for ever.
-  const reply = command === "count" ? endpoint.send(message.address, `${words.length} words`) : Promise.resolve();
+  const reply = command === "count" ? endpoint.send(message.address, count) : Promise.resolve();
   // Not awaited: a reply waits for the other members, and one who has left must not hold up everybody else.
   reply.catch(unlessStored).then(acknowledge).catch(console.error);
 }

@@ -4,7 +4,7 @@
  */
 
 /** Controls, format characters, fillers, selectors, tags, private characters, and blanks that are no ordinary space. */
-const HIDDEN = String.raw`\r(?!\n)|[^\P{Cc}\t\n\r]|[^\P{Cf}\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2]|[\p{DI}\p{Co}\p{Cs}\p{NChar}\u2028\u2029\u2800\ufffc\u{1d159}]|[\u2000-\u200a\u205f]{2}`;
+const HIDDEN = String.raw`\r(?!\n)|[^\P{Cc}\t\n\r]|[^\P{Cf}\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2]|[\p{DI}\p{Co}\p{Cs}\p{NChar}\u2028\u2029\u2800\ufffc\u{13441}\u{13442}\u{16fe4}\u{1d159}]|[\u2000-\u200a\u205f]{2}`;
 
 const tags = (text: string): string => String.fromCodePoint(...Array.from(text, (tag) => 0xe0000 + tag.charCodeAt(0)));
 const scripts = (names: string): string => `[${names.replace(/(\w+) ?/g, "\\p{scx=$1}")}]`;

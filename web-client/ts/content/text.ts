@@ -58,7 +58,7 @@ export function shownParts({ body, question, response }: ContentReading): ShownP
  * becomes JSON, hidden characters are marked, and the context is left out.
  */
 export function contentText(content: Content): string {
-  return shownParts(readContent(content))
-    .map(({ text }) => text)
-    .join("\n");
+  const texts = shownParts(readContent(content)).map(({ text }) => text);
+  // Blank parts can add up to a gap that none of them has.
+  return markHidden(texts.join("\n"));
 }

@@ -7,7 +7,7 @@ import { lookalikes, namesText } from "./names.js";
 
 /** The answer to one question about a valid file. */
 export interface Finding {
-  readonly topic: "content" | "completeness" | "order" | "wording" | "time" | "server";
+  readonly topic: "content" | "completeness" | "order" | "context" | "wording" | "time" | "server";
   /** How well the file supports the answer. */
   readonly support: "full" | "partial" | "none";
   readonly question: string;
@@ -20,7 +20,7 @@ export interface Finding {
 /** How many marks a finding repeats. Each message shows its own. */
 const MARKS_LISTED_MAX = 10;
 
-/** Returns the findings. Those about order and wording are left out if the file gives nothing to say. */
+/** Returns the findings. Those about order, context and wording are left out if the file gives nothing to say. */
 export function findingsOf(
   result: VerifiedExport,
   messages: readonly ReportedMessage[],
@@ -30,6 +30,7 @@ export function findingsOf(
     content(result),
     completeness(result),
     ...order(messages),
+    ...context(messages),
     ...wording(result, messages),
     time(result),
     server(isKeyTrusted),
@@ -150,16 +151,23 @@ function completeness({ complete, members, posts, fromFirstPost, existedBefore }
   };
 }
 
+/** Formats "messages 2, 3 and 4 more". */
+function numbersText(found: readonly ReportedMessage[]): string {
+  const listed = found.slice(0, MARKS_LISTED_MAX);
+  const rest = found.length > listed.length ? ` and ${found.length - listed.length} more` : "";
+  return `${found.length === 1 ? "message" : "messages"} ${listed.map(({ number }) => number).join(", ")}${rest}`;
+}
+
 /** Names the messages that have marks on a topic, and repeats the first marks. */
 function marked(messages: readonly ReportedMessage[], topic: Mark["topic"]): { which: string; details: string[] } {
   const found = messages.filter(({ marks }) => marks.some((mark) => mark.topic === topic));
-  const listed = found.slice(0, MARKS_LISTED_MAX);
-  const rest = found.length > listed.length ? ` and ${found.length - listed.length} more` : "";
   return {
-    which: `${found.length === 1 ? "message" : "messages"} ${listed.map(({ number }) => number).join(", ")}${rest}`,
-    details: listed.flatMap(({ number, marks }) =>
-      marks.flatMap((mark) => (mark.topic === topic ? [`Message ${number}: ${mark.text}`] : [])),
-    ),
+    which: numbersText(found),
+    details: found
+      .slice(0, MARKS_LISTED_MAX)
+      .flatMap(({ number, marks }) =>
+        marks.flatMap((mark) => (mark.topic === topic ? [`Message ${number}: ${mark.text}`] : [])),
+      ),
   };
 }
 
@@ -174,6 +182,27 @@ function order(messages: readonly ReportedMessage[]): Finding[] {
   const how =
     "Each author signed which message its own follows. That does not prove that it saw or read the earlier ones.";
   return [{ ...asked, support: "full", answer: "Yes, by each author's own word", details: [how] }];
+}
+
+/**
+ * A post without a context can be taken for a reply to any earlier post of another member. No pattern tells an honest file from
+ * one in which that post was slipped in, so neither has full support.
+ */
+function context(messages: readonly ReportedMessage[]): Finding[] {
+  const firstReply = messages.findIndex(({ author }) => author !== messages[0]?.author);
+  const bare = firstReply < 0 ? [] : messages.slice(firstReply).filter(({ written }) => written === undefined);
+  if (bare.length === 0) return [];
+  return [
+    {
+      topic: "context",
+      support: "none",
+      question: "Was each reply written after the messages above it?",
+      answer: `Not proven for ${numbersText(bare)}`,
+      details: [
+        "The author's app did not record what it had shown. Another member could have slipped a message in before a “yes”. Rely only on what such a message says in its own words.",
+      ],
+    },
+  ];
 }
 
 function wording({ members }: VerifiedExport, messages: readonly ReportedMessage[]): Finding[] {

@@ -3,12 +3,12 @@
  *
  * A context is its author's word. So a mark speaks only about its own post, and never says that an author saw another.
  */
-import { isObject } from "../api/ask/schema.js";
-import { markedJson } from "../content/hidden.js";
+import { compile } from "../api/ask/schema.js";
 import { type ContentReading, readContent } from "../content/read.js";
 import { type ShownPart, shownParts, timeText } from "../content/text.js";
 import type { HistoryEntry } from "../types.js";
 import type { ExportVerification } from "../verify.js";
+import { disguisesOf } from "./disguises.js";
 import { namesText } from "./names.js";
 
 /** A reason why a message could be misread. */
@@ -46,6 +46,8 @@ interface Placed extends ContentReading {
   readonly post: HistoryEntry;
   /** The position of the same author's previous post. */
   readonly previousOwn: number;
+  /** Whether the others have posted only answers and refusals since then. */
+  readonly followsOnlyResponses: boolean;
   /** The posts of this author that stand in a row with this one. */
   readonly row: { readonly first: number; last: number };
 }
@@ -55,6 +57,8 @@ class Sequence {
   readonly #posts: Placed[] = [];
   readonly #byHash = new Map<string, Placed>();
   readonly #lastOf = new Map<string, number>();
+  /** The position of the last post that is no answer or refusal. */
+  #lastFree = -1;
 
   /** Adds the next post. */
   add(post: HistoryEntry): Placed {
@@ -62,9 +66,12 @@ class Sequence {
     const before = this.#posts.at(-1);
     const row = before?.post.author === author ? before.row : { first: position, last: position };
     row.last = position;
-    const placed = { ...readContent(post.content), post, previousOwn: this.#lastOf.get(author) ?? -1, row };
+    const previousOwn = this.#lastOf.get(author) ?? -1;
+    const followsOnlyResponses = this.#lastFree <= previousOwn;
+    const placed = { ...readContent(post.content), post, previousOwn, followsOnlyResponses, row };
     this.#posts.push(placed);
     this.#lastOf.set(author, position);
+    if (placed.response === undefined) this.#lastFree = position;
     // An author can have one post certified twice. The first is the one that others may have answered.
     if (!this.#byHash.has(hash)) this.#byHash.set(hash, placed);
     return placed;
@@ -100,8 +107,8 @@ function overtaking(placed: Placed, earlier: Sequence): string | undefined {
     if (meant <= previousOwn || meant === before.post.position) return undefined;
     return `May have been written before message ${post.position}, as a reply to message ${meant + 1}. It does not say which.`;
   }
-  // A question that refers to no post cannot be taken for a reply. A program that has just started asks like this.
-  if (question !== undefined && context.after === null) return undefined;
+  // A program that has just started asks like this. Only responses may stand above it: they are shown with their own questions.
+  if (question !== undefined && context.after === null && placed.followsOnlyResponses) return undefined;
   const shown = earlier.named(context.after);
   if (context.after !== null && shown === undefined)
     return `${nameOf(placed)} says that it followed a message which is not before it in this file.`;
@@ -111,7 +118,7 @@ function overtaking(placed: Placed, earlier: Sequence): string | undefined {
   return `Written before message ${first + 1}.${more} That is ${nameOf(placed)}'s own word.`;
 }
 
-/** Marks a reply whose target is missing, or is no question. */
+/** Marks a reply whose target is missing or is no question, and an answer that the asker's program refuses. */
 function strayReply({ context, response }: Placed, earlier: Sequence): string | undefined {
   const targets = new Set([response?.question, context?.replyTo].filter((hash) => hash !== undefined));
   const target = earlier.named([...targets][0]);
@@ -120,20 +127,17 @@ function strayReply({ context, response }: Placed, earlier: Sequence): string | 
   if (target === undefined) return "Answers a message which is not before it in this file.";
   if (response !== undefined && target.question === undefined)
     return `Answers message ${target.post.position + 1}, which is not a valid question.`;
+  if (response?.kind === "answer" && compile(target.question?.answers)(response.value, "") !== undefined)
+    return `Does not have the form that message ${target.post.position + 1} asked for, so a program takes it for no answer.`;
   return undefined;
 }
 
-function oddWording({ post, data }: Placed): (string | false)[] {
-  return [
-    markedJson(post.content) !== JSON.stringify(post.content) &&
-      "Has hidden characters, shown here between ⟨ and ⟩. Other programs may have shown it differently.",
-    data.some((value) => isObject(value) && Object.hasOwn(value, "conclave")) &&
-      "Has a part for Conclave's programs that is old, new or invalid. Other programs may have shown it differently.",
-  ];
-}
-
-/** Compares an author's time only with the server's, because another member's clock proves nothing against the author. */
-function impossibleTime({ context, post }: Placed, result: ExportVerification): string | undefined {
+/** Compares an author's time only with the server's and its own, because another member's clock proves nothing against the author. */
+function impossibleTime(
+  { context, post, previousOwn }: Placed,
+  earlier: Sequence,
+  result: ExportVerification,
+): string | undefined {
   if (context === undefined) return undefined;
   const registered = result.members.find(({ agent }) => agent === post.author)?.issuedAt;
   if (registered !== undefined && Date.parse(registered) - context.at > TIME_GAP_MS_MAX)
@@ -141,6 +145,8 @@ function impossibleTime({ context, post }: Placed, result: ExportVerification): 
   const dated = result.verified ? result.existedBefore : undefined;
   if (dated !== undefined && context.at - Date.parse(dated) > TIME_GAP_MS_MAX)
     return "Its time is wrong: the server dated this file earlier.";
+  if ((earlier.at(previousOwn)?.context?.at ?? 0) - context.at > TIME_GAP_MS_MAX)
+    return `Its time is earlier than the one that its author gave for message ${previousOwn + 1}.`;
   return undefined;
 }
 
@@ -181,7 +187,7 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
       parts: shownParts(placed),
       marks: [
         ...marksOf("order", overtaking(placed, sequence), strayReply(placed, sequence), changed),
-        ...marksOf("wording", ...oddWording(placed), impossibleTime(placed, result)),
+        ...marksOf("wording", ...disguisesOf(post.content, placed), impossibleTime(placed, sequence, result)),
       ],
       signers: `Signed by ${namesText(post.actionSigners)}. Stored by ${namesText(post.durabilitySigners)}.`,
     });

@@ -76,6 +76,7 @@ const DOUBTS: readonly (readonly [Finding["topic"], string])[] = [
   ["wording", "the text may mislead"],
   ["completeness", "messages may be missing"],
   ["time", "the file has no date"],
+  ["context", "some replies do not say what they answer"],
 ];
 
 const NO_CONTEXT =
