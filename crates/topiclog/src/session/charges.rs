@@ -16,6 +16,8 @@ use crate::{callers::Meter, platform::Platform};
 /// How long one payment of rent lasts.
 const RENT_PERIOD_MS: u32 = 60_000;
 const TOPICS_PER_RENT_UNIT: usize = 1_000;
+/// Skipped envelopes add no debt beyond this wait. A stranger may have sent them, and one publish reaches every stream.
+const SKIPPED_DEBT_MS_MAX: u64 = 4_000;
 
 /// What one stream has paid. The default charges nobody.
 #[derive(Debug, Default)]
@@ -82,9 +84,11 @@ impl Charges {
     /// stops the shard.
     pub(super) fn pay_skipped(&self, bytes: usize) -> Result<(), Status> {
         let (category, kib) = (Category::Transfer(Flow::Skipped), bytes.div_ceil(1_024));
-        self.meter
-            .spend(category, kib)
-            .inspect_err(|_| self.meter.owe(Flow::Skipped, kib))
+        self.meter.spend(category, kib).inspect_err(|_| {
+            if self.meter.delay_ms(category, 1) < SKIPPED_DEBT_MS_MAX {
+                self.meter.owe(Flow::Skipped, kib);
+            }
+        })
     }
 
     /// Refuses `new` topics while the caller owes for skipped envelopes. Otherwise it could replace each stream that ends.
@@ -163,6 +167,21 @@ mod tests {
         assert!(charges.pay_read());
         charges.pay_page(100 << 10);
         assert_eq!((charges.pay_read(), charges.read_delay_ms), (false, Some(42_000)));
+    }
+
+    #[test]
+    fn one_flood_on_many_streams_stops_their_address_for_seconds_and_its_neighbours_not_at_all() {
+        let callers = Rc::new(RefCell::new(Callers::new(&Configuration::default())));
+        let meter = |address: &str| {
+            let caller = Caller::anonymous(CallerId::address(address.parse().expect("an address")));
+            Meter::new(&callers, &caller, || 0)
+        };
+        let charges = Charges::open(meter("2001:db8:1:1::1"), &[]).expect("opens");
+        let ended = (0..1_000).filter(|_| charges.pay_skipped(4 << 20).is_err());
+        assert!(ended.count() > 900);
+        let wait_ms = |address| meter(address).delay_ms(Category::Transfer(Flow::Skipped), 1);
+        assert!((SKIPPED_DEBT_MS_MAX..5_000).contains(&wait_ms("2001:db8:1:1::1")));
+        assert_eq!(wait_ms("2001:db8:1:2::1"), 0);
     }
 
     #[test]
