@@ -31,7 +31,13 @@ const OF_ONE_CONNECTION: [HeaderName; 8] = [
     EXPECT,
 ];
 
-/// Removes the hop-by-hop headers, including those listed in `connection`.
+/// Whether a header shows that a proxy has passed the request on.
+fn shows_a_proxy(name: &HeaderName) -> bool {
+    let name = name.as_str();
+    name.starts_with("x-forwarded-") || matches!(name, "forwarded" | "via" | "x-real-ip")
+}
+
+/// Removes the hop-by-hop headers, including those listed in `connection`. A caller cannot hide its proxy that way.
 pub(crate) fn remove_fields_of_one_connection(headers: &mut HeaderMap) {
     let named: Vec<HeaderName> = headers
         .get_all(CONNECTION)
@@ -39,6 +45,7 @@ pub(crate) fn remove_fields_of_one_connection(headers: &mut HeaderMap) {
         .filter_map(|value| value.to_str().ok())
         .flat_map(|list| list.split(','))
         .filter_map(|name| name.trim().parse().ok())
+        .filter(|name| !shows_a_proxy(name))
         .collect();
     for name in named.iter().chain(&OF_ONE_CONNECTION) {
         headers.remove(name);
@@ -198,6 +205,14 @@ mod tests {
             parts.headers.get("connection").map(HeaderValue::as_bytes),
             Some(&b"upgrade"[..])
         );
+    }
+
+    #[test]
+    fn a_caller_cannot_have_the_headers_of_its_proxy_removed() {
+        for name in ["x-forwarded-for", "x-real-ip", "forwarded", "via"] {
+            let parts = carried(Kind::Plain, "/", &[("connection", name), (name, "192.0.2.1")]);
+            assert!(parts.headers.contains_key(name), "{name}");
+        }
     }
 
     #[test]
