@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
+import net from "node:net";
+import { text } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
 import { Memory, networkOf } from "../../docs/examples/xmtp-bridge/memory.ts";
 import { Code, connect } from "../support/clients.mjs";
@@ -335,6 +337,7 @@ describe("limits and bad requests", () => {
     const streams = times(16, () => small.open("MlsApi/SubscribeGroupMessages", {}, from(STOPPED)));
     await Promise.all(streams.map(({ headers }) => headers));
     assert.deepEqual([await lookUp(STOPPED), await lookUp(OTHER)], [Code.ResourceExhausted, 0]);
+    assert.equal(await lookUp(`${STOPPED}:50000`), Code.ResourceExhausted, "a port makes no other caller");
     for (const stream of streams) stream.cancel();
     await until("room again", async () => (await lookUp(STOPPED)) === 0);
   });
@@ -346,6 +349,26 @@ describe("limits and bad requests", () => {
     assert.throws(() => take("2001:0db8:0:ffff:1:2:3:4"), /share/);
     take("2001:db8:1::1");
     assert.equal(networkOf("::ffff:192.0.2.1"), "192.0.2.1");
+  });
+
+  test("a deployment that is not open serves nobody who came to the bridge through a proxy", async (t) => {
+    const closed = await Deployment.start({ shards: 1 });
+    t.after(() => closed.stop());
+    const { port } = new URL((await addressesOf(bridged.spawn(closed.url))).web);
+    const statusOf = async (version, ...lines) => {
+      const body = framed(pack({ 1: groupId(), 2: { 1: ASCENDING } }));
+      const head = [
+        `POST ${pathOf("MlsApi/QueryGroupMessages")} HTTP/${version}`,
+        ...["host: localhost", "connection: close", "content-type: application/grpc-web", ...lines],
+        `content-length: ${body.length}\r\n\r\n`,
+      ];
+      const socket = net.connect(port, "127.0.0.1");
+      socket.write(Buffer.concat([Buffer.from(head.join("\r\n")), body]));
+      return Number(/grpc-status: ?(\d+)/.exec(await text(socket))[1]);
+    };
+    assert.equal(await statusOf("1.1"), 0);
+    for (const proxied of [["1.0"], ["1.1", "x-forwarded-proto: https"], ["1.1", "x-forwarded-for: 192.0.2.1"]])
+      assert.equal(await statusOf(...proxied), Code.Unavailable, String(proxied));
   });
 
   test("the bridge does not start in front of a deployment that needs credentials", async (t) => {

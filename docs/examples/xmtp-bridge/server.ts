@@ -37,7 +37,7 @@ const BASE_BYTES = 64 * 1024;
 const ENTRY_BYTES = 512;
 
 const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
-const PROXY_HEADERS = ["x-forwarded-for", "forwarded", "x-real-ip", "via"];
+const PROXY_HEADER = /^(x-forwarded-.*|forwarded|x-real-ip|via)$/;
 
 /** Every page may ask. The deployment gets the page's origin, and decides. */
 const CORS = {
@@ -127,17 +127,24 @@ export class Servers {
     if (!signal.aborted) finish(response, status);
   }
 
-  #callerOf({ socket, headers }: Request, signal: AbortSignal): Caller {
-    const forwarded = `${headers["x-forwarded-for"]}`.split(",").at(-1)?.trim() ?? "";
-    const address = this.#settings.isBehindProxy && isIP(forwarded) ? forwarded : addressOf(socket);
+  #callerOf({ socket, headers, httpVersion }: Request, signal: AbortSignal): Caller {
+    const forwarded = this.#settings.isBehindProxy ? forwardedAddress(`${headers["x-forwarded-for"]}`) : undefined;
+    const address = forwarded ?? addressOf(socket);
     const loan = this.#memory.lend(address, signal);
     loan.take(BASE_BYTES);
     const passedOn: Record<string, string> = headers.origin === undefined ? {} : { origin: headers.origin };
+    // A bare `proxy_pass` of nginx adds no header. Only its HTTP/1.0 shows it.
+    const isProxied = httpVersion === "1.0" || Object.keys(headers).some((name) => PROXY_HEADER.test(name));
     // A deployment that is not open serves only this machine. It refuses a call with this header.
-    const isLocal = LOOPBACK.test(address) && !PROXY_HEADERS.some((name) => name in headers);
-    if (!isLocal) passedOn["x-forwarded-for"] = address;
+    if (isProxied || !LOOPBACK.test(address)) passedOn["x-forwarded-for"] = address;
     return { headers: passedOn, loan, signal };
   }
+}
+
+/** The last address of an `X-Forwarded-For` header. Some proxies add a port. */
+function forwardedAddress(list: string): string | undefined {
+  const last = list.split(",").at(-1)?.trim() ?? "";
+  return [last, last.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1")].find((text) => isIP(text));
 }
 
 /** A socket that has already closed has no address. */
