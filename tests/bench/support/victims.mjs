@@ -14,7 +14,6 @@ import { median } from "./load.mjs";
 
 const QUIET_MS = 1_500;
 const ATTACK_MS = 5_000;
-const POST_EVERY_MS = 300;
 /** A post that takes longer counts as lost. */
 const POST_MS_MAX = 20_000;
 /** How many times its usual time a post may take. */
@@ -34,13 +33,17 @@ const timePost = async (endpoint, [to, withinMs]) => {
 
 const post = async (member, to) => (await member.run(timePost, [`agent:${to}`, POST_MS_MAX])) ?? Infinity;
 
-/** Posts on a fixed schedule without waiting, so that a stall counts for every post that it delays. Returns the mean time. */
-async function meanMs(member, to, durationMs) {
-  const posts = [];
-  for (const end = performance.now() + durationMs; performance.now() < end; await sleep(POST_EVERY_MS))
-    posts.push(post(member, to));
-  const times = await Promise.all(posts);
-  return times.reduce((sum, time) => sum + time) / times.length;
+/**
+ * Lets the members post to the friend in turn, at least three times each, and returns the mean time of each member. One post
+ * runs at a time, so that a slow machine builds no queue. The mean shows a single stall, which a median would hide.
+ */
+async function meansMs(members, durationMs) {
+  const sums = members.map(() => 0);
+  let rounds = 0;
+  for (const end = performance.now() + durationMs; rounds < 3 || performance.now() < end; rounds += 1) {
+    for (const [at, member] of members.entries()) sums[at] += await post(member, "friend");
+  }
+  return sums.map((sum) => sum / rounds);
 }
 
 function reportTime(what, floor, backend) {
@@ -66,17 +69,9 @@ async function openVictim(prefix) {
 
 /** Measures the victim's and the bystander's posts to the friend, and returns a function that compares later ones with them. */
 async function quietTimes(victim, bystander) {
-  const both = (members, durationMs) =>
-    Promise.all(
-      members.map(async (member, turn) => {
-        // The two would otherwise wait for each other at the friend.
-        await sleep((turn * POST_EVERY_MS) / 2);
-        return meanMs(member, "friend", durationMs);
-      }),
-    );
-  const floors = await both([victim, bystander], QUIET_MS);
+  const floors = await meansMs([victim, bystander], QUIET_MS);
   return async (title, attacked = victim) => {
-    const times = await both([attacked, bystander], ATTACK_MS);
+    const times = await meansMs([attacked, bystander], ATTACK_MS);
     for (const [at, who] of ["the victim's", "a bystander's"].entries())
       reportTime(`${title}: ${who} post to a friend, against none`, floors[at], times[at]);
   };
@@ -113,7 +108,7 @@ async function storedBytes(topic) {
   const { query } = connect(machine.url);
   let [bytes, cursor] = [0, undefined];
   for (;;) {
-    const { envelopes } = await query.query({ queries: [{ topic: { topic }, cursor }] });
+    const { envelopes } = await query.query({ queries: [{ topic, cursor }] });
     if (envelopes.length === 0) return bytes;
     for (const { envelope } of envelopes) bytes += envelope.payload.value.data.length;
     cursor = envelopes.at(-1).meta.cursor;
