@@ -97,6 +97,27 @@ function encrypt(key, nonce, associated, content) {
   return join(cipher.update(padded), cipher.final(), cipher.getAuthTag());
 }
 
+/** The members that hold the next layer of a message, outermost first. */
+const LAYERS = ["payload", "body", "ciphertext"];
+
+/** @param {Buffer} layer @param {string[]} layers @returns {Buffer} */
+function pack(layer, [member, ...inner]) {
+  if (member === undefined) return layer;
+  const object = JSON.parse(layer.toString());
+  const emptied = Buffer.from(JSON.stringify({ ...object, [member]: "" }));
+  return join(
+    [emptied.length >> 8, emptied.length & 255],
+    emptied,
+    pack(Buffer.from(object[member], "base64url"), inner),
+  );
+}
+
+/**
+ * The packed form of a signed message, which is the only form that a receiver accepts (decision 0037).
+ * @param {string} message
+ */
+export const packed = (message) => join([0x80], pack(Buffer.from(message), LAYERS));
+
 /**
  * Rebuilds a packed message (decision 0037). Each layer has one empty member, which takes the next layer as base64url.
  * @param {Buffer} packed @param {string[]} layers @returns {Buffer}
@@ -143,7 +164,7 @@ export function topicKeys(secret, id) {
         .setAuthTag(sealed.subarray(-16));
       const padded = join(cipher.update(sealed.subarray(12, -16)), cipher.final());
       const content = padded.subarray(4, 4 + padded.readUInt32BE());
-      return content[0] === 0x80 ? unpack(content.subarray(1), ["payload", "body", "ciphertext"]) : content;
+      return content[0] === 0x80 ? unpack(content.subarray(1), LAYERS) : content;
     },
   };
 }

@@ -18,6 +18,8 @@ const ATTACK_MS = 5_000;
 const POST_MS_MAX = 20_000;
 /** How many times its usual time a post may take. */
 const RATIO_MAX = 2;
+/** The first byte of an id in the lowest eighth is below the one, and in the highest eighth it is at least the other. */
+const [LOW_ID, HIGH_ID] = [32, 224];
 const MIB = 1 << 20;
 
 const machine = new Machine();
@@ -57,13 +59,14 @@ async function openWarm(name, options) {
   return member;
 }
 
-/** Opens a victim that is not among the lowest ids, so that a stranger soon finds names below it. */
-async function openVictim(prefix) {
+/** Opens a victim whose id is neither low nor high, so that a stranger soon finds names on either side of it. */
+async function openVictim(prefix, options) {
   for (let number = 0; ; number += 1) {
     const member = await machine.member(`${prefix}-${number}`);
     const card = await lookUp(machine.url, `${prefix}-${number}`);
     await member.close();
-    if (card.idBytes[0] >= 32) return { card, member: await openWarm(card.name) };
+    if (card.idBytes[0] >= LOW_ID && card.idBytes[0] < HIGH_ID)
+      return { card, member: await openWarm(card.name, options) };
   }
 }
 
@@ -143,24 +146,26 @@ async function repeatRequest(bystander) {
   let askedBytes = await storedBytes(topic);
   const title = "one catch-up request, repeated 20 times a second";
   await during(compare(title), 50, async () => (askedBytes += await ask()));
-  reportValue(`${title}: the victim's answers`, ((await storedBytes(topic)) - askedBytes) / MIB, "MiB", 2.1);
+  const answeredBytes = (await storedBytes(topic)) - askedBytes;
+  if (answeredBytes === 0) throw new Error("the victim answered nothing, so the requests are malformed");
+  reportValue(`${title}: the victim's answers`, answeredBytes / MIB, "MiB", 2.1);
   await member.kill();
 }
 
 /** The strangers' share and the number of names are cut down, to keep the run short. */
 async function leaveUnfinished(bystander) {
-  const member = await openWarm("filled", { shareBytes: { allStrangers: 4 * MIB } });
+  const { card, member } = await openVictim("filled", { shareBytes: { allStrangers: 4 * MIB } });
   const { url } = machine;
   const greeter = await machine.member("greeter");
   const greet = async (round) => {
     const times = await greeter.run(
-      async (_, [url, round, withinMs], { Endpoint }) => {
+      async (_, [url, to, round, withinMs], { Endpoint }) => {
         const times = [];
         for (let number = 0; number < 3 && !times.includes(null); number += 1) {
           const newcomer = await Endpoint.open({ url, name: `newcomer-${round}-${number}` });
           const [begin, signal] = [performance.now(), AbortSignal.timeout(withinMs)];
           times.push(
-            await newcomer.send("agent:filled", "hello", { signal }).then(
+            await newcomer.send(to, "hello", { signal }).then(
               () => performance.now() - begin,
               () => null,
             ),
@@ -169,17 +174,17 @@ async function leaveUnfinished(bystander) {
         }
         return times;
       },
-      [url, round, POST_MS_MAX],
+      [url, `agent:${card.name}`, round, POST_MS_MAX],
     );
     return times.includes(null) ? Infinity : median(times);
   };
   const [floor, compare] = [await greet("before"), await quietTimes(member, bystander)];
-  // The victim is then one of the first two of every group, and names the secret.
-  const absent = await registerBeyond(url, 11, { lowest: await lookUp(url, "filled") });
+  // With high ids for the absent, the stranger is nearly always one of the first two, and need not wait for the secret.
+  const absent = await registerBeyond(url, 11, { lowest: { idBytes: Buffer.of(HIGH_ID) } });
   const names = absent.map(({ name }) => name);
   await greeter.run(leaveFirstPosts, {
     url,
-    victim: "filled",
+    victim: card.name,
     names: 14,
     absent: [names.slice(1), names.slice(0, -1)],
   });

@@ -14,7 +14,7 @@ const PUBLISH_BYTES = 1 << 20;
 
 /**
  * Registers agents until `count` of them have a higher id than `lowest`, or a lower one than `highest`.
- * @param {string} url @param {number} count @param {{ lowest?: Member, highest?: Member }} bound
+ * @param {string} url @param {number} count @param {{ lowest?: Pick<Member, "idBytes">, highest?: Member }} bound
  */
 export async function registerBeyond(url, count, { lowest, highest }) {
   /** @type {Agent[]} */

@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { ed25519, edwardsToMontgomeryPub } from "@noble/curves/ed25519";
 import { GeneralEncrypt, importJWK } from "jose";
 import { connect } from "../clients.mjs";
-import { conversationId, inOrder, memberOf, secretOf, sha256, topicKeys } from "../private_topics.mjs";
+import { conversationId, inOrder, memberOf, packed, secretOf, sha256, topicKeys } from "../private_topics.mjs";
 
 const KEY_WRAP = "ECDH-ES+A256KW";
 
@@ -69,7 +69,7 @@ export function prepareRequests({ url, attacker, seed, victim, membershipHash, s
     const body = encode(await sealBody(request, members, idOf(attacker), messageId));
     const payload = encode(JSON.stringify({ ...model, body, messageId, recipientAgentIds: members.map(idOf) }));
     const signature = encode(ed25519.sign(Buffer.from(`${header}.${payload}`), seed));
-    const data = seal(Buffer.from(JSON.stringify({ payload, signatures: [{ protected: header, signature }] })));
+    const data = seal(packed(JSON.stringify({ payload, signatures: [{ protected: header, signature }] })));
     await publish.publish({ envelopes: [{ payload: { case: "groupMessage", value: { data } } }] });
     return data.length;
   };
