@@ -54,7 +54,7 @@ impl Engine {
         let Feed::Conversation(id) = feed else {
             return false;
         };
-        matches!(ignored, Some(Ignored::Envelope(_) | Ignored::Outer(_)))
+        ignored.is_some_and(|reason| !reason.is_routine())
             || self
                 .topics
                 .get(&id)
@@ -148,7 +148,7 @@ impl Engine {
         let keys = keys.ok_or(Ignored::UnknownConversation)?;
         let nonce = keys.nonce_of(&delivered.data)?;
         if self.feeds.has_opened(delivered.reading, nonce) {
-            return Err(Ignored::Duplicate);
+            return Err(Ignored::KnownNonce);
         }
         let content = match self.shared.outbox_mut().take_echo(&delivered.data) {
             Some(echo) => Ok(Opened::Own(echo)),

@@ -1,7 +1,9 @@
 //! Tests the budget of answer bytes that member 0 has for every other agent.
 
 use conclave_conversation::engine::Choice;
-use conclave_conversation::engine::limits::{ANSWERS_PER_AGENT, REPEATED_ANSWER_INTERVAL_MS};
+use conclave_conversation::engine::limits::{
+    ANSWER_RESERVE_PER_AGENT, ANSWERS_OF_ALL_AGENTS, ANSWERS_PER_AGENT, REPEATED_ANSWER_INTERVAL_MS,
+};
 use conclave_conversation::membership::Membership;
 
 use super::scenario::{inject, recovered, request};
@@ -82,6 +84,37 @@ fn a_request_beyond_the_budget_is_answered_later_without_a_retry_and_no_replay_r
 
 mod thorough {
     use super::*;
+
+    #[test]
+    fn many_known_names_that_repeat_a_request_have_one_total_and_leave_another_agent_its_reserve() {
+        const NAMES: usize = 12;
+        const SECONDS: u64 = 64;
+        let mut world = World::new(NAMES + 2);
+        let mut askers = Vec::new();
+        for member in 1..NAMES + 2 {
+            let pair = world.membership(&[0, member]);
+            assert!(world.post(member, &pair, &long_text()) && world.post(0, &pair, "a reply"));
+            world.crash(member);
+            askers.push((member, request(&world, &pair, member, false), pair));
+        }
+        let ask = |world: &mut World, place: usize| {
+            let (member, request, pair) = &askers[place];
+            inject(world, pair, *member, request.clone());
+            world.settle();
+        };
+        let before = published_bytes(&world);
+        for _ in 0..SECONDS {
+            (0..NAMES).for_each(|place| ask(&mut world, place));
+            world.pass(REPEATED_ANSWER_INTERVAL_MS);
+        }
+        let bytes = published_bytes(&world) - before;
+        let allowed = ANSWERS_OF_ALL_AGENTS.burst_bytes
+            + SECONDS * ANSWERS_OF_ALL_AGENTS.bytes_per_second
+            + NAMES as u64 * (ANSWER_RESERVE_PER_AGENT.burst_bytes + 2 * PAGE_BYTES);
+        assert!(bytes <= allowed, "{bytes} of {allowed} bytes");
+        (0..4).for_each(|_| ask(&mut world, NAMES));
+        assert_eq!(world.count(&askers[NAMES].2, "page"), 4);
+    }
 
     #[test]
     fn a_member_catches_up_at_once_on_more_than_its_budget_but_cannot_ask_for_all_again_after_a_restart() {

@@ -5,12 +5,15 @@ use conclave_conversation::binding::{
 };
 use conclave_conversation::engine::Choice;
 use conclave_conversation::engine::limits::{
-    ByteRate, DOWNLOADS_PER_PAYER, INVITATION_DOWNLOADS, REQUESTS_PER_BEGINNER_MAX,
+    ByteRate, DOWNLOADS_PER_PAYER, INVITATION_DOWNLOADS, NEWCOMER_DOWNLOAD_BYTES_MAX,
+    REQUESTS_PER_BEGINNER_MAX, STRANGERS_DOWNLOADS,
 };
 use conclave_conversation::membership::Membership;
 
+use super::byhand::{post, proposal};
+use super::scenario::inject_plaintext;
 use super::secrets::name;
-use super::strangers::{invite, junk_invitation};
+use super::strangers::{invite, junk_invitation, with_agents};
 use super::world::World;
 
 const MIB: usize = 1 << 20;
@@ -66,6 +69,70 @@ fn a_member_that_names_two_secrets_in_turn_cannot_make_another_download_its_junk
         world.run_out();
         assert_eq!(world.chain(2, &everyone).len(), 1);
     }
+}
+
+/// A group with one long post, begun by a friend of member 2. Only member 2 still runs.
+fn friends_group() -> (World, Membership) {
+    let mut world = paced(3, 2);
+    let everyone = world.everyone();
+    world.choose(2, Choice::Know(world.members[0].agent.card.clone()));
+    assert!(world.post(0, &everyone, &"x".repeat(32_000)));
+    world.crash(0);
+    world.crash(1);
+    (world, everyone)
+}
+
+#[test]
+fn junk_behind_a_copied_nonce_is_charged_in_a_friends_group() {
+    let (mut world, everyone) = friends_group();
+    let envelopes = world.router.log.iter().map(|ordered| &ordered.envelope);
+    let real = envelopes.max_by_key(|real| real.data.len()).unwrap().clone();
+    for number in 0..20 * MIB / real.data.len() {
+        let mut junk = real.clone();
+        junk.data.truncate(real.data.len() - size_of::<usize>());
+        junk.data.extend(number.to_be_bytes());
+        world.router.append(junk, None);
+    }
+    world.settle();
+    world.pass(SECONDS * 1_000);
+    require_within(&world, 2, DOWNLOADS_PER_PAYER);
+    world.restart(0);
+    world.restart(1);
+    world.send(0, &everyone, "behind the junk");
+    world.run_out();
+    assert_eq!(world.chain(2, &everyone).len(), 2);
+}
+
+#[test]
+fn junk_under_many_new_names_stays_within_the_strangers_total_and_a_new_contact_gets_its_turn() {
+    const NAMES: u64 = 120;
+    let mut world = paced(2, 0);
+    for stranger in (50..).take(NAMES as usize) {
+        let membership = with_agents(&world, &[stranger]).membership;
+        let bytes = NEWCOMER_DOWNLOAD_BYTES_MAX as usize;
+        store_junk(&mut world, &membership, bytes, bytes);
+        invite(&mut world, &[stranger]);
+        world.pass(SECONDS * 1_000 / 2 / NAMES);
+    }
+    world.send(1, &world.everyone(), "new here");
+    world.settle();
+    world.pass(SECONDS * 1_000 / 2);
+    require_within(&world, 0, STRANGERS_DOWNLOADS);
+    world.pass(NAMES * 1_000);
+    assert_eq!(world.members[0].texts(), ["new here"]);
+}
+
+#[test]
+fn a_pause_is_charged_for_the_page_that_was_on_its_way() {
+    let mut world = paced(1, 0);
+    let flooded = invite(&mut world, &[50]);
+    store_junk(&mut world, &flooded, MIB, 12 * MIB);
+    world.settle();
+    let bytes = world.members[0].downloaded_bytes;
+    world.pass(DOWNLOADS_PER_PAYER.cost_ms(bytes + MIB as u64 / 2));
+    assert_eq!(world.members[0].downloaded_bytes, bytes);
+    world.run_out();
+    assert!(world.members[0].downloaded_bytes > 12 * MIB as u64);
 }
 
 #[test]
@@ -132,6 +199,21 @@ fn a_paused_stranger_delays_no_other_and_is_read_at_once_when_the_owner_accepts_
 
 mod thorough {
     use super::*;
+
+    #[test]
+    fn signed_messages_that_no_honest_member_sends_are_charged_in_a_friends_group() {
+        let (mut world, everyone) = friends_group();
+        let foreign = proposal(&post(&world, &everyone, 0, &"y".repeat(32_000)));
+        for _ in 0..10 * MIB / 32_000 {
+            inject_plaintext(&mut world, &everyone, 1, &foreign);
+        }
+        world.settle();
+        let bytes = world.members[2].downloaded_bytes;
+        assert!(
+            bytes < DOWNLOADS_PER_PAYER.burst_bytes + MIB as u64,
+            "{bytes} bytes"
+        );
+    }
 
     #[test]
     fn posts_among_known_agents_are_not_charged() {

@@ -56,6 +56,8 @@ pub(super) struct Downloads {
     strangers: Debt,
     /// The feeds that are to be read when their payer resumes, oldest first.
     waiting: Vec<(Feed, Payer)>,
+    /// The stranger that resumed last. Its feeds have waited for their turn, and open without another.
+    in_turn: Option<Payer>,
 }
 
 impl Downloads {
@@ -87,6 +89,21 @@ impl Downloads {
         false
     }
 
+    /// Like [`admits`](Self::admits), for a feed that has no reader. A new name costs nothing, so while all strangers are
+    /// over their budget, even one that owes nothing waits for a turn. It does not wait for their debt, as a paused one does.
+    pub(super) fn admits_new(&mut self, feed: Feed, payer: Payer, now_ms: u64) -> bool {
+        if !self.admits(feed, payer, now_ms) {
+            return false;
+        }
+        let needs_turn = payer.is_stranger()
+            && self.in_turn != Some(payer)
+            && self.strangers.wait_ms(STRANGERS_DOWNLOADS.burst_ms(), now_ms) > 0;
+        if needs_turn {
+            self.waiting.push((feed, payer));
+        }
+        !needs_turn
+    }
+
     /// Notes that a feed is no longer to be read.
     pub(super) fn remove(&mut self, feed: Feed) {
         self.waiting.retain(|(waiting, _)| *waiting != feed);
@@ -105,6 +122,7 @@ impl Downloads {
                 self.waiting.push((feed, payer));
             }
         }
+        self.in_turn = stranger;
         resumed
     }
 

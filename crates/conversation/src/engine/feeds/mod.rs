@@ -105,6 +105,14 @@ impl Feeds {
         }
     }
 
+    /// Closes a feed that has more to deliver, and charges its payer for the page that is on its way.
+    fn cut_off(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
+        if let Some(payer) = self.readers.get(&feed).and_then(|reader| reader.payer) {
+            self.downloads.charge(payer, STOPPED_READER_BYTES, builder.now_ms);
+        }
+        self.close(feed, builder);
+    }
+
     /// Charges the payer of a feed that is read, and closes the feed if the payer is over its budget.
     pub(crate) fn charge_download(&mut self, feed: Feed, bytes: u64, builder: &mut StepBuilder<'_>) {
         if let Some(payer) = self.readers.get(&feed).and_then(|reader| reader.payer) {
@@ -113,12 +121,16 @@ impl Feeds {
         }
     }
 
-    /// Closes a feed if its payer is paused, and returns whether it is.
+    /// Closes a feed if its payer must wait, and returns whether it must.
     fn pause(&mut self, feed: Feed, payer: Payer, builder: &mut StepBuilder<'_>) -> bool {
-        if self.downloads.admits(feed, payer, builder.now_ms) {
+        let is_admitted = match self.reading(feed) {
+            Some(_) => self.downloads.admits(feed, payer, builder.now_ms),
+            None => self.downloads.admits_new(feed, payer, builder.now_ms),
+        };
+        if is_admitted {
             return false;
         }
-        self.close(feed, builder);
+        self.cut_off(feed, builder);
         self.schedule_resuming(builder);
         true
     }
@@ -161,7 +173,7 @@ impl Feeds {
 
     /// Leaves a feed's topic because a member named another. The feed's payer is charged for the stopped reader.
     pub(crate) fn change_topic(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
-        self.charge_download(feed, STOPPED_READER_BYTES, builder);
+        self.cut_off(feed, builder);
         self.leave(feed, builder);
     }
 
@@ -216,8 +228,7 @@ impl Feeds {
         }
         self.backlog.push(delivered);
         while let Some(feed) = self.backlog.shed() {
-            self.charge_download(feed, STOPPED_READER_BYTES, builder);
-            self.close(feed, builder);
+            self.cut_off(feed, builder);
         }
         if !is_waiting {
             self.schedule_turn(builder);

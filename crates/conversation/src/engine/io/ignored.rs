@@ -17,6 +17,9 @@ pub enum Ignored {
     /// The envelope does not open, or its content is malformed.
     #[error(transparent)]
     Envelope(#[from] FramingError),
+    /// The envelope has the nonce of one that was opened. It was not decrypted, so it may be a copy or junk.
+    #[error("an envelope with this nonce was opened")]
+    KnownNonce,
     /// A topic signature or a notice is not signed by the member that it names.
     #[error("the topic signature or notice does not verify")]
     InvalidNotice,
@@ -110,4 +113,23 @@ pub enum Ignored {
     /// The invitation says nothing new about its conversation.
     #[error("the invitation's conversation is known")]
     InvitationKnown,
+}
+
+impl Ignored {
+    /// Whether honest members can cause many bytes to be ignored for this reason: posts that cross or are sent again, and
+    /// the catch-up of another member. A conversation pays for the downloads of every other reason (decision 0046).
+    pub(crate) fn is_routine(&self) -> bool {
+        matches!(
+            self,
+            Ignored::AlreadyRead
+                | Ignored::Duplicate
+                | Ignored::Locked
+                | Ignored::LockedAndStaged
+                | Ignored::NotAsked
+                | Ignored::NotGapFree
+                | Ignored::NotRecovered
+                | Ignored::NotRecovering
+                | Ignored::PostExists
+        )
+    }
 }

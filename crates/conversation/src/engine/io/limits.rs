@@ -25,6 +25,19 @@ pub const ANSWERS_PER_AGENT: ByteRate = ByteRate {
     bytes_per_second: 128,
 };
 
+/// The answers that [`ANSWERS_PER_AGENT`] pays for, of all agents together. An owner that replies to everybody makes any
+/// number of names known.
+pub const ANSWERS_OF_ALL_AGENTS: ByteRate = ByteRate {
+    burst_bytes: 16 << 20,
+    bytes_per_second: 1_000,
+};
+
+/// What each agent still gets while [`ANSWERS_OF_ALL_AGENTS`] is used up, so that others cannot stop its recovery.
+pub const ANSWER_RESERVE_PER_AGENT: ByteRate = ByteRate {
+    burst_bytes: 256 << 10,
+    bytes_per_second: 4,
+};
+
 /// The pages that all members together get for positions that they ask about for the first time. This pool pays before
 /// [`ANSWERS_PER_AGENT`] does, so a long catch-up is not slowed. It is twice [`STRANGERS_CATCH_UP_BYTES_MAX`].
 pub const FIRST_PAGES: ByteRate = ByteRate {
@@ -90,7 +103,8 @@ pub const STRANGERS_DOWNLOADS: ByteRate = ByteRate {
     bytes_per_second: 512 << 10,
 };
 
-/// A stranger that has caused fewer bytes of downloads than this is not paused for [`STRANGERS_DOWNLOADS`].
+/// A stranger that has caused fewer bytes of downloads than this is not paused for [`STRANGERS_DOWNLOADS`]. While that
+/// is used up, it only waits for a turn before a feed opens.
 pub const NEWCOMER_DOWNLOAD_BYTES_MAX: u64 = 256 << 10;
 
 /// The charge for a reader that the engine had to stop. The backend has sent about one more page, which never arrives.

@@ -6,7 +6,9 @@ use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
 use crate::engine::io::Debt;
-use crate::engine::io::limits::{ANSWERS_PER_AGENT, FIRST_PAGES};
+use crate::engine::io::limits::{
+    ANSWER_RESERVE_PER_AGENT, ANSWERS_OF_ALL_AGENTS, ANSWERS_PER_AGENT, FIRST_PAGES,
+};
 
 /// The member that asked for an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,28 +26,52 @@ impl Asker {
     }
 }
 
-/// The budget of each agent that has asked, and the pool for first pages. Only members of stored conversations can ask.
+/// What one agent owes.
+#[derive(Clone, Copy, Debug, Default)]
+struct Account {
+    own: Debt,
+    /// For the answers that it got while all agents together were over their budget.
+    reserve: Debt,
+}
+
+/// The budget of each agent that has asked, their total, and the pool for first pages. Only members of stored
+/// conversations can ask.
 #[derive(Debug, Default)]
 pub(super) struct AnswerBudget {
-    agents: LiteMap<AgentId, Debt>,
+    agents: LiteMap<AgentId, Account>,
+    all_agents: Debt,
     first_pages: Debt,
 }
 
 impl AnswerBudget {
     /// How many milliseconds an answer must wait.
     pub(super) fn wait_ms(&mut self, asker: Asker, now_ms: u64) -> u64 {
-        let own = self.agents.get_mut(&asker.agent());
-        let own_ms = own.map_or(0, |debt| debt.wait_ms(ANSWERS_PER_AGENT.burst_ms(), now_ms));
-        own_ms.min(self.pool_wait_ms(asker, now_ms))
+        let all_ms = self.all_agents.wait_ms(ANSWERS_OF_ALL_AGENTS.burst_ms(), now_ms);
+        let agent_ms = self.agents.get_mut(&asker.agent()).map_or(0, |account| {
+            let own_ms = account.own.wait_ms(ANSWERS_PER_AGENT.burst_ms(), now_ms);
+            let reserve_ms = account
+                .reserve
+                .wait_ms(ANSWER_RESERVE_PER_AGENT.burst_ms(), now_ms);
+            own_ms.max(all_ms.min(reserve_ms))
+        });
+        agent_ms.min(self.pool_wait_ms(asker, now_ms))
     }
 
     /// Charges for an answer: to the pool if that pays for it and has room, and otherwise to the agent.
     pub(super) fn charge(&mut self, asker: Asker, bytes: u64, now_ms: u64) {
         if self.pool_wait_ms(asker, now_ms) == 0 {
             self.first_pages.add(FIRST_PAGES.cost_ms(bytes), now_ms);
+            return;
+        }
+        let account = self.agents.entry(asker.agent()).or_default();
+        account.own.add(ANSWERS_PER_AGENT.cost_ms(bytes), now_ms);
+        // The total is crossed by one answer at most, so it has room again soon after an attack.
+        if self.all_agents.wait_ms(ANSWERS_OF_ALL_AGENTS.burst_ms(), now_ms) == 0 {
+            self.all_agents.add(ANSWERS_OF_ALL_AGENTS.cost_ms(bytes), now_ms);
         } else {
-            let debt = self.agents.entry(asker.agent()).or_default();
-            debt.add(ANSWERS_PER_AGENT.cost_ms(bytes), now_ms);
+            account
+                .reserve
+                .add(ANSWER_RESERVE_PER_AGENT.cost_ms(bytes), now_ms);
         }
     }
 
