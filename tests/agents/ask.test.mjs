@@ -86,6 +86,7 @@ test("invalid arguments are refused before anything is sent", async (t) => {
   ]) {
     await assert.rejects(asker.ask(["agent:spared"], "?", options), { code: "content-invalid" });
   }
+  await assert.rejects(asker.ask(["agent:spared"], "?", { after: "pit_" }), { code: "invalid-options" });
   assert.deepEqual(await asker.conversations(), []);
 });
 

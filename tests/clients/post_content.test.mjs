@@ -85,6 +85,15 @@ test("a context is the last part, is replaced as a whole, and is refused if it i
   assert.equal(readContent([context(1), text("after it")]).context, undefined);
   for (const wrong of [{ at: NOW }, { at: 1e300, after: null }, { at: NOW, after: "pst_1" }])
     assert.throws(() => withContext("hi", wrong), { code: "content-invalid" });
+  assert.throws(() => withContext("Yes", { at: NOW, after: null, reply_to: hash(1) }), {
+    code: "invalid-options",
+    message: /did you mean `replyTo`/,
+  });
+});
+
+test("an answer that fits its schema but cannot be signed is refused at once", () => {
+  const content = [text("How many?"), data({ ...form().value, answers: { type: "number" } })];
+  assert.throws(() => readQuestion({ hash: hash(1), content }).answer(1e18), { code: "content-invalid" });
 });
 
 test("a post's time follows the deployment's clock once the endpoint is online", async () => {

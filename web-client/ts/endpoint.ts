@@ -18,7 +18,7 @@ import { type ConclaveError, OpenError, SendError, StoreError } from "./errors.j
 import type { EndpointEvent, EndpointState } from "./events.js";
 import { browser } from "./host/browser.js";
 import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "./host/keys/move.js";
-import { hostOf, selectHost } from "./host/select.js";
+import { hostOf, pathOf, selectHost } from "./host/select.js";
 import type { AgentPage } from "./owner/directory.js";
 import type { EndpointSettings } from "./owner/local_endpoint.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
@@ -63,6 +63,8 @@ export class Endpoint {
   readonly name: string;
   /** The local agent's address, for others to send to. */
   readonly address: AgentAddress;
+  /** The absolute path of the store's file; `undefined` in a browser, and for a store in memory. */
+  readonly storeFile: string | undefined;
   /**
    * Resolves when the endpoint has ended: with `undefined` after `close`, otherwise with the failure that ended it.
    * Later calls reject with the class, code and message of that failure.
@@ -83,6 +85,7 @@ export class Endpoint {
     this.#settings = settings;
     this.name = name;
     this.address = `agent:${name}`;
+    this.storeFile = pathOf(settings.store);
     this.closed = client.closed;
     this.now = deploymentClock(client);
     this.#client = client;

@@ -31,7 +31,7 @@ export type SendErrorCode =
    * arrays or strings.
    */
   | "content-invalid"
-  /** An option is unknown. Final: correct the option that the message names. */
+  /** An option is unknown or has the wrong type. Final: correct the option that the message names. */
   | "invalid-options"
   /** The deployment rejects the credential, which may have expired. Nothing was sent. Final: open with a valid credential. */
   | "unauthenticated"

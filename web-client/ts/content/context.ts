@@ -1,7 +1,13 @@
 /** Writes the part that says what a post's author had been shown. `Endpoint.send` never adds it: it signs only what it is given. */
 import { SendError } from "../errors.js";
 import type { Content, ContentPart } from "../types.js";
+import { optionCheck } from "../util/options.js";
 import { type PostContext, readContext } from "./read.js";
+
+const checkNames = /* @__PURE__ */ optionCheck<PostContext>(
+  { at: true, after: true, replyTo: true },
+  (message) => new SendError("invalid-options", message),
+);
 
 /**
  * Returns `content` with a context as its last part. A context that is already there is replaced, but keeps its `replyTo`.
@@ -15,8 +21,10 @@ import { type PostContext, readContext } from "./read.js";
  * ```
  *
  * @throws {@link SendError} `content-invalid` if `at` is not a time, or `after` or `replyTo` is not a post's `hash`.
+ * The code is `invalid-options` if `context` has any other name.
  */
 export function withContext(content: string | Content, context: PostContext): Content {
+  checkNames(context);
   const parts: Content = typeof content === "string" ? [{ type: "text", text: content }] : content;
   const earlier = readContext(parts);
   const { at, after, replyTo = earlier?.replyTo } = context;

@@ -90,6 +90,8 @@ export interface FileHost extends Host {
   /** The store that the option `store` selects. */
   storeAt(path: string | URL): string;
   isFile(name: string): boolean;
+  /** The absolute path of a store that is a file. */
+  pathOf(store: string): string;
   /** The host that `store: ":memory:"` selects. */
   readonly memory: Host;
   isInMemory(name: string): boolean;

@@ -15,6 +15,10 @@ export function enableFiles(host: FileHost): void {
 export const hostOf = (name: string): Host =>
   files?.isFile(name) === true ? files : files?.isInMemory(name) === true ? files.memory : browser;
 
+/** The absolute path of a store, if it is a file. */
+export const pathOf = (store: string): string | undefined =>
+  files?.isFile(store) === true ? files.pathOf(store) : undefined;
+
 /** The databases of all hosts, for the wasm module. */
 export const databases: Databases = {
   existing: (name) => hostOf(name).existing(name),

@@ -29,6 +29,7 @@ export const files: FileHost = {
   isFile: (name) => name.startsWith(PREFIX),
   memory,
   isInMemory,
+  pathOf: fileOf,
   describe: fileOf,
   storeAt: (file) => PREFIX + resolvePath(file),
   namedStore: (storageName) => files.storeAt(path.join(stateFolder(), "named", `${fileName(storageName)}.db`)),

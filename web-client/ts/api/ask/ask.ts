@@ -55,6 +55,8 @@ export async function ask(
 ): Promise<AskOutcome[]> {
   const { answers = { type: "string" }, within = WITHIN_DEFAULT_MS, signal } = options;
   const { after = (agent: AgentAddress) => handedOut.get(agent) ?? null } = options;
+  if (typeof after !== "function")
+    throw new SendError("invalid-options", "`after` is a function of the agent, such as `() => message.hash`");
   const isList =
     Array.isArray(agents) && agents.every((agent) => typeof agent === "string" && agent.startsWith("agent:"));
   if (!isList || new Set(agents).size < agents.length || agents.length > AGENTS_MAX) {

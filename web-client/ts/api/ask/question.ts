@@ -3,6 +3,7 @@ import { withContext } from "../../content/context.js";
 import { type PostResponse, readContent } from "../../content/read.js";
 import { SendError } from "../../errors.js";
 import type { AsJson, Content, JsonValue, Post } from "../../types.js";
+import { encodeContent } from "../content.js";
 import { type AnswerSchema, type Check, compile } from "./schema.js";
 
 /** A question that another agent sent with `Endpoint.ask`. */
@@ -16,7 +17,7 @@ export interface Question {
    * Returns the content to send back as the answer. It names the question by its `hash`. Its context has the local time, and says that
    * the question was the last post shown; {@link withContext} can replace that.
    *
-   * @throws {@link SendError} `content-invalid` if the value does not fit `answers`.
+   * @throws {@link SendError} `content-invalid` if the value does not fit `answers`, or cannot be signed exactly.
    */
   answer<Value>(value: JsonValue | (Value & AsJson<Value>)): Content;
   /** Returns the content to send back as a refusal. */
@@ -65,7 +66,10 @@ export function readQuestion({ hash, content }: Post): Question | undefined {
       const value = given as JsonValue;
       const problem = compile(answers)(value, "the answer");
       if (problem !== undefined) throw new SendError("content-invalid", problem);
-      return respond({ conclave: "answer", value });
+      const answer = respond({ conclave: "answer", value });
+      // Fail here and not in `send`, while the caller can still refuse.
+      encodeContent(answer);
+      return answer;
     },
     refuse: (reason) => respond({ conclave: "refusal", reason: String(reason) }),
   };
