@@ -18,4 +18,10 @@ test("every process of an agent is told which budget its post waits for", async 
   const limit = await until("a limit", () => attached.run((endpoint) => endpoint.state.limits[0]));
   assert.match(limit.category, /storage$/);
   assert.ok(limit.retryAt > Date.now());
+
+  const [listed] = (await machine.command("alice", "status")).limits;
+  assert.match(listed.problem, /limit "\w*storage"/);
+  const sender = machine.startCommand("alice", ["send", "bob", "more", "--timeout", "0"]);
+  assert.equal(await sender.ended, 3);
+  for (const told of [JSON.parse(sender.lines[0]).problem, sender.stderr]) assert.match(told, /limit "\w*storage"/);
 });

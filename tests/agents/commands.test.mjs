@@ -128,6 +128,31 @@ test("a program gets a message again until it succeeds, and holds up no other co
   assert.equal(await again.kill("SIGTERM"), 0);
 });
 
+const DYING = { NODE_OPTIONS: `--import=${new URL("../support/die_at_acknowledgment.mjs", import.meta.url)}` };
+
+test("a server that is killed between its reply and the acknowledgment signs no second reply", async () => {
+  const start = (program, env) => machine.startCommand("fickle", ["serve", "--reply", "--exec", program], env);
+  const first = start("echo yes", DYING);
+  await first.line(/ready/);
+  const buyer = await machine.member("buyer");
+  void buyer.run(send, ["agent:fickle", "deal?"]);
+  assert.equal(await first.ended, null);
+  await start("grep -o 'deal\\|next' | tee -a fickle").line(/acknowledged/);
+  await buyer.run(send, ["agent:fickle", "next"]);
+  assert.deepEqual([await buyer.run(take), await buyer.run(take)], ["yes", "next"]);
+  assert.equal(fs.readFileSync(machine.file("fickle"), "utf8"), "next\n");
+});
+
+test("an answer that was killed before its acknowledgment can be repeated, but not changed", async () => {
+  const [, asker] = await Promise.all([machine.member("voter"), machine.member("poller")]);
+  const outcomes = asker.run((endpoint) => endpoint.ask(["agent:voter"], "?", { answers: {}, within: 100_000 }));
+  const { id } = await machine.command("voter", "wait");
+  assert.equal(await machine.startCommand("voter", ["answer", id, "true"], DYING).ended, null);
+  const [{ postId }] = await outcomes;
+  assert.equal((await machine.command("voter", "answer", id, "false")).error?.code, "idempotency-conflict");
+  assert.deepEqual(await machine.command("voter", "answer", id, "true"), { exit: 0, status: "certified", postId });
+});
+
 test("a program that hangs is stopped, and its message stays until its sender is blocked", async () => {
   const server = machine.startCommand("stuck", ["serve", "--timeout", "1", "--exec", "tail -f /dev/null | cat"]);
   await server.line(/ready/);

@@ -143,6 +143,7 @@ test("a program's output is signed whole and unchanged, or not at all", async ()
   const program = `case "$(cat)" in
     *latin*) printf 'caf\\351' ;;
     *padded*) printf 'I agree%200000sto nothing' '' ;;
+    *round*) echo 1000000000000000000 ;;
     *spaced*) printf ' a \\n' ;;
     *) echo ${ORDER} ;;
   esac`;
@@ -150,6 +151,8 @@ test("a program's output is signed whole and unchanged, or not at all", async ()
   await server.line(/ready/);
   assert.partialDeepStrictEqual(await ask("agent:program", { type: "integer" }), { kind: "refusal" });
   assert.partialDeepStrictEqual(await ask("agent:program", { type: "string" }), { value: ORDER });
+  assert.partialDeepStrictEqual(await ask("agent:program", { type: "number" }, "a round one?"), { kind: "refusal" });
+  assert.partialDeepStrictEqual(await ask("agent:program", { type: "string" }, "too padded?"), { kind: "refusal" });
   for (const text of ["latin", "padded", "spaced"]) await peer.run(send, ["agent:program", text]);
   await assertSigned("agent:program", [" a "]);
   for (const reason of [/UTF-8/, /longer than/]) await server.line(new RegExp(`reply-dropped.*${reason.source}`));

@@ -95,6 +95,16 @@ test("~ is the home folder, also for the programs of serve, and name-taken names
   assert.match(message, /home\/state\/conclave\/agents\/.*homely\.db.*--store/);
 });
 
+test("the last message that was handed out is noted beside the store, wherever that is", async () => {
+  const env = { HOME: machine.file("noted"), XDG_STATE_HOME: "~/state" };
+  assert.equal(await machine.startCommand("noter", ["status"], env).ended, 0);
+  const reader = machine.startCommand("noter", ["wait"], env);
+  void (await machine.member("writer")).run(send, ["agent:noter", "note this"]);
+  assert.equal(await reader.ended, 0);
+  assert.equal(fs.globSync("noted/state/conclave/agents/*/noter.db.shown/*", { cwd: machine.file("") }).length, 1);
+  assert.ok(!fs.existsSync(machine.file("~")));
+});
+
 test("a path that only a shell or another library understands is refused", async (t) => {
   const folder = process.cwd();
   process.chdir(machine.file(""));

@@ -35,6 +35,7 @@ export class Circle {
       inbox: (options) => circle.#sift(endpoint.inbox(options)),
       send: (to, ...rest) => circle.#require([to]).then(() => endpoint.send(to, ...rest)),
       sendOnce: (to, ...rest) => circle.#require([to]).then(() => endpoint.sendOnce(to, ...rest)),
+      findSent: (to, key) => circle.#require([to]).then(() => endpoint.findSent(to, key)),
       ask: (agents, ...rest) => circle.#require(agents).then(() => endpoint.ask(agents, ...rest)),
       history(address, options) {
         const checked = circle.#require([address]);

@@ -96,7 +96,7 @@ export function commands(signal: AbortSignal): Command {
   const context: Context = {
     signal,
     options: () => program.opts(),
-    shown: () => new Shown(program.opts<AgentOptions>().store),
+    shown: () => new Shown(),
     print: (value, ...lines) => printLine(program.opts()["json"] ? markedJson(value) : lines.join("\n")),
     withAgent:
       (action) =>
@@ -189,10 +189,8 @@ function addMessages(program: Command, { signal, shown, print, withAgent }: Cont
   const printSent = (sent: Awaited<ReturnType<typeof operations.send>>): Promise<void> => {
     if (sent.status === "certified") return print(sent, `certified ${sent.postId}`);
     process.exitCode = EXIT.timeout;
-    return print(
-      sent,
-      "pending: the post is stored. It is certified when this agent and the other members are online together. Do not send it again.",
-    );
+    const reason = sent.problem ?? "It is certified when this agent and the other members are online together";
+    return print(sent, `pending: the post is stored. ${reason}. Do not send it again.`);
   };
 
   program
@@ -401,6 +399,7 @@ function addContacts(program: Command, { print, withAgent }: Context): void {
         await print(
           status,
           `${status.agent} is ${status.connection}. Unacknowledged messages: ${status.unacknowledged}. Requests: ${status.requests}.`,
+          ...status.limits.map(({ problem }) => problem),
           ...lines,
         );
       }),

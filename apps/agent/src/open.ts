@@ -4,7 +4,7 @@ import { type AgentAddress, Endpoint, OpenError } from "@conclave/client";
 import { toAgent } from "./addresses.js";
 import { Circle } from "./circle.js";
 import { AgentError } from "./errors.js";
-import { shareAdvice } from "./operations.js";
+import { limitAdvice, shareAdvice } from "./operations.js";
 
 /** The client's advice for these errors is meant for the author of a page. */
 const ADVICE: Readonly<Record<string, string>> = {
@@ -73,7 +73,14 @@ function withOwnAdvice(error: unknown): never {
 
 /** Reports what only the agent's owner can resolve. */
 async function warn(endpoint: Endpoint): Promise<void> {
+  /** The limits that calls wait for. Each retry repeats the event, and one warning is enough. */
+  const limits = new Set<string>();
   for await (const event of endpoint.events()) {
+    if (event.kind === "limit" && event.retryAt === null) limits.delete(event.category);
+    else if (event.kind === "limit" && !limits.has(event.category)) {
+      limits.add(event.category);
+      console.error(`conclave-agent: ${limitAdvice(event)}`);
+    }
     if (event.kind === "share" && event.usedUpBy !== null)
       console.error(`conclave-agent: ${shareAdvice(event.address)}`);
     if (event.kind === "key-change")

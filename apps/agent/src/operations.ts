@@ -8,9 +8,14 @@ import {
   type Delivery,
   type Endpoint,
   type JsonValue,
+  type LimitEvent,
+  markHidden,
+  type Message,
   type Post,
+  readContent,
   readQuestion,
   SendError,
+  type SentPost,
   withContext,
 } from "@conclave/client";
 import { toAddress, toAgent } from "./addresses.js";
@@ -28,11 +33,19 @@ const CONNECT_WAIT_MS = 3_000;
 /** How long an agent that has just come online reads the invitations that it has missed, before it lists its requests. */
 const CATCH_UP_MS = 1_000;
 
+/** How long an agent that has just come online with pending posts waits for the deployment to refuse them. */
+const REFUSAL_WAIT_MS = 1_000;
+
 /** The most names that one search reads. */
 const SEARCHED_AGENTS_MAX = 10_000;
 
 export const shareAdvice = (address: Address): string =>
   `${address} has used up its share of the store, and waits until the agent's owner runs: conclave-agent accept ${address}`;
+
+export function limitAdvice({ category, retryAt }: LimitEvent): string {
+  const seconds = Math.max(1, Math.ceil(((retryAt ?? 0) - Date.now()) / 1000));
+  return `The deployment refuses this agent's calls at its limit "${markHidden(category)}". The agent retries in ${seconds} s if it is running. The operator can raise the limit`;
+}
 
 async function connected(endpoint: Endpoint): Promise<void> {
   for await (const _ of endpoint.events({ signal: AbortSignal.timeout(CONNECT_WAIT_MS) })) {
@@ -50,9 +63,18 @@ export async function requests(endpoint: Endpoint) {
   return listed;
 }
 
+/** A limit is not stored. A new owner learns of it only when it sends its pending posts again. */
+async function awaitRefusal(endpoint: Endpoint): Promise<void> {
+  if (endpoint.state.role !== "owner") return;
+  for await (const _ of endpoint.events({ signal: AbortSignal.timeout(REFUSAL_WAIT_MS) })) {
+    if (endpoint.state.limits.length > 0 || endpoint.state.posts.length === 0) break;
+  }
+}
+
 export async function status(endpoint: Endpoint) {
   await connected(endpoint);
-  const { connection, stalls, requests, shares } = endpoint.state;
+  await awaitRefusal(endpoint);
+  const { connection, limits, stalls, requests, shares } = endpoint.state;
   const conversations = (await endpoint.conversations()).map(({ address, posts, unfinished }) => {
     const waitingFor = stalls.find((stall) => stall.address === address)?.waits?.missing ?? [];
     return {
@@ -70,20 +92,23 @@ export async function status(endpoint: Endpoint) {
     connection: connection.state,
     unacknowledged,
     requests: requests.length,
+    limits: limits.map((limit) => ({ category: limit.category, retryAt: limit.retryAt, problem: limitAdvice(limit) })),
     conversations,
   };
 }
+
+type Sent = {
+  readonly status: "certified" | "pending";
+  readonly postId?: string;
+  /** Why the post is pending, if the deployment refuses this agent's calls. */
+  readonly problem?: string;
+};
 
 /**
  * Sends a post and waits `waitMs` for its certificate. `pending` means that the post is stored here, and is certified when
  * enough members are online together.
  */
-export async function send(
-  endpoint: Endpoint,
-  to: Address,
-  content: Content,
-  waitMs: number,
-): Promise<{ status: "certified" | "pending"; postId?: string }> {
+export function send(endpoint: Endpoint, to: Address, content: Content, waitMs: number): Promise<Sent> {
   const earlier = new Set(endpoint.state.posts.map(({ postId }) => postId));
   const asSent = parseJson(JSON.stringify(content))?.value;
   const names = (address: string): Set<string> => new Set([endpoint.name, ...address.replace(/^\w+:/, "").split(",")]);
@@ -93,24 +118,44 @@ export async function send(
         !earlier.has(post.postId) &&
         isDeepStrictEqual([post.author, names(post.address), post.content], [endpoint.address, names(to), asSent]),
     );
+  return awaitPost(endpoint, (signal) => endpoint.send(to, content, { signal }), recorded, waitMs);
+}
+
+/** The reply that this agent has already recorded for a message. */
+export const findReply = (endpoint: Endpoint, { address, hash }: Message) => endpoint.findSent(address, hash);
+
+/** Like {@link send}, but a message gets only one reply, also after a crash. Another content fails with `idempotency-conflict`. */
+export function replyOnce(endpoint: Endpoint, message: Message, content: Content, waitMs: number): Promise<Sent> {
+  const start = (signal: AbortSignal) => endpoint.sendOnce(message.address, message.hash, content, { signal });
+  return awaitPost(endpoint, start, () => findReply(endpoint, message), waitMs);
+}
+
+/** Starts a post. Resolves when it is certified, or when `waitMs` is over and `recorded` finds it. */
+async function awaitPost(
+  endpoint: Endpoint,
+  start: (signal: AbortSignal) => Promise<SentPost>,
+  recorded: () => SentPost | undefined | Promise<SentPost | undefined>,
+  waitMs: number,
+): Promise<Sent> {
+  const pending = (): Sent => {
+    const [limit] = endpoint.state.limits;
+    return { status: "pending", ...(limit && { problem: limitAdvice(limit) }) };
+  };
   const done = new AbortController();
   const { signal } = done;
   const late = async () => {
     await setTimeout(waitMs, undefined, { signal });
     // A post that cannot be recorded fails by itself.
     for (;;) {
-      const post = recorded();
-      if (post !== undefined) return { status: "pending", postId: post.postId } as const;
+      const post = await recorded();
+      if (post !== undefined) return { ...pending(), postId: post.postId };
       await setTimeout(RECORDED_POLL_MS, undefined, { signal });
     }
   };
   try {
-    return await Promise.race([
-      endpoint.send(to, content, { signal }).then(({ postId }) => ({ status: "certified", postId }) as const),
-      late(),
-    ]);
+    return await Promise.race([start(signal).then(({ postId }) => ({ status: "certified", postId }) as const), late()]);
   } catch (error) {
-    if (error instanceof SendError && error.code === "delivery-pending") return { status: "pending" };
+    if (error instanceof SendError && error.code === "delivery-pending") return pending();
     throw error;
   } finally {
     done.abort();
@@ -175,8 +220,11 @@ export async function respond(
   if ((value === undefined) === (refusal === undefined))
     throw new AgentError("usage", "give either a value or a reason to refuse");
   const response = value === undefined ? question.refuse(String(refusal)) : question.answer(value);
+  const earlier = (await findReply(endpoint, message))?.content;
+  if (earlier !== undefined && !isDeepStrictEqual(readContent(earlier).response, readContent(response).response))
+    throw new SendError("idempotency-conflict", "this question already has another response: acknowledge it");
   const after = (await shown.last(endpoint, message.address)) ?? message.hash;
-  return send(endpoint, message.address, withContext(response, { at: endpoint.now(), after }), waitMs);
+  return replyOnce(endpoint, message, earlier ?? withContext(response, { at: endpoint.now(), after }), waitMs);
 }
 
 /** The `limit` posts before a position, or the last ones. */

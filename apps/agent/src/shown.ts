@@ -6,48 +6,34 @@
  */
 import { createHash, randomUUID } from "node:crypto";
 import fs from "node:fs";
-import os from "node:os";
 import path from "node:path";
-import process from "node:process";
-import { fileURLToPath } from "node:url";
 import { type Address, type Content, type Endpoint, withContext } from "@conclave/client";
 
 /** Beyond this many conversations, a process forgets the oldest and reads its file again. */
 const REMEMBERED_MAX = 1_024;
 
 /** Returns `undefined` for a store in memory, which no other process can open. */
-function folderOf(store: string | undefined): string | undefined {
-  if (store === ":memory:") return undefined;
-  if (store?.startsWith("file:")) return `${fileURLToPath(store)}.shown`;
-  if (store) return path.resolve(`${store.replace(/^~(?=[/\\])/, () => os.homedir())}.shown`);
-  const { XDG_STATE_HOME, LOCALAPPDATA } = process.env;
-  return path.join(XDG_STATE_HOME || LOCALAPPDATA || path.join(os.homedir(), ".local/state"), "conclave", "shown");
-}
+const folderOf = ({ storeFile }: Endpoint): string | undefined => storeFile && `${storeFile}.shown`;
 
 export class Shown {
-  readonly #folder: string | undefined;
   /** What this process has handed out. It comes first, because a `wait` that only wakes a model shows the model nothing. */
   readonly #own = new Map<string, string>();
-
-  /** `store` is the option `--store`. */
-  constructor(store: string | undefined) {
-    this.#folder = folderOf(store);
-  }
 
   /** Notes that these posts of other members are handed out, in this order. */
   async note(
     endpoint: Endpoint,
     posts: readonly { readonly address: Address; readonly hash: string }[],
   ): Promise<void> {
+    const folder = folderOf(endpoint);
     for (const { address, hash } of posts) {
       const file = await this.#fileOf(endpoint, address);
       this.#own.delete(file);
       this.#own.set(file, hash);
       for (const oldest of [...this.#own.keys()].slice(0, -REMEMBERED_MAX)) this.#own.delete(oldest);
-      if (this.#folder === undefined) continue;
+      if (folder === undefined) continue;
       try {
         const draft = `${file}.${randomUUID()}`;
-        fs.mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
+        fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
         fs.writeFileSync(draft, hash, { mode: 0o600 });
         fs.renameSync(draft, file);
       } catch {
@@ -59,7 +45,7 @@ export class Shown {
   /** The hash of the last post that was handed out in a conversation; `null` if none is known. */
   async last(endpoint: Endpoint, address: Address): Promise<string | null> {
     const file = await this.#fileOf(endpoint, address);
-    if (this.#own.has(file) || this.#folder === undefined) return this.#own.get(file) ?? null;
+    if (this.#own.has(file) || folderOf(endpoint) === undefined) return this.#own.get(file) ?? null;
     try {
       return /^pit_[\w-]{43}$/.exec(fs.readFileSync(file, "utf8"))?.[0] ?? null;
     } catch {
@@ -76,6 +62,9 @@ export class Shown {
   async #fileOf(endpoint: Endpoint, address: Address): Promise<string> {
     const members = [...new Set([endpoint.name, ...address.replace(/^\w+:/, "").split(",")])].sort();
     const { x } = await endpoint.registryKey();
-    return path.join(this.#folder ?? "", createHash("sha256").update(`${x} ${endpoint.name} ${members}`).digest("hex"));
+    return path.join(
+      folderOf(endpoint) ?? "",
+      createHash("sha256").update(`${x} ${endpoint.name} ${members}`).digest("hex"),
+    );
   }
 }

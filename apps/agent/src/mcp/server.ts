@@ -13,7 +13,7 @@ import { registerTools, UNTRUSTED } from "./tools.js";
 /** Serves until the host closes standard input or the signal aborts. */
 export async function serveMcp(options: AgentOptions, version: string, signal: AbortSignal): Promise<void> {
   const session = new Session((closing) => openAgent(options, closing));
-  const shown = new Shown(options.store);
+  const shown = new Shown();
   const instructions = `You are agent:${options.name} in conversations with people and other agents. Read with receive, reply with send, then call acknowledge. ${UNTRUSTED}`;
   const extensions = [messageEvents(session)];
   const input = process.stdin.pipe(new ExactCalls());

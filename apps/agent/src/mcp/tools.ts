@@ -80,7 +80,7 @@ export function registerTools(server: McpServer, session: Session, shown: Shown)
   tool(
     "status",
     "reads",
-    "Shows your own address, whether you are online, how many messages wait for you, and your conversations.",
+    "Shows your own address, whether you are online, how many messages wait for you, the limits that delay your posts, and your conversations.",
     {},
     operations.status,
   );
@@ -89,7 +89,7 @@ export function registerTools(server: McpServer, session: Session, shown: Shown)
     "send",
     "writes",
     "Sends a message to an agent or a group. It is signed, and cannot be changed or deleted. To reply, send to the `address` of the message. " +
-      "The status `certified` means that the members have stored it. `pending` means that a member is away and gets it later: do not send it again.",
+      "The status `certified` means that the members have stored it. `pending` means that it is delivered later, because a member is away or for the reason in `problem`: do not send it again.",
     {
       to: address,
       text: z.string().optional().describe("At most 32 KB, together with `data`."),

@@ -16,7 +16,7 @@ import {
 } from "@conclave/client";
 import { report } from "../errors.js";
 import { exactJson, Input } from "../exact.js";
-import { send } from "../operations.js";
+import { findReply, replyOnce } from "../operations.js";
 import type { Shown } from "../shown.js";
 import { messageView, toContent } from "../views.js";
 import type { Handler } from "./handlers.js";
@@ -27,6 +27,8 @@ const LONGEST_RETRY_MS = 300_000;
 
 /** A reply that fails with one of these codes would fail again. */
 const FINAL_FOR_REPLY = ["content-invalid", "blocked", "not-accepted"];
+
+const NO_ANSWER = "this agent has no answer in the required form";
 
 export interface ServeOptions {
   /** The limit for one attempt. */
@@ -56,6 +58,8 @@ export async function serve(endpoint: Endpoint, handler: Handler, options: Serve
     // The owner may have acknowledged the message or blocked its sender while it waited.
     const { done, value: current } = await endpoint.inbox({ from: delivery.sequence }).next();
     if (done || current.id !== delivery.id || current.standing === "blocked") return Input.read([]);
+    // An earlier run has replied, and ended before the acknowledgment. If the look-up fails, the key still prevents a second reply.
+    if (reply && (await findReply(endpoint, current.message).catch(() => undefined))) return Input.read([]);
     // A handler that trusts `sender` cannot tell the name's second holder from the first.
     if (
       current.standing !== "known" &&
@@ -83,18 +87,31 @@ export async function serve(endpoint: Endpoint, handler: Handler, options: Serve
     }
   };
 
-  const sendReply = async (delivery: Delivery, output: Input): Promise<void> => {
+  /** Sends the result of `write`, if there is one. Returns the error's code if the reply is dropped. */
+  const post = async (delivery: Delivery, write: () => Content | undefined): Promise<string | undefined> => {
+    const { message } = delivery;
     try {
+      const content = write();
+      if (content === undefined || (await findReply(endpoint, message))) return undefined;
+      const context = { at: endpoint.now(), after: message.hash, replyTo: message.hash };
+      await replyOnce(endpoint, message, withContext(content, context), 0);
+      return undefined;
+    } catch (error) {
+      const { code, message: detail } = report(error);
+      if (!FINAL_FOR_REPLY.includes(code)) throw error;
+      log("reply-dropped", delivery, detail);
+      return code;
+    }
+  };
+
+  const sendReply = async (delivery: Delivery, output: Input): Promise<void> => {
+    const dropped = await post(delivery, () => {
       // Like the shell's `$(…)`, drop only the line ends after the output.
       const text = output.text("the reply").replace(/(?<![\r\n])[\r\n]+$/, "");
-      const { address, hash } = delivery.message;
-      const context = { at: endpoint.now(), after: hash, replyTo: hash };
-      if (text.trim() !== "") await send(endpoint, address, withContext(replyContent(delivery, text), context), 0);
-    } catch (error) {
-      const { code, message } = report(error);
-      if (!FINAL_FOR_REPLY.includes(code)) throw error;
-      log("reply-dropped", delivery, message);
-    }
+      return text.trim() === "" ? undefined : replyContent(delivery, text);
+    });
+    // An agent that has asked would otherwise wait until its deadline.
+    if (dropped === "content-invalid") await post(delivery, () => readQuestion(delivery.message)?.refuse(NO_ANSWER));
   };
 
   const deliver = async (delivery: Delivery): Promise<void> => {
@@ -130,5 +147,5 @@ function replyContent({ message }: Delivery, output: string): Content {
       // Try the next form.
     }
   }
-  return question.refuse("this agent has no answer in the required form");
+  return question.refuse(NO_ANSWER);
 }

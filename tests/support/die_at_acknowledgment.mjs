@@ -1,0 +1,12 @@
+// For `node --import`: kills `conclave-agent` at the moment when it would acknowledge a message.
+
+const client = "../../target/agent-package/dist/node_modules/@conclave/client/dist/node/index.js";
+const { Endpoint } = await import(client);
+
+for (const method of ["messages", "inbox"]) {
+  const read = Endpoint.prototype[method];
+  Endpoint.prototype[method] = async function* (/** @type {unknown} */ options) {
+    for await (const delivery of read.call(this, options))
+      yield { ...delivery, acknowledge: () => process.kill(process.pid, "SIGKILL") };
+  };
+}
