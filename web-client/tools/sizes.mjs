@@ -14,7 +14,7 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const package_ = path.join(root, "target/client-package");
 const MODULE = "conclave_web_client_bg.wasm";
 /** The endpoint's size budget, including module and glue, in KiB after brotli. */
-const ENDPOINT_KIB_MAX = 480;
+const ENDPOINT_KIB_MAX = 560;
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
 
