@@ -367,7 +367,7 @@ describe("a subscription", () => {
   const hasty = (most, credential) => {
     const delays = [];
     const connection = new Connection("http://127.0.0.1:9", credential);
-    connection.pause = (delayMs) => (delays.push(delayMs) < most ? settle() : new Promise(() => undefined));
+    connection.nextPause = () => (delayMs) => (delays.push(delayMs) < most ? settle() : new Promise(() => undefined));
     return { connection, delays };
   };
 
