@@ -12,9 +12,8 @@ const { RpcServer } = await import(`${dist}tabs/rpc_server.js`);
 const { Messages } = await import(`${dist}api/messages.js`);
 const { Broadcast } = await import(`${dist}util/broadcast.js`);
 const { TabSubscription } = await import(`${dist}tabs/subscription.js`);
-const { AcknowledgeError, ConclaveError, fromCore, HistoryError, ListenError, SendError } = await import(
-  `${dist}errors.js`
-);
+const { fromCore } = await import(`${dist}core_errors.js`);
+const { AcknowledgeError, ConclaveError, HistoryError, ListenError, SendError } = await import(`${dist}errors.js`);
 
 /** A fake endpoint. Each request waits in `asked` until the test settles it. */
 class Scripted {

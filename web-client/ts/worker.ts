@@ -4,7 +4,7 @@
  *
  * @packageDocumentation
  */
-import { toCore } from "./errors.js";
+import { toCore } from "./core_errors.js";
 import { requireKeyStorage } from "./host/keys/seed_vault.js";
 import { tabOptions } from "./owner/local_endpoint.js";
 import { CHECKER_NAME, serveChecks, startCheckers } from "./owner/stored_evidence/workers.js";

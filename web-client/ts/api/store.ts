@@ -1,5 +1,6 @@
 /** Works on a store without opening an endpoint. The static methods of `Endpoint` call {@link Store}, and document each step. */
-import { OpenError, throwFromCore } from "../errors.js";
+import { throwFromCore } from "../core_errors.js";
+import { OpenError } from "../errors.js";
 import { checkPassphrase, packStore } from "../host/keys/move.js";
 import { readValues } from "../host/keys/tables.js";
 import { hostOf, selectHost } from "../host/select.js";

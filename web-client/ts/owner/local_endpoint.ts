@@ -3,7 +3,8 @@
  */
 import type { Policy } from "../api/requests.js";
 import type { Handle } from "../conclave_web_client.js";
-import { ConclaveError, fromCore, OpenError } from "../errors.js";
+import { fromCore } from "../core_errors.js";
+import { ConclaveError, OpenError } from "../errors.js";
 import type { SeedVault } from "../host/keys/seed_vault.js";
 import { hostOf } from "../host/select.js";
 import { loadStoreCore } from "../host/store_core.js";

@@ -1,5 +1,6 @@
 /** The errors for requests that can not run, because there are too many or the endpoint has ended. */
-import { AcknowledgeError, ConclaveError, fromCore, HistoryError, ListenError, SendError, toCore } from "../errors.js";
+import { fromCore, toCore } from "../core_errors.js";
+import { AcknowledgeError, ConclaveError, HistoryError, ListenError, SendError } from "../errors.js";
 import { IN_FLIGHT_MAX } from "./protocol.js";
 
 const isSend = (operation: string): boolean => operation === "send" || operation === "sendOnce";

@@ -1,5 +1,5 @@
 /** Sends a tab's requests to one owner of the store, and matches the responses. The owner may be the same tab. */
-import { fromCore } from "../errors.js";
+import { fromCore } from "../core_errors.js";
 import { Deferred } from "../util/deferred.js";
 import type { Watcher } from "./endpoint_client.js";
 import { IN_FLIGHT_MAX, type Post, type TabMessage } from "./protocol.js";

@@ -1,5 +1,5 @@
 /** Runs the requests of all tabs in the tab that owns the store. The owner's own requests take the same path. */
-import { toCore } from "../errors.js";
+import { toCore } from "../core_errors.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { whenAborted } from "../util/abort.js";
 import { IN_FLIGHT_MAX, type Post, type TabMessage } from "./protocol.js";

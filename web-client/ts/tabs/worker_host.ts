@@ -2,7 +2,8 @@
  * Starts a worker that queues for the store on the page's behalf. The page then sends its requests to the owner like
  * any other tab.
  */
-import { fromCore, OpenError } from "../errors.js";
+import { fromCore } from "../core_errors.js";
+import { OpenError } from "../errors.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
 import { checkToken, type Credential } from "../transport/credential.js";
 import type { HttpSettings } from "../transport/http_options.js";
