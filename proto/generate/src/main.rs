@@ -50,14 +50,13 @@ impl prost_build::ServiceGenerator for RpcTypes {
             };
             writeln!(
                 buffer,
-                "    /// `/{package}.{service}/{proto_name}`\n    #[derive(Clone, Copy, Debug)]\n    pub struct {name};\n    \
-                 impl crate::Rpc for {name} {{\n        const PATH: &'static str = \"/{package}.{service}/{proto_name}\";\n        \
+                "    /// `/{package}.{service}/{name}`\n    #[derive(Clone, Copy, Debug)]\n    pub struct {name};\n    \
+                 impl crate::Rpc for {name} {{\n        const PATH: &'static str = \"/{package}.{service}/{name}\";\n        \
                  const KIND: crate::RpcKind = crate::RpcKind::{kind};\n        type Request = super::{input};\n        \
                  type Response = super::{output};\n    }}",
                 package = service.package,
                 service = service.proto_name,
-                proto_name = method.proto_name,
-                name = to_camel(&method.name),
+                name = method.proto_name,
                 input = method.input_type,
                 output = method.output_type,
             )
@@ -76,18 +75,6 @@ fn to_snake(name: &str) -> String {
         out.extend(letter.to_lowercase());
     }
     out
-}
-
-fn to_camel(name: &str) -> String {
-    name.split('_')
-        .map(|word| {
-            let mut letters = word.chars();
-            letters
-                .next()
-                .map(|first| first.to_uppercase().collect::<String>() + letters.as_str())
-                .unwrap_or_default()
-        })
-        .collect()
 }
 
 fn generate(folder: &Path) -> anyhow::Result<()> {
