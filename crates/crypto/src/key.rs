@@ -4,6 +4,7 @@
 use crate::{
     base64url, canonical_json,
     hook::{self, Operation},
+    tables::{SealingTable, VerifyingTable},
     x25519,
 };
 use curve25519_dalek::{edwards::CompressedEdwardsY, scalar::Scalar};
@@ -120,16 +121,20 @@ impl PublicKey {
     /// This uses the library's plain verification, which encodes `[S]B - [k]A` and compares the bytes with `R`, so `R`
     /// must be canonical. It would accept unreduced and small-order keys, but [`PublicKey::from_bytes`] has rejected
     /// those. The library's "strict" verification would also reject a small-order `R`, which the profile allows.
+    /// For a key in frequent use, a table computes the same equation.
     ///
     /// # Errors
     ///
     /// Fails if the signature is invalid or the key is not a curve point.
     pub fn verify(&self, message: &[u8], signature: &Signature) -> Result<(), SignatureVerificationError> {
         hook::run(Operation::Verify(&self.0, message, &signature.0), || {
-            let key = VerifyingKey::from_bytes(&self.0).map_err(|_| SignatureVerificationError)?;
-            let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
-            key.verify(message, &signature)
-                .map_err(|_| SignatureVerificationError)
+            let is_valid = match VerifyingTable::of(self) {
+                Some(table) => table.accepts(message, signature),
+                None => VerifyingKey::from_bytes(&self.0)
+                    .and_then(|key| key.verify(message, &ed25519_dalek::Signature::from_bytes(&signature.0)))
+                    .is_ok(),
+            };
+            is_valid.then_some(()).ok_or(SignatureVerificationError)
         })
     }
 
@@ -141,6 +146,17 @@ impl PublicKey {
             let point = CompressedEdwardsY(without_sign(self.0)).decompress()?;
             Some(point.to_montgomery().to_bytes())
         })
+    }
+
+    /// Returns the X25519 agreement of `secret` with [`PublicKey::x25519`], or `None` if the key is not a curve point.
+    pub fn shared_secret(&self, secret: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
+        match SealingTable::of(self) {
+            // The result is never zero, because a `PublicKey` does not have small order.
+            Some(table) => hook::run(Operation::SharedSecret(secret, table.x25519_key()), || {
+                Some(table.times(secret))
+            }),
+            None => x25519::shared_secret(secret, &self.x25519()?),
+        }
     }
 }
 

@@ -46,6 +46,7 @@ mod schema_error;
 pub mod sealed_body;
 pub mod signed_message;
 pub mod sort;
+mod tables;
 pub mod timestamp;
 pub mod wire_version;
 pub mod x25519;

@@ -89,9 +89,11 @@ pub fn seal<C: Borrow<AgentCard>>(
 
     let mut entries = Vec::with_capacity(recipients.len());
     for card in recipients {
-        let public = card.public_key().x25519().ok_or(SealedBodySealingError)?;
         let ephemeral = Zeroizing::new(random_array::<32>(randomness));
-        let shared = x25519::shared_secret(&ephemeral, &public).ok_or(SealedBodySealingError)?;
+        let shared = card
+            .public_key()
+            .shared_secret(&ephemeral)
+            .ok_or(SealedBodySealingError)?;
         let encrypted_key = key_wrap::wrap(&key_wrap::key_encryption_key(&shared), &content_key);
         let ephemeral_key = x25519::public_key(&ephemeral);
         entries.push(Entry {

@@ -170,6 +170,13 @@ fn signature_with_point(point: [u8; 32], message: &[u8]) -> Signature {
 
 #[test]
 fn a_small_order_r_is_accepted_where_the_equation_without_cofactor_holds() {
+    // The later rounds use the key's table.
+    for _ in 0..16 {
+        check_small_order_points();
+    }
+}
+
+fn check_small_order_points() {
     let mut identity = [0; 32];
     identity[0] = 1;
     let key = support::key_a().public_key();

@@ -95,7 +95,10 @@ fn a_card_of_a_mixed_order_key_verifies_and_its_cofactored_signature_does_not() 
         (message.sender(), message.agent_card_digest()),
         (card.agent_id(), card.digest())
     );
-    assert!(message.verify(&card, &versions).is_err());
+    // The later rounds use the key's table.
+    for _ in 0..64 {
+        assert!(message.clone().verify(&card, &versions).is_err());
+    }
 }
 
 #[test]

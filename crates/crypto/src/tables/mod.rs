@@ -1,0 +1,106 @@
+//! Precomputed multiples of the public keys that this thread uses most. They halve the time of verifying and of sealing,
+//! and change no result (decision 0059).
+//!
+//! The tables are the only state in this crate. They hold public values, and at most 4.6 MiB.
+
+mod frequent;
+mod multiples;
+
+use crate::key::{PublicKey, Signature};
+use curve25519_dalek::{
+    constants::ED25519_BASEPOINT_POINT,
+    edwards::{CompressedEdwardsY, EdwardsBasepointTable, EdwardsPoint},
+    scalar::Scalar,
+    traits::BasepointTable,
+};
+use frequent::Frequent;
+use multiples::Multiples;
+use sha2::{Digest, Sha512};
+use std::{cell::RefCell, rc::Rc};
+use zeroize::Zeroizing;
+
+/// A table takes as long as two verifications. So keys that are never used again cost at most an eighth more.
+const VERIFICATIONS_BEFORE_TABLE: u32 = 16;
+/// A table takes as long as 16 agreements. So keys that are never used again cost at most half as much more.
+const AGREEMENTS_BEFORE_TABLE: u32 = 32;
+
+thread_local! {
+    /// 215 KiB, made on first use.
+    static BASE_POINT: Multiples = Multiples::new(ED25519_BASEPOINT_POINT, 6);
+    static VERIFYING: RefCell<Frequent<VerifyingTable>> =
+        const { RefCell::new(Frequent::new(VERIFICATIONS_BEFORE_TABLE)) };
+    static SEALING: RefCell<Frequent<SealingTable>> = const { RefCell::new(Frequent::new(AGREEMENTS_BEFORE_TABLE)) };
+}
+
+fn point_of(key: &PublicKey) -> Option<EdwardsPoint> {
+    CompressedEdwardsY(*key.as_bytes()).decompress()
+}
+
+/// Verifies the signatures of one key. It takes 80 KiB.
+pub(crate) struct VerifyingTable {
+    key: PublicKey,
+    negated_key: Multiples,
+}
+
+impl VerifyingTable {
+    /// Counts a use of `key`, and returns its table if it has one.
+    pub(crate) fn of(key: &PublicKey) -> Option<Rc<Self>> {
+        VERIFYING.with_borrow_mut(|keys| keys.table_of(key, Self::new))
+    }
+
+    fn new(key: &PublicKey) -> Option<Self> {
+        Some(Self {
+            key: *key,
+            negated_key: Multiples::new(-point_of(key)?, 4),
+        })
+    }
+
+    /// Whether `[S]B - [k]A` is encoded as `R`: the equation of RFC 8032, section 5.1.7, without the cofactor.
+    pub(crate) fn accepts(&self, message: &[u8], signature: &Signature) -> bool {
+        let signature = ed25519_dalek::Signature::from_bytes(signature.as_bytes());
+        let hash = Sha512::new()
+            .chain_update(signature.r_bytes())
+            .chain_update(self.key.as_bytes())
+            .chain_update(message);
+        let challenge = Scalar::from_bytes_mod_order_wide(&hash.finalize().into());
+        // A `Signature` has a reduced `S`, so nothing is reduced here.
+        let response = Scalar::from_bytes_mod_order(*signature.s_bytes());
+        let point = BASE_POINT.with(|base| base.times(&response)) + self.negated_key.times(&challenge);
+        point.compress().as_bytes() == signature.r_bytes()
+    }
+}
+
+/// Computes X25519 agreements with one key, in constant time. It takes 30 KiB.
+pub(crate) struct SealingTable {
+    x25519_key: [u8; 32],
+    multiples: EdwardsBasepointTable,
+}
+
+impl SealingTable {
+    /// Counts a use of `key`, and returns its table if it has one.
+    pub(crate) fn of(key: &PublicKey) -> Option<Rc<Self>> {
+        SEALING.with_borrow_mut(|keys| keys.table_of(key, Self::new))
+    }
+
+    fn new(key: &PublicKey) -> Option<Self> {
+        let point = point_of(key)?;
+        Some(Self {
+            x25519_key: point.to_montgomery().to_bytes(),
+            multiples: EdwardsBasepointTable::create(&point),
+        })
+    }
+
+    /// The same as [`PublicKey::x25519`].
+    pub(crate) fn x25519_key(&self) -> &[u8; 32] {
+        &self.x25519_key
+    }
+
+    /// The X25519 function of `secret` and the key.
+    pub(crate) fn times(&self, secret: &[u8; 32]) -> Zeroizing<[u8; 32]> {
+        let point = Zeroizing::new(self.multiples.mul_base_clamped(*secret));
+        Zeroizing::new(point.to_montgomery().to_bytes())
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,96 @@
+//! Compares the tables with the library and with Wycheproof.
+
+use super::*;
+use crate::{AgentKey, x25519};
+use curve25519_dalek::constants::EIGHT_TORSION;
+use ed25519_dalek::{Verifier, VerifyingKey};
+use proptest::prelude::*;
+use wycheproof::{TestResult, eddsa};
+
+/// A key with a part of small order, unless `torsion` is 0.
+fn mixed_key(secret: &Scalar, torsion: usize) -> PublicKey {
+    let point = EdwardsPoint::mul_base(secret) + EIGHT_TORSION[torsion];
+    PublicKey::from_bytes(point.compress().to_bytes()).unwrap()
+}
+
+fn scalar() -> impl Strategy<Value = Scalar> {
+    any::<[u8; 32]>().prop_map(Scalar::from_bytes_mod_order)
+}
+
+#[test]
+fn wycheproof_agrees_on_every_signature() {
+    let mut tests = 0;
+    for group in eddsa::TestSet::load(eddsa::TestName::Ed25519)
+        .unwrap()
+        .test_groups
+    {
+        let key = PublicKey::from_bytes(group.key.pk.as_ref().try_into().unwrap()).unwrap();
+        let table = VerifyingTable::new(&key).unwrap();
+        for test in group.tests {
+            let is_accepted = <[u8; 64]>::try_from(test.sig.as_ref())
+                .ok()
+                .and_then(|signature| Signature::from_bytes(signature).ok())
+                .is_some_and(|signature| table.accepts(&test.msg, &signature));
+            assert_eq!(is_accepted, test.result == TestResult::Valid, "{}", test.tc_id);
+            tests += 1;
+        }
+    }
+    assert!(tests > 100);
+}
+
+#[test]
+fn multiples_are_right_where_every_digit_carries_or_none_does() {
+    let repeated = [0x00, 0x08, 0x20, 0x77, 0x80, 0x88, 0x89, 0xff].map(|byte| {
+        let mut bytes = [byte; 32];
+        bytes[31] &= 0x0f;
+        Scalar::from_bytes_mod_order(bytes)
+    });
+    for digit_bits in 2..=8 {
+        let multiples = Multiples::new(ED25519_BASEPOINT_POINT, digit_bits);
+        for scalar in repeated.iter().chain(&[Scalar::ONE, -Scalar::ONE]) {
+            assert_eq!(multiples.times(scalar), EdwardsPoint::mul_base(scalar));
+        }
+    }
+}
+
+#[test]
+fn a_key_in_frequent_use_gets_both_tables() {
+    let key = AgentKey::from_seed([7; 32]);
+    let (public, signature) = (key.public_key(), key.sign(b"message"));
+    let expected = x25519::shared_secret(&[9; 32], &public.x25519().unwrap());
+    for _ in 0..2 * AGREEMENTS_BEFORE_TABLE {
+        assert!(
+            public.verify(b"message", &signature).is_ok() && public.verify(b"other", &signature).is_err()
+        );
+        assert_eq!(public.shared_secret(&[9; 32]), expected);
+    }
+    assert!(VerifyingTable::of(&public).is_some() && SealingTable::of(&public).is_some());
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    /// With a part of small order in the key or in `R`, the equation holds only for some messages.
+    #[test]
+    fn a_table_accepts_exactly_what_the_library_accepts(secret in scalar(), nonce in scalar(), torsion in 0_usize..8) {
+        let key = mixed_key(&secret, torsion);
+        let (table, library) = (VerifyingTable::new(&key).unwrap(), VerifyingKey::from_bytes(key.as_bytes()).unwrap());
+        for (message, small) in EIGHT_TORSION.iter().enumerate() {
+            let message = message.to_le_bytes();
+            let point = (EdwardsPoint::mul_base(&nonce) + small).compress().to_bytes();
+            let hash = Sha512::new().chain_update(point).chain_update(key.as_bytes()).chain_update(message);
+            let response = nonce + Scalar::from_bytes_mod_order_wide(&hash.finalize().into()) * secret;
+            let signature = ed25519_dalek::Signature::from_components(point, response.to_bytes());
+            let is_accepted = table.accepts(&message, &Signature::from_bytes(signature.to_bytes()).unwrap());
+            prop_assert_eq!(is_accepted, library.verify(&message, &signature).is_ok());
+        }
+    }
+
+    #[test]
+    fn a_table_agrees_on_the_same_secret_as_the_ladder(secret in scalar(), ephemeral: [u8; 32], torsion in 0_usize..8) {
+        let key = mixed_key(&secret, torsion);
+        let table = SealingTable::new(&key).unwrap();
+        prop_assert_eq!(Some(*table.x25519_key()), key.x25519());
+        prop_assert_eq!(Some(table.times(&ephemeral)), x25519::shared_secret(&ephemeral, table.x25519_key()));
+    }
+}
