@@ -1,6 +1,6 @@
 //! Publishes a bundle to the Router and interprets the response (design "conversation binding", Router).
 
-use conclave_conversation::binding::Publication;
+use conclave_conversation::binding::{Publication, Wakes};
 use conclave_conversation::engine::{SendOutcome, Transmit};
 use conclave_crypto::{RouterInstanceId, SignedMessageDigest};
 use conclave_proto::xmtp::backend::v1::{
@@ -74,6 +74,11 @@ fn envelope_of(publication: &Publication) -> ClientEnvelope {
         }),
         _ => Payload::GroupMessage(GroupMessage {
             data,
+            should_push: publication.wakes != Wakes::Nobody,
+            sender_hmac: match publication.wakes {
+                Wakes::Others { sender_hmac } => sender_hmac.to_vec().into(),
+                Wakes::Nobody | Wakes::Programs => Vec::new().into(),
+            },
             ..GroupMessage::default()
         }),
     };

@@ -77,10 +77,7 @@ impl TopicKeys {
 
     /// Like [`seal`](Self::seal), together with the topic.
     pub fn publication(&self, content: &[u8]) -> Publication {
-        Publication {
-            topic: self.topic().as_bytes().to_vec(),
-            data: self.seal(content),
-        }
+        Publication::new(self.topic().as_bytes().to_vec(), self.seal(content))
     }
 
     /// Returns the content of a group message's `data`. Verifies no signature.

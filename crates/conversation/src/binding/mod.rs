@@ -11,6 +11,7 @@
 //! | `head` | signed statements of where a history ends |
 //! | `invitation` | signs and verifies invitations |
 //! | `sealed_invitation` | encrypts an invitation to its receiver |
+//! | `push` | marks the envelopes that cause a push notification |
 //! | `cipher` | key derivation, padding and encryption |
 //! | `attendance` | detects that envelopes may have expired unread |
 
@@ -21,6 +22,7 @@ mod framing;
 mod head;
 mod invitation;
 mod packing;
+mod push;
 mod sealed_invitation;
 mod topic;
 
@@ -29,6 +31,7 @@ pub use content::{FullNotice, TopicContent, TopicSignature};
 pub use framing::{FRAME_BYTES_MAX, FramingError};
 pub use head::{Head, HeadMessage, HeadRole, HeadStatement, Pending};
 pub use invitation::{INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards};
+pub use push::{PushKey, Wakes};
 pub use sealed_invitation::{open_invitation, seal_invitation};
 pub use topic::{ConversationSecret, ConversationTopic, TopicKeys};
 
@@ -39,4 +42,14 @@ pub struct Publication {
     pub topic: Vec<u8>,
     /// The `data` of the group message or the Welcome.
     pub data: Vec<u8>,
+    /// Whom the backend notifies.
+    pub wakes: Wakes,
+}
+
+impl Publication {
+    /// An envelope that does not ask for a push notification.
+    pub fn new(topic: Vec<u8>, data: Vec<u8>) -> Self {
+        let wakes = Wakes::Nobody;
+        Publication { topic, data, wakes }
+    }
 }

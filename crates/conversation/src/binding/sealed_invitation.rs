@@ -20,10 +20,8 @@ pub fn seal_invitation(
     let shared = x25519::shared_secret(&secret, &receiver.public_key().x25519()?)?;
     let cipher_key = cipher_key(&shared, &ephemeral, &receiver.public_key());
     let topic = invitation_topic::of(receiver.agent_id());
-    Some(Publication {
-        topic: topic.to_vec(),
-        data: [&ephemeral[..], &encrypt(&cipher_key, &NONCE, &topic, content)].concat(),
-    })
+    let data = [&ephemeral[..], &encrypt(&cipher_key, &NONCE, &topic, content)].concat();
+    Some(Publication::new(topic.to_vec(), data))
 }
 
 /// Decrypts and decodes the `data` of a Welcome on the receiver's invitation topic. Does not verify the invitation.

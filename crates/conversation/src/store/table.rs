@@ -55,6 +55,8 @@ tables! {
     TransportCursors = "transport_cursors",
     /// The secret and the owner's consent for each conversation, request and contact.
     WatchedConversations = "watched_conversations",
+    /// The open notices: posts of any member that were announced and are not certified.
+    Notices = "notices",
     /// The next number of each sequence.
     Sequences = "sequences",
 }

@@ -29,7 +29,7 @@ fn store_junk(world: &mut World, membership: &Membership, each_bytes: usize, byt
     let topic = world.keys(membership).topic().as_bytes().to_vec();
     for _ in 0..bytes / each_bytes {
         let (topic, data) = (topic.clone(), vec![0; each_bytes]);
-        world.router.append(Publication { topic, data }, None);
+        world.router.append(Publication::new(topic, data), None);
     }
 }
 

@@ -34,7 +34,7 @@ fn flood_a_conversation(world: &mut World) {
     let topic = world.keys(&membership).topic().as_bytes().to_vec();
     for (bytes, count) in [(0, STRANGERS_BURST_MS as usize - 200), (45 * 1_024, 20 + 100)] {
         let (topic, data) = (topic.clone(), vec![0; bytes]);
-        flood(world, &Publication { topic, data }, count);
+        flood(world, &Publication::new(topic, data), count);
     }
 }
 

@@ -74,8 +74,8 @@ pub(crate) fn begin_with(world: &mut World, agents: &[usize], text: &str) -> Mem
 
 /// Junk for member 0's invitation topic.
 pub(crate) fn junk_invitation(world: &World, bytes: usize) -> Publication {
-    Publication {
-        topic: invitation_topic::of(world.members[0].id()).to_vec(),
-        data: vec![9; bytes],
-    }
+    Publication::new(
+        invitation_topic::of(world.members[0].id()).to_vec(),
+        vec![9; bytes],
+    )
 }

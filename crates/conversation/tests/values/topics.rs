@@ -1,7 +1,7 @@
 //! Tests the secret of a conversation, and the signatures that travel on its topic.
 
 use conclave_conversation::binding::{
-    ConversationSecret, FramingError, FullNotice, TopicContent, TopicKeys, TopicSignature,
+    ConversationSecret, FramingError, FullNotice, PushKey, TopicContent, TopicKeys, TopicSignature, Wakes,
 };
 use conclave_conversation::test_support::{Agent, Conversation, registry_key};
 use conclave_crypto::agent_card::AgentCardClaims;
@@ -111,4 +111,21 @@ fn a_notice_is_valid_for_one_member_and_one_length_of_history() {
     assert_eq!(notice.signer(membership), Some(signer.id()));
     assert_eq!(FullNotice { records: 8, ..notice }.signer(membership), None);
     assert_eq!(FullNotice { place: 0, ..notice }.signer(membership), None);
+}
+
+// PUSH-230
+#[test]
+fn only_the_senders_key_for_the_topic_matches_the_hmac_of_a_waking_envelope() {
+    let (keys, other_keys) = (Conversation::new(2).keys(), Conversation::new(3).keys());
+    let (sender, receiver) = (Agent::new(0).key, Agent::new(1).key);
+    let envelope = keys.waking_publication(b"text", &sender);
+    let under = |key: &AgentKey, keys: &TopicKeys| {
+        let hmac = Hmac::<Sha256>::new_from_slice(PushKey::derive(key, &keys.topic()).as_bytes()).unwrap();
+        let sender_hmac = hmac.chain_update(&envelope.data).finalize().into_bytes().into();
+        Wakes::Others { sender_hmac }
+    };
+    assert_eq!(envelope.wakes, under(&sender, &keys));
+    assert_ne!(envelope.wakes, under(&receiver, &keys));
+    assert_ne!(envelope.wakes, under(&sender, &other_keys));
+    assert_eq!(keys.publication(b"text").wakes, Wakes::Nobody);
 }

@@ -117,7 +117,7 @@ impl Router {
     }
 
     /// Like [`append`](Self::append), but skips a duplicate. Returns whether the envelope was new.
-    pub(super) fn publish(&mut self, Publication { topic, data }: &Publication) -> bool {
+    pub(super) fn publish(&mut self, Publication { topic, data, .. }: &Publication) -> bool {
         let is_new = !self.log(topic).is_some_and(|log| log.held.contains(&data[..]));
         if is_new {
             self.append(topic, data[..].into(), false);

@@ -94,10 +94,7 @@ mod tests {
         let message = Message::new(0, signed.encoded().clone(), &[], Purpose::Ordinary);
         let each = keys.seal(&message.signed().to_canonical_bytes()).len();
         for (room, messages) in [(0, 1), (2 * each - 1, 1), (2 * each, 2)] {
-            let filler = Publication {
-                topic: Vec::new(),
-                data: vec![0; BUNDLE_BYTES_MAX - room],
-            };
+            let filler = Publication::new(Vec::new(), vec![0; BUNDLE_BYTES_MAX - room]);
             let bundle = Bundle::cut(vec![filler], &[&message; 3], &keys, RouterKind::Backend);
             assert_eq!(bundle.unwrap().messages, messages);
         }

@@ -111,7 +111,7 @@ impl<'a> Envelopes<'a> {
                     .local
                     .direct_with(card)
                     .and_then(|direct| TopicKeys::derive(&direct, key));
-                envelopes.extend(direct.map(|keys| keys.publication(&content)));
+                envelopes.extend(direct.map(|keys| keys.waking_publication(&content, key)));
             }
         }
         envelopes

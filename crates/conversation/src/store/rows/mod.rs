@@ -17,6 +17,7 @@ macro_rules! row {
 }
 
 mod ids;
+mod notice;
 mod send_key;
 mod traffic;
 
@@ -27,6 +28,7 @@ use super::{Key, Row, Table};
 use crate::values::{ActionHash, AnchorHash, ConversationId, MembershipHash, PostId, RecordHash};
 
 pub use ids::{Feed, SubjectId};
+pub use notice::NoticeRow;
 pub use send_key::{SEND_KEY_BYTES_MAX, SendKey, SendKeyError};
 pub use traffic::*;
 

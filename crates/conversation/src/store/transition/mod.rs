@@ -4,6 +4,7 @@ mod conversation;
 mod delivery;
 mod evidence;
 mod lock;
+mod notice;
 mod outbox;
 mod reanchor;
 mod record;
@@ -19,6 +20,7 @@ pub use conversation::{BindIdentity, BindPostIntent, Foundation, RetireKey};
 pub use delivery::AcknowledgeDelivery;
 pub use evidence::MergeEvidence;
 pub use lock::{LockGenesis, LockProposal, SupersedeLock};
+pub use notice::{CloseNotice, KeepNotice};
 pub use outbox::{AttachObligation, BeginOutbound, CompleteOutbound, DiscardOutbound, Enqueue};
 pub use reanchor::{HeadLock, LeaveAnchor, RestartEmpty, StageReanchor};
 pub use record::{CertifyRecord, Completion, StageRecord};
@@ -78,6 +80,8 @@ transitions! {
     AdvanceCursor,
     WatchConversation,
     UnwatchConversation,
+    KeepNotice,
+    CloseNotice,
 }
 
 /// Decides a batch that is committed in one transaction. Each transition sees the writes of those before it.

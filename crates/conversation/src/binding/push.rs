@@ -1,0 +1,70 @@
+//! Marks the envelopes for which the backend sends a push notification (PUSH; decision 0060). Start at `Wakes`.
+//!
+//! The marks follow from an envelope's kind and bytes, so a retry publishes an equal envelope.
+
+use std::fmt;
+
+use conclave_crypto::AgentKey;
+use hkdf::Hkdf;
+use hmac::{Hmac, Mac};
+use sha2::Sha256;
+
+use super::cipher::separated;
+use super::{ConversationTopic, Publication, TopicKeys};
+
+/// Whom the backend notifies of a group message. It notifies every subscriber of a Welcome, whatever this says.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Wakes {
+    /// `should_push` is false.
+    #[default]
+    Nobody,
+    /// `should_push` is true and there is no `sender_hmac`. Webhooks are called, and Web Push skips the envelope.
+    Programs,
+    /// `should_push` is true. People and programs are notified, except the sender.
+    Others {
+        /// Tells the backend which subscription is the sender's (PUSH-230).
+        sender_hmac: [u8; 32],
+    },
+}
+
+/// One agent's key for the `sender_hmac` on one topic. It is the same in all epochs. `Debug` does not show it.
+#[derive(Clone)]
+pub struct PushKey([u8; 42]);
+
+impl PushKey {
+    /// Derives the key from the agent's secret. The backend learns it, but cannot link it to the key of another topic.
+    pub fn derive(key: &AgentKey, topic: &ConversationTopic) -> Self {
+        let mut bytes = [0; 42];
+        Hkdf::<Sha256>::new(None, &key.x25519_secret()[..])
+            .expand(&separated("push-key", &[topic.as_bytes()]), &mut bytes)
+            .expect("42 bytes are within HKDF's limit");
+        PushKey(bytes)
+    }
+
+    /// The bytes for a subscription's `hmac_keys`.
+    pub const fn as_bytes(&self) -> &[u8; 42] {
+        &self.0
+    }
+
+    /// HMAC-SHA-256 of a group message's `data`.
+    pub fn sender_hmac(&self, data: &[u8]) -> [u8; 32] {
+        let hmac = Hmac::<Sha256>::new_from_slice(&self.0).expect("HMAC takes a key of any length");
+        hmac.chain_update(data).finalize().into_bytes().into()
+    }
+}
+
+impl fmt::Debug for PushKey {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("PushKey")
+    }
+}
+
+impl TopicKeys {
+    /// Like [`publication`](Self::publication), for content that wakes every member except the owner of `sender`.
+    pub fn waking_publication(&self, content: &[u8], sender: &AgentKey) -> Publication {
+        let mut envelope = self.publication(content);
+        let sender_hmac = PushKey::derive(sender, &self.topic()).sender_hmac(&envelope.data);
+        envelope.wakes = Wakes::Others { sender_hmac };
+        envelope
+    }
+}

@@ -1,0 +1,45 @@
+//! Transitions for open notices. No promise of the protocol rests on these rows, so nothing is read to check them.
+
+use super::{Decision, Read, ReadSet, Refusal, Table, Write};
+use crate::store::Row;
+use crate::store::rows::NoticeRow;
+use crate::values::ConversationId;
+
+/// Create or update an open notice.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeepNotice {
+    /// The new row.
+    pub notice: NoticeRow,
+}
+
+impl KeepNotice {
+    pub(super) fn reads(&self) -> Vec<Read> {
+        Vec::new()
+    }
+
+    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Refusal> {
+        Ok(Decision::applied(vec![self.notice.put()]))
+    }
+}
+
+/// Delete a notice. Committed together with the certified record of its post.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CloseNotice {
+    /// The conversation.
+    pub conversation_id: ConversationId,
+    /// The notice's number in the conversation.
+    pub notice_sequence: u64,
+}
+
+impl CloseNotice {
+    pub(super) fn reads(&self) -> Vec<Read> {
+        Vec::new()
+    }
+
+    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Refusal> {
+        Ok(Decision::applied(vec![Write::Delete {
+            table: Table::Notices,
+            key: NoticeRow::key_of(self.conversation_id, self.notice_sequence),
+        }]))
+    }
+}
