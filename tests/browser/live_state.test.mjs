@@ -125,7 +125,9 @@ describe("live state", () => {
     await Promise.all([recorded(bob, "while alice is away"), recorded(alice, "while I am away")]);
     await stopClock(alice);
     await alice.forget(alice.name);
-    await alice.context.setOffline(false);
+    await Promise.all([alice.page.waitForRequest("**/GetConfiguration"), alice.context.setOffline(false)]);
+    // That attempt needed no timer. But it can fail, because Chromium fires `online` before its network works again.
+    await alice.page.clock.resume();
     await alice.event(alice.name, "that it is online", isOnline);
     await hold(3, alice, bob);
   });

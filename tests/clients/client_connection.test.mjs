@@ -104,6 +104,26 @@ describe("a connection", () => {
     assert.deepEqual([await isOver(interrupted), await isOver(connection.nextPause())], [true, false]);
   });
 
+  test("backs off from the start after it was told to reconnect, because the network may come a moment later", async () => {
+    mock.timers.enable({ apis: ["setTimeout", "Date"] });
+    const connection = new Connection("http://127.0.0.1");
+    connection.reconnectNow();
+    for (const expectedMs of [100, 100, 200, 400, 500]) {
+      let isOver = false;
+      void connection
+        .nextPause()(500)
+        .then(() => (isOver = true));
+      for (const [ms, expected] of [
+        [expectedMs - 1, false],
+        [1, true],
+      ]) {
+        mock.timers.tick(ms);
+        await settle();
+        assert.equal(isOver, expected, `a pause of ${expectedMs} ms`);
+      }
+    }
+  });
+
   test("asks an open stream for a sign of life when it is told to reconnect, and gives up one that gives none", async () => {
     take();
     mock.timers.enable({ apis: ["setTimeout"] });

@@ -11,7 +11,7 @@ import { type Arrival, frame } from "./frames.js";
 import { type HttpOptions, type HttpSettings, parseHttpOptions } from "./http_options.js";
 import { HttpSender } from "./http_sender.js";
 import { request, type RequestOptions } from "./response.js";
-import { delayAfter, waitOut } from "./retry.js";
+import { delayAfter, FIRST_DELAY_MS, waitOut } from "./retry.js";
 import { carryBySocket, connectEarly, hasWebSockets } from "./socket.js";
 import { Counters } from "./statistics.js";
 import { CallFailure, localEnd, unexpectedEnd } from "./status.js";
@@ -60,8 +60,8 @@ class Shared {
   /** The streams that use a response body instead of a WebSocket. */
   readonly bodies = new Set<Stream>();
   readonly pauses = new Set<() => void>();
-  /** Counts the calls of {@link reconnect}. */
-  wakes = 0;
+  /** The last call of {@link reconnect}. Each call makes a new object. */
+  lastWake = { atMs: -Infinity };
   isTrying = false;
   /** The path at which a WebSocket failed. That suggests blocking only if a response body gets through. */
   suspect: string | undefined;
@@ -73,7 +73,7 @@ class Shared {
   }
 
   readonly reconnect = (): void => {
-    this.wakes += 1;
+    this.lastWake = { atMs: Date.now() };
     for (const stop of [...this.pauses]) stop();
     for (const stream of [...this.streams]) stream.check();
   };
@@ -188,11 +188,15 @@ export class Connection {
   /**
    * Call this before an attempt. It returns the pause before the next one, which {@link reconnectNow} ends. That holds
    * during the attempt too: it may still fail because of the old network.
+   *
+   * A browser can fire `online` before its network works. So the back-off then begins again: no pause is longer than the
+   * time since then.
    */
   nextPause(): Pause {
-    const { wakes } = this.#shared;
+    const { lastWake } = this.#shared;
     return async (delayMs, signal) => {
-      if (wakes === this.#shared.wakes) await this.#pause(delayMs, signal);
+      const longestMs = Math.max(FIRST_DELAY_MS, Math.abs(Date.now() - lastWake.atMs));
+      if (lastWake === this.#shared.lastWake) await this.#pause(Math.min(delayMs, longestMs), signal);
     };
   }
 

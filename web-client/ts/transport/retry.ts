@@ -3,7 +3,7 @@ import { startTimer } from "../util/timer.js";
 import type { Code, End } from "./status.js";
 
 /** The delay after a first failure, before jitter, in milliseconds. */
-const FIRST_DELAY_MS = 100;
+export const FIRST_DELAY_MS = 100;
 /** The longest delay, before jitter, in milliseconds. */
 export const LONGEST_DELAY_MS = 5_000;
 
