@@ -259,6 +259,7 @@ describe("many tabs", () => {
     const page = await tab(await suite.browser.newContext());
     const seen = await page.evaluate(async () => {
       const { TabClient } = await import("/client/tabs/tab_client.js");
+      const { browser: host } = await import("/client/host/browser.js");
       let asked = 0;
       /** A module that has trapped: it neither closes nor answers. */
       const run = async () => ({
@@ -268,7 +269,10 @@ describe("many tabs", () => {
         watch: () => () => undefined,
         request: () => ((asked += 1), new Promise(() => undefined)),
       });
-      const client = await TabClient.open({ store: "trapped", agent: { name: "" }, isShared: true, run }, undefined);
+      const client = await TabClient.open(
+        { host, store: "trapped", agent: { name: "" }, isShared: true, run },
+        undefined,
+      );
       const request = client.request("conversations", []).catch((error) => error.code);
       const closing = await client.close().catch((error) => error.message);
       return [asked, closing, await request, await client.closed];

@@ -77,7 +77,7 @@ describe("the present of an endpoint", () => {
 describe("the use of the storage", () => {
   test("is full when a write was refused, or one behind another failure was", () => {
     const pressures = [];
-    const use = new StorageUse("a store", ({ pressure }) => pressures.push(pressure));
+    const use = new StorageUse({}, "a store", ({ pressure }) => pressures.push(pressure));
     const refused = new StoreError("quota-exceeded", "no room");
     use.failed(new StoreError("closed", "gone"));
     use.failed(refused);

@@ -1,17 +1,21 @@
+/** Starts the wasm module: one instance for a whole page or process (`loadCore`), or one for a single opening (`startCore`). */
 // A static import, because service workers forbid `import()`.
 import * as core from "./conclave_web_client.js";
 import { compileModule, mismatch } from "./module_source.js";
 import type { OpenOptions } from "./types.js";
 
+/** The exports of one running instance of the wasm module. */
+export type Core = Omit<typeof core, "createGlue">;
+
 let compiled: Promise<WebAssembly.Module> | undefined;
-let loaded: Promise<typeof core> | undefined;
+let loaded: Promise<Core> | undefined;
 
 /**
  * Loads the wasm module, once for the page. Importing the package does not fetch it.
  *
  * @throws `OpenError` `module-unavailable`, retryable if the download failed. A later call tries again.
  */
-export function loadCore(wasm: OpenOptions["wasm"]): Promise<typeof core> {
+export function loadCore(wasm: OpenOptions["wasm"]): Promise<Core> {
   loaded ??= load(wasm).catch((error: unknown) => {
     loaded = undefined;
     throw error;
@@ -28,10 +32,23 @@ export function compileCore(wasm: OpenOptions["wasm"]): Promise<WebAssembly.Modu
   return compiled;
 }
 
-async function load(wasm: OpenOptions["wasm"]): Promise<typeof core> {
-  await core.default({ module_or_path: await compileCore(wasm) }).catch((cause: unknown) => {
+/**
+ * Starts an instance that shares no memory and no queue of tasks with any other. It is freed with its last reference.
+ *
+ * @throws the errors of {@link loadCore}.
+ */
+export async function startCore(wasm: OpenOptions["wasm"]): Promise<Core> {
+  return instantiate(core.createGlue(), await compileModule(wasm));
+}
+
+async function load(wasm: OpenOptions["wasm"]): Promise<Core> {
+  return instantiate(core, await compileCore(wasm)).catch((error: unknown) => {
     compiled = undefined;
-    throw mismatch(cause);
+    throw error;
   });
-  return core;
+}
+
+async function instantiate(glue: Core, module: WebAssembly.Module): Promise<Core> {
+  await glue.default({ module_or_path: module }).catch((cause: unknown) => Promise.reject(mismatch(cause)));
+  return glue;
 }

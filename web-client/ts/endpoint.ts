@@ -17,8 +17,9 @@ import { watchForWaking } from "./api/waking.js";
 import { type ConclaveError, OpenError, SendError, StoreError } from "./errors.js";
 import type { EndpointEvent, EndpointState } from "./events.js";
 import { browser } from "./host/browser.js";
+import type { Host } from "./host/host.js";
 import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "./host/keys/move.js";
-import { hostOf, pathOf, selectHost } from "./host/select.js";
+import { isPlatform, selectHost } from "./host/select.js";
 import type { AgentPage } from "./owner/directory.js";
 import type { EndpointSettings } from "./owner/local_endpoint.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
@@ -74,18 +75,20 @@ export class Endpoint {
   readonly now: () => number;
 
   readonly #client: EndpointClient;
+  readonly #host: Host;
   readonly #settings: EndpointSettings;
   readonly #live = new LiveState();
   readonly #events = new Broadcast<EndpointEvent>();
   readonly #snapshots = new Snapshots();
 
-  private constructor(settings: EndpointSettings, client: EndpointClient) {
+  private constructor(host: Host, settings: EndpointSettings, client: EndpointClient) {
     bindMembers(this);
     const { name } = settings;
+    this.#host = host;
     this.#settings = settings;
     this.name = name;
     this.address = `agent:${name}`;
-    this.storeFile = pathOf(settings.store);
+    this.storeFile = host.pathOf?.(settings.store);
     this.closed = client.closed;
     this.now = deploymentClock(client);
     this.#client = client;
@@ -96,9 +99,10 @@ export class Endpoint {
       }
     });
     // Ignore errors: the endpoint may have ended in the meantime.
-    const stopWaking = watchForWaking(() => void client.request("wake", []).catch(() => undefined));
+    const wake = () => void client.request("wake", []).catch(() => undefined);
+    const stopWaking = isPlatform(host) ? watchForWaking(wake) : undefined;
     void client.closed.then(() => {
-      stopWaking();
+      stopWaking?.();
       stopWatching();
       this.#events.end();
     });
@@ -114,7 +118,7 @@ export class Endpoint {
    */
   static async open(options: OpenOptions): Promise<Endpoint> {
     checkOptions.open(options);
-    return openEndpoint(options, (settings, client) => new Endpoint(settings, client));
+    return openEndpoint(options, (...parts) => new Endpoint(...parts));
   }
 
   /**
@@ -143,6 +147,7 @@ export class Endpoint {
     const opening = { confirmAddress: true, ...options, name, url: address } as OpenOptions;
     const connection = connectionOf(opening);
     await unpackStore(
+      host,
       named ?? (await host.defaultStore(await identify(host, connection, signal), connection.url, name)),
       moved,
     );
@@ -499,7 +504,7 @@ export class Endpoint {
       if (!(thrown instanceof StoreError && thrown.code === "moved")) throw thrown;
     });
     await this.closed;
-    return packStore(this.#settings.store, passphrase);
+    return packStore(this.#host, this.#settings.store, passphrase);
   }
 
   /**
@@ -509,7 +514,7 @@ export class Endpoint {
    */
   async close(): Promise<void> {
     // A script closes as soon as its post is certified here. The other members may still lack its vote.
-    if (hostOf(this.#settings.store) !== browser && this.state.role === "owner") {
+    if (this.#host !== browser && this.state.role === "owner") {
       await this.#client.request("drain", [], AbortSignal.timeout(DRAIN_MS)).catch(() => undefined);
     }
     await this.#client.close();

@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 import { toCore } from "./core_errors.js";
+import { browser } from "./host/browser.js";
 import { requireKeyStorage } from "./host/keys/seed_vault.js";
 import { tabOptions } from "./owner/local_endpoint.js";
 import { CHECKER_NAME, serveChecks, startCheckers } from "./owner/stored_evidence/workers.js";
@@ -46,7 +47,7 @@ async function serve(port: MessagePort, { settings, credential, http, page }: Wo
     if (isSharedWorker) await requireKeyStorage();
     const connection = new Connection(settings.url, credential === null ? requestToken : credential, http);
     const client = await TabClient.open(
-      tabOptions(settings, connection, (progress) => post({ kind: "opening", progress }), startThreads),
+      tabOptions(browser, settings, connection, (progress) => post({ kind: "opening", progress }), startThreads),
       ending.signal,
     );
     const leave = (): void => void client.close().catch(() => undefined);

@@ -5,7 +5,7 @@
 import { callOnce } from "../backend/calls.js";
 import { GET_CONFIGURATION } from "../backend/rpcs.js";
 import { OpenError } from "../errors.js";
-import type { Host } from "../host/host.js";
+import type { PlatformHost } from "../host/host.js";
 import { baseAddress } from "../transport/address.js";
 import { type CallOptions, Connection } from "../transport/connection.js";
 import type { Credential } from "../transport/credential.js";
@@ -37,7 +37,7 @@ export function connectTo(url: string | URL, credential: Credential | undefined,
  *
  * @throws {@link OpenError}, {@link StoreError}, or the signal's reason.
  */
-export async function identify(host: Host, connection: Connection, signal?: AbortSignal): Promise<string> {
+export async function identify(host: PlatformHost, connection: Connection, signal?: AbortSignal): Promise<string> {
   const known = await abortable(host.recallIdentifier(connection.url), signal);
   if (known === undefined) return fetchIdentifier(connection, { signal });
   return fetchIdentifier(connection, { signal, timeoutMs: OFFLINE_AFTER_MS }).catch(() => {
@@ -61,7 +61,7 @@ export interface StoreChoice {
 
 /** Finds an agent's default store. Waits for the deployment's identifier only if the agent may exist already. */
 export async function chooseStore(
-  host: Host,
+  host: PlatformHost,
   connection: Connection,
   name: string,
   signal?: AbortSignal,

@@ -2,7 +2,8 @@
 import { loadCore } from "../core.js";
 import { OpenError } from "../errors.js";
 import { browser } from "../host/browser.js";
-import { selectHost } from "../host/select.js";
+import type { Host } from "../host/host.js";
+import { isPlatform, selectHost } from "../host/select.js";
 import { type EndpointSettings, tabOptions } from "../owner/local_endpoint.js";
 import { parseExpectedKey } from "../report/key.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
@@ -19,7 +20,7 @@ import { applyRequestOptions, parsePolicy } from "./requests.js";
 /** See `Endpoint.open`. `create` runs as soon as the store has an owner, so that the endpoint misses no event. */
 export async function openEndpoint<T>(
   options: OpenOptions,
-  create: (settings: EndpointSettings, client: EndpointClient) => T,
+  create: (host: Host, settings: EndpointSettings, client: EndpointClient) => T,
 ): Promise<T> {
   if (typeof options !== "object" || options === null) throw new OpenError("invalid-options", "there are no options");
   const { credential } = options;
@@ -41,7 +42,7 @@ export async function openEndpoint<T>(
 
 async function join<T>(
   options: OpenOptions,
-  create: (settings: EndpointSettings, client: EndpointClient) => T,
+  create: (host: Host, settings: EndpointSettings, client: EndpointClient) => T,
 ): Promise<T> {
   const { name, admissionToken, storageName, share, signal, wasm } = options;
   let hasRegistered = false;
@@ -69,7 +70,7 @@ async function join<T>(
   void requestPersistence();
   const startWorker = host === browser ? workerStarter({ ...options, onOpening }) : undefined;
   // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
-  if (startWorker === undefined) loadCore(wasm).catch(() => undefined);
+  if (startWorker === undefined && isPlatform(host)) loadCore(wasm).catch(() => undefined);
   const choice: StoreChoice =
     named === undefined ? await abortable(chooseStore(host, connection, name, signal), signal) : { store: named };
   const { store } = choice;
@@ -88,11 +89,11 @@ async function join<T>(
   };
   onOpening({ phase: "waiting-for-store" });
   const client = await TabClient.open(
-    { ...tabOptions(settings, connection, onOpening), startWorker: startWorker?.(settings) },
+    { ...tabOptions(host, settings, connection, onOpening), startWorker: startWorker?.(settings) },
     signal,
   );
-  const endpoint = create(settings, client);
   try {
+    const endpoint = create(host, settings, client);
     // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
     const key = hasRegistered
       ? undefined
@@ -101,12 +102,12 @@ async function join<T>(
     // The owner answers in order, so `state` is complete after this response.
     await client.request("admitAddress", [settings.address, settings.confirmAddress], signal);
     await choice.remember?.();
+    applyRequestOptions(client, options);
+    return endpoint;
   } catch (thrown) {
     await client.close();
     throw thrown;
   }
-  applyRequestOptions(client, options);
-  return endpoint;
 }
 
 /** Returns the connection of the `backend` option, or creates a new connection. */

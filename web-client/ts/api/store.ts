@@ -1,9 +1,10 @@
 /** Works on a store without opening an endpoint. The static methods of `Endpoint` call {@link Store}, and document each step. */
 import { throwFromCore } from "../core_errors.js";
 import { OpenError } from "../errors.js";
+import type { Host } from "../host/host.js";
 import { checkPassphrase, packStore } from "../host/keys/move.js";
 import { readValues } from "../host/keys/tables.js";
-import { hostOf, selectHost } from "../host/select.js";
+import { selectHost } from "../host/select.js";
 import { loadStoreCore } from "../host/store_core.js";
 import { baseAddress } from "../transport/address.js";
 import type { HttpOptions } from "../transport/http_options.js";
@@ -57,22 +58,21 @@ export class SelectedStore implements Store {
   }
 
   async inspect(): Promise<StoreInspection> {
-    const name = await this.#name(identify);
-    const module = await loadStoreCore(this.#options.wasm);
+    const [host, name] = await this.#find(identify);
+    const module = await loadStoreCore(host, this.#options.wasm);
     return module.inspect(name).catch(throwFromCore);
   }
 
   async restore(): Promise<void> {
-    const name = await this.#name(identify);
-    const module = await loadStoreCore(this.#options.wasm);
-    await hostOf(name).withLock(name, () => module.restore(name).catch(throwFromCore));
+    const [host, name] = await this.#find(identify);
+    const module = await loadStoreCore(host, this.#options.wasm);
+    await host.withLock(name, () => module.restore(name).catch(throwFromCore));
   }
 
   async reset(): Promise<void> {
     // A remembered identifier may be that of an earlier deployment at this address, and deleting its key cannot be undone.
-    const name = await this.#name((_, connection) => fetchIdentifier(connection));
-    const host = hostOf(name);
-    await this.#requireKnownAddress(name);
+    const [host, name] = await this.#find((_, connection) => fetchIdentifier(connection));
+    await this.#requireKnownAddress(host, name);
     await host.withLock(name, async () => {
       await host.remove(name);
       await host.remove(`${name} backup`);
@@ -82,15 +82,15 @@ export class SelectedStore implements Store {
 
   async moveFile(passphrase: string): Promise<Blob> {
     checkPassphrase(passphrase);
-    return packStore(await this.#name(identify), passphrase);
+    return packStore(...(await this.#find(identify)), passphrase);
   }
 
   /** A server that repeats another deployment's identifier must not select that deployment's store for deletion. */
-  async #requireKnownAddress(store: string): Promise<void> {
+  async #requireKnownAddress(host: Host, store: string): Promise<void> {
     const { url, confirmAddress } = this.#options as { url: string | URL; confirmAddress?: boolean };
     if (confirmAddress === true || selectHost(this.#options)[1] !== undefined) return;
     // `src/endpoint/addresses.rs` writes this row. A damaged store must remain deletable.
-    const [row] = (await readValues(store, "local", [["addresses"]]).catch(() => undefined)) ?? [];
+    const [row] = (await readValues(host, store, "local", [["addresses"]]).catch(() => undefined)) ?? [];
     const [known, address] = [row && new TextDecoder().decode(row).split("\n"), storedAddress(baseAddress(url))];
     if (known === undefined || known.includes(address)) return;
     throw new OpenError(
@@ -99,14 +99,14 @@ export class SelectedStore implements Store {
     );
   }
 
-  /** The store's name at its host. `identifierOf` is called only if the options select the store by `url`. */
-  async #name(identifierOf: typeof identify): Promise<string> {
+  /** The store's host, and its name there. `identifierOf` is called only if the options select the store by `url`. */
+  async #find(identifierOf: typeof identify): Promise<[Host, string]> {
     const [host, named] = selectHost(this.#options);
-    if (named !== undefined) return named;
+    if (named !== undefined) return [host, named];
     const { url, name, ...http } = this.#options as HttpOptions & { url: string | URL; name: string };
     if (typeof name !== "string")
       throw new OpenError("invalid-options", "there is neither a `storageName` nor a `name`");
     const connection = connectTo(url, undefined, http);
-    return host.defaultStore(await identifierOf(host, connection), connection.url, name);
+    return [host, await host.defaultStore(await identifierOf(host, connection), connection.url, name)];
   }
 }

@@ -3,7 +3,7 @@ import type { StoreError } from "../errors.js";
 import { hold, onReleased, storeLockName, withStoreLock } from "../tabs/lock.js";
 import { onSuspend } from "../tabs/page_lifecycle.js";
 import { requireStorage } from "./environment.js";
-import type { Host } from "./host.js";
+import type { PlatformHost } from "./host.js";
 import { abandon, open, remove } from "./indexed_db.js";
 import { seedVault } from "./keys/seed_vault.js";
 import { singleRow, withDatabase } from "./rows.js";
@@ -29,7 +29,7 @@ async function databasesOf(agent: string): Promise<string[] | undefined> {
     .filter((name) => name.startsWith("conclave ") && name.split(" ")[2] === agent);
 }
 
-export const browser: Host = {
+export const browser: PlatformHost = {
   require: requireStorage,
   existing: open,
   upgrade: open,

@@ -58,7 +58,23 @@ export interface Peers {
   flush(): Promise<unknown>;
 }
 
+/** Keeps stores, and connects their users. A caller can pass its own; see `HOST` in `select.ts`. */
 export interface Host extends Databases {
+  /** Where a store is, in words for an error message. */
+  describe?(store: string): string;
+  /** The absolute path of a store that is a file. */
+  pathOf?(store: string): string;
+  peers(store: string): Peers;
+  /** Runs an action with the store's lock held. Throws `store-locked` if another tab still holds it after `waitMs`, by default 0. */
+  withLock<T>(store: string, action: () => Promise<T>, waitMs?: number): Promise<T>;
+  vault(store: string): SeedVault;
+  /** Deletes a database, if it exists. */
+  remove(name: string): Promise<void>;
+  usage(store: string): Promise<Pick<StorageUseEvent, "persisted" | "usage" | "quota">>;
+}
+
+/** The host of a whole page or process. It has many stores, and finds an agent's by its name. */
+export interface PlatformHost extends Host {
   /** @throws {@link StoreError} if the platform lacks a feature. */
   require(): void;
   /** The store that the option `storageName` selects. */
@@ -74,25 +90,14 @@ export interface Host extends Databases {
   recallIdentifier(url: string): Promise<string | undefined>;
   /** Never fails: if the write is lost, the next opening needs the network. */
   rememberIdentifier(url: string, identifier: string): Promise<void>;
-  /** Where a store is, in words for an error message. */
-  describe?(store: string): string;
-  peers(store: string): Peers;
-  /** Runs an action with the store's lock held. Throws `store-locked` if another tab still holds it after `waitMs`, by default 0. */
-  withLock<T>(store: string, action: () => Promise<T>, waitMs?: number): Promise<T>;
-  vault(store: string): SeedVault;
-  /** Deletes a database, if it exists. */
-  remove(name: string): Promise<void>;
-  usage(store: string): Promise<Pick<StorageUseEvent, "persisted" | "usage" | "quota">>;
 }
 
 /** A host whose stores are files. */
-export interface FileHost extends Host {
+export interface FileHost extends PlatformHost {
   /** The store that the option `store` selects. */
   storeAt(path: string | URL): string;
   isFile(name: string): boolean;
-  /** The absolute path of a store that is a file. */
-  pathOf(store: string): string;
   /** The host that `store: ":memory:"` selects. */
-  readonly memory: Host;
+  readonly memory: PlatformHost;
   isInMemory(name: string): boolean;
 }

@@ -2,8 +2,15 @@
 import { OpenError } from "../errors.js";
 import { isUrl } from "../util/kinds.js";
 import { browser } from "./browser.js";
-import type { Databases, FileHost, Host } from "./host.js";
+import type { Databases, FileHost, Host, PlatformHost } from "./host.js";
 
+/**
+ * The key of an option that passes a {@link Host}, such as a Durable Object's. That host has one store, named `agent`. An opening
+ * on it shares nothing with any other opening but the compiled module.
+ */
+export const HOST = Symbol("host");
+
+/** A constant of the process. A passed host never reads it. */
 let files: FileHost | undefined;
 
 /** Called by the package's entry for Node, Bun and Deno. */
@@ -11,15 +18,14 @@ export function enableFiles(host: FileHost): void {
   files = host;
 }
 
-/** The host that has the store or database with this name. */
+/** Whether this is the host of the page or process, and not a passed one. */
+export const isPlatform = (host: Host): host is PlatformHost => "defaultStore" in host;
+
+/** The platform's host that has the store or database with this name. */
 export const hostOf = (name: string): Host =>
   files?.isFile(name) === true ? files : files?.isInMemory(name) === true ? files.memory : browser;
 
-/** The absolute path of a store, if it is a file. */
-export const pathOf = (store: string): string | undefined =>
-  files?.isFile(store) === true ? files.pathOf(store) : undefined;
-
-/** The databases of all hosts, for the wasm module. */
+/** The databases of all the platform's hosts, for the wasm instance that they share. */
 export const databases: Databases = {
   existing: (name) => hostOf(name).existing(name),
   upgrade: (name, ...rest) => hostOf(name).upgrade(name, ...rest),
@@ -33,15 +39,21 @@ export const databases: Databases = {
 export function selectHost({
   store,
   storageName,
+  [HOST]: passed,
 }: {
   readonly store?: unknown;
   readonly storageName?: unknown;
-}): [Host, string | undefined] {
+  readonly [HOST]?: Host;
+}): [Host, string] | [PlatformHost, undefined] {
+  if (passed !== undefined) {
+    if ((store ?? storageName) === undefined) return [passed, "agent"];
+    throw new OpenError("invalid-options", "there is only one store here: leave out `store` and `storageName`");
+  }
   if (store === undefined) {
     // An Electron window has both. Its pages keep using IndexedDB.
     const host = files === undefined || ("document" in globalThis && "indexedDB" in globalThis) ? browser : files;
     host.require();
-    return [host, typeof storageName === "string" ? host.namedStore(storageName) : undefined];
+    return typeof storageName === "string" ? [host, host.namedStore(storageName)] : [host, undefined];
   }
   if (files === undefined)
     throw new OpenError(

@@ -2,7 +2,7 @@
  * The host for `store: ":memory:"`. It writes no file. A store lasts until `reset` or the end of the process, so an agent that
  * is opened again still has the key of its name.
  */
-import type { Host } from "../host/host.js";
+import type { PlatformHost } from "../host/host.js";
 import { locked } from "../tabs/lock.js";
 import { SqliteDatabase } from "./database.js";
 import { InMemory } from "./medium.js";
@@ -25,7 +25,7 @@ const peersOf = (store: string): MemoryPeers => entry(peers, store, () => new Me
 
 export const isInMemory = (name: string): boolean => name.startsWith(PREFIX);
 
-export const memory: Host = {
+export const memory: PlatformHost = {
   require: loadSqlite,
   namedStore: (storageName) => PREFIX + JSON.stringify([storageName]),
   defaultStore: async (identifier, _url, name) => PREFIX + JSON.stringify([identifier, name]),

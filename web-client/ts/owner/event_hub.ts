@@ -2,6 +2,7 @@
 import { fromCore } from "../core_errors.js";
 import { type ConclaveError } from "../errors.js";
 import type { ConnectionEvent, EndpointEvent } from "../events.js";
+import type { Host } from "../host/host.js";
 import { KnownKeys } from "../host/keys/known_keys.js";
 import type { Watcher } from "../tabs/endpoint_client.js";
 import { LiveState } from "../tabs/live_state.js";
@@ -27,9 +28,9 @@ export class EventHub {
   readonly opening: (progress: OpeningProgress) => void;
   #connection: ConnectionEvent | undefined;
 
-  constructor(store: string, onOpening: OpenOptions["onOpening"], pool: EvidencePool) {
+  constructor(host: Host, store: string, onOpening: OpenOptions["onOpening"], pool: EvidencePool) {
     this.checkEvidence = (batch) => pool.check(batch);
-    this.storage = new StorageUse(store, (event) => this.#emit(event));
+    this.storage = new StorageUse(host, store, (event) => this.#emit(event));
     this.opening = (progress) => onOpening?.(progress);
     this.#emitConnection("connecting");
     void this.storage.refresh();

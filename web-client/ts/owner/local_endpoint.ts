@@ -5,8 +5,8 @@ import type { Policy } from "../api/requests.js";
 import type { Handle } from "../conclave_web_client.js";
 import { fromCore } from "../core_errors.js";
 import { ConclaveError, OpenError } from "../errors.js";
+import type { Host } from "../host/host.js";
 import type { SeedVault } from "../host/keys/seed_vault.js";
-import { hostOf } from "../host/select.js";
 import { loadStoreCore } from "../host/store_core.js";
 import type { RawDelivery, Watcher } from "../tabs/endpoint_client.js";
 import { BEGIN } from "../tabs/live_state.js";
@@ -53,6 +53,8 @@ interface Context {
   readonly handle: Handle;
   readonly events: EventHub;
   readonly connection: Connection;
+  readonly host: Host;
+  readonly store: string;
   /** Aborts when the caller gives up. */
   readonly signal: AbortSignal | undefined;
 }
@@ -124,6 +126,7 @@ export type ResultOf<O extends Operation> = Awaited<ReturnType<(typeof OPERATION
 
 /** The options of a tab that runs the endpoint itself whenever it owns the store. */
 export function tabOptions(
+  host: Host,
   settings: EndpointSettings,
   connection: Connection,
   onOpening: OpenOptions["onOpening"],
@@ -131,27 +134,19 @@ export function tabOptions(
 ): TabOptions {
   const { name, fingerprint, store, isShared, wasm } = settings;
   const run = async (signal: AbortSignal): Promise<LocalEndpoint> => {
-    const module = await abortable(loadStoreCore(wasm), signal);
-    const pool = new EvidencePool(localCheck(), startThreads);
-    const events = new EventHub(store, onOpening, pool);
+    const module = await abortable(loadStoreCore(host, wasm), signal);
+    const pool = new EvidencePool(localCheck(module), startThreads);
+    const events = new EventHub(host, store, onOpening, pool);
     const transport = new CoreTransport(connection, (event) => events.progress(event));
     // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
-    const opening = module.open(
-      { ...settings, vault: hostOf(store).vault(store) },
-      transport,
-      events,
-      whenAborted(signal),
-    );
+    const opening = module.open({ ...settings, vault: host.vault(store) }, transport, events, whenAborted(signal));
     opening.then(() => events.ended.promise).then(transport.close, transport.close);
-    return new LocalEndpoint(
-      await opening
-        .finally(() => pool.close())
-        .catch((thrown: unknown) => Promise.reject(withStoreNamed(fromCore(thrown), name, store))),
-      events,
-      transport.connection,
-    );
+    const handle = await opening
+      .finally(() => pool.close())
+      .catch((thrown: unknown) => Promise.reject(withStoreNamed(fromCore(thrown), name, host, store)));
+    return new LocalEndpoint({ handle, events, connection: transport.connection, host, store });
   };
-  return { store, agent: { name, registryKey: fingerprint }, isShared, run };
+  return { host, store, agent: { name, registryKey: fingerprint }, isShared, run };
 }
 
 /** An endpoint that runs in this page or worker. */
@@ -159,22 +154,18 @@ export class LocalEndpoint {
   /** Resolves when the endpoint has ended, with the failure that ended it if there was one. */
   readonly closed: Promise<ConclaveError | undefined>;
   readonly #pending = new Set<Promise<unknown>>();
-  readonly #handle: Handle;
-  readonly #events: EventHub;
-  readonly #connection: Connection;
+  readonly #parts: Omit<Context, "signal">;
 
-  constructor(handle: Handle, events: EventHub, connection: Connection) {
-    this.closed = events.ended.promise;
-    this.#handle = handle;
-    this.#events = events;
-    this.#connection = connection;
+  constructor(parts: Omit<Context, "signal">) {
+    this.closed = parts.events.ended.promise;
+    this.#parts = parts;
   }
 
   /** Runs a request of any tab. Rejects with a typed error, or with the signal's reason. */
   request(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     const result = abortable(this.#dispatch(operation, args, signal), signal).catch((thrown: unknown) => {
       const error = fromCore(thrown);
-      if (error instanceof ConclaveError) this.#events.storage.failed(error);
+      if (error instanceof ConclaveError) this.#parts.events.storage.failed(error);
       throw error;
     });
     this.#pending.add(result);
@@ -190,14 +181,14 @@ export class LocalEndpoint {
 
   /** Returns a function that stops watching. */
   watch(watcher: Watcher): () => void {
-    watcher([BEGIN, ...this.#events.live.current()]);
-    this.#events.watchers.add(watcher);
-    return () => this.#events.watchers.delete(watcher);
+    watcher([BEGIN, ...this.#parts.events.live.current()]);
+    this.#parts.events.watchers.add(watcher);
+    return () => this.#parts.events.watchers.delete(watcher);
   }
 
   /** Resolves when the store is closed. */
   async close(): Promise<void> {
-    await this.#handle.close();
+    await this.#parts.handle.close();
     await this.closed;
   }
 
@@ -209,7 +200,7 @@ export class LocalEndpoint {
       );
     }
     const run = OPERATIONS[name as Operation] as (context: Context, args: readonly unknown[]) => unknown;
-    return run({ handle: this.#handle, events: this.#events, connection: this.#connection, signal }, args);
+    return run({ ...this.#parts, signal }, args);
   }
 }
 

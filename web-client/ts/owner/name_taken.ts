@@ -1,10 +1,10 @@
 import { OpenError } from "../errors.js";
-import { hostOf } from "../host/select.js";
+import type { Host } from "../host/host.js";
 
 /** Adds the store to the error `name-taken`. The usual cause is that the agent was opened with another store before. */
-export function withStoreNamed(error: unknown, name: string, store: string): unknown {
+export function withStoreNamed(error: unknown, name: string, host: Host, store: string): unknown {
   if (!(error instanceof OpenError && error.code === "name-taken")) return error;
-  const place = hostOf(store).describe?.(store);
+  const place = host.describe?.(store);
   return new OpenError(
     error.code,
     place === undefined

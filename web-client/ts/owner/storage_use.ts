@@ -1,7 +1,7 @@
 /** Tracks how much of the storage quota is used. Checks on opening, then after a fixed number of writes. */
 import type { ConclaveError } from "../errors.js";
 import type { StorageUseEvent } from "../events.js";
-import { hostOf } from "../host/select.js";
+import type { Host } from "../host/host.js";
 
 /** The fraction of the quota at which the pressure becomes `high`. */
 const PRESSURE_HIGH = 0.8;
@@ -10,13 +10,15 @@ const PRESSURE_HIGH = 0.8;
 const TRANSITIONS_BETWEEN = 2_048;
 
 export class StorageUse {
+  readonly #host: Host;
   readonly #store: string;
   readonly #emit: (event: StorageUseEvent) => void;
   #latest: StorageUseEvent = { kind: "storage", persisted: null, usage: null, quota: null, pressure: "none" };
   #transitions = 0;
   #isRefreshing = false;
 
-  constructor(store: string, emit: (event: StorageUseEvent) => void) {
+  constructor(host: Host, store: string, emit: (event: StorageUseEvent) => void) {
+    this.#host = host;
     this.#store = store;
     this.#emit = emit;
   }
@@ -33,7 +35,7 @@ export class StorageUse {
     this.#isRefreshing = true;
     this.#transitions = 0;
     try {
-      const { persisted, usage, quota } = await hostOf(this.#store).usage(this.#store);
+      const { persisted, usage, quota } = await this.#host.usage(this.#store);
       const isHigh = usage !== null && quota !== null && usage >= PRESSURE_HIGH * quota;
       this.#update({ kind: "storage", persisted, usage, quota, pressure: isHigh ? "high" : "none" });
     } catch {

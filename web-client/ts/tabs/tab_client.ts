@@ -7,8 +7,8 @@
  */
 import { type ConclaveError, OpenError } from "../errors.js";
 import type { RoleEvent } from "../events.js";
-import type { Channel, Peers } from "../host/host.js";
-import { hostOf } from "../host/select.js";
+import type { Channel, Host, Peers } from "../host/host.js";
+import { isPlatform } from "../host/select.js";
 import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
 import { abortable, whenAborted } from "../util/abort.js";
 import { Deferred } from "../util/deferred.js";
@@ -32,11 +32,15 @@ const LOCK_WAIT_MS = 1500;
 /** The reason for leaving a store only until the page resumes. */
 const SUSPENDED = Symbol("the page is suspended");
 
-/** The clients of this page or process that have not ended. After a hot reload, several have one store. */
-const clients = new Set<TabClient>();
+/**
+ * The clients of each host that have not ended. After a hot reload, several have one store. The map is weak, because a Durable Object
+ * that is reset never ends its client.
+ */
+const clients = new WeakMap<Host, Set<TabClient>>();
 
 /** How a tab joins a store. */
 export interface TabOptions {
+  readonly host: Host;
   /** The store's name. */
   readonly store: string;
   readonly agent: AgentIdentity;
@@ -69,6 +73,8 @@ export class TabClient implements EndpointClient {
   #ended: Ended | undefined;
   readonly #options: TabOptions;
   readonly #peers: Peers;
+  /** The clients of the same host, including this one. */
+  readonly #neighbours: Set<TabClient>;
   readonly #channel: Channel;
   #rpc: RpcClient | undefined;
   #connected = new Deferred<RpcClient>();
@@ -93,11 +99,13 @@ export class TabClient implements EndpointClient {
   readonly #stopWatchingPage: readonly (() => void)[];
 
   private constructor(options: TabOptions) {
+    const { host, store } = options;
     this.#options = options;
-    this.#peers = hostOf(options.store).peers(options.store);
+    this.#peers = host.peers(store);
     this.#channel = this.#peers.channel(undefined, (data) => this.#onStoreMessage(parse(data)));
-    this.#stopWatchingPage = [onSuspend(() => this.#suspend()), onResume(() => this.#resume())];
-    clients.add(this);
+    this.#stopWatchingPage = isPlatform(host) ? [onSuspend(() => this.#suspend()), onResume(() => this.#resume())] : [];
+    this.#neighbours = (clients.get(host) ?? new Set()).add(this);
+    clients.set(host, this.#neighbours);
   }
 
   /**
@@ -126,7 +134,7 @@ export class TabClient implements EndpointClient {
   subscribe(takesOver: boolean): Subscription {
     if (takesOver) {
       // These loops end and do not pause: code that a hot reload has replaced must never run again.
-      for (const client of clients)
+      for (const client of this.#neighbours)
         if (client.#options.store === this.#options.store) client.#subscription?.cancel().catch(nothing);
     } else if (this.#subscription !== undefined) throw alreadyListening();
     const subscription = new TabSubscription(
@@ -293,7 +301,7 @@ export class TabClient implements EndpointClient {
     this.#connected.reject(this.#ended);
     this.#requests.end(this.#ended);
     for (const stop of this.#stopWatchingPage) stop();
-    clients.delete(this);
+    this.#neighbours.delete(this);
     this.#closed.resolve(failure);
   }
 

@@ -353,7 +353,8 @@ export class Connection {
 
   /** Listens for `online` only while a stream is open or a retry is waiting. */
   #watchNetwork(): void {
-    if (typeof globalThis.addEventListener !== "function") return;
+    // workerd never sends the event, and a listener would keep the memory of a Durable Object that was reset.
+    if (typeof globalThis.addEventListener !== "function" || "WebSocketPair" in globalThis) return;
     if (this.#shared.streams.size + this.#shared.pauses.size > 0)
       globalThis.addEventListener("online", this.#shared.reconnect);
     else globalThis.removeEventListener("online", this.#shared.reconnect);

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use fs_err as fs;
 
 use super::{
-    Options,
+    Options, glue,
     wasm::{self, Bindings, WasmCrate},
 };
 use crate::{
@@ -43,6 +43,7 @@ const COMPRESSIBLE: &[&str] = &[
 const MODULE_INPUTS: &[&str] = &[
     "node_modules/binaryen/package.json",
     "xtask/src/build/client.rs",
+    "xtask/src/build/glue.rs",
     "xtask/src/build/wasm.rs",
 ];
 
@@ -159,6 +160,9 @@ fn module(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Res
         replaceable_instance: false,
     };
     bindings.write(&compiled, &folder)?;
+    fs::write(&script, glue::as_factory(&fs::read_to_string(&script)?)?)?;
+    let declared = fs::read_to_string(&declarations)? + &glue::factory_declaration(GLUE);
+    fs::write(&declarations, declared)?;
     if !options.debug {
         let plain = folder.join("plain.wasm");
         fs::rename(&module, &plain)?;

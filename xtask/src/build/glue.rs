@@ -1,6 +1,7 @@
-//! Patches wasm-bindgen's JavaScript to pass each new instance's exports to `guardExports` in edge/js/instance.js.
+//! Patches wasm-bindgen's JavaScript. The Worker's glue passes each new instance's exports to `guardExports` in edge/js/instance.js.
+//! The client's glue can run several instances.
 //!
-//! wasm-bindgen has no hook for this. Its version is pinned, and the build fails if the generated code changes.
+//! wasm-bindgen has no hook for either. Its version is pinned, and the build fails if the generated code changes.
 
 use std::collections::HashSet;
 
@@ -47,9 +48,66 @@ pub(super) fn without_repeated_modules(glue: &str) -> String {
         .collect()
 }
 
+/// The last statement of the glue.
+const INIT_EXPORTS: &str = "export { initSync, __wbg_init as default };";
+
+/// The declaration of the function that [`as_factory`] adds to the glue `name`.
+pub(super) fn factory_declaration(name: &str) -> String {
+    format!(
+        "\n/** Makes the glue for another instance. */\n\
+         export function createGlue(): Omit<typeof import(\"./{name}.js\"), \"createGlue\">;\n"
+    )
+}
+
+/// Wraps the glue in the function `createGlue`, because it keeps its one instance in variables of the module. The module's other
+/// exports stay, and belong to the first call. Fails on unexpected glue code.
+pub(super) fn as_factory(glue: &str) -> anyhow::Result<String> {
+    let Some(glue) = glue.trim_end().strip_suffix(INIT_EXPORTS) else {
+        bail!("the wasm-bindgen glue does not end with `{INIT_EXPORTS}`: adapt xtask/src/build/glue.rs");
+    };
+    let (mut body, mut names) = (String::new(), vec!["initSync"]);
+    for line in glue.split_inclusive('\n') {
+        match line.split([' ', '(']).collect::<Vec<_>>()[..] {
+            ["export", "class" | "function", name, ..] => names.push(name),
+            ["export" | "import", ..] => bail!(
+                "a function cannot contain `{}` of the wasm-bindgen glue: adapt xtask/src/build/glue.rs",
+                line.trim_end()
+            ),
+            _ => {}
+        }
+        body.push_str(line.strip_prefix("export ").unwrap_or(line));
+    }
+    let names = names.join(", ");
+    Ok(format!(
+        "export function createGlue() {{\n{body}return {{ {names}, default: __wbg_init }};\n}}\n\
+         const first = createGlue();\n\
+         export const {{ {names} }} = first;\n\
+         export default first.default;\n"
+    ))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_factory_has_the_variables_of_the_glue_and_returns_its_exports() -> anyhow::Result<()> {
+        let glue = format!("export class A {{}}\nexport function b(c) {{}}\nlet wasm;\n{INIT_EXPORTS}\n");
+        assert_eq!(
+            as_factory(&glue)?,
+            "export function createGlue() {\nclass A {}\nfunction b(c) {}\nlet wasm;\n\
+             return { initSync, A, b, default: __wbg_init };\n}\nconst first = createGlue();\n\
+             export const { initSync, A, b } = first;\nexport default first.default;\n"
+        );
+        Ok(())
+    }
+
+    #[test]
+    fn a_glue_that_fits_no_factory_stops_the_build() {
+        assert!(as_factory("export class A {}\n").is_err());
+        assert!(as_factory(&format!("import a from 'a';\n{INIT_EXPORTS}")).is_err());
+        assert!(as_factory(&format!("export const a = 1;\n{INIT_EXPORTS}")).is_err());
+    }
 
     #[test]
     fn the_import_object_names_each_module_once() {

@@ -6,7 +6,7 @@
  */
 import { MoveError, StoreError } from "../../errors.js";
 import { isArrayBuffer, isBlob } from "../../util/kinds.js";
-import { hostOf } from "../select.js";
+import type { Host } from "../host.js";
 import { openFile, sealFile } from "./move_file.js";
 import { createDatabase, type Page, readPages, readValues } from "./tables.js";
 
@@ -54,17 +54,17 @@ export function checkPassphrase(passphrase: string): void {
 }
 
 /** Returns the file of a store that is marked as moved. */
-export function packStore(store: string, passphrase: string): Promise<Blob> {
+export function packStore(host: Host, store: string, passphrase: string): Promise<Blob> {
   const checkMoved = (existing: Locals | undefined): void => {
     if (existing?.moved === undefined) throw new MoveError("not-moved", "this store has no moved agent");
   };
-  return whileLocked(store, checkMoved, async () => {
-    const agent = parseAgent((await findLocals(store)) ?? {});
-    const seed = agent && (await hostOf(store).vault(store).unwrap(agent.seed));
+  return whileLocked(host, store, checkMoved, async () => {
+    const agent = parseAgent((await findLocals(host, store)) ?? {});
+    const seed = agent && (await host.vault(store).unwrap(agent.seed));
     if (seed === undefined) throw new StoreError("key-lost", "the agent's key cannot be decrypted");
     return sealFile(passphrase, async (write) => {
       await write(localPage({ agent: JSON.stringify({ ...agent, seed }) }));
-      await readPages(store, (page) => write(withoutLocal(page, "agent")));
+      await readPages(host, store, (page) => write(withoutLocal(page, "agent")));
     });
   });
 }
@@ -85,16 +85,17 @@ export async function readMovedAgent(file: Blob | BufferSource, passphrase: stri
 }
 
 /** Creates the store of an arriving agent. After a failure or a crash, the store is complete or the call can be repeated. */
-export function unpackStore(store: string, moved: MovedAgent): Promise<void> {
+export function unpackStore(host: Host, store: string, moved: MovedAgent): Promise<void> {
   return whileLocked(
+    host,
     store,
     (existing) => existing && checkReplaceable(existing, moved),
     async () => {
-      const agent = JSON.stringify({ ...moved.agent, seed: await hostOf(store).vault(store).wrap(moved.agent.seed) });
+      const agent = JSON.stringify({ ...moved.agent, seed: await host.vault(store).wrap(moved.agent.seed) });
       const pages = moved.pages.map((page) => withoutLocal(page, "agent", "moved", "arrivals"));
-      await hostOf(store).remove(`${store} backup`);
-      await hostOf(store).remove(store);
-      await createDatabase(store, [...pages, localPage({ agent, arrivals: String(arrivals(moved.locals) + 1) })]);
+      await host.remove(`${store} backup`);
+      await host.remove(store);
+      await createDatabase(host, store, [...pages, localPage({ agent, arrivals: String(arrivals(moved.locals) + 1) })]);
     },
   );
 }
@@ -116,17 +117,19 @@ function checkReplaceable(existing: Locals, { locals, agent }: MovedAgent): void
 
 /** Runs `action` with the store's lock held, unless `check` throws. `check` gets `undefined` if there is no store. */
 async function whileLocked<T>(
+  host: Host,
   store: string,
   check: (existing: Locals | undefined) => void,
   action: () => Promise<T>,
 ): Promise<T> {
   // Also check before waiting: an open endpoint keeps the lock, and `store-locked` would hide the real problem.
-  check(await findLocals(store));
-  return hostOf(store).withLock(store, () => findLocals(store).then(check).then(action), LOCK_WAIT_MS);
+  check(await findLocals(host, store));
+  return host.withLock(store, () => findLocals(host, store).then(check).then(action), LOCK_WAIT_MS);
 }
 
-async function findLocals(store: string): Promise<Locals | undefined> {
+async function findLocals(host: Host, store: string): Promise<Locals | undefined> {
   const values = await readValues(
+    host,
     store,
     LOCAL,
     LOCAL_NAMES.map((name) => [name]),

@@ -1,7 +1,6 @@
 /** Reads and writes whole databases without knowing their tables. */
-import type { Key } from "../host.js";
+import type { Databases, Key } from "../host.js";
 import { readRows, withDatabase } from "../rows.js";
-import { databases } from "../select.js";
 
 /** Some rows of one table. `values[i]` belongs to `keys[i]`. */
 export interface Page {
@@ -17,7 +16,12 @@ const PAGE_ROWS = 256;
  * Reads the values at some keys. Returns `undefined` only for a missing or empty database: one that fails to open must not look
  * free to overwrite. A missing table has no values.
  */
-export function readValues(name: string, table: string, keys: Key[]): Promise<(Uint8Array | undefined)[] | undefined> {
+export function readValues(
+  databases: Databases,
+  name: string,
+  table: string,
+  keys: Key[],
+): Promise<(Uint8Array | undefined)[] | undefined> {
   return withDatabase(databases.existing(name), async (database) => {
     if (!database.tables.includes(table)) return database.tables.length > 0 ? [] : undefined;
     return Promise.all(
@@ -27,7 +31,7 @@ export function readValues(name: string, table: string, keys: Key[]): Promise<(U
 }
 
 /** Passes every row to `visit`. Each table gives at least one page, which may be empty. The caller must hold the store's lock. */
-export function readPages(name: string, visit: (page: Page) => Promise<void>): Promise<void> {
+export function readPages(databases: Databases, name: string, visit: (page: Page) => Promise<void>): Promise<void> {
   return withDatabase(databases.existing(name), async (database) => {
     for (const table of database.tables) {
       for (let after: Key | undefined = []; after !== undefined; ) {
@@ -40,7 +44,7 @@ export function readPages(name: string, visit: (page: Page) => Promise<void>): P
 }
 
 /** Creates a database with all of these rows, or creates nothing. The database must not exist. */
-export async function createDatabase(name: string, pages: readonly Page[]): Promise<void> {
+export async function createDatabase(databases: Databases, name: string, pages: readonly Page[]): Promise<void> {
   const changes = pages.flatMap(({ table, keys, values }) =>
     keys.map((key, index) => [table, key, values[index]] as const),
   );

@@ -56,8 +56,7 @@ export function serveChecks(): void {
   let check: Check;
   const answer = async (message: Bytes | WebAssembly.Module): Promise<boolean> => {
     if (ArrayBuffer.isView(message)) return check(message as Bytes);
-    await loadCore(message);
-    check = localCheck();
+    check = localCheck(await loadCore(message));
     return true;
   };
   addEventListener("message", ({ data }) =>
