@@ -281,7 +281,7 @@ pub(crate) enum Family {
     Strangers,
     /// Network trips of posts and of opening, in Chromium on a slow link. Set CONCLAVE_TIMELINE=1 to see every call.
     Trips,
-    /// An endpoint in Node against one in Chromium: posts per second, the start with a long history, and memory.
+    /// Endpoints in Node: the CPU time and bytes of a post, missed posts, a broadcast, and the start with a long history.
     Node,
     /// Installing the release and starting it, with only Node.
     Start,

@@ -39,6 +39,13 @@ export function report({ what, floor, backend, ratio, cpuRatio, goal, isMoreBett
   console.log(JSON.stringify(figure));
 }
 
+/** Prints the medians of `turns`, which are pairs of a baseline and a cost. `most` is the goal for their ratio. */
+export function reportTurns(what, turns, unit, most) {
+  const [floor, backend] = [0, 1].map((side) => median(turns.map((turn) => turn[side])));
+  const ratio = median(turns.map(([baseline, cost]) => cost / baseline));
+  report({ what, floor, backend, ratio, goal: most, isMoreBetter: false, unit, digits: 2 });
+}
+
 /** Prints a result that has no baseline. `most` is its goal, if it has one. */
 export function reportValue(what, value, unit, most) {
   const goal = most !== undefined && { goal: `at most ${most}`, is_met: value <= most };

@@ -72,9 +72,8 @@ impl Family {
             | Self::Archive
             | Self::Streams
             | Self::Attacks => &[Part::Worker],
-            Self::Browser | Self::Strangers | Self::Trips | Self::Node => {
-                &[Part::Worker, Part::Client, Part::Site]
-            }
+            Self::Node => &[Part::Worker, Part::Client],
+            Self::Browser | Self::Strangers | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
         }
     }
 }
@@ -137,10 +136,7 @@ fn measure(workspace: &Workspace, tools: &Tools, family: Family, quick: bool) ->
             WasmCrate::FIGURES.compile(workspace, Options::default())?,
         );
     }
-    if matches!(
-        family,
-        Family::Browser | Family::Strangers | Family::Trips | Family::Node
-    ) {
+    if matches!(family, Family::Browser | Family::Strangers | Family::Trips) {
         command.env(Browser::Chromium.variable(), Browser::Chromium.find_or_install()?);
     }
     command.args(quick.then_some("--quick")).stdout(Stdio::piped());

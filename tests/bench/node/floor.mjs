@@ -1,0 +1,71 @@
+// The cryptography that the chapter demands, done bare with node:crypto: no JSON, no base64, no store and no socket.
+
+import crypto from "node:crypto";
+
+/** What a statement signs: a signature on an action, or a vote. */
+const STATEMENT = crypto.randomBytes(1_024);
+/** The mean text of a post's signed messages in KiB, by members, as `cargo xtask bench conversation` counts it. */
+const MESSAGE_KIB = { 2: 7.6, 4: 9.5, 10: 15.1 };
+const WRAP_IV = Buffer.alloc(8, 0xa6);
+
+const signing = crypto.generateKeyPairSync("ed25519");
+const opening = crypto.generateKeyPairSync("x25519");
+
+const sha256 = (bytes) => crypto.hash("sha256", bytes, "buffer");
+const through = (cipher, bytes) => Buffer.concat([cipher.update(bytes), cipher.final()]);
+
+function seal(plaintext, recipients) {
+  const [key, iv] = [crypto.randomBytes(32), crypto.randomBytes(12)];
+  const entries = Array.from({ length: recipients }, () => {
+    const { privateKey, publicKey } = crypto.generateKeyPairSync("x25519", { publicKeyEncoding: { format: "jwk" } });
+    const wrapping = sha256(crypto.diffieHellman({ privateKey, publicKey: opening.publicKey }));
+    return { ephemeral: publicKey, wrapped: through(crypto.createCipheriv("id-aes256-wrap", wrapping, WRAP_IV), key) };
+  });
+  const cipher = crypto.createCipheriv("aes-256-gcm", key, iv);
+  return { entries, iv, commitment: sha256(plaintext), body: through(cipher, plaintext), tag: cipher.getAuthTag() };
+}
+
+function open({ entries: [{ ephemeral, wrapped }], iv, body, tag }) {
+  const publicKey = crypto.createPublicKey({ key: ephemeral, format: "jwk" });
+  const wrapping = sha256(crypto.diffieHellman({ privateKey: opening.privateKey, publicKey }));
+  const key = through(crypto.createDecipheriv("id-aes256-wrap", wrapping, WRAP_IV), wrapped);
+  return sha256(through(crypto.createDecipheriv("aes-256-gcm", key, iv).setAuthTag(tag), body));
+}
+
+function signAndVerify(bytes, readers) {
+  const signature = crypto.sign(null, bytes, signing.privateKey);
+  for (let reader = 0; reader < readers; reader += 1) crypto.verify(null, bytes, signing.publicKey, signature);
+}
+
+/** The CPU time of one of `count` runs of `work`, in milliseconds. */
+function cpuMsOfOne(count, work) {
+  const before = process.cpuUsage();
+  for (let run = 0; run < count; run += 1) work();
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / 1_000 / count;
+}
+
+/**
+ * One member's CPU time for a post, in milliseconds. A post has `3n + 2` messages and `2n` statements. Each is signed
+ * once, and verified by every other member. A message is also sealed to all members, and opened by the others.
+ */
+export function postMs(members, count) {
+  const text = crypto.randomBytes(Math.round(MESSAGE_KIB[members] * 1_024));
+  // The text has the plaintext in two layers of base64url.
+  const plaintext = text.subarray(0, Math.round((text.length * 9) / 16));
+  const post = () => {
+    for (let message = 0; message < 3 * members + 2; message += 1) {
+      const sealed = seal(plaintext, members);
+      signAndVerify(text, members - 1);
+      for (let reader = 1; reader < members; reader += 1) open(sealed);
+    }
+    for (let statement = 0; statement < 2 * members; statement += 1) signAndVerify(STATEMENT, members - 1);
+  };
+  return cpuMsOfOne(count, post) / members;
+}
+
+/** The CPU time of one Ed25519 verification, in milliseconds. */
+export function checkMs() {
+  const signature = crypto.sign(null, STATEMENT, signing.privateKey);
+  return cpuMsOfOne(2_000, () => crypto.verify(null, STATEMENT, signing.publicKey, signature));
+}

@@ -1,0 +1,30 @@
+// The CPU time of a member of four who returns, for each post that it has missed.
+
+import { isQuick, reportTurns } from "../support/figures.mjs";
+import { Conversation, cpuMsOf } from "./agents.mjs";
+
+const TURNS = isQuick ? 1 : 3;
+const POSTS = 100;
+
+export async function missed(machine) {
+  const conversation = await Conversation.apart(machine, 4);
+  const [name, agents] = [conversation.names[3], conversation.processes[3]];
+  const returnAfter = async (count) => {
+    await agents.close([name]);
+    await conversation.post(count, 3);
+    return cpuMsOf([agents], async () => {
+      await agents.open([name]);
+      await conversation.reaches(3);
+    });
+  };
+  await conversation.post(POSTS);
+  await returnAfter(POSTS);
+  const turns = [];
+  while (turns.length < TURNS) {
+    const presentMs = await cpuMsOf([agents], () => conversation.post(POSTS));
+    // The start verifies the history, whether or not anything was missed.
+    const startMs = await returnAfter(0);
+    turns.push([presentMs / POSTS, ((await returnAfter(POSTS)) - startMs) / POSTS]);
+  }
+  reportTurns(`one of ${POSTS} missed posts of 4 members, over a post while present`, turns, "ms of CPU", 0.3);
+}

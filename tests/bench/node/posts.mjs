@@ -1,0 +1,26 @@
+// A member's CPU time for a post, over the bare cryptography.
+
+import { isQuick, reportTurns } from "../support/figures.mjs";
+import { Conversation, cpuMsOf } from "./agents.mjs";
+import { postMs } from "./floor.mjs";
+
+const TURNS = isQuick ? 1 : 5;
+
+export async function posts(machine) {
+  for (const [members, count, goal] of [
+    [2, 100, 3.8],
+    [4, 50, 3.0],
+    [10, 15, 2.7],
+  ]) {
+    const conversation = await Conversation.apart(machine, members);
+    // WebAssembly starts unoptimised, and the keys have no tables yet.
+    await conversation.post(isQuick ? count : 3 * count);
+    const turns = [];
+    while (turns.length < TURNS) {
+      const cpuMs = await cpuMsOf(conversation.processes, () => conversation.post(count));
+      turns.push([postMs(members, count), cpuMs / count / members]);
+    }
+    reportTurns(`a post of ${members} members, for each member, over its bare cryptography`, turns, "ms of CPU", goal);
+    await conversation.stop();
+  }
+}

@@ -1,0 +1,45 @@
+// The bytes that a member receives and stores for a post.
+
+import fs from "node:fs";
+import { Relay } from "../../support/relay.mjs";
+import { reportValue } from "../support/figures.mjs";
+import { Agents, Conversation, newNames } from "./agents.mjs";
+
+export async function sizes(machine) {
+  const relay = await Relay.start(machine.url);
+  try {
+    for (const [members, count, receivedGoal, storedGoal] of [
+      [2, 300, 9, 1],
+      [4, 200, 18, 2],
+      [10, 10, 55],
+      [32, 3, 400],
+    ]) {
+      const names = newNames(members);
+      const agents = await Agents.start(machine, names, relay.url);
+      const conversation = await Conversation.begin(names, Array(members).fill(agents));
+      await conversation.post(2);
+      // A closed store has no write-ahead log.
+      const storedKib = async () => {
+        await relay.idle();
+        await agents.close([names[1]]);
+        const kib = fs.statSync(agents.file(names[1])).size / 1_024;
+        await agents.open([names[1]]);
+        await relay.idle();
+        return kib;
+      };
+      const storedBefore = await storedKib();
+      relay.events = [];
+      await conversation.post(count);
+      await relay.idle();
+      const bytes = relay.events.reduce((sum, { what, bytes }) => sum + (what === "receives" ? bytes : 0), 0);
+      reportValue(`a member of ${members} receives for a post`, bytes / members / count / 1_024, "KiB", receivedGoal);
+      if (storedGoal !== undefined) {
+        const growth = ((await storedKib()) - storedBefore) / count;
+        reportValue(`the store of a member of ${members} grows for a post`, growth, "KiB", storedGoal);
+      }
+      await agents.stop();
+    }
+  } finally {
+    relay.stop();
+  }
+}
