@@ -9,6 +9,7 @@
 //! | [`membership`], [`address`] | a conversation's members, and the address a host uses for it |
 //! | [`certificates`] | thresholds, signed statements, maps of signers |
 //! | [`verification`] | checks well-formed values against a membership |
+//! | [`compact`] | a binary form of posts and signatures, for the store and the wire |
 //! | [`outer_message`] | encrypts messages to the members, and decrypts them |
 //! | [`projection`] | the host's view of a certified record |
 //! | [`binding`] | maps conversations onto the backend: topics, framing, invitations |
@@ -19,6 +20,7 @@
 pub mod address;
 pub mod binding;
 pub mod certificates;
+pub mod compact;
 pub mod engine;
 pub mod export;
 pub mod membership;

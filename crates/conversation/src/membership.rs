@@ -175,10 +175,14 @@ impl Membership {
 
     /// A member's card.
     pub fn card(&self, agent: &AgentId) -> Option<&AgentCard> {
+        self.index_of(agent).map(|index| &self.cards[index])
+    }
+
+    /// The place of a member's card in [`cards`](Self::cards).
+    pub fn index_of(&self, agent: &AgentId) -> Option<usize> {
         self.cards
             .binary_search_by(|card| card.agent_id().cmp(agent))
             .ok()
-            .map(|index| &self.cards[index])
     }
 
     /// Whether `agent` is one of the two members with the lowest ids, which can compute the conversation's secret.

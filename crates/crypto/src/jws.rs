@@ -101,15 +101,26 @@ impl EncodedJws {
 
     /// Signs a canonical JSON payload with `key`.
     pub(crate) fn sign(key: &AgentKey, typ: &str, payload: &[u8]) -> Self {
-        let key_id = key.public_key().thumbprint_uri();
+        Self::new(&key.public_key(), typ, payload, |protected, payload| {
+            key.sign(format!("{protected}.{payload}").as_bytes())
+        })
+    }
+
+    /// Builds the JWS that names `key`. `sign` gets the texts of the protected header and of the payload.
+    pub(crate) fn new(
+        key: &PublicKey,
+        typ: &str,
+        payload: &[u8],
+        sign: impl FnOnce(&str, &str) -> Signature,
+    ) -> Self {
+        let key_id = key.thumbprint_uri();
         let header = format!(r#"{{"alg":"{ALGORITHM}","kid":"{key_id}","typ":"{typ}"}}"#);
         let protected = base64url::encode(header.as_bytes());
         let payload = base64url::encode(payload);
-        let signature = key.sign(format!("{protected}.{payload}").as_bytes());
         Self {
+            signature: sign(&protected, &payload),
             payload,
             protected,
-            signature,
             key_id,
         }
     }

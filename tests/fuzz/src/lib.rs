@@ -29,6 +29,7 @@ macro_rules! targets {
 targets![
     admit_identity_update,
     agent_artifacts,
+    compact,
     conversation_values,
     credentials,
     exported_history,

@@ -3,6 +3,7 @@
 use std::{fs, path::PathBuf};
 
 use conclave_conversation::binding::{TopicContent, open_invitation};
+use conclave_conversation::compact;
 use conclave_conversation::export::{ExportBegin, ExportVerifier};
 use conclave_crypto::{EncodedAgentCard, PublicKey, WireVersions};
 use conclave_envelope::{Limits, Unchecked, request::AdmittedPublish};
@@ -42,6 +43,9 @@ fn the_signed_seeds_are_in_the_current_wire_format() {
     KEYS.open(&seed("outer_message/frame")).expect("an envelope");
     for name in ["message_a_to_a", "topic_signature", "full_notice", "invitation"] {
         TopicContent::parse(&seed(&format!("outer_message/{name}"))).expect("content");
+    }
+    for name in ["signature", "vote", "proposal", "copy", "reanchored_record"] {
+        compact::unpack(&seed(&format!("compact/{name}")), &GROUP.membership).expect("a plaintext");
     }
     let receiver = GROUP.agent(invitation::RECEIVER);
     open_invitation(&seed("invitation/sealed"), &receiver.id(), &receiver.key).expect("an invitation");

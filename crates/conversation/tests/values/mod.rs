@@ -3,6 +3,7 @@
 mod addresses;
 mod catch_up;
 mod certificates;
+mod compact;
 mod corruption;
 mod encoding;
 mod framing;

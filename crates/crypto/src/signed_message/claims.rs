@@ -1,6 +1,7 @@
 //! Encodes and parses a signed message's payload in its fixed layout, without building a JSON tree.
 
 use crate::{
+    agent_card::AgentCard,
     base64url,
     canonical_json::{FormError, KnownForm},
     identifiers::{AgentCardDigest, AgentId, MessageId},
@@ -27,6 +28,27 @@ pub(super) struct MessageClaims {
 }
 
 impl MessageClaims {
+    /// The claims of a message from the owner of `card`, or `None` if the recipients or the body are out of bounds.
+    pub(super) fn new(
+        card: &AgentCard,
+        recipients: Vec<AgentId>,
+        message_id: MessageId,
+        body: Vec<u8>,
+        version: WireVersion,
+    ) -> Option<Self> {
+        let is_valid = (1..=RECIPIENTS_MAX).contains(&recipients.len())
+            && is_ascending(&recipients)
+            && body.len() <= BODY_BYTES_MAX;
+        is_valid.then(|| Self {
+            sender: card.agent_id(),
+            agent_card_digest: card.digest(),
+            recipients,
+            message_id,
+            body,
+            version,
+        })
+    }
+
     /// Encodes canonical JSON from a template: nothing needs escaping, and the members are sorted.
     pub(super) fn to_canonical_text(&self) -> String {
         let recipients: Vec<String> = self.recipients.iter().map(ToString::to_string).collect();
@@ -116,7 +138,7 @@ fn at(member: &str, problem: &dyn Display) -> SchemaError {
 }
 
 /// Whether the recipients are sorted and distinct.
-pub(super) fn is_ascending(recipients: &[AgentId]) -> bool {
+fn is_ascending(recipients: &[AgentId]) -> bool {
     recipients.is_sorted_by(|earlier, later| earlier < later)
 }
 

@@ -19,7 +19,7 @@ use crate::{
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::sync::{Arc, OnceLock};
 
-use self::claims::{MessageClaims, WHAT, is_ascending};
+use self::claims::{MessageClaims, WHAT};
 
 /// The longest body, in bytes.
 pub const BODY_BYTES_MAX: usize = 262_144;
@@ -115,6 +115,30 @@ impl EncodedSignedMessage {
         canonical_json::decode(bytes, Limits::identity(SIGNED_MESSAGE_BYTES_MAX))
     }
 
+    /// Rebuilds the message that [`SignedMessage::sign`] makes of these parts, around a signature that is not verified.
+    ///
+    /// Returns `None` if the signature is malformed, the body is longer than [`BODY_BYTES_MAX`], or the recipients are not 1 to
+    /// [`RECIPIENTS_MAX`] in strictly ascending order.
+    pub fn from_parts(
+        card: &AgentCard,
+        recipients: &[AgentId],
+        message_id: MessageId,
+        body: Vec<u8>,
+        version: WireVersion,
+        signature: [u8; 64],
+    ) -> Option<Self> {
+        let signature = Signature::from_bytes(signature).ok()?;
+        let claims = MessageClaims::new(card, recipients.to_vec(), message_id, body, version)?;
+        let payload = claims.to_canonical_text();
+        let jws = EncodedJws::new(
+            &card.public_key(),
+            SIGNED_MESSAGE_TYP,
+            payload.as_bytes(),
+            |_, _| signature,
+        );
+        Some(Self::new(jws, claims))
+    }
+
     /// Encodes the message as canonical JSON.
     pub fn to_canonical_bytes(&self) -> Vec<u8> {
         self.0.jws.to_canonical_bytes()
@@ -144,6 +168,16 @@ impl EncodedSignedMessage {
     /// The message id, unique per sender; unverified.
     pub fn message_id(&self) -> MessageId {
         self.0.claims.message_id
+    }
+
+    /// The body, which the sender may never have signed.
+    pub fn unverified_body(&self) -> &[u8] {
+        &self.0.claims.body
+    }
+
+    /// The signature; unverified.
+    pub fn signature(&self) -> &Signature {
+        self.0.jws.signature()
     }
 
     /// The wire version it is written in; unverified.
@@ -257,21 +291,9 @@ impl SignedMessage {
     ) -> Result<Self, SignedMessageSigningError> {
         let mut recipients = recipients.to_vec();
         crate::sort::by(&mut recipients, Ord::cmp);
-        let signable = key.public_key() == card.public_key()
-            && (1..=RECIPIENTS_MAX).contains(&recipients.len())
-            && is_ascending(&recipients)
-            && body.len() <= BODY_BYTES_MAX;
-        if !signable {
-            return Err(SignedMessageSigningError);
-        }
-        let claims = MessageClaims {
-            sender: card.agent_id(),
-            agent_card_digest: card.digest(),
-            recipients,
-            message_id,
-            body: body.to_vec(),
-            version,
-        };
+        let claims = MessageClaims::new(card, recipients, message_id, body.to_vec(), version)
+            .filter(|_| key.public_key() == card.public_key())
+            .ok_or(SignedMessageSigningError)?;
         let jws = EncodedJws::sign(key, SIGNED_MESSAGE_TYP, claims.to_canonical_text().as_bytes());
         let encoded = EncodedSignedMessage::new(jws, claims);
         // The card's key has just created this signature, so it needs no verification.

@@ -2,6 +2,7 @@
 
 pub mod admit_identity_update;
 pub mod agent_artifacts;
+pub mod compact;
 pub mod conversation_values;
 pub mod credentials;
 pub mod exported_history;

@@ -1,0 +1,148 @@
+//! The compact form of the five plaintexts that a later post needs: a kind (one byte), and then its parts.
+
+use conclave_crypto::EncodedSignedMessage;
+
+use super::{Claim, CompactError, Problem, Reader, Writer};
+use crate::membership::Membership;
+use crate::values::{
+    ActionCertificate, ActionCertificateKind, ActionCertifiedRecord, ActionCertifiedRecordKind, ActionCore,
+    ActionHash, ActionProposal, ActionProposalKind, AnchorHash, CertifiedRecord, CertifiedRecordKind,
+    ClosedValue, DirectPacket, DurabilityCertificate, DurabilityCertificateKind, EvidenceStatement,
+    Plaintext, RecordCore, RecordHash,
+};
+
+/// The signer, the action's hash and one signature.
+const SIGNATURE: u8 = 0;
+/// The signer, the record's hash and one signature.
+const VOTE: u8 = 1;
+/// The anchor's hash and a post.
+const PROPOSAL: u8 = 2;
+/// An anchor, a post and its signatures.
+const COPY: u8 = 3;
+/// As a copy, and then the votes.
+const CERTIFIED: u8 = 4;
+
+/// Returns the bytes from which [`unpack`] rebuilds exactly this plaintext.
+///
+/// Returns `None` if there are none: for a GENESIS, for the messages of recovery, for a version other than the
+/// membership's, and for a value whose hashes or certificates are wrong.
+pub fn pack(plaintext: &Plaintext, membership: &Membership) -> Option<Vec<u8>> {
+    let mut writer = Writer::new(membership);
+    match plaintext {
+        Plaintext::Evidence(message) => write_evidence(message, membership, &mut writer)?,
+        Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => {
+            let ActionCore::Post(action) = &proposal.action else {
+                return None;
+            };
+            writer.byte(PROPOSAL);
+            writer.bytes(action.anchor_hash.as_bytes());
+            writer.post(action)?;
+        }
+        Plaintext::Packet(DirectPacket::ActionCertifiedRecord(record)) => {
+            writer.byte(COPY);
+            write_copy(record, &mut writer)?;
+        }
+        Plaintext::Packet(DirectPacket::CertifiedRecord(record)) => {
+            writer.byte(CERTIFIED);
+            write_copy(&record.action_certified_record, &mut writer)?;
+            writer.signatures(record.durability_certificate.votes.iter())?;
+        }
+        Plaintext::Packet(_) => return None,
+    }
+    let bytes = writer.finish();
+    (unpack(&bytes, membership).ok()? == *plaintext).then_some(bytes)
+}
+
+/// Rebuilds a plaintext, and verifies nothing. No two inputs give the same plaintext.
+///
+/// # Errors
+/// [`CompactError`] unless the bytes are exactly one compact plaintext of this membership.
+pub fn unpack(bytes: &[u8], membership: &Membership) -> Result<Plaintext, CompactError> {
+    let mut reader = Reader::new(bytes, membership);
+    let sharness_version = reader.version();
+    let plaintext = match reader.byte()? {
+        kind @ (SIGNATURE | VOTE) => {
+            let (signer, hash) = (reader.member()?, reader.array()?);
+            let claim = match kind {
+                SIGNATURE => Claim::Action(ActionHash::from_bytes(hash)),
+                _ => Claim::Record(RecordHash::from_bytes(hash)),
+            };
+            Plaintext::Evidence(Box::new(reader.statement(signer, claim)?))
+        }
+        PROPOSAL => {
+            let anchor_hash = AnchorHash::from_bytes(reader.array()?);
+            let proposal = ActionProposal {
+                sharness_version,
+                kind: ActionProposalKind,
+                action: reader.post(anchor_hash)?.into(),
+            };
+            Plaintext::Packet(proposal.into())
+        }
+        COPY => Plaintext::Packet(read_copy(&mut reader)?.into()),
+        CERTIFIED => {
+            let action_certified_record = read_copy(&mut reader)?;
+            let record_hash = action_certified_record.record_hash;
+            let record = CertifiedRecord {
+                sharness_version,
+                kind: CertifiedRecordKind,
+                action_certified_record,
+                durability_certificate: DurabilityCertificate {
+                    sharness_version,
+                    kind: DurabilityCertificateKind,
+                    record_hash,
+                    votes: reader.statements(Claim::Record(record_hash))?,
+                },
+            };
+            Plaintext::Packet(record.into())
+        }
+        other => return Err(reader.fail(Problem::UnknownKind(other))),
+    };
+    reader.finish()?;
+    Ok(plaintext)
+}
+
+fn write_evidence(
+    message: &EncodedSignedMessage,
+    membership: &Membership,
+    writer: &mut Writer<'_>,
+) -> Option<()> {
+    let statement = EvidenceStatement::decode_over(membership.history(), message.unverified_body());
+    let (kind, hash) = match statement.ok()? {
+        EvidenceStatement::ActionSignature(signature) => (SIGNATURE, *signature.action_hash.as_bytes()),
+        EvidenceStatement::DurabilityVote(vote) => (VOTE, *vote.record_hash.as_bytes()),
+        EvidenceStatement::ReanchorVote(_) | EvidenceStatement::CatchUpAttestation(_) => return None,
+    };
+    writer.byte(kind);
+    writer.member(&message.sender())?;
+    writer.bytes(&hash);
+    writer.bytes(message.signature().as_bytes());
+    Some(())
+}
+
+fn write_copy(record: &ActionCertifiedRecord, writer: &mut Writer<'_>) -> Option<()> {
+    let RecordCore::Post(core) = &record.record_core else {
+        return None;
+    };
+    writer.anchor(&record.router_anchor)?;
+    writer.post(&core.action)?;
+    writer.signatures(record.action_certificate.signatures.iter())
+}
+
+fn read_copy(reader: &mut Reader<'_>) -> Result<ActionCertifiedRecord, CompactError> {
+    let (router_anchor, anchor_hash) = reader.anchor()?;
+    let record_core = RecordCore::of_action(reader.post(anchor_hash)?.into(), anchor_hash);
+    let (sharness_version, action_hash) = (reader.version(), *record_core.action_hash());
+    Ok(ActionCertifiedRecord {
+        sharness_version,
+        kind: ActionCertifiedRecordKind,
+        record_hash: record_core.hash(),
+        record_core,
+        router_anchor,
+        action_certificate: ActionCertificate {
+            sharness_version,
+            kind: ActionCertificateKind,
+            action_hash,
+            signatures: reader.statements(Claim::Action(action_hash))?,
+        },
+    })
+}

@@ -1,0 +1,261 @@
+//! Reads the parts of the compact form, and rebuilds their values. Start at `Reader`.
+
+use conclave_crypto::{AgentCard, EncodedSignedMessage, RouterInstanceId, WireVersion};
+
+use super::{COMPLETED_ANCHOR, GENESIS_ANCHOR};
+use crate::membership::Membership;
+use crate::values::{
+    ActionHash, ActionSignatureKind, ActionSignatureStatement, AnchorHash, ClosedValue, CompletedReanchor,
+    CompletedReanchorKind, Content, ContentError, DurabilityVoteKind, DurabilityVoteStatement,
+    EvidenceMessages, EvidenceStatement, PostActionCore, PostActionKind, PostId, PostIntent, PostIntentKind,
+    ReanchorBody, ReanchorBodyKind, ReanchorCertificate, ReanchorCertificateKind, ReanchorVoteKind,
+    ReanchorVoteStatement, RecordHash, RouterAnchor,
+};
+
+/// Why bytes are not a compact form, and where.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{problem}, after {position} bytes of the compact form")]
+pub struct CompactError {
+    /// How many bytes were read.
+    pub position: usize,
+    /// What is wrong.
+    pub problem: Problem,
+}
+
+/// What is wrong with a compact form.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Problem {
+    /// The bytes end inside a part.
+    #[error("the bytes end too early")]
+    Truncated,
+    /// Bytes follow the last part.
+    #[error("more bytes follow")]
+    Trailing,
+    /// A byte that selects a layout selects none.
+    #[error("no part begins with the byte {0}")]
+    UnknownKind(u8),
+    /// An index or a bit lies beyond the membership.
+    #[error("there is no member {0}")]
+    NoMember(usize),
+    /// A certificate is empty.
+    #[error("a certificate has no signer")]
+    NoSigner,
+    /// The strict profile refuses these 64 bytes as a signature of anything.
+    #[error("a signature is malformed")]
+    Signature,
+    /// The content is not canonical, or exceeds its limits.
+    #[error(transparent)]
+    Content(ContentError),
+}
+
+/// What a signer states. With the signer and the membership, it determines the signed text.
+#[derive(Clone, Copy, Debug)]
+pub enum Claim<'a> {
+    /// An action signature.
+    Action(ActionHash),
+    /// A durability vote.
+    Record(RecordHash),
+    /// A vote for the re-anchor with this hash and body.
+    Reanchor(AnchorHash, &'a ReanchorBody),
+}
+
+/// Reads the parts that a [`Writer`](super::Writer) wrote. Every method fails with a [`CompactError`] if the next bytes are
+/// not its part.
+#[derive(Debug)]
+pub struct Reader<'a> {
+    membership: &'a Membership,
+    rest: &'a [u8],
+    length: usize,
+}
+
+impl<'a> Reader<'a> {
+    /// Starts at the first byte.
+    pub fn new(bytes: &'a [u8], membership: &'a Membership) -> Self {
+        Self {
+            membership,
+            rest: bytes,
+            length: bytes.len(),
+        }
+    }
+
+    /// The error for a problem at the present position.
+    pub fn fail(&self, problem: Problem) -> CompactError {
+        CompactError {
+            position: self.length - self.rest.len(),
+            problem,
+        }
+    }
+
+    /// Reads `length` bytes.
+    pub fn bytes(&mut self, length: usize) -> Result<&'a [u8], CompactError> {
+        self.rest
+            .split_off(..length)
+            .ok_or_else(|| self.fail(Problem::Truncated))
+    }
+
+    /// Reads `N` bytes.
+    pub fn array<const N: usize>(&mut self) -> Result<[u8; N], CompactError> {
+        let mut array = [0; N];
+        array.copy_from_slice(self.bytes(N)?);
+        Ok(array)
+    }
+
+    /// Reads one byte.
+    pub fn byte(&mut self) -> Result<u8, CompactError> {
+        self.array().map(|[byte]| byte)
+    }
+
+    /// Reads a member's index.
+    pub fn member(&mut self) -> Result<&'a AgentCard, CompactError> {
+        let index = self.byte()?;
+        self.card(index.into())
+    }
+
+    /// Reads a POST that was made under `anchor_hash`.
+    pub fn post(&mut self, anchor_hash: AnchorHash) -> Result<PostActionCore, CompactError> {
+        let author_agent_id = self.member()?.agent_id();
+        let post_id = PostId::from_bytes(self.array()?);
+        let previous_record_hash = RecordHash::from_bytes(self.array()?);
+        let length = u16::from_be_bytes(self.array()?);
+        let content = Content::decode(self.bytes(length.into())?);
+        let post_intent = PostIntent {
+            sharness_version: self.version(),
+            kind: PostIntentKind,
+            conversation_id: *self.membership.conversation_id(),
+            membership_hash: *self.membership.hash(),
+            author_agent_id,
+            post_id,
+            content: content.map_err(|error| self.fail(Problem::Content(error)))?,
+        };
+        Ok(PostActionCore {
+            sharness_version: self.version(),
+            kind: PostActionKind,
+            conversation_id: post_intent.conversation_id,
+            membership_hash: post_intent.membership_hash,
+            anchor_hash,
+            previous_record_hash,
+            post_intent_hash: post_intent.hash(),
+            post_intent,
+        })
+    }
+
+    /// Reads one signature, and rebuilds the message in which `signer` makes the claim.
+    pub fn statement(
+        &mut self,
+        signer: &AgentCard,
+        claim: Claim<'_>,
+    ) -> Result<EncodedSignedMessage, CompactError> {
+        let signature = self.array()?;
+        let statement = self.statement_of(signer, claim);
+        let body = statement.encode();
+        let (recipients, message_id) = ([signer.agent_id()], statement.message_id_of(&body));
+        EncodedSignedMessage::from_parts(signer, &recipients, message_id, body, self.version(), signature)
+            .ok_or_else(|| self.fail(Problem::Signature))
+    }
+
+    /// Reads the signatures of at least one member, and rebuilds the messages in which they make the claim.
+    pub fn statements(&mut self, claim: Claim<'_>) -> Result<EvidenceMessages, CompactError> {
+        let mask = self.bytes(self.membership.len().div_ceil(8))?;
+        let mut messages = Vec::new();
+        for index in (0..8 * mask.len()).filter(|index| mask[index / 8] & (1 << (index % 8)) != 0) {
+            messages.push(self.statement(self.card(index)?, claim)?);
+        }
+        EvidenceMessages::new(messages).ok_or_else(|| self.fail(Problem::NoSigner))
+    }
+
+    /// Reads an anchor, and returns it with its hash.
+    pub fn anchor(&mut self) -> Result<(RouterAnchor, AnchorHash), CompactError> {
+        let kind = self.byte()?;
+        let router_instance_id = RouterInstanceId::from_bytes(self.array()?);
+        match kind {
+            GENESIS_ANCHOR => {
+                let body = self.membership.genesis_anchor(router_instance_id);
+                let hash = body.hash();
+                Ok((body.into(), hash))
+            }
+            COMPLETED_ANCHOR => {
+                let completed = self.reanchor(router_instance_id)?;
+                let hash = completed.anchor_hash;
+                Ok((completed.into(), hash))
+            }
+            other => Err(self.fail(Problem::UnknownKind(other))),
+        }
+    }
+
+    /// Returns the bytes that were not read.
+    pub fn rest(self) -> &'a [u8] {
+        self.rest
+    }
+
+    /// Checks that all bytes were read.
+    pub fn finish(self) -> Result<(), CompactError> {
+        match self.rest {
+            [] => Ok(()),
+            _ => Err(self.fail(Problem::Trailing)),
+        }
+    }
+
+    /// The version of every rebuilt value.
+    pub(super) fn version(&self) -> WireVersion {
+        self.membership.descriptor().sharness_version
+    }
+
+    fn card(&self, index: usize) -> Result<&'a AgentCard, CompactError> {
+        let card = self.membership.cards().get(index);
+        card.ok_or_else(|| self.fail(Problem::NoMember(index)))
+    }
+
+    fn reanchor(&mut self, router_instance_id: RouterInstanceId) -> Result<CompletedReanchor, CompactError> {
+        let sharness_version = self.version();
+        let reanchor = ReanchorBody {
+            sharness_version,
+            kind: ReanchorBodyKind,
+            conversation_id: *self.membership.conversation_id(),
+            membership_hash: *self.membership.hash(),
+            previous_anchor_hash: AnchorHash::from_bytes(self.array()?),
+            selected_record_hash: RecordHash::from_bytes(self.array()?),
+            router_instance_id,
+        };
+        let anchor_hash = reanchor.hash();
+        let certificate = ReanchorCertificate {
+            sharness_version,
+            kind: ReanchorCertificateKind,
+            anchor_hash,
+            votes: self.statements(Claim::Reanchor(anchor_hash, &reanchor))?,
+        };
+        Ok(CompletedReanchor {
+            sharness_version,
+            kind: CompletedReanchorKind,
+            anchor_hash,
+            reanchor,
+            certificate,
+        })
+    }
+
+    fn statement_of(&self, signer: &AgentCard, claim: Claim<'_>) -> EvidenceStatement {
+        let (sharness_version, signer_agent_id) = (self.version(), signer.agent_id());
+        match claim {
+            Claim::Action(action_hash) => EvidenceStatement::from(ActionSignatureStatement {
+                sharness_version,
+                kind: ActionSignatureKind,
+                signer_agent_id,
+                action_hash,
+            }),
+            Claim::Record(record_hash) => EvidenceStatement::from(DurabilityVoteStatement {
+                sharness_version,
+                kind: DurabilityVoteKind,
+                signer_agent_id,
+                conversation_id: *self.membership.conversation_id(),
+                membership_hash: *self.membership.hash(),
+                record_hash,
+            }),
+            Claim::Reanchor(anchor_hash, body) => EvidenceStatement::from(ReanchorVoteStatement {
+                sharness_version,
+                kind: ReanchorVoteKind,
+                signer_agent_id,
+                anchor_hash,
+                reanchor: body.clone(),
+            }),
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Writes the parts of the compact form.
+
+use conclave_crypto::{AgentId, EncodedSignedMessage};
+
+use super::{COMPLETED_ANCHOR, GENESIS_ANCHOR};
+use crate::membership::Membership;
+use crate::values::{PostActionCore, RouterAnchor};
+
+/// Collects parts for a [`Reader`](super::Reader) with the same membership.
+///
+/// A method returns `None` if its value names an agent that is no member. It does not check the fields that it omits.
+#[derive(Debug)]
+pub struct Writer<'a> {
+    membership: &'a Membership,
+    bytes: Vec<u8>,
+}
+
+impl<'a> Writer<'a> {
+    /// Starts with no bytes.
+    pub fn new(membership: &'a Membership) -> Self {
+        Self {
+            membership,
+            bytes: Vec::new(),
+        }
+    }
+
+    /// Writes one byte.
+    pub fn byte(&mut self, byte: u8) {
+        self.bytes.push(byte);
+    }
+
+    /// Writes bytes without their length.
+    pub fn bytes(&mut self, bytes: &[u8]) {
+        self.bytes.extend_from_slice(bytes);
+    }
+
+    /// Writes a member's index.
+    pub fn member(&mut self, agent: &AgentId) -> Option<()> {
+        self.byte(u8::try_from(self.membership.index_of(agent)?).ok()?);
+        Some(())
+    }
+
+    /// Writes a POST without its anchor.
+    pub fn post(&mut self, action: &PostActionCore) -> Option<()> {
+        let intent = &action.post_intent;
+        let content = intent.content.encode();
+        self.member(&intent.author_agent_id)?;
+        self.bytes(intent.post_id.as_bytes());
+        self.bytes(action.previous_record_hash.as_bytes());
+        self.bytes(&u16::try_from(content.len()).ok()?.to_be_bytes());
+        self.bytes(&content);
+        Some(())
+    }
+
+    /// Writes the signers and signatures of messages that are in ascending order by signer.
+    pub fn signatures<'m>(
+        &mut self,
+        messages: impl IntoIterator<Item = &'m EncodedSignedMessage>,
+    ) -> Option<()> {
+        let mask = self.bytes.len();
+        self.bytes.resize(mask + self.membership.len().div_ceil(8), 0);
+        for message in messages {
+            let index = self.membership.index_of(&message.sender())?;
+            self.bytes[mask + index / 8] |= 1 << (index % 8);
+            self.bytes(message.signature().as_bytes());
+        }
+        Some(())
+    }
+
+    /// Writes an anchor, and a re-anchor's certificate too.
+    pub fn anchor(&mut self, anchor: &RouterAnchor) -> Option<()> {
+        match anchor {
+            RouterAnchor::Genesis(body) => {
+                self.byte(GENESIS_ANCHOR);
+                self.bytes(body.router_instance_id.as_bytes());
+                Some(())
+            }
+            RouterAnchor::Completed(completed) => {
+                let body = &completed.reanchor;
+                self.byte(COMPLETED_ANCHOR);
+                self.bytes(body.router_instance_id.as_bytes());
+                self.bytes(body.previous_anchor_hash.as_bytes());
+                self.bytes(body.selected_record_hash.as_bytes());
+                self.signatures(completed.certificate.votes.iter())
+            }
+        }
+    }
+
+    /// Returns all that was written.
+    pub fn finish(self) -> Vec<u8> {
+        self.bytes
+    }
+}

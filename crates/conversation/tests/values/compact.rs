@@ -1,0 +1,121 @@
+//! Tests the compact form: it rebuilds exact bytes, and has one encoding for each value.
+
+use conclave_conversation::compact::{Problem, pack, unpack};
+use conclave_conversation::test_support::{Conversation, SECOND_VERSION};
+use conclave_conversation::values::*;
+
+/// The five plaintexts of a later post, of the last member. After a re-anchor, its copies carry that certificate.
+fn plaintexts(group: &Conversation, is_reanchored: bool) -> [Plaintext; 5] {
+    let last = group.agents.len() - 1;
+    let head = *group.certified_genesis(0, "first").record().hash();
+    let mut anchor = RouterAnchor::from(group.genesis_anchor());
+    if is_reanchored {
+        let body = group.reanchor(anchor.to_body().hash(), head, 1);
+        anchor = group.completed_reanchor(body).into_value().into();
+    }
+    let action = group.post(group.intent(last, "später"), head, anchor.to_body().hash());
+    let record = group.certified(action.clone(), anchor);
+    let signature = group.action_signature(last, *action.hash());
+    let vote = group.durability_vote(last, *record.record().hash());
+    [
+        Plaintext::Evidence(Box::new(signature.encoded().clone())),
+        Plaintext::Evidence(Box::new(vote.encoded().clone())),
+        proposal(action.into_core()),
+        Plaintext::Packet(record.action_certified().to_value().into()),
+        Plaintext::Packet(record.to_value().into()),
+    ]
+}
+
+fn proposal(action: ActionCore) -> Plaintext {
+    let proposal = ActionProposal {
+        sharness_version: action.sharness_version(),
+        kind: ActionProposalKind,
+        action,
+    };
+    Plaintext::Packet(proposal.into())
+}
+
+#[test]
+fn each_message_of_a_later_post_is_rebuilt_byte_for_byte() {
+    for (members, is_reanchored) in [(2, false), (4, true), (9, true)] {
+        let group = Conversation::new(members);
+        for plaintext in plaintexts(&group, is_reanchored) {
+            let bytes = pack(&plaintext, &group.membership).expect("a compact form");
+            let rebuilt = unpack(&bytes, &group.membership).unwrap();
+            assert_eq!(rebuilt.encode(), plaintext.encode());
+        }
+    }
+}
+
+#[test]
+fn a_certified_record_of_two_takes_its_four_signatures_its_content_and_87_bytes() {
+    let group = Conversation::new(2);
+    let [.., record] = plaintexts(&group, false);
+    let content = record.post().unwrap().content.encode().len();
+    let bytes = pack(&record, &group.membership).unwrap();
+    assert_eq!(bytes.len(), 4 * 64 + content + 87);
+}
+
+#[test]
+fn a_value_that_would_be_rebuilt_differently_has_no_compact_form() {
+    let group = Conversation::new(2);
+    let genesis = group.certified_genesis(0, "first");
+    let (head, anchor) = (*genesis.record().hash(), group.genesis_anchor().hash());
+    let of_next_version = PostIntent {
+        sharness_version: SECOND_VERSION,
+        ..group.intent(0, "second")
+    };
+    let [.., Plaintext::Packet(DirectPacket::CertifiedRecord(mut misnamed))] = plaintexts(&group, false)
+    else {
+        unreachable!()
+    };
+    misnamed.durability_certificate.record_hash = head;
+    let [.., of_others] = plaintexts(&Conversation::new(3), false);
+    for plaintext in [
+        Plaintext::Packet(genesis.to_value().into()),
+        Plaintext::Packet(group.catch_up_request(0, None).into()),
+        proposal(group.post(of_next_version, head, anchor).into_core()),
+        Plaintext::Packet(DirectPacket::CertifiedRecord(misnamed)),
+        of_others,
+    ] {
+        assert_eq!(pack(&plaintext, &group.membership), None, "{plaintext:?}");
+    }
+}
+
+#[test]
+fn malformed_bytes_are_refused_with_their_problem() {
+    let group = Conversation::new(2);
+    let [.., record] = plaintexts(&group, false);
+    let bytes = pack(&record, &group.membership).unwrap();
+    let problem = |bytes: &[u8]| unpack(bytes, &group.membership).unwrap_err().problem;
+    let with = |place: usize, byte: u8| {
+        let mut bytes = bytes.clone();
+        bytes[place] = byte;
+        problem(&bytes)
+    };
+    let (author, content, votes) = (18, 85, bytes.len() - 129);
+    assert_eq!(with(0, 5), Problem::UnknownKind(5));
+    assert_eq!(with(1, 2), Problem::UnknownKind(2));
+    assert_eq!(with(author, 2), Problem::NoMember(2));
+    assert!(matches!(with(content, b' '), Problem::Content(_)));
+    assert_eq!(with(votes, 0b111), Problem::NoMember(2));
+    assert_eq!(with(votes, 0), Problem::NoSigner);
+    assert_eq!(with(bytes.len() - 1, 0xff), Problem::Signature);
+    assert_eq!(problem(&[&bytes[..], &[0]].concat()), Problem::Trailing);
+    for length in 0..bytes.len() {
+        assert_eq!(problem(&bytes[..length]), Problem::Truncated, "{length}");
+    }
+}
+
+#[test]
+fn no_changed_byte_gives_the_same_plaintext() {
+    let group = Conversation::new(2);
+    for plaintext in plaintexts(&group, true) {
+        let bytes = pack(&plaintext, &group.membership).unwrap();
+        for place in 0..bytes.len() {
+            let mut changed = bytes.clone();
+            changed[place] ^= 1 << (place % 8);
+            assert_ne!(unpack(&changed, &group.membership).as_ref(), Ok(&plaintext));
+        }
+    }
+}
