@@ -32,7 +32,7 @@ const talk = async (endpoint, other) => {
     const text = `${endpoint.name}/${crypto.randomUUID()}`;
     await endpoint.send(`agent:${other}`, text).then(
       () => note("sent", text),
-      ({ code }) => note(code === "delivery-pending" ? "sent" : code, text),
+      ({ code }) => note(code, text),
     );
   }
 };

@@ -84,20 +84,14 @@ const post = (page, { members, all = members, inFlight, milliseconds = Infinity,
   page.evaluate(
     async ([members, all, inFlight, milliseconds, posts]) => {
       const [begin, writes] = [performance.now(), window.bench.writes];
-      let [begun, certified, late] = [0, 0, 0];
+      let [begun, certified] = [0, 0];
       const author = async (name) => {
         const others = all.filter((other) => other !== name);
         const to = others.length === 1 ? `agent:${others[0]}` : `group:${others.join(",")}`;
         while (performance.now() - begin < (milliseconds ?? Infinity) && begun < (posts ?? Infinity)) {
           begun += 1;
-          try {
-            await window.bench.endpoints[name].endpoint.send(to, `post ${begun} of ${name}`);
-            certified += 1;
-          } catch (error) {
-            // On a busy machine `send` can time out. The post is still certified later.
-            if (error.code !== "delivery-pending") throw error;
-            late += 1;
-          }
+          await window.bench.endpoints[name].endpoint.send(to, `post ${begun} of ${name}`);
+          certified += 1;
         }
       };
       await Promise.all(members.flatMap((name) => Array.from({ length: inFlight }, () => author(name))));
@@ -106,7 +100,6 @@ const post = (page, { members, all = members, inFlight, milliseconds = Infinity,
         perSecond: certified / seconds,
         writesEach: (window.bench.writes - writes) / certified,
         certified,
-        late,
       };
     },
     [members, all, inFlight, milliseconds, posts].map((value) => (value === Infinity ? null : value)),

@@ -77,8 +77,7 @@ describe("the code that we show", () => {
     vite.watcher.emit("change", path.join(vite.config.root, file));
   };
 
-  const send = (name, text) =>
-    bob.send(`agent:${name}`, text).catch((error) => assert.equal(error.code, "delivery-pending"));
+  const send = (name, text) => bob.send(`agent:${name}`, text);
 
   /** Opens a page of the project. `handled` lists each message that it logs as `version text`. */
   async function visit(context, file) {

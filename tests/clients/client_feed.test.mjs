@@ -151,6 +151,19 @@ test("topics take turns, and many flooded topics together fill a limited queue",
   assert.deepEqual([hasRoom.lastIndexOf(true), backlog.isFull], [14, true]);
 });
 
+test("a look at the envelope after a position takes nothing, and stays within its topic", () => {
+  const backlog = new Backlog();
+  const payload = new Uint8Array();
+  for (const sequenceId of [2n, 4n, 5n, 9n]) backlog.push({ reading: 1n, sequenceId, payload });
+  backlog.push({ reading: 2n, sequenceId: 10n, payload });
+  assert.deepEqual(
+    [0n, 2n, 3n, 4n, 5n, 9n].map((after) => backlog.peek(1n, after)?.sequenceId),
+    [2n, 4n, 4n, 5n, 9n, undefined],
+  );
+  assert.equal(backlog.peek(3n, 0n), undefined);
+  assert.equal(backlog.take().sequenceId, 2n);
+});
+
 const NOTICED_BY = {
   "a broken stream": (world) => world.stream.close(),
   "a publish": (world) => world.feed.sawInstance("second"),

@@ -132,10 +132,8 @@ export function tabsOf(suite) {
   const beginSends = (page, to, bodies) =>
     page.evaluate(
       ([address, all]) => {
-        // On a busy machine the engine stops waiting after 10 s. Only that `delivery-pending` names its post, which still goes out.
         /** @param {ConclaveError} error */
-        const failed = ({ name, code, message }) =>
-          (code === "delivery-pending" && message.match(/pst_[\w-]+/)?.[0]) || `${name} ${code}`;
+        const failed = ({ name, code }) => `${name} ${code}`;
         window.outcomes = Promise.all(
           all.map((text) => window.endpoint.send(address, text).then(({ postId }) => postId, failed)),
         );

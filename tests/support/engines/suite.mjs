@@ -101,7 +101,7 @@ export function inEngine(start) {
 
   /** Sends a post to the peer, and waits until the tab has it in its history. @param {Tab} tab @param {string} text */
   const post = async (tab, text) => {
-    // On a busy machine `send` may stop waiting, while the post still goes out.
+    // A navigation can break the connection. `send` then stops waiting, while the post still goes out.
     await tab.evaluate((body) => void window.endpoint.send("agent:peer", body).catch(() => undefined), text);
     await eventually(`"${text}" to be certified`, async () => (await texts(tab)).includes(text));
   };

@@ -97,8 +97,11 @@ impl Deliveries {
 
     /// Removes a delivery that the host has acknowledged.
     pub(crate) fn acknowledged(&mut self, token: &DeliveryToken) {
-        self.unacknowledged
-            .retain(|delivery| delivery.delivery_token != *token);
+        // Hosts acknowledge the oldest first, so this is quick however many wait.
+        let mut deliveries = self.unacknowledged.iter();
+        if let Some(place) = deliveries.position(|delivery| delivery.delivery_token == *token) {
+            self.unacknowledged.remove(place);
+        }
     }
 
     /// Marks the end of the deliveries. Queued deliveries can still be read.

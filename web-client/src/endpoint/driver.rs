@@ -3,6 +3,8 @@
 //! Effects run only after their step is committed, so nothing is sent before it is durable. A failed commit ends the
 //! endpoint: the engine's memory is then ahead of the store, and the endpoint must be reopened.
 
+use std::cell::RefCell;
+use std::collections::HashMap;
 use std::ops::ControlFlow;
 use std::rc::Rc;
 
@@ -12,7 +14,7 @@ use conclave_conversation::engine::{
     Transmit,
 };
 use conclave_conversation::store::Read;
-use conclave_conversation::values::DeliveryToken;
+use conclave_conversation::values::{ConversationId, DeliveryToken};
 use conclave_crypto::AgentId;
 use futures_channel::{mpsc, oneshot};
 use futures_util::StreamExt as _;
@@ -95,6 +97,8 @@ pub(super) struct Driver {
     pub(super) feeds: Rc<Feeds>,
     /// The requests that were reported as waiting.
     pub(super) waiting_requests: Vec<Request>,
+    /// The stored conversations that the host has asked for, by address. A stored conversation is never removed.
+    pub(super) located: RefCell<HashMap<String, ConversationId>>,
     pub(super) local_id: AgentId,
     pub(super) pending: Pending,
     pub(super) attendance: Attendance,
@@ -205,8 +209,13 @@ impl Driver {
 
     /// Gives the engine an input, and collects its output for the next commit.
     pub(super) fn handle(&mut self, input: Input) {
-        self.batch
-            .add(self.engine.handle(input, context(&mut BrowserRandomness)));
+        let step = self.step(input);
+        self.batch.add(step);
+    }
+
+    fn step(&mut self, input: Input) -> Step {
+        self.engine
+            .handle_before(input, &*self.feeds, context(&mut BrowserRandomness))
     }
 
     fn on_message(&mut self, message: Message) -> Result<ControlFlow<()>, Failure> {
@@ -275,9 +284,7 @@ impl Driver {
             self.attendance.see_envelope(kept.0, kept.1);
         }
         let (feed, position) = (delivered.feed, delivered.position);
-        let mut step = self
-            .engine
-            .handle(Input::Delivered(delivered), context(&mut BrowserRandomness));
+        let mut step = self.step(Input::Delivered(delivered));
         self.report_refusal(step.ignored.take(), feed, position);
         self.batch.add(step);
     }

@@ -26,9 +26,7 @@ impl Driver {
     /// Reports the members' keys if the conversation has no certified post yet. Call it when a post is recorded or signed.
     /// Every member signs the first post, so a changed key is reported before any post under that key is delivered.
     pub(super) fn report_new_members(&self, id: &ConversationId) {
-        let mut views = self.engine.conversations();
-        let Some(view) = views.find(|view| view.records == 0 && view.membership.conversation_id() == id)
-        else {
+        let Some(view) = self.engine.conversation(id).filter(|view| view.records == 0) else {
             return;
         };
         for card in view.membership.cards() {

@@ -1,5 +1,6 @@
 //! Opens an endpoint: first the store, then the Registry and the agent, then the engine and the background tasks.
 
+use std::cell::RefCell;
 use std::rc::Rc;
 
 use conclave_conversation::binding::Attendance;
@@ -125,6 +126,7 @@ pub(crate) async fn open(
         inbox: inbox.clone(),
         feeds,
         waiting_requests: Vec::new(),
+        located: RefCell::default(),
         local_id: identity.card.agent_id(),
         pending: Pending::default(),
         attendance: Attendance::decode(&attendance),

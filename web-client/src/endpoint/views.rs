@@ -70,11 +70,17 @@ impl Driver {
         Some((canonical_address(membership, &self.local_id)?, membership))
     }
 
+    /// The members of the stored conversation at a canonical address.
     pub(super) fn locate(&self, address: &str) -> Option<&Membership> {
-        self.engine
-            .conversations()
-            .map(|view| view.membership)
-            .find(|membership| canonical_address(membership, &self.local_id).as_deref() == Some(address))
+        let mut located = self.located.borrow_mut();
+        if let Some(id) = located.get(address) {
+            return self.engine.membership(id);
+        }
+        let mut memberships = self.engine.conversations().map(|view| view.membership);
+        let found = memberships
+            .find(|membership| canonical_address(membership, &self.local_id).as_deref() == Some(address))?;
+        located.insert(address.to_owned(), *found.conversation_id());
+        Some(found)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::HashMap;
 
-use conclave_conversation::engine::{Delivered, Feed};
+use conclave_conversation::engine::{Delivered, Feed, Unread};
 use conclave_crypto::RouterInstanceId;
 use wasm_bindgen::prelude::*;
 
@@ -22,6 +22,9 @@ extern "C" {
 
     #[wasm_bindgen(method)]
     fn take(this: &JsFeed) -> Option<JsEnvelope>;
+
+    #[wasm_bindgen(method)]
+    fn peek(this: &JsFeed, reading: u64, after: u64) -> Option<JsEnvelope>;
 
     #[wasm_bindgen(method, js_name = sawInstance)]
     fn saw_instance(this: &JsFeed, instance: &str);
@@ -94,6 +97,8 @@ pub(crate) struct Feeds {
     _listener: Closure<dyn FnMut(JsEvent)>,
     /// The watched feeds, each with the engine's number for this reading of it.
     readings: RefCell<HashMap<Feed, u64>>,
+    /// The same by number.
+    feeds: RefCell<HashMap<u64, Feed>>,
 }
 
 impl Feeds {
@@ -104,12 +109,14 @@ impl Feeds {
             js: transport.open_feed(&listener),
             _listener: listener,
             readings: RefCell::default(),
+            feeds: RefCell::default(),
         }
     }
 
     /// Reads a feed after a position. A feed that is already watched keeps its position.
     pub(crate) fn watch(&self, feed: Feed, topic: &[u8], after: u64, reading: u64) {
         if self.readings.borrow_mut().insert(feed, reading).is_none() {
+            self.feeds.borrow_mut().insert(reading, feed);
             self.js.watch(topic, after, reading);
         }
     }
@@ -117,6 +124,7 @@ impl Feeds {
     /// Stops reading a feed.
     pub(crate) fn unwatch(&self, feed: Feed) {
         if let Some(reading) = self.readings.borrow_mut().remove(&feed) {
+            self.feeds.borrow_mut().remove(&reading);
             self.js.unwatch(reading);
         }
     }
@@ -124,29 +132,33 @@ impl Feeds {
     /// Returns the next envelope that has arrived. The feeds take turns.
     pub(crate) fn take(&self) -> Option<FeedEnvelope> {
         std::iter::from_fn(|| self.js.take()).find_map(|js| {
-            let reading = js.reading();
-            let feed = *self
-                .readings
-                .borrow()
-                .iter()
-                .find(|(_, watched)| **watched == reading)?
-                .0;
             Some(FeedEnvelope {
-                delivered: Box::new(Delivered {
-                    feed,
-                    reading,
-                    data: js.payload(),
-                    position: js.sequence_id(),
-                    router_instance_id: js.instance().parse().ok()?,
-                }),
+                delivered: Box::new(self.delivered(&js)?),
                 kept: (js.server_ns(), js.expiry_ns()),
             })
+        })
+    }
+
+    fn delivered(&self, js: &JsEnvelope) -> Option<Delivered> {
+        let reading = js.reading();
+        Some(Delivered {
+            feed: *self.feeds.borrow().get(&reading)?,
+            reading,
+            data: js.payload(),
+            position: js.sequence_id(),
+            router_instance_id: js.instance().parse().ok()?,
         })
     }
 
     /// Reconnects if the open stream comes from another Router instance than this one.
     pub(crate) fn saw_instance(&self, instance: RouterInstanceId) {
         self.js.saw_instance(&instance.to_string());
+    }
+}
+
+impl Unread for Feeds {
+    fn after(&self, reading: u64, position: u64) -> Option<Delivered> {
+        self.delivered(&self.js.peek(reading, position)?)
     }
 }
 

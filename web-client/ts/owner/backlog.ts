@@ -67,6 +67,18 @@ export class Backlog {
     return envelope;
   }
 
+  /** Returns a reading's oldest envelope whose sequence id is above `after`, and leaves it in the queue. */
+  peek(reading: bigint, after: bigint): FeedEnvelope | undefined {
+    const envelopes = this.#queues.get(reading)?.envelopes ?? [];
+    let [low, high] = [0, envelopes.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((envelopes[middle]?.sequenceId ?? 0n) > after) high = middle;
+      else low = middle + 1;
+    }
+    return envelopes[low];
+  }
+
   /** Discards the envelopes of a reading. */
   drop(reading: bigint): void {
     this.#bytes -= this.#queues.get(reading)?.bytes ?? 0;

@@ -114,6 +114,11 @@ export class Feed {
     return envelope;
   }
 
+  /** Returns a topic's first queued envelope whose sequence id is above `after`. `take` returns it too, in its turn. */
+  peek(reading: bigint, after: bigint): FeedEnvelope | undefined {
+    return this.#backlog.peek(reading, after);
+  }
+
   /** Reconnects if a different instance answered a publish: the current stream would never deliver that envelope. */
   sawInstance(instance: string): void {
     if (instance !== this.#instance) this.#reader.restart();

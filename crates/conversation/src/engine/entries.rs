@@ -14,7 +14,7 @@ impl Engine {
     pub(super) fn review(&mut self, builder: &mut StepBuilder<'_>) {
         let advanced = self.shared.take_advanced();
         for id in &advanced {
-            self.contacts.on_change();
+            self.contacts.on_growth(*id);
             if let (Some(conversation), Some(watched)) = (self.conversations.get(id), self.topics.get_mut(id))
                 && watched.on_signed(conversation.has_begun())
             {

@@ -1,4 +1,4 @@
-//! Reports the memory used because of other agents' messages, so that operators and tests can check the limits.
+//! Reports the memory used because of other agents' messages, and the work done, so that operators and tests can check the limits.
 
 use super::Engine;
 
@@ -23,7 +23,21 @@ pub struct MemoryUse {
     pub remembered: usize,
 }
 
+/// Counts of expensive work since the engine opened.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Work {
+    /// Decisions whether a conversation is read.
+    pub verdicts: u64,
+}
+
 impl Engine {
+    /// Returns the work done so far.
+    pub fn work(&self) -> Work {
+        Work {
+            verdicts: self.contacts.verdicts(),
+        }
+    }
+
     /// Returns the current memory use.
     pub fn memory_use(&self) -> MemoryUse {
         let mut memory_use = MemoryUse {

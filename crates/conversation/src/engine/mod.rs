@@ -5,7 +5,7 @@
 //! and the timers, and runs this loop:
 //!
 //! 1. call [`Engine::open`] with all rows of the store, and treat the returned step like any other;
-//! 2. call [`Engine::handle`] for each input that is ready, and add the steps to a [`Batch`];
+//! 2. call [`Engine::handle_before`] for each input that is ready, and add the steps to a [`Batch`];
 //! 3. call [`Batch::end`], and commit its transitions in **one strict transaction**, in order;
 //! 4. carry out the effects in order, and go to 2.
 //!
@@ -29,7 +29,7 @@
 //! | `contacts` | who is known or blocked, and whose posts may fill the store |
 //! | `topics` | each conversation's secret, its invitations and its notices |
 //! | `protocol` | one conversation, as the specification describes it |
-//! | `outbox` | queues messages, joins them into one publish, and retries it |
+//! | `outbox` | queues messages, joins them into one publish, retries it, and paces a broadcast |
 //! | `io` | inputs, effects, errors, limits and timeouts |
 //!
 //! The files beside this one carry facts and decisions between the parts:
@@ -76,7 +76,8 @@ use conclave_crypto::RegistryKeys;
 use self::contacts::Contacts;
 use self::feeds::Feeds;
 use self::io::StepBuilder;
-use self::protocol::{Conversations, Shared};
+use self::outbox::Places;
+use self::protocol::{Conversations, OwnPostIds, Shared};
 use self::topics::{Announcer, Topics};
 
 pub use batch::Batch;
@@ -86,9 +87,10 @@ pub use io::{
     Accept, AcknowledgeError, AttemptId, Choice, Context, ConversationStatus, Corruption, Delivered,
     Delivery, Effect, Fatal, Feed, Ignored, Input, Local, OpenError, Policy, ReadId, RecoveryPhase,
     RecoveryReason, RecoveryState, RequestId, RouterFault, RouterKind, SendError, SendKey, SendMode,
-    SendOutcome, SendRequest, SentPost, Stage, Stall, Step, TimerId, Transmit, WaitingFor, limits, timing,
+    SendOutcome, SendRequest, SentPost, Stage, Stall, Step, TimerId, Transmit, Unread, WaitingFor, limits,
+    timing,
 };
-pub use memory_use::MemoryUse;
+pub use memory_use::{MemoryUse, Work};
 pub use protocol::{ConversationView, LockedPost};
 pub use startup::{EvidenceBatch, EvidenceChecker, Startup, admit_outbox};
 
@@ -100,6 +102,8 @@ pub struct Engine {
     announcer: Announcer,
     contacts: Contacts,
     feeds: Feeds,
+    places: Places,
+    own_post_ids: OwnPostIds,
     /// Sends that wait for the Router, in order.
     waiting: VecDeque<SendRequest>,
 }
@@ -115,11 +119,13 @@ impl Engine {
     ) -> Self {
         let mut engine = Engine {
             contacts: Contacts::new(shared.local_id(), shared.local().policy),
+            own_post_ids: OwnPostIds::new(&conversations, shared.local_id()),
             shared,
             conversations,
             topics,
             announcer: Announcer::default(),
             feeds,
+            places: Places::default(),
             waiting: VecDeque::new(),
         };
         engine.review(builder);

@@ -5,6 +5,7 @@ use conclave_crypto::{AgentId, RouterInstanceId};
 use super::Engine;
 use super::io::{AttemptId, Effect, Feed, SendMode, SendOutcome, StepBuilder, TimerId, Transmit};
 use super::outbox::{Drained, NextPublish};
+use super::protocol::Conversation;
 use super::topics::{Announced, Envelopes, Watched};
 use crate::binding::HeadMessage;
 use crate::values::ConversationId;
@@ -18,11 +19,32 @@ impl Engine {
         for id in self.announcer.take_to_announce() {
             self.announce(id, instance, builder);
         }
-        for id in self.shared.outbox().ready() {
+        for id in self.next_to_publish(builder) {
             if self.make_bundle(&id, builder).is_some() {
                 self.shared.outbox_mut().transmit(&id, instance, builder);
             }
         }
+    }
+
+    /// The conversations that publish now: all that are ready, except those whose new proposal gets no place.
+    fn next_to_publish(&mut self, builder: &mut StepBuilder<'_>) -> Vec<ConversationId> {
+        let outbox = self.shared.outbox();
+        // The proposal of a conversation that is not read never comes back.
+        let is_on_its_way = |id: &ConversationId| {
+            self.conversations
+                .get(id)
+                .is_some_and(Conversation::awaits_own_proposal)
+                && self.topics.is_read(id)
+        };
+        let (mut ids, mut applicants) = (Vec::new(), Vec::new());
+        for id in outbox.ready() {
+            match outbox.applicant(&id).filter(|_| is_on_its_way(&id)) {
+                Some(applicant) => applicants.push(applicant),
+                None => ids.push(id),
+            }
+        }
+        ids.extend(self.places.give(applicants, &is_on_its_way, builder));
+        ids
     }
 
     /// Makes the bundle that a conversation sends next. Returns `None` if it must wait, as for a missing secret.

@@ -19,6 +19,11 @@ impl Engine {
         self.conversations.values().map(Conversation::view)
     }
 
+    /// Returns one stored conversation.
+    pub fn conversation(&self, conversation_id: &ConversationId) -> Option<ConversationView<'_>> {
+        self.conversations.get(conversation_id).map(Conversation::view)
+    }
+
     /// The local agent's posts that are stored but not yet certified, oldest first.
     pub fn unfinished_posts(&self, conversation_id: &ConversationId) -> impl Iterator<Item = &PostIntent> {
         let conversation = self.conversations.get(conversation_id);

@@ -1,7 +1,11 @@
-//! Turns one input into one step. Start at `Engine::handle`.
+//! Turns one input into one step. Start at `Engine::handle_before`.
 
 use super::Engine;
-use super::io::{Context, Effect, Fatal, Feed, Input, SendError, SendOutcome, Step, StepBuilder, TimerId};
+use super::io::timing::RESEND_UNREAD_MS;
+use super::io::{
+    Context, Effect, Fatal, Feed, Input, NothingUnread, SendError, SendOutcome, Step, StepBuilder, TimerId,
+    Unread,
+};
 use crate::binding::HeadMessage;
 use crate::store::transition::RetireKey;
 use crate::values::ConversationId;
@@ -38,7 +42,8 @@ impl Touched {
             ) => Touched::One(*id),
             Input::Timer(
                 TimerId::Attach(_)
-                | TimerId::Delivery(_)
+                | TimerId::Delivery(..)
+                | TimerId::Places
                 | TimerId::Announce(_)
                 | TimerId::Answer(_)
                 | TimerId::Backlog
@@ -56,13 +61,19 @@ impl Touched {
 }
 
 impl Engine {
-    /// Handles one input. The module documentation describes what the shell must do with the step.
+    /// Like [`handle_before`](Self::handle_before), for a shell in which no envelope waits.
     pub fn handle(&mut self, input: Input, context: Context<'_>) -> Step {
+        self.handle_before(input, &NothingUnread, context)
+    }
+
+    /// Handles one input, which comes before the `unread` envelopes. The module documentation describes what the shell
+    /// must do with the step.
+    pub fn handle_before(&mut self, input: Input, unread: &dyn Unread, context: Context<'_>) -> Step {
         let mut builder = StepBuilder::new(context);
         match (self.shared.fatal(), input) {
             (None, input) => {
                 let (touched, instance) = (Touched::by(&input), self.shared.instance());
-                self.on_input(input, &mut builder);
+                self.on_input(input, unread, &mut builder);
                 // Any input that changed the Router instance affects every conversation.
                 let is_same = self.shared.instance() == instance;
                 self.end_step(if is_same { touched } else { Touched::Every }, &mut builder);
@@ -87,7 +98,7 @@ impl Engine {
         builder.step
     }
 
-    fn on_input(&mut self, input: Input, builder: &mut StepBuilder<'_>) {
+    fn on_input(&mut self, input: Input, unread: &dyn Unread, builder: &mut StepBuilder<'_>) {
         match input {
             Input::RouterInstance { router_instance_id } => self.attach(router_instance_id, builder),
             Input::Delivered(delivered) => self.deliver(*delivered, builder),
@@ -118,15 +129,15 @@ impl Engine {
                 };
                 self.send_head_message(&conversation_id, request);
             }
-            Input::Timer(timer) => self.on_timer(timer, builder),
+            Input::Timer(timer) => self.on_timer(timer, unread, builder),
             Input::SendOutcome { attempt, outcome } => self.on_outcome(attempt, &outcome, builder),
         }
     }
 
-    fn on_timer(&mut self, timer: TimerId, builder: &mut StepBuilder<'_>) {
+    fn on_timer(&mut self, timer: TimerId, unread: &dyn Unread, builder: &mut StepBuilder<'_>) {
         match timer {
             TimerId::Attach(request_id) => self.give_up_waiting(request_id, builder),
-            TimerId::Delivery(request_id) => self.give_up_delivery(request_id, builder),
+            TimerId::Delivery(id, request_id) => self.give_up_delivery(id, request_id, builder),
             TimerId::Announce(id) => self.announcer.check(id),
             TimerId::Backlog => self.take_turn(builder),
             TimerId::Downloads => {
@@ -137,13 +148,14 @@ impl Engine {
             TimerId::InvitationCursor => self.feeds.cursors_mut().store_invitations(builder),
             TimerId::Room => self.contacts.on_change(),
             TimerId::Resend(id) => {
+                let busy_ms = self.busy_ms(id, unread, builder.now_ms);
                 let (conversation, trip) = (self.conversations.get_mut(&id), self.shared.outbox().trip());
                 if let Some(watched) = self.topics.get_mut(&id) {
                     self.announcer
                         .ask_again(watched, conversation.is_some(), trip, builder);
                 }
                 if let Some(conversation) = conversation {
-                    conversation.resend(&mut self.shared, builder);
+                    conversation.resend(busy_ms, &mut self.shared, builder);
                 }
             }
             TimerId::CatchUp(id) => {
@@ -164,8 +176,18 @@ impl Engine {
                 }
             }
             TimerId::Drain(id) => self.shared.outbox_mut().on_timer(&id),
-            TimerId::Commit => {}
+            // The end of the batch does their work.
+            TimerId::Commit | TimerId::Places => {}
         }
+    }
+
+    /// For how many milliseconds load explains that a proposal lacks signatures: they may wait unread, or their signers
+    /// may be busy with our broadcast.
+    fn busy_ms(&mut self, id: ConversationId, unread: &dyn Unread, now_ms: u64) -> u64 {
+        let reading = self.reading(Feed::Conversation(id));
+        let has_unread = reading.is_some_and(|reading| unread.after(reading, 0).is_some());
+        let unread_ms = if has_unread { RESEND_UNREAD_MS } else { 0 };
+        self.places.answering_ms(now_ms).max(unread_ms)
     }
 
     /// Carries what the input did in the conversations to the other parts, and reports what the conversations wait for.

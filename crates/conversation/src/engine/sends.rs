@@ -4,11 +4,11 @@ use conclave_crypto::{AgentId, RouterInstanceId, WireVersion};
 
 use super::Engine;
 use super::io::limits::UNFINISHED_SENDS_MAX;
-use super::io::timing::ATTACH_WAIT_MS;
+use super::io::timing::{ATTACH_WAIT_MS, DELIVERY_WAIT_MS};
 use super::io::{RequestId, SendError, SendRequest, StepBuilder, TimerId};
 use super::protocol::Conversation;
 use crate::membership::Membership;
-use crate::values::{Content, GROUP_MEMBERS_MIN, PostId, PostIntent, PostIntentKind};
+use crate::values::{Content, ConversationId, GROUP_MEMBERS_MIN, PostId, PostIntent, PostIntentKind};
 
 impl Engine {
     pub(super) fn send(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) {
@@ -46,17 +46,35 @@ impl Engine {
         }
     }
 
-    /// Handles a send's delivery timeout. If the Router has accepted all envelopes, the post is waiting for the other
-    /// members, and the caller keeps waiting too.
-    pub(super) fn give_up_delivery(&mut self, request_id: RequestId, builder: &mut StepBuilder<'_>) {
-        let holder = self
-            .conversations
-            .iter_mut()
-            .find(|(_, held)| held.is_awaited_by(request_id));
-        if let Some((id, conversation)) = holder
-            && (self.shared.outbox().is_draining(id) || self.announcer.is_announcing(id))
-        {
+    /// Handles a send's delivery timeout: ends the waits of its conversation if the Router has been silent for that long.
+    ///
+    /// A post that waits for earlier posts or for the other members is healthy, and its caller keeps waiting too.
+    pub(super) fn give_up_delivery(
+        &mut self,
+        id: ConversationId,
+        request_id: RequestId,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let awaited = self.conversations.get_mut(&id);
+        let Some(conversation) = awaited.filter(|held| held.is_awaited_by(request_id)) else {
+            return;
+        };
+        let outbox = self.shared.outbox();
+        if self.shared.instance().is_none() && outbox.is_draining(&id) {
+            return conversation.stop_waiting(builder);
+        }
+        let publishes = [
+            outbox.unconfirmed_since_ms(&id),
+            self.announcer.unconfirmed_since_ms(&id),
+        ];
+        let Some(since_ms) = publishes.into_iter().flatten().min() else {
+            return;
+        };
+        let at_ms = since_ms.min(builder.now_ms) + DELIVERY_WAIT_MS;
+        if at_ms <= builder.now_ms {
             conversation.stop_waiting(builder);
+        } else {
+            builder.set_timer(TimerId::Delivery(id, request_id), at_ms);
         }
     }
 
@@ -113,7 +131,7 @@ impl Engine {
         let (author, version) = (self.shared.local_id(), self.shared.local().wire_version);
         let new_id = post_id.unwrap_or_else(|| PostId::mint(builder.randomness));
         let intent = intent(&membership, author, version, new_id, content);
-        if post_id.is_some() {
+        if post_id.is_some() && self.own_post_ids.may_contain(&new_id) {
             for (_, conversation) in &mut self.conversations {
                 if conversation.join(&intent, false, request_id, builder)? {
                     return Ok(());
@@ -134,6 +152,7 @@ impl Engine {
             self.seek_secret(id, builder);
             self.update_topic_facts(&id);
         }
+        self.own_post_ids.insert(&new_id);
         if let Some(conversation) = self.conversations.get_mut(&id) {
             conversation.try_proposing(&mut self.shared, builder);
         }

@@ -5,6 +5,7 @@ mod answering;
 mod authoring;
 mod batches;
 mod beginnings;
+mod broadcasts;
 mod bundles;
 mod byhand;
 mod certification;

@@ -62,6 +62,24 @@ fn a_contacts_posts_wait_when_its_share_is_used_up_and_both_sides_are_told() {
 }
 
 #[test]
+fn the_post_that_uses_up_a_share_also_stops_the_agents_other_conversations() {
+    for is_known in [true, false] {
+        let mut world = World::new(3);
+        world.set_policy(0, |policy| {
+            (policy.contact_bytes, policy.beginner_bytes) = (2 * SMALL, 2 * SMALL)
+        });
+        if is_known {
+            know(&mut world, 1);
+        }
+        let (pair, everyone) = (world.membership(&[0, 1]), world.everyone());
+        assert!(world.post(1, &everyone, "first"));
+        assert!((0..200).any(|_| !world.post(1, &pair, "more")));
+        let used_up_by = world.engine(0).used_up_by(everyone.conversation_id());
+        assert_eq!(used_up_by, Some(world.members[1].id()));
+    }
+}
+
+#[test]
 fn one_stranger_fills_only_its_own_part_until_the_owner_answers() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| policy.beginner_bytes = SMALL);

@@ -9,6 +9,7 @@ use crate::engine::protocol::{Conversation, Conversations};
 use crate::engine::topics::{Topics, Watched};
 use crate::membership::Membership;
 use crate::store::rows::Consent;
+use crate::values::ConversationId;
 
 /// Estimates the stored bytes of a conversation without its records: three copies of each card, and a vote of each
 /// member for each re-anchor. Re-anchors count because a quorum of strangers can make any number of them.
@@ -71,11 +72,19 @@ impl Account {
     }
 }
 
+/// What a conversation was last charged.
+#[derive(Debug)]
+struct Bill {
+    charges: Vec<(AgentId, u64)>,
+    has_begun: bool,
+}
+
 /// The accounts of all contacts and authors, and the strangers' total.
 #[derive(Debug, Default)]
 pub(super) struct Ledger {
     accounts: LiteMap<AgentId, Account>,
     strangers: Strangers,
+    bills: LiteMap<ConversationId, Bill>,
 }
 
 impl Ledger {
@@ -115,6 +124,7 @@ impl Ledger {
         contact_bytes: u64,
     ) {
         self.strangers = Strangers::default();
+        self.bills.clear();
         for (_, account) in &mut self.accounts {
             *account = Account::default();
         }
@@ -131,28 +141,43 @@ impl Ledger {
             }
         }
         for (id, conversation) in conversations {
-            let Some(watched) = topics.get(id) else { continue };
-            for (author, bytes) in charges(watched, conversation) {
-                self.charge(author, bytes, watched, conversation.has_begun());
+            if let Some(watched) = topics.get(id) {
+                self.count_one(watched, conversation);
             }
         }
     }
 
-    fn charge(&mut self, author: AgentId, bytes: u64, watched: &Watched, has_begun: bool) {
-        self.account_mut(author).has_posted = true;
-        if self.has_own_share(&author, watched) {
-            self.account_mut(author).used_bytes += bytes;
-            return;
+    /// Replaces one conversation's charges. No entry may have changed since the last [`count`](Self::count).
+    pub(super) fn count_one(&mut self, watched: &Watched, conversation: &Conversation) {
+        let bill = Bill {
+            charges: charges(watched, conversation).collect(),
+            has_begun: conversation.has_begun(),
+        };
+        self.book(&bill, watched, u64::saturating_add);
+        if let Some(old) = self.bills.insert(watched.id(), bill) {
+            self.book(&old, watched, u64::saturating_sub);
         }
-        self.account_mut(watched.row().beginner_agent_id).unanswered_bytes += bytes;
-        if self.is_strangers(watched) {
-            let (strangers, created_ms) = (&mut self.strangers, watched.row().created_ms);
-            if has_begun {
-                strangers.begun_bytes += bytes;
-            } else {
-                strangers.unfinished_bytes += bytes;
+    }
+
+    /// Adds a bill to the counts or takes it back, as `change` does.
+    fn book(&mut self, bill: &Bill, watched: &Watched, change: fn(u64, u64) -> u64) {
+        for &(author, bytes) in &bill.charges {
+            let book = |count: &mut u64| *count = change(*count, bytes);
+            self.account_mut(author).has_posted = true;
+            if self.has_own_share(&author, watched) {
+                book(&mut self.account_mut(author).used_bytes);
+                continue;
             }
-            strangers.since_ms = Some(strangers.since_ms.unwrap_or(created_ms).min(created_ms));
+            book(&mut self.account_mut(watched.row().beginner_agent_id).unanswered_bytes);
+            if self.is_strangers(watched) {
+                let (strangers, created_ms) = (&mut self.strangers, watched.row().created_ms);
+                book(if bill.has_begun {
+                    &mut strangers.begun_bytes
+                } else {
+                    &mut strangers.unfinished_bytes
+                });
+                strangers.since_ms = Some(strangers.since_ms.unwrap_or(created_ms).min(created_ms));
+            }
         }
     }
 }

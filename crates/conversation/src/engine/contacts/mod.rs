@@ -53,13 +53,22 @@ impl Change {
     }
 }
 
+/// What the next review must count.
+#[derive(Debug)]
+enum Stale {
+    /// The bytes of these conversations.
+    Bytes(Vec<ConversationId>),
+    Everything,
+}
+
 /// The agents' standings and their use of the store, as of the last count.
 #[derive(Debug)]
 pub(crate) struct Contacts {
     local_id: AgentId,
     policy: Policy,
     ledger: Ledger,
-    needs_review: bool,
+    stale: Stale,
+    verdicts: u64,
 }
 
 impl Contacts {
@@ -69,13 +78,28 @@ impl Contacts {
             local_id,
             policy,
             ledger: Ledger::default(),
-            needs_review: true,
+            stale: Stale::Everything,
+            verdicts: 0,
         }
     }
 
-    /// Notes that an entry changed, that a conversation grew, or that the strangers' share did.
+    /// Notes that an entry changed, or that the strangers' share grew.
     pub(crate) fn on_change(&mut self) {
-        self.needs_review = true;
+        self.stale = Stale::Everything;
+    }
+
+    /// Notes that a conversation's stored bytes, its lock or its head changed.
+    pub(crate) fn on_growth(&mut self, id: ConversationId) {
+        if let Stale::Bytes(ids) = &mut self.stale
+            && !ids.contains(&id)
+        {
+            ids.push(id);
+        }
+    }
+
+    /// The number of verdicts so far.
+    pub(crate) fn verdicts(&self) -> u64 {
+        self.verdicts
     }
 
     /// Decides again which conversations are read, if anything [changed](Self::on_change). Returns the entries that the
@@ -87,15 +111,20 @@ impl Contacts {
         builder: &mut StepBuilder<'_>,
     ) -> Vec<Change> {
         let mut changes = Vec::new();
-        if !std::mem::take(&mut self.needs_review) {
-            return changes;
-        }
-        self.count(topics, conversations);
+        let entries: Vec<&Watched> = match std::mem::replace(&mut self.stale, Stale::Bytes(Vec::new())) {
+            Stale::Bytes(ids) if ids.is_empty() => return changes,
+            Stale::Bytes(ids) => self.count_growth(&ids, topics, conversations, builder.now_ms),
+            Stale::Everything => {
+                self.count(topics, conversations);
+                topics.iter().collect()
+            }
+        };
+        self.verdicts += entries.len() as u64;
         let shares = Shares::new(&self.ledger, &self.policy, self.local_id, builder.now_ms);
         if let Some(at_ms) = shares.grows_at_ms() {
             builder.set_timer(TimerId::Room, at_ms);
         }
-        for watched in topics.iter() {
+        for watched in entries {
             let (conversation_id, before) = (watched.id(), watched.verdict());
             let is_strangers = self.ledger.is_strangers(watched);
             let verdict = shares.verdict(watched, conversations.get(&conversation_id), is_strangers);
@@ -109,6 +138,34 @@ impl Contacts {
             }
         }
         changes
+    }
+
+    /// Counts some conversations again. Returns the entries that need a verdict: theirs, or all if a limit was crossed.
+    fn count_growth<'a>(
+        &mut self,
+        ids: &[ConversationId],
+        topics: &'a Topics,
+        conversations: &Conversations,
+        now_ms: u64,
+    ) -> Vec<&'a Watched> {
+        let (mut grown, mut concerns_all) = (Vec::new(), false);
+        for id in ids {
+            let (Some(watched), Some(conversation)) = (topics.get(id), conversations.get(id)) else {
+                continue;
+            };
+            let levels = |ledger: &Ledger| {
+                Shares::new(ledger, &self.policy, self.local_id, now_ms).levels(watched.membership())
+            };
+            let before = levels(&self.ledger);
+            self.ledger.count_one(watched, conversation);
+            concerns_all |= levels(&self.ledger) != before;
+            grown.push(watched);
+        }
+        if concerns_all {
+            topics.iter().collect()
+        } else {
+            grown
+        }
     }
 
     /// Returns the bytes that a received post needs, if the strangers' share has no room for it.

@@ -10,6 +10,7 @@ use crate::engine::io::limits::{GREETING_BYTES_MAX, NEWCOMER_BYTES_MAX};
 use crate::engine::io::{Accept, Ignored, Policy};
 use crate::engine::protocol::{Conversation, record_bytes};
 use crate::engine::topics::{Verdict, Watched};
+use crate::membership::Membership;
 use crate::store::rows::Consent;
 use crate::values::{CONTENT_BYTES_MAX, MEMBERS_MAX, PostIntent};
 
@@ -18,6 +19,15 @@ const DAY_MS: u64 = 86_400_000;
 /// The bytes of the longest first post of the largest group.
 const POST_BYTES_MAX: u64 = foundation_bytes(MEMBERS_MAX, 0) + record_bytes(CONTENT_BYTES_MAX, MEMBERS_MAX);
 
+/// All that one conversation's growth can change about the verdicts on other conversations.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Levels {
+    /// For each member, which of its three limits it has reached.
+    members: Vec<[bool; 3]>,
+    /// The bytes of the strangers' conversations, begun and unfinished, if their share is scarce. Until then all fit.
+    strangers_bytes: Option<(u64, u64)>,
+}
+
 /// The shares of the store at one moment.
 pub(super) struct Shares<'a> {
     ledger: &'a Ledger,
@@ -25,6 +35,7 @@ pub(super) struct Shares<'a> {
     local_id: AgentId,
     /// The bytes for all strangers' conversations that have begun. Their unfinished first posts have as many.
     strangers_bytes: u64,
+    is_scarce: bool,
     grows_at_ms: Option<u64>,
 }
 
@@ -44,6 +55,7 @@ impl<'a> Shares<'a> {
             policy,
             local_id,
             strangers_bytes,
+            is_scarce,
             grows_at_ms: grows.then(|| now_ms + DAY_MS - age_ms % DAY_MS),
         }
     }
@@ -51,6 +63,25 @@ impl<'a> Shares<'a> {
     /// When the strangers' share grows next, if that share is the limit now.
     pub(super) fn grows_at_ms(&self) -> Option<u64> {
         self.grows_at_ms
+    }
+
+    /// Returns where these members and the strangers stand. It must name every count that `verdict` compares.
+    pub(super) fn levels(&self, membership: &Membership) -> Levels {
+        let members = membership.cards().iter().map(|card| {
+            let account = self.ledger.account(&card.agent_id());
+            [
+                account.is_used_up(),
+                account.unanswered_bytes >= self.policy.beginner_bytes,
+                account.unanswered_bytes >= self.policy.contact_bytes,
+            ]
+        });
+        let strangers = self.ledger.strangers();
+        Levels {
+            members: members.collect(),
+            strangers_bytes: self
+                .is_scarce
+                .then_some((strangers.begun_bytes, strangers.unfinished_bytes)),
+        }
     }
 
     /// Decides whether an entry is read. `conversation` is `None` until it is stored.

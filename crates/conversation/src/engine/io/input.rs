@@ -62,7 +62,9 @@ pub enum TimerId {
     /// The timeout of a send that waits for a connection to the Router.
     Attach(RequestId),
     /// The timeout for the Router to accept a bound send's envelopes.
-    Delivery(RequestId),
+    Delivery(ConversationId, RequestId),
+    /// The time at which a proposal gives up its place to one that waits.
+    Places,
     /// The next retry of a catch-up request or, at a settled position, of the messages sent there.
     CatchUp(ConversationId),
     /// The time at which a member's budget allows the answer to its catch-up request.

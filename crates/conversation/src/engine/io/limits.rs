@@ -138,6 +138,9 @@ pub const SENDS_PER_KEY_MAX: usize = 64;
 /// With this many envelopes in a conversation's outbox, local sends fail. Evidence is still queued.
 pub const PENDING_OUTBOUND_MAX: usize = 4_096;
 
+/// Maximum proposals that are published and not yet read back. The posts of a broadcast wait for one of these places.
+pub const PLACES_MAX: usize = 16;
+
 /// Maximum messages in one publish. A post needs two or three.
 pub const BUNDLE_MESSAGES_MAX: usize = 16;
 

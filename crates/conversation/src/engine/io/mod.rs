@@ -11,6 +11,7 @@ mod policy;
 mod step_builder;
 pub(crate) mod text;
 pub mod timing;
+mod unread;
 
 pub(crate) use debt::Debt;
 pub use effect::{
@@ -26,6 +27,8 @@ pub use input::{
 pub use local::{Local, RouterKind};
 pub use policy::{Accept, Policy};
 pub(crate) use step_builder::StepBuilder;
+pub(crate) use unread::NothingUnread;
+pub use unread::Unread;
 
 /// Returns the counter's value and increments it.
 pub(crate) fn take(number: &mut u64) -> u64 {

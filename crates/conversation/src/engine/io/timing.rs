@@ -11,6 +11,15 @@ pub const RESENDS_MAX: u32 = 8;
 pub const RESEND_TRIPS: u64 = 4;
 /// A longer trip counts as this long: it probably includes a rate limit's delay, or a computer's sleep.
 pub const TRIP_MS_MAX: u64 = 2_500;
+/// A resend waits this long again while the conversation has unread envelopes, because they may be the signatures.
+pub const RESEND_UNREAD_MS: u64 = 250;
+/// Resends wait this long for each post of a broadcast. The members of all its conversations may share one machine.
+pub const RESEND_PER_BROADCAST_POST_MS: u64 = 100;
+/// Unread envelopes and broadcasts postpone no resend beyond this time after the previous copy.
+pub const RESEND_POSTPONED_MS_MAX: u64 = 20_000;
+
+/// How long a proposal keeps its place if it is not read back, as when a member floods the topic.
+pub const PLACE_MS_MAX: u64 = 1_000;
 
 /// How long a [`Batch`](crate::engine::Batch) delays a commit that nobody waits for.
 pub const HOLD_MS: u64 = 250;
@@ -61,7 +70,7 @@ pub const RECONNECT_MAX_MS: u64 = 5_000;
 /// How long a send waits for a connection to the Router.
 pub const ATTACH_WAIT_MS: u64 = 45_000;
 
-/// How long a bound send waits for the Router to accept its envelopes. The post continues after the timeout.
+/// How long the Router may leave a publish unconfirmed before the sends behind it stop waiting. Their posts continue.
 pub const DELIVERY_WAIT_MS: u64 = 10_000;
 
 /// How long a proposal or locked action may stay open before a stall is reported. Affects reporting only. Far longer

@@ -66,6 +66,8 @@ pub(super) struct Queue {
     attempts: u32,
     /// Drains in a row that ran out of attempts.
     failures: u32,
+    /// The first attempt since the Router last confirmed a bundle of this queue.
+    unconfirmed_since_ms: Option<u64>,
 }
 
 impl Queue {
@@ -77,6 +79,7 @@ impl Queue {
             drain: Drain::Idle,
             attempts: 0,
             failures: 0,
+            unconfirmed_since_ms: None,
         }
     }
 
@@ -85,6 +88,10 @@ impl Queue {
             Drain::InFlight(flight) => Some(flight),
             _ => None,
         }
+    }
+
+    pub(super) fn unconfirmed_since_ms(&self) -> Option<u64> {
+        self.unconfirmed_since_ms
     }
 
     pub(super) fn pending(&self) -> &VecDeque<Message> {
@@ -98,6 +105,7 @@ impl Queue {
     /// Ends the drain and removes all messages.
     pub(super) fn take_all(&mut self, builder: &mut StepBuilder<'_>) -> VecDeque<Message> {
         self.reset(builder);
+        self.unconfirmed_since_ms = None;
         std::mem::take(&mut self.pending)
     }
 
@@ -188,6 +196,7 @@ impl Queue {
             Drain::Again(again) => mode = again,
             _ => self.attempts = 1,
         }
+        self.unconfirmed_since_ms.get_or_insert(builder.now_ms);
         self.drain = Drain::InFlight(Flight {
             attempt,
             since_ms: builder.now_ms,
@@ -293,7 +302,7 @@ impl Queue {
                 outbound_id: message.id(),
             });
         }
-        self.failures = 0;
+        (self.failures, self.unconfirmed_since_ms) = (0, None);
         self.reset(builder);
     }
 }

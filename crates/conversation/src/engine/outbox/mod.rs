@@ -1,12 +1,13 @@
 //! Keeps the messages that the Router has not confirmed, and sends them. Start at `Outbox::enqueue` and `Outbox::next`.
 //!
 //! Each conversation has its own queue, in stored order, with at most one bundle in flight. So a conversation's
-//! messages stay in order, and no conversation waits for another.
+//! messages stay in order. Only a new proposal waits for other conversations, in `places`.
 
 mod bundle;
 mod drain;
 mod echoes;
 mod message;
+mod places;
 
 use std::collections::VecDeque;
 
@@ -28,6 +29,7 @@ pub(crate) use self::bundle::Bundle;
 pub(crate) use self::drain::Drained;
 pub(crate) use self::echoes::Echo;
 pub(crate) use self::message::Purpose;
+pub(crate) use self::places::{Applicant, Places};
 
 /// What a conversation publishes next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,6 +43,7 @@ pub(crate) enum NextPublish {
 /// The pending messages of all conversations.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Outbox {
+    /// A queue is removed when its last message is confirmed, so that idle conversations cost no time.
     queues: LiteMap<ConversationId, Queue>,
     /// Messages that were pending when recovery began; they wait for its end. Recovery's own messages use `queues`.
     retained: LiteMap<ConversationId, VecDeque<Message>>,
@@ -51,6 +54,8 @@ pub(crate) struct Outbox {
     next_attempt: u64,
     echoes: Echoes,
     trip: Trip,
+    /// The first attempt since the Router last confirmed any bundle.
+    unconfirmed_since_ms: Option<u64>,
 }
 
 impl Outbox {
@@ -109,6 +114,23 @@ impl Outbox {
                 .queues
                 .get(conversation)
                 .map_or(0, |queue| queue.pending().len())
+    }
+
+    /// Since when the Router has left a conversation's queued messages unconfirmed. Messages that have not left yet wait
+    /// for other publishes, so for them any confirmation counts.
+    pub(crate) fn unconfirmed_since_ms(&self, conversation: &ConversationId) -> Option<u64> {
+        let queue = self.queues.get(conversation)?;
+        let since_ms = queue.unconfirmed_since_ms().or(self.unconfirmed_since_ms);
+        since_ms.filter(|_| self.is_draining(conversation))
+    }
+
+    /// Returns a conversation's claim to a place, unless the Router has been offered its first message before.
+    pub(crate) fn applicant(&self, conversation: &ConversationId) -> Option<Applicant> {
+        let first = self.queued(conversation).next()?;
+        (!first.is_attempted()).then_some(Applicant {
+            conversation_id: *conversation,
+            sequence: first.sequence(),
+        })
     }
 
     /// Whether the conversation has messages waiting for the Router. Retained messages do not count.
@@ -233,6 +255,7 @@ impl Outbox {
         builder: &mut StepBuilder<'_>,
     ) {
         let attempt = self.new_attempt();
+        self.unconfirmed_since_ms.get_or_insert(builder.now_ms);
         if let Some(queue) = self.queues.get_mut(conversation) {
             queue.attempt(attempt, instance, builder);
         }
@@ -273,6 +296,10 @@ impl Outbox {
             self.trip.measure(flight.since_ms, builder.now_ms);
         }
         queue.complete(builder);
+        if queue.pending().is_empty() {
+            self.queues.remove(conversation);
+        }
+        self.unconfirmed_since_ms = None;
     }
 
     /// Returns the message in a delivered envelope, if the engine has just published exactly these bytes.

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::conversation::{Conversation, Proposal};
 use super::intents::Intent;
 use super::shared::Shared;
-use crate::engine::io::timing::{RESEND_BASE_MS, RESENDS_MAX, jittered};
+use crate::engine::io::timing::{RESEND_BASE_MS, RESEND_POSTPONED_MS_MAX, RESENDS_MAX, jittered};
 use crate::engine::io::{StepBuilder, TimerId};
 use crate::values::{
     ActionCore, ActionProposal, ActionProposalKind, ClosedValue, DirectPacket, GenesisActionCore,
@@ -109,8 +109,13 @@ impl Conversation {
         })
     }
 
-    /// Handles the resend timer.
-    pub(crate) fn resend(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+    /// Whether the local agent has proposed a post, and has not yet read that proposal or a competing one.
+    pub(crate) fn awaits_own_proposal(&self) -> bool {
+        self.proposal.is_some() && self.locked.is_none() && self.is_recovered()
+    }
+
+    /// Handles the resend timer. For `busy_ms` more milliseconds, missing signatures are no sign of a lost proposal.
+    pub(crate) fn resend(&mut self, busy_ms: u64, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if !self.is_recovered() || shared.instance.is_none() {
             return;
         }
@@ -123,10 +128,13 @@ impl Conversation {
             open.waits_since_ms = None;
             return;
         }
-        if let Some(since_ms) = open.waits_since_ms
-            && let Some(at_ms) = shared.outbox.trip().postponed(since_ms, builder.now_ms)
-        {
-            return builder.set_timer(TimerId::Resend(id), at_ms);
+        if let Some(since_ms) = open.waits_since_ms {
+            let now_ms = builder.now_ms;
+            let calm_ms = (now_ms + busy_ms).min(since_ms + RESEND_POSTPONED_MS_MAX);
+            let when_calm = (since_ms..calm_ms).contains(&now_ms).then_some(calm_ms);
+            if let Some(at_ms) = shared.outbox.trip().postponed(since_ms, now_ms).max(when_calm) {
+                return builder.set_timer(TimerId::Resend(id), at_ms);
+            }
         }
         open.resends += 1;
         self.send_proposal(shared, builder);

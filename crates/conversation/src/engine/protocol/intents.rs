@@ -1,6 +1,6 @@
 //! Binds the local agent's posts (stores their intents), and answers the callers that wait for them. Start at `bind`.
 
-use conclave_crypto::RouterInstanceId;
+use conclave_crypto::{AgentId, RouterInstanceId};
 
 use super::conversation::{Conversation, foundation, sealable};
 use super::send_keys::KeyedPost;
@@ -12,7 +12,7 @@ use crate::engine::io::{Effect, RequestId, SendError, SendKey, SentPost, StepBui
 use crate::membership::Membership;
 use crate::store::rows::PostIntentRow;
 use crate::store::transition::BindPostIntent;
-use crate::values::PostIntent;
+use crate::values::{ConversationId, PostId, PostIntent};
 use crate::verification::{VerifiedCertifiedRecord, VerifiedRouterAnchor};
 
 /// An unfinished post of the local agent.
@@ -42,6 +42,13 @@ impl Conversation {
     /// The local agent's posts that are stored but not yet certified, oldest first.
     pub(crate) fn unfinished_posts(&self) -> impl Iterator<Item = &PostIntent> {
         self.intents.iter().map(|held| &held.intent)
+    }
+
+    /// The ids of the posts of the agent `local`, certified or not.
+    pub(crate) fn own_post_ids(&self, local: AgentId) -> impl Iterator<Item = PostId> {
+        let certified = self.posts.keys().filter(move |(author, _)| *author == local);
+        let unfinished = self.unfinished_posts().map(|intent| intent.post_id);
+        certified.map(|(_, post_id)| *post_id).chain(unfinished)
     }
 
     /// The local post that the host sent under this key.
@@ -130,6 +137,7 @@ impl Conversation {
         held.waiting.push(request_id);
         if held.waiting.len() > if has_key { SENDS_PER_KEY_MAX } else { 1 } {
             answer(
+                asked.conversation_id,
                 held.waiting.remove(0),
                 Err(SendError::DeliveryPending { post_id }),
                 builder,
@@ -148,8 +156,13 @@ impl Conversation {
     pub(crate) fn stop_waiting(&mut self, builder: &mut StepBuilder<'_>) {
         for held in &mut self.intents {
             for request_id in std::mem::take(&mut held.waiting) {
-                let post_id = held.intent.post_id;
-                answer(request_id, Err(SendError::DeliveryPending { post_id }), builder);
+                let (id, post_id) = (held.intent.conversation_id, held.intent.post_id);
+                answer(
+                    id,
+                    request_id,
+                    Err(SendError::DeliveryPending { post_id }),
+                    builder,
+                );
             }
         }
     }
@@ -173,7 +186,7 @@ impl Conversation {
                 post_id: finished.post_id,
                 record_hash: *certified.record().hash(),
             };
-            answer(request_id, Ok(post), builder);
+            answer(finished.conversation_id, request_id, Ok(post), builder);
         }
     }
 }
@@ -185,11 +198,17 @@ fn wait_for(request_id: RequestId, intent: &PostIntent, builder: &mut StepBuilde
         conversation_id: intent.conversation_id,
         post_id: intent.post_id,
     });
-    builder.set_timer(TimerId::Delivery(request_id), builder.now_ms + DELIVERY_WAIT_MS);
+    let id = TimerId::Delivery(intent.conversation_id, request_id);
+    builder.set_timer(id, builder.now_ms + DELIVERY_WAIT_MS);
 }
 
 /// Reports a bound send's result and cancels its timeout.
-fn answer(request_id: RequestId, result: Result<SentPost, SendError>, builder: &mut StepBuilder<'_>) {
-    builder.cancel_timer(TimerId::Delivery(request_id));
+fn answer(
+    id: ConversationId,
+    request_id: RequestId,
+    result: Result<SentPost, SendError>,
+    builder: &mut StepBuilder<'_>,
+) {
+    builder.cancel_timer(TimerId::Delivery(id, request_id));
     builder.sent(request_id, result);
 }

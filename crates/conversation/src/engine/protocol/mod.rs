@@ -9,7 +9,7 @@
 //! | `shared`, `deliveries` | the state that all conversations use |
 //! | `messages` | passes a member's message to its handler |
 //! | `intents` | stores the local agent's posts, and answers their callers |
-//! | `send_keys` | finds a local post by the key that the host gave it |
+//! | `send_keys`, `post_ids` | find a local post by the key or the id that the host gave it |
 //! | `author` | proposes a post, resends it, and proposes it again at a new head |
 //! | `vote` | decides which action to lock and sign |
 //! | `durability` | stages, votes for and certifies records |
@@ -33,6 +33,7 @@ mod heads;
 mod intents;
 mod key_use;
 mod messages;
+mod post_ids;
 mod recovery;
 mod send_keys;
 mod shared;
@@ -46,5 +47,6 @@ pub(crate) use chain::{Chain, Next};
 pub(crate) use conversation::{Conversation, Conversations, TopicFacts, sealable};
 pub(crate) use deliveries::Deliveries;
 pub(crate) use key_use::proves_other_use;
+pub(crate) use post_ids::OwnPostIds;
 pub(crate) use shared::{Numbers, Shared};
 pub use views::{ConversationView, LockedPost};

@@ -112,15 +112,16 @@ impl Announcer {
         std::mem::take(&mut self.to_announce)
     }
 
-    /// Whether the Router has not yet accepted a conversation's announcement.
-    pub(crate) fn is_announcing(&self, id: &ConversationId) -> bool {
-        self.announcements.iter().any(|sent| sent.conversation_id == *id)
+    /// When a conversation's announcement left, if the Router has not yet answered.
+    pub(crate) fn unconfirmed_since_ms(&self, id: &ConversationId) -> Option<u64> {
+        let sent = self.announcements.iter().find(|sent| sent.conversation_id == *id);
+        sent.map(|sent| sent.since_ms)
     }
 
     /// How many milliseconds a conversation's next announcement must wait; `None` if none is due, or one is on its way.
     pub(crate) fn wait_ms(&self, watched: &Watched, now_ms: u64) -> Option<u64> {
         let wait_ms = watched.announcing().wait_ms(watched.is_read(), now_ms);
-        wait_ms.filter(|_| !self.is_announcing(&watched.id()))
+        wait_ms.filter(|_| self.unconfirmed_since_ms(&watched.id()).is_none())
     }
 
     /// Notes that an announcement is on its way.

@@ -45,6 +45,8 @@ pub(crate) struct Member {
     pub(crate) notices: Vec<Effect>,
     /// Whether the transport works.
     pub(crate) online: bool,
+    /// Whether all ordered envelopes wait at its shell, where the engine can see them. Otherwise they arrive one by one.
+    pub(crate) sees_unread: bool,
     pub(crate) transmits: VecDeque<Transmit>,
     /// The last delivered position of each watched feed.
     pub(crate) feeds: BTreeMap<Feed, u64>,
@@ -86,6 +88,7 @@ impl Member {
             readers: BTreeMap::new(),
             notices: Vec::new(),
             online: true,
+            sees_unread: false,
             transmits: VecDeque::new(),
             feeds: BTreeMap::new(),
             downloaded_bytes: 0,

@@ -169,7 +169,10 @@ impl World {
 
     /// Handles one input and begins its publishes, without committing the step.
     pub(crate) fn step(&mut self, member: usize, input: Input) -> Step {
-        let mut step = self.drive(member, |engine, context| engine.handle(input, context));
+        let unread = self.unread(member);
+        let mut step = self.drive(member, |engine, context| {
+            engine.handle_before(input, &unread, context)
+        });
         let begun = self.drive(member, Engine::begin);
         step.transitions.extend(begun.transitions);
         step.effects.extend(begun.effects);

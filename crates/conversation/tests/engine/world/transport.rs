@@ -1,12 +1,44 @@
 //! Drives the test world: transmissions, deliveries, timers and Router restarts.
 
-use conclave_conversation::engine::{Delivered, Feed, Input, SendOutcome, Transmit};
+use conclave_conversation::engine::{Delivered, Feed, Input, SendOutcome, Transmit, Unread};
 use conclave_conversation::membership::Membership;
 
 use super::router::Ordered;
 use super::{Member, World};
 
+/// The envelopes that wait at a member's shell.
+pub(crate) struct Waiting(Vec<Delivered>);
+
+impl Unread for Waiting {
+    fn after(&self, reading: u64, position: u64) -> Option<Delivered> {
+        let is_next = |next: &&Delivered| next.reading == reading && next.position > position;
+        self.0.iter().find(is_next).cloned()
+    }
+}
+
 impl World {
+    /// The envelopes that a member's engine can see, and has not been given.
+    pub(crate) fn unread(&self, member: usize) -> Waiting {
+        let this = &self.members[member];
+        let waiting = self.router.log.iter().filter_map(|ordered| {
+            let (feed, reading) = *this.readers.get(&ordered.envelope.topic)?;
+            let is_unread =
+                ordered.instance == self.router.instance && ordered.position > *this.feeds.get(&feed)?;
+            is_unread.then(|| Delivered {
+                feed,
+                reading,
+                data: ordered.envelope.data.clone(),
+                position: ordered.position,
+                router_instance_id: ordered.instance,
+            })
+        });
+        Waiting(if this.sees_unread {
+            waiting.collect()
+        } else {
+            Vec::new()
+        })
+    }
+
     /// Restarts the Router as a new instance and reconnects all running members.
     pub(crate) fn restart_router(&mut self, number: u8) {
         self.router.restart(number);

@@ -1,0 +1,199 @@
+//! Tests an endpoint under its own load: one post to many contacts, and many posts to one (decision 0056).
+
+use conclave_conversation::engine::limits::PLACES_MAX;
+use conclave_conversation::engine::timing::{DELIVERY_WAIT_MS, PLACE_MS_MAX, RESEND_POSTPONED_MS_MAX};
+use conclave_conversation::engine::{RequestId, SendError};
+use conclave_conversation::membership::Membership;
+
+use super::bundles::proposing;
+use super::world::World;
+
+const CONTACTS: usize = PLACES_MAX + 4;
+
+/// Member 0 has begun a conversation with each other member.
+fn contacts() -> (World, Vec<Membership>) {
+    let mut world = World::new(1 + CONTACTS);
+    let pairs: Vec<_> = (1..=CONTACTS)
+        .map(|other| world.membership(&[0, other]))
+        .collect();
+    for pair in &pairs {
+        assert!(world.post(0, pair, "hello"));
+    }
+    world.run_out();
+    (world, pairs)
+}
+
+fn broadcast(world: &mut World, pairs: &[Membership]) -> Vec<RequestId> {
+    pairs.iter().map(|pair| world.send(0, pair, "news")).collect()
+}
+
+/// Lets one member publish and read until it is idle.
+fn work(world: &mut World, member: usize) {
+    while world.transmit_one(member) || world.deliver_one(member) {}
+}
+
+/// Lets time pass, and fires the timers. Nothing is published or read.
+fn idle(world: &mut World, duration_ms: u64) {
+    let until_ms = world.now_ms + duration_ms;
+    let is_due = |world: &World| {
+        let mut timers = world.members.iter().flat_map(|member| member.timers.values());
+        timers.any(|at_ms| *at_ms <= until_ms)
+    };
+    while is_due(world) {
+        world.next_timer();
+    }
+    world.now_ms = until_ms;
+}
+
+/// The positions in `pairs` of the conversations in which member 0 has a publish in flight.
+fn publishing(world: &World, pairs: &[Membership]) -> Vec<usize> {
+    let place = |id| {
+        pairs
+            .iter()
+            .position(|pair| pair.conversation_id() == id)
+            .unwrap()
+    };
+    let transmits = world.members[0].transmits.iter();
+    transmits
+        .map(|transmit| place(&transmit.conversation_id))
+        .collect()
+}
+
+#[test]
+fn a_broadcast_starts_few_proposals_and_the_oldest_waiting_one_follows_each_that_is_read_back() {
+    let (mut world, pairs) = contacts();
+    broadcast(&mut world, &pairs);
+    assert_eq!(publishing(&world, &pairs), Vec::from_iter(0..PLACES_MAX));
+    while world.transmit_one(0) {}
+    assert_eq!(publishing(&world, &pairs), [0; 0], "a receipt frees no place");
+    while world.members[0].transmits.is_empty() {
+        assert!(world.deliver_one(0));
+    }
+    assert_eq!(
+        publishing(&world, &pairs),
+        [0, PLACES_MAX],
+        "a signature, and the next proposal"
+    );
+}
+
+#[test]
+fn absent_members_hold_no_place() {
+    let (mut world, pairs) = contacts();
+    for absent in 1..CONTACTS {
+        world.crash(absent);
+    }
+    let requests = broadcast(&mut world, &pairs);
+    // No time passes.
+    world.settle();
+    assert!(world.members[0].sent[&requests[CONTACTS - 1]].is_ok());
+}
+
+#[test]
+fn a_proposal_that_is_not_read_back_loses_its_place() {
+    let (mut world, pairs) = contacts();
+    broadcast(&mut world, &pairs);
+    while world.transmit_one(0) {}
+    idle(&mut world, PLACE_MS_MAX);
+    assert_eq!(publishing(&world, &pairs), Vec::from_iter(PLACES_MAX..CONTACTS));
+}
+
+#[test]
+fn a_signature_for_another_members_post_needs_no_place() {
+    let (mut world, pairs) = contacts();
+    world.send(CONTACTS, &pairs[CONTACTS - 1], "I was first");
+    world.transmit_one(CONTACTS);
+    broadcast(&mut world, &pairs);
+    while world.deliver_one(0) {}
+    assert_eq!(publishing(&world, &pairs)[PLACES_MAX..], [CONTACTS - 1]);
+}
+
+#[test]
+fn contacts_that_share_a_slow_machine_get_no_resend() {
+    let (mut world, pairs) = contacts();
+    let requests = broadcast(&mut world, &pairs);
+    work(&mut world, 0);
+    for contact in 1..=CONTACTS {
+        idle(&mut world, 80);
+        work(&mut world, contact);
+        work(&mut world, 0);
+    }
+    world.run_out();
+    for (pair, request) in pairs.iter().zip(requests) {
+        assert!(world.members[0].sent[&request].is_ok());
+        assert_eq!(world.count(pair, "proposal"), 2, "the greeting and the news");
+    }
+}
+
+#[test]
+fn a_silent_router_ends_the_sends_that_wait_for_a_place_too() {
+    let (mut world, pairs) = contacts();
+    let requests = broadcast(&mut world, &pairs);
+    idle(&mut world, DELIVERY_WAIT_MS + PLACE_MS_MAX);
+    for request in requests {
+        let result = &world.members[0].sent[&request];
+        assert!(matches!(result, Err(SendError::DeliveryPending { .. })));
+    }
+}
+
+#[test]
+fn a_post_costs_the_same_number_of_verdicts_among_many_conversations() {
+    let (mut world, pairs) = contacts();
+    for author in [0, 1] {
+        let before = world.engine(0).work().verdicts;
+        assert!(world.post(author, &pairs[0], "more"));
+        assert_eq!(
+            world.engine(0).work().verdicts - before,
+            2,
+            "one when locked, one when certified"
+        );
+    }
+}
+
+#[test]
+fn unread_envelopes_postpone_a_resend_for_a_limited_time() {
+    let (mut world, _) = proposing(2);
+    world.members[0].sees_unread = true;
+    world.transmit_one(0);
+    idle(&mut world, RESEND_POSTPONED_MS_MAX - 1);
+    assert!(world.members[0].transmits.is_empty());
+    idle(&mut world, 1);
+    assert_eq!(world.members[0].transmits.len(), 1);
+}
+
+/// Sends many posts to one member. Every publish of the author takes a second, until `rounds` have passed.
+fn slowly(rounds: u64) -> (World, Vec<RequestId>) {
+    let mut world = World::new(2);
+    let pair = world.everyone();
+    let requests = (0..12).map(|_| world.send(0, &pair, "one of many")).collect();
+    for _ in 0..rounds {
+        idle(&mut world, 1_000);
+        world.transmit_one(0);
+        work(&mut world, 1);
+        while world.deliver_one(0) {}
+    }
+    (world, requests)
+}
+
+// CONV-H11
+#[test]
+fn a_send_behind_earlier_posts_keeps_waiting_while_the_router_confirms_publishes() {
+    let (mut world, requests) = slowly(DELIVERY_WAIT_MS / 1_000 + 2);
+    assert!(!world.members[0].sent.contains_key(&requests[11]));
+    world.settle();
+    assert!(
+        requests
+            .iter()
+            .all(|request| world.members[0].sent[request].is_ok())
+    );
+}
+
+// CONV-H11
+#[test]
+fn a_send_behind_earlier_posts_ends_ten_seconds_after_the_first_unconfirmed_publish() {
+    let (mut world, requests) = slowly(3);
+    idle(&mut world, DELIVERY_WAIT_MS - 1);
+    assert!(!world.members[0].sent.contains_key(&requests[11]));
+    idle(&mut world, 1);
+    let result = &world.members[0].sent[&requests[11]];
+    assert!(matches!(result, Err(SendError::DeliveryPending { .. })));
+}
