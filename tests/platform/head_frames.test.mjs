@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { groupId, groupMessage } from "../support/envelopes.mjs";
-import { frame, grpcStatus, parse, request } from "../support/raw.mjs";
+import { frame, grpcStatus, headFrame as head, parse, request } from "../support/raw.mjs";
 import { until } from "../support/until.mjs";
 import { decode, encode } from "../support/wire.mjs";
 
@@ -30,15 +30,6 @@ before(async () => {
 });
 after(() => deployment?.stop());
 
-const head = (fields) =>
-  frame(
-    Buffer.from(
-      Object.entries(fields)
-        .map(([name, value]) => `${name}:${value}\r\n`)
-        .join(""),
-    ),
-    0x40,
-  );
 const publish = (text = "hi") =>
   frame(Buffer.from(encode("xmtp.backend.v1.PublishRequest", { envelopes: [groupMessage(groupId(), text)] })));
 const post = (fields, { headers, body = publish() } = {}) =>
@@ -81,6 +72,7 @@ async function openSocket(t, messages, headers = {}) {
   };
   return {
     protocol: socket.protocol,
+    extensions: socket.extensions,
     frames,
     send,
     call,
@@ -109,6 +101,10 @@ for (const [where, call] of Object.entries(CARRIERS)) {
     }
   });
 }
+
+test("a socket is not compressed, although its client offers that", async (t) => {
+  assert.equal((await openSocket(t, [head(SIGNED_IN)])).extensions, "");
+});
 
 test("both ways of calling spend one rate limit, and a refusal stops the calls on a socket", async (t) => {
   const slow = { authorization: `Bearer ${SLOW_KEY}` };

@@ -28,6 +28,7 @@ export function startEmulator({ variables, state, bindings, testBuild = false, i
   const config = {
     name: SCRIPT,
     compatibilityDate: "2026-11-17",
+    compatibilityFlags: ["no_web_socket_compression"],
     manifest: {
       mainModule: "entry.js",
       modules: {

@@ -89,3 +89,12 @@ export function statusDetails(response) {
   const found = /^grpc-status-details-bin:([^\r]*)\r\n/m.exec(trailersOf(response) ?? "");
   return found && decode("google.rpc.Status", Buffer.from(found[1], "base64"));
 }
+
+/**
+ * A head frame with these fields.
+ * @param {Record<string, string | number>} fields
+ */
+export function headFrame(fields) {
+  const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
+  return frame(Buffer.from(lines.join("")), 0x40);
+}
