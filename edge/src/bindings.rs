@@ -1,6 +1,7 @@
 //! The JavaScript functions that are imported by hand. Everything else goes through the crate `worker`.
 //!
 //! `worker` 0.8.7 has no synchronous transactions, random numbers or signature checks, and cannot know our RPC method.
+//! It passes a socket's attachment through serde.
 //! The functions of `edge/js` replace its body streams and WebSocket events; the header of each file says why. They gain
 //! no measurable speed and only 2 KiB gzipped (docs/decisions/0001-worker-build.md).
 
@@ -30,6 +31,15 @@ extern "C" {
 
     #[wasm_bindgen(method, getter, catch, js_name = databaseSize)]
     pub(crate) fn database_size(this: &SqlStorage) -> Result<f64, JsValue>;
+
+    /// A WebSocket that a Durable Object has accepted.
+    pub(crate) type AcceptedSocket;
+
+    #[wasm_bindgen(method, catch, js_name = serializeAttachment)]
+    pub(crate) fn attach(this: &AcceptedSocket, attachment: Option<Uint8Array>) -> Result<(), JsValue>;
+
+    #[wasm_bindgen(method, catch, js_name = deserializeAttachment)]
+    pub(crate) fn attachment(this: &AcceptedSocket) -> Result<Option<Vec<u8>>, JsValue>;
 
     /// A stub of the class in `edge/js/object.js`.
     pub(crate) type ObjectStub;

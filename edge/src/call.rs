@@ -11,7 +11,7 @@ use conclave_limits::Caller;
 use conclave_operations::configuration::Settings;
 use conclave_operations::telemetry::Route;
 use conclave_proto::{Rpc as _, RpcKind, xmtp::backend::v1::configuration_service::GetConfiguration};
-use conclave_topiclog::{Backend, CallContext};
+use conclave_topiclog::{Backend, CallContext, ShardLinks};
 use worker::web_sys::Response;
 
 use crate::{
@@ -35,6 +35,8 @@ pub(crate) struct Call {
     pub(crate) recording: Recording,
     /// Known only by its address until [`Call::admit`] has checked the credential.
     pub(crate) caller: Caller,
+    /// The connections of the stream on whose WebSocket the call came.
+    pub(crate) links: Option<ShardLinks<WorkerPlatform>>,
     kind: Option<RpcKind>,
 }
 
@@ -45,6 +47,7 @@ impl Call {
             recording: Recording::begin(route, &head, environment::settings(&platform.env).ok()),
             kind: Backend::<WorkerPlatform>::kind(&path),
             caller: caller::anonymous(&head),
+            links: None,
             head,
             path,
             platform,
@@ -142,7 +145,10 @@ impl Call {
             Rc::make_mut(&mut configuration).auth.keys =
                 keys.ok_or_else(|| CredentialRefusal::NoKeys.status())?;
         }
-        let backend = self.platform.backend(&configuration);
+        let mut backend = self.platform.backend(&configuration);
+        if let Some(links) = &self.links {
+            backend = backend.publishing_over(links.clone());
+        }
         let context = self.context(accepted.timeout);
         let (message, memory) = self
             .read_message(body, accepted.encoding, &backend, &context)

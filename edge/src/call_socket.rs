@@ -5,6 +5,7 @@
 
 use std::{cell::RefCell, rc::Rc};
 
+use bytes::Bytes;
 use conclave_grpc_web::{
     Encoding, Status, Trailers,
     cors::{REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
@@ -18,7 +19,7 @@ use conclave_proto::{
     conclave::registry::v1::registry_service::Lookup,
     xmtp::backend::v1::{publish_service::Publish, subscription_service::Subscribe},
 };
-use conclave_topiclog::{CallContext, platform::Platform as _};
+use conclave_topiclog::{CallContext, ShardLinks, platform::Platform as _};
 use js_sys::{Promise, Uint8Array};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::future_to_promise;
@@ -53,6 +54,7 @@ pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> O
     let calls = SocketCalls {
         upgrade: upgrade.clone(),
         platform: platform.clone(),
+        links: None,
         budget: Rc::new(RefCell::new(CallBudget::new(settings.backend.socket_calls))),
     };
     let socket = CallSocket::new(SUBPROTOCOL, EARLY_BYTES_MAX);
@@ -70,7 +72,7 @@ pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> O
 }
 
 /// Admits the caller that the `first` message names, and starts its stream.
-async fn open_stream(socket: &CallSocket, first: &Uint8Array, calls: SocketCalls) -> Result<(), Status> {
+async fn open_stream(socket: &CallSocket, first: &Uint8Array, mut calls: SocketCalls) -> Result<(), Status> {
     let settings = environment::settings(&calls.platform.env)?;
     let (frame, _) = CallHead::split(&first.to_vec()).map_err(|error| Status::internal(error.to_string()))?;
     let mut call = calls.call(Subscribe::PATH, frame);
@@ -91,6 +93,7 @@ async fn open_stream(socket: &CallSocket, first: &Uint8Array, calls: SocketCalls
     let greeting = message(fields, &calls.budget.borrow(), &[]);
     let max_bytes = bytes_limit(settings.backend.limits.max_response_bytes);
     let source = BodySource::new(session, Encoding::Binary, max_bytes, call.recording);
+    calls.links = Some(requests.shard_links());
     socket.run(greeting, source.frame_by_frame(), requests, calls);
     Ok(())
 }
@@ -100,6 +103,8 @@ async fn open_stream(socket: &CallSocket, first: &Uint8Array, calls: SocketCalls
 pub struct SocketCalls {
     upgrade: Head,
     platform: WorkerPlatform,
+    /// The connections of the socket's stream, once it is open.
+    links: Option<ShardLinks<WorkerPlatform>>,
     budget: Rc<RefCell<CallBudget>>,
 }
 
@@ -108,20 +113,20 @@ impl SocketCalls {
     /// Starts a call, and resolves with the message that answers it. `is_congested` means that earlier messages are
     /// still unsent. Throws a text if the client has broken the socket's rules.
     pub fn answer(&self, bytes: &Uint8Array, is_congested: bool) -> Result<Promise, String> {
-        let (budget, length) = (Rc::clone(&self.budget), bytes.length());
+        let budget = Rc::clone(&self.budget);
         budget
             .borrow_mut()
-            .begin(length as usize)
+            .begin(bytes.length() as usize)
             .map_err(|error| error.to_string())?;
-        let start = bytes.subarray(0, HEAD_BYTES_MAX as u32).to_vec();
-        let (frame, frame_bytes) = CallHead::split(&start).map_err(|error| error.to_string())?;
+        let bytes = Bytes::from(bytes.to_vec());
+        let (frame, frame_bytes) = CallHead::split(&bytes).map_err(|error| error.to_string())?;
         let (id, path) = frame
             .socket_call()
             .and_then(|(id, path)| Some((id, CARRIED.into_iter().find(|carried| *carried == path)?)))
             .ok_or("a call on a WebSocket needs an id, and the path of Publish or Lookup")?;
         let memory = self.borrow_memory().filter(|_| !is_congested);
         let call = memory.is_some().then(|| self.call(path, frame));
-        let body = RequestBody::Arrived(bytes.subarray(frame_bytes as u32, length));
+        let body = RequestBody::Arrived(bytes.slice(frame_bytes..));
         Ok(future_to_promise(async move {
             let _memory = memory;
             let (is_ok, (mut fields, body)) = match call {
@@ -154,11 +159,10 @@ impl SocketCalls {
     }
 
     fn call(&self, path: &str, frame: CallHead) -> Call {
-        Call::new(
-            self.upgrade.with_frame(frame),
-            path.to_owned(),
-            self.platform.clone(),
-        )
+        let head = self.upgrade.with_frame(frame);
+        let mut call = Call::new(head, path.to_owned(), self.platform.clone());
+        call.links.clone_from(&self.links);
+        call
     }
 }
 

@@ -23,7 +23,7 @@ impl Call {
     /// Checks the request's origin, credential, agent and rate limit, in that order, and sets `self.caller`.
     pub(crate) async fn admit(&mut self, settings: &Settings) -> Result<(), Status> {
         let address = self.head.address();
-        let (url, origin) = (self.head.request().url(), self.head.header("origin"));
+        let (url, origin) = (self.head.url(), self.head.header("origin"));
         let arrival = Arrival {
             url: &url,
             origin: origin.as_deref(),

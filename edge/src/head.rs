@@ -3,6 +3,7 @@
 
 use std::{net::IpAddr, rc::Rc};
 
+use bytes::Bytes;
 use conclave_credentials::bearer;
 use conclave_grpc_web::{
     Encoding,
@@ -18,7 +19,9 @@ use worker::{Request, web_sys};
 
 use crate::{
     bindings::{self, Upload},
-    caller, environment,
+    caller,
+    carrier::Carrier,
+    environment,
     platform::WorkerPlatform,
     upload::RequestBody,
 };
@@ -29,7 +32,7 @@ pub(crate) const SUBPROTOCOL_HEADER: &str = "sec-websocket-protocol";
 #[derive(Clone)]
 pub(crate) struct Head {
     /// The call's own request, or the one that carries its frame.
-    request: Rc<Request>,
+    request: Rc<Carrier>,
     address: Option<IpAddr>,
     frame: Option<CallHead>,
 }
@@ -39,7 +42,7 @@ impl Head {
         // Cloudflare and the gateway overwrite this header.
         let address = bindings::header(&request, "cf-connecting-ip").and_then(|text| text.parse().ok());
         Self {
-            request: Rc::new(request),
+            request: Rc::new(Carrier::new(request)),
             address,
             frame: None,
         }
@@ -59,6 +62,11 @@ impl Head {
         self.request.inner()
     }
 
+    /// The URL of that request.
+    pub(crate) fn url(&self) -> String {
+        self.request.url()
+    }
+
     /// The client's address, if the platform reports it.
     pub(crate) fn address(&self) -> Option<IpAddr> {
         self.address
@@ -67,7 +75,7 @@ impl Head {
     /// The value of a header. `name` must be in lower case.
     pub(crate) fn header(&self, name: &str) -> Option<String> {
         let Some(frame) = &self.frame else {
-            return bindings::header(&self.request, name);
+            return self.request.header(name);
         };
         match name {
             "content-type" => Some(Encoding::Binary.content_type().to_owned()),
@@ -75,7 +83,7 @@ impl Head {
             // These describe the WebSocket, not a call on it.
             "upgrade" | SUBPROTOCOL_HEADER => None,
             // A header that a proxy has set must win.
-            _ => bindings::header(&self.request, name).or_else(|| {
+            _ => self.request.header(name).or_else(|| {
                 let found = frame.headers().find(|(framed, _)| *framed == name);
                 found.map(|(_, value)| value.to_owned())
             }),
@@ -116,7 +124,7 @@ impl Head {
             return match take_frame(&upload).await {
                 Some(frame) => (self.with_frame(frame), RequestBody::Upload(upload)),
                 // This stranger has had its time. Do not wait for the rest of its body.
-                None => (self, RequestBody::Arrived(Uint8Array::new_with_length(0))),
+                None => (self, RequestBody::Arrived(Bytes::new())),
             };
         }
         (self, RequestBody::Upload(upload))

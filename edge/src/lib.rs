@@ -3,7 +3,7 @@
 //! Start with [`router`], where every HTTP request arrives, or with [`object`], where every call to a Durable Object arrives.
 //!
 //! - [`call`] runs one RPC and [`response`] writes its response. [`duplex`] opens bidirectional streams.
-//! - [`head`] has the headers of a call, and [`upload`] reads its body. [`call_socket`] runs calls on a WebSocket.
+//! - [`head`] has the headers of a call, from its [`carrier`], and [`upload`] reads its body. [`call_socket`] runs calls on a WebSocket.
 //! - [`body`] produces the frames that a stream sends. [`requests`] takes the frames that it receives.
 //! - [`caller`] decides whether a caller is served. [`authentication`] checks its credential.
 //! - [`recording`] logs and counts requests. [`metrics`] serves the counts.
@@ -23,6 +23,7 @@ mod bucket;
 mod call;
 mod call_socket;
 mod caller;
+mod carrier;
 mod duplex;
 mod environment;
 #[cfg(feature = "test-panics")]

@@ -86,8 +86,10 @@ impl ObjectHost {
 
     /// A message arrived on a stream.
     pub async fn message(&self, socket: u64, message: Vec<u8>) {
-        if let Ok(host) = self.host() {
-            host.message(SocketId(socket), message.into()).await;
+        if let Ok(host) = self.host()
+            && let Some(status) = host.message(SocketId(socket), message.into()).await
+        {
+            self.log_failure(&status);
         }
     }
 

@@ -9,10 +9,12 @@ use std::{
 use conclave_limits::Pool;
 use conclave_topiclog::platform::{CallError, ObjectPlatform, SocketId};
 use js_sys::{Date, Uint8Array};
+use wasm_bindgen::JsCast as _;
 use wasm_bindgen_futures::spawn_local;
 use worker::{ScheduledTime, State, WebSocket, console_error};
 
 use crate::{
+    bindings::AcceptedSocket,
     bucket::Folder,
     platform::{Runtime, Scope, outcome_unknown},
     sql::Database,
@@ -63,6 +65,10 @@ impl ObjectScope {
             Entry::Occupied(entry) => Some(entry.get().clone()),
             Entry::Vacant(entry) => Some(entry.insert(self.find_socket(id)?).clone()),
         }
+    }
+
+    fn accepted_socket(&self, id: SocketId) -> Option<AcceptedSocket> {
+        Some(self.cached_socket(id)?.as_ref().clone().unchecked_into())
     }
 
     /// Stores the pending alarm time, unless an earlier one is stored.
@@ -135,7 +141,23 @@ impl ObjectPlatform for DurableObject {
     fn sockets(&self) -> Vec<SocketId> {
         let state = &self.scope.state;
         let id_of = |socket: &WebSocket| state.get_tags(socket).first()?.parse().ok().map(SocketId);
-        state.get_websockets().iter().filter_map(id_of).collect()
+        let mut cache = self.scope.sockets.borrow_mut();
+        let remember = |socket: WebSocket| id_of(&socket).inspect(|id| drop(cache.insert(*id, socket)));
+        state.get_websockets().into_iter().filter_map(remember).collect()
+    }
+
+    fn attach(&self, socket: SocketId, attachment: Option<&[u8]>) {
+        let Some(accepted) = self.scope.accepted_socket(socket) else {
+            return;
+        };
+        // With its old attachment, the stream could miss envelopes after a sleep.
+        if accepted.attach(attachment.map(Uint8Array::from)).is_err() {
+            self.close(socket, "its topics cannot be recorded");
+        }
+    }
+
+    fn attachment(&self, socket: SocketId) -> Option<Vec<u8>> {
+        self.scope.accepted_socket(socket)?.attachment().ok()?
     }
 
     fn close(&self, socket: SocketId, reason: &str) {

@@ -153,6 +153,15 @@ impl From<Bytes> for PassedResponse {
     }
 }
 
+impl From<PassedResponse> for Uint8Array {
+    fn from(response: PassedResponse) -> Self {
+        match response {
+            PassedResponse::Made(response) => response[..].into(),
+            PassedResponse::Received(response) => response,
+        }
+    }
+}
+
 impl Passed for PassedResponse {
     fn length(&self) -> usize {
         match self {

@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 
 use conclave_grpc_web::{Encoding, Frame, FrameDecoder, FrameError, Status, frame};
-use conclave_topiclog::Requests;
+use conclave_topiclog::{Requests, ShardLinks};
 use js_sys::Uint8Array;
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -35,6 +35,10 @@ impl RequestSink {
             max_request_bytes,
             received,
         }
+    }
+
+    pub(crate) fn shard_links(&self) -> ShardLinks<WorkerPlatform> {
+        self.requests.shard_links()
     }
 
     fn take(&self, frame: Result<Frame, FrameError>) {

@@ -1,12 +1,13 @@
 //! Builds responses, and records their size and status.
 
+use bytes::Bytes;
 use conclave_grpc_web::{
     Code, Encoding, Status, Trailers,
     cors::{EXPOSED_HEADERS, NOW_HEADER, REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
     server::{self, RESPONSE_HTTP_STATUS},
 };
 use conclave_limits::Lease;
-use conclave_topiclog::{Reply, TRANSPORT_CEILING_BYTES};
+use conclave_topiclog::{Reply, TRANSPORT_CEILING_BYTES, platform::Passed};
 use js_sys::Uint8Array;
 use wasm_bindgen::prelude::wasm_bindgen;
 use worker::{
@@ -36,7 +37,7 @@ pub(crate) struct WholeResponse {
     code: Code,
     http_status: u16,
     fields: Vec<(String, String)>,
-    parts: Vec<Uint8Array>,
+    parts: Vec<PassedResponse>,
     /// The memory lease of a large response, held until it is sent.
     memory: Option<Lease>,
 }
@@ -48,9 +49,10 @@ impl WholeResponse {
 
     pub(crate) fn into_http(self) -> Response {
         let headers = to_headers(&self.fields);
+        let parts = self.parts.into_iter().map(Uint8Array::from).collect();
         match self.memory {
-            Some(memory) => large_response(headers, self.parts, ResponseMemory { _lease: memory }),
-            None => whole_response(self.http_status, headers, self.parts),
+            Some(memory) => large_response(headers, parts, ResponseMemory { _lease: memory }),
+            None => whole_response(self.http_status, headers, parts),
         }
     }
 
@@ -62,7 +64,8 @@ impl WholeResponse {
                 exposed.push(name, value);
             }
         }
-        (exposed, self.parts.iter().flat_map(Uint8Array::to_vec).collect())
+        let parts: Vec<Bytes> = self.parts.into_iter().map(PassedResponse::into_bytes).collect();
+        (exposed, parts.concat())
     }
 }
 
@@ -114,11 +117,15 @@ impl Call {
             PassedResponse::Received(message) if encoding == Encoding::Binary => {
                 let (before, after) = server::unary_response_around(message.length() as usize, max_bytes)
                     .map_err(server::MessageTooLong::out_of_range)?;
-                Ok(vec![before[..].into(), message, after[..].into()])
+                Ok(vec![
+                    before.into(),
+                    PassedResponse::Received(message),
+                    after.into(),
+                ])
             }
             message => {
                 let body = server::unary_response(encoding, &Ok(message.into_bytes()), max_bytes);
-                Ok(vec![body[..].into()])
+                Ok(vec![PassedResponse::Made(body)])
             }
         });
         let instance = reply.router_instance.as_deref();
@@ -151,7 +158,7 @@ impl Call {
         let mut parts = Vec::new();
         match &trailers {
             Some(trailers) => fields.extend(trailers.iter()),
-            None => parts.push(server::error_response(encoding, status)[..].into()),
+            None => parts.push(server::error_response(encoding, status).into()),
         }
         self.respond(status.code, self.fields(&fields, instance), parts)
     }
@@ -170,7 +177,12 @@ impl Call {
         self.head.header("cf-ray").is_some() && self.head.header("x-grpc-web").is_none()
     }
 
-    fn respond(&self, code: Code, fields: Vec<(String, String)>, parts: Vec<Uint8Array>) -> WholeResponse {
+    fn respond(
+        &self,
+        code: Code,
+        fields: Vec<(String, String)>,
+        parts: Vec<PassedResponse>,
+    ) -> WholeResponse {
         self.recording.ended(code);
         self.recording.sent(length_of(&parts));
         WholeResponse {
@@ -183,6 +195,6 @@ impl Call {
     }
 }
 
-fn length_of(parts: &[Uint8Array]) -> usize {
-    parts.iter().map(|part| part.length() as usize).sum()
+fn length_of(parts: &[PassedResponse]) -> usize {
+    parts.iter().map(Passed::length).sum()
 }

@@ -27,14 +27,14 @@ pub(crate) enum RequestBody {
     /// The body of an HTTP request, which may still be on its way.
     Upload(Upload),
     /// Bytes that are all here, such as a message on a WebSocket.
-    Arrived(Uint8Array),
+    Arrived(Bytes),
 }
 
 impl RequestBody {
     /// The length in bytes that the request or its first frame declares.
     async fn declared_length(&self, encoding: Encoding) -> Result<Option<f64>, Status> {
         match self {
-            Self::Arrived(bytes) => Ok(Some(bytes.length().into())),
+            Self::Arrived(bytes) => Ok(Some(bytes.len() as f64)),
             Self::Upload(upload) => match (upload.length(), encoding) {
                 (None, Encoding::Binary) => Ok(arrived(upload.frame_length().await)?.as_f64()),
                 (length, _) => Ok(length),

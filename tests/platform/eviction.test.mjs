@@ -1,13 +1,17 @@
 // Tests that evicting idle objects changes no stored or delivered data, and that streams continue.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { after, before, describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { SCRIPT, addressOf, startEmulator } from "../support/emulator.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
+import { frame, headFrame, parse } from "../support/raw.mjs";
 import { TRANSPORTS } from "../support/subscriber.mjs";
+import { until } from "../support/until.mjs";
+import { decode, encode } from "../support/wire.mjs";
 
 const SHARDS = 4;
 
@@ -99,6 +103,39 @@ describe("eviction", () => {
     }
     leaving.abort();
     assert.deepEqual(received.toSorted(), expected.toSorted());
+  });
+
+  // API-222, API-254
+  test("of a shard does not disturb the publishes on an endpoint's WebSocket", async (t) => {
+    const path = "/xmtp.backend.v1.SubscriptionService/Subscribe";
+    const socket = new WebSocket(url.replace("http", "ws") + path, ["conclave.calls"]);
+    t.after(() => socket.close());
+    const [answers, frames] = [[], []];
+    socket.binaryType = "arraybuffer";
+    socket.onmessage = ({ data }) => {
+      const bytes = Buffer.from(data);
+      if (bytes[0] === 0x40) answers.push(bytes.subarray(5 + bytes.readUInt32BE(1)));
+      else frames.push(decode("xmtp.backend.v1.SubscribeResponse", bytes.subarray(5)).response);
+    };
+    const framed = (type, value) => frame(Buffer.from(encode(`xmtp.backend.v1.${type}`, value)));
+    const group = envelopes.groupId();
+    await once(socket, "open");
+    socket.send(headFrame({}));
+    const value = { id: 1n, adds: [{ topic: envelopes.groupTopic(group) }] };
+    socket.send(framed("SubscribeRequest", { request: { case: "update", value } }));
+    await until("the update", () => frames.some((response) => response.case === "applied"));
+    for (const id of [1, 2, 3]) {
+      await evictAll("hibernate");
+      const request = framed("PublishRequest", { envelopes: [envelopes.groupMessage(group, `${id}`)] });
+      socket.send(Buffer.concat([headFrame({ id, path: "/xmtp.backend.v1.PublishService/Publish" }), request]));
+      const [response] = parse(await until("the answer", () => answers[id])).messages;
+      assert.deepEqual(decode("xmtp.backend.v1.PublishResponse", new Uint8Array(response)).envelopeMetas, [
+        await publish(group, `${id}`),
+      ]);
+      const delivered = () => frames.flatMap((one) => one.value.envelopes ?? []).map(envelopes.textOf);
+      await until("the envelope", () => delivered().length >= id);
+      assert.deepEqual(delivered(), ["1", "2", "3"].slice(0, id));
+    }
   });
 
   // API-252, API-254

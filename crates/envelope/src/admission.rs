@@ -188,6 +188,8 @@ fn derive_group_message(message: &GroupMessage, editions: Editions) -> Result<De
         is_commit_or_proposal,
         retention: if is_commit_or_proposal {
             Retention::Exempt
+        } else if framing.lacks_sender {
+            Retention::Conversation
         } else {
             Retention::GroupMessage
         },

@@ -16,7 +16,8 @@ fn private_message(group_id: &[u8], content_type: u8, ciphertext: &[u8]) -> Byte
     let length = |bytes: &[u8]| u8::try_from(bytes.len()).expect("short");
     let mut data = vec![0, 1, 0, 2, length(group_id)];
     data.extend(group_id);
-    data.extend([0, 0, 0, 0, 0, 0, 0, 0, content_type, 0, 0, length(ciphertext)]);
+    data.extend([0, 0, 0, 0, 0, 0, 0, 0, content_type, 0]);
+    data.extend([1, b's', length(ciphertext)]);
     data.extend(ciphertext);
     data.into()
 }

@@ -247,6 +247,9 @@ pub(crate) fn entry_overhead(envelope_bytes: u64) -> u64 {
 pub struct RetentionSeconds {
     /// Group messages that are neither commit nor proposal.
     pub group_message: u64,
+    /// The group messages of certified conversations, whose members keep the history themselves. `None`: as other group
+    /// messages.
+    pub conversation: Option<u64>,
     /// Welcomes.
     pub welcome: u64,
     /// Key packages.
@@ -257,6 +260,7 @@ impl Default for RetentionSeconds {
     fn default() -> RetentionSeconds {
         RetentionSeconds {
             group_message: DEFAULT_RETENTION_SECONDS,
+            conversation: None,
             welcome: DEFAULT_RETENTION_SECONDS,
             key_package: DEFAULT_RETENTION_SECONDS,
         }
@@ -291,6 +295,11 @@ impl RetentionSeconds {
                 self.group_message,
                 Retention::GroupMessage,
             ),
+            (
+                "conversation_seconds",
+                self.conversation_seconds(),
+                Retention::Conversation,
+            ),
             ("welcome_seconds", self.welcome, Retention::Welcome),
             ("key_package_seconds", self.key_package, Retention::KeyPackage),
         ];
@@ -320,6 +329,7 @@ impl RetentionSeconds {
         let seconds = match class {
             Retention::Exempt => return Ok(0),
             Retention::GroupMessage => self.group_message,
+            Retention::Conversation => self.conversation_seconds(),
             Retention::Welcome => self.welcome,
             Retention::KeyPackage => self.key_package,
         };
@@ -328,6 +338,10 @@ impl RetentionSeconds {
             .and_then(|nanos| server_ns.checked_add(nanos))
             .filter(|expiry| *expiry <= i64::MAX as u64)
             .ok_or(ExpiryOverflow)
+    }
+
+    fn conversation_seconds(&self) -> u64 {
+        self.conversation.unwrap_or(self.group_message)
     }
 }
 

@@ -133,12 +133,14 @@ fn counts_that_bound_each_other_agree() {
 fn an_expiry_is_the_time_of_storing_and_the_retention_of_the_class() {
     let retention = RetentionSeconds {
         group_message: 1,
+        conversation: None,
         welcome: 2,
         key_package: 3,
     };
     for (class, expiry) in [
         (Retention::Exempt, 0),
         (Retention::GroupMessage, 1_000_000_005),
+        (Retention::Conversation, 1_000_000_005),
         (Retention::Welcome, 2_000_000_005),
         (Retention::KeyPackage, 3_000_000_005),
     ] {

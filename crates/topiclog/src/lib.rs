@@ -56,7 +56,7 @@ pub use conclave_envelope::limits::TRANSPORT_CEILING_BYTES;
 pub use configuration::Configuration;
 pub use isolate::Isolate;
 pub use sequencer::Sequencer;
-pub use session::{Requests, StreamSession};
+pub use session::{Requests, ShardLinks, StreamSession};
 pub use shard::Shard;
 
 /// The version of this build, as published.

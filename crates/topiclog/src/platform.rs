@@ -251,6 +251,12 @@ pub trait ObjectPlatform: Platform {
     /// Lists this object's open streams, including those accepted before it hibernated.
     fn sockets(&self) -> Vec<SocketId>;
 
+    /// Replaces a stream's attachment: at most 2,000 bytes that last as long as the stream, even if the object hibernates.
+    fn attach(&self, socket: SocketId, attachment: Option<&[u8]>);
+
+    /// Returns a stream's attachment, if it has one.
+    fn attachment(&self, socket: SocketId) -> Option<Vec<u8>>;
+
     /// Closes a stream. `reason` is for the peer's log.
     fn close(&self, socket: SocketId, reason: &str);
 }

@@ -673,7 +673,7 @@ pub struct ReportRequest {
 
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ToShard {
-    #[prost(oneof = "to_shard::Message", tags = "1, 2")]
+    #[prost(oneof = "to_shard::Message", tags = "1, 2, 3")]
     pub message: ::core::option::Option<to_shard::Message>,
 }
 /// Nested message and enum types in `ToShard`.
@@ -711,17 +711,28 @@ pub mod to_shard {
         #[prost(string, tag = "6")]
         pub reader: ::prost::alloc::string::String,
     }
+    /// Calls the method "store" for the stream's client. Answered by Stored, in any order.
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct Store {
+        #[prost(uint64, tag = "1")]
+        pub id: u64,
+        /// The method's request.
+        #[prost(bytes = "bytes", tag = "2")]
+        pub request: ::prost::bytes::Bytes,
+    }
     #[derive(Clone, PartialEq, ::prost::Oneof)]
     pub enum Message {
         #[prost(message, tag = "1")]
         Register(Register),
         #[prost(message, tag = "2")]
         Read(Read),
+        #[prost(message, tag = "3")]
+        Store(Store),
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct FromShard {
-    #[prost(oneof = "from_shard::Message", tags = "1, 2, 3, 4, 5")]
+    #[prost(oneof = "from_shard::Message", tags = "1, 2, 3, 4, 5, 6")]
     pub message: ::core::option::Option<from_shard::Message>,
 }
 /// Nested message and enum types in `FromShard`.
@@ -773,6 +784,14 @@ pub mod from_shard {
     #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
     pub struct Reintroduce {
     }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct Stored {
+        #[prost(uint64, tag = "1")]
+        pub id: u64,
+        /// An encoded Answer, as a call returns it.
+        #[prost(bytes = "bytes", tag = "2")]
+        pub answer: ::prost::bytes::Bytes,
+    }
     #[derive(Clone, PartialEq, ::prost::Oneof)]
     pub enum Message {
         #[prost(message, tag = "1")]
@@ -785,6 +804,8 @@ pub mod from_shard {
         Reintroduce(Reintroduce),
         #[prost(message, tag = "5")]
         Failure(super::Failure),
+        #[prost(message, tag = "6")]
+        Stored(Stored),
     }
 }
 /// The answer to the Registry's method "access". Each isolate caches it.
@@ -807,6 +828,8 @@ pub enum Retention {
     GroupMessage = 1,
     Welcome = 2,
     KeyPackage = 3,
+    /// A group message of a certified conversation.
+    Conversation = 4,
 }
 impl Retention {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -819,6 +842,7 @@ impl Retention {
             Self::GroupMessage => "RETENTION_GROUP_MESSAGE",
             Self::Welcome => "RETENTION_WELCOME",
             Self::KeyPackage => "RETENTION_KEY_PACKAGE",
+            Self::Conversation => "RETENTION_CONVERSATION",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -828,6 +852,7 @@ impl Retention {
             "RETENTION_GROUP_MESSAGE" => Some(Self::GroupMessage),
             "RETENTION_WELCOME" => Some(Self::Welcome),
             "RETENTION_KEY_PACKAGE" => Some(Self::KeyPackage),
+            "RETENTION_CONVERSATION" => Some(Self::Conversation),
             _ => None,
         }
     }

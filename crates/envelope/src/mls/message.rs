@@ -37,6 +37,8 @@ pub struct Framing<'a> {
     pub group_id: &'a [u8],
     /// What the message carries.
     pub content_type: ContentType,
+    /// Whether it is a PrivateMessage without sender data. MLS never makes one, but a certified conversation always does.
+    pub lacks_sender: bool,
     /// The length of the MLSMessage in bytes, without any trailing bytes.
     pub length: usize,
 }
@@ -53,30 +55,30 @@ impl<'a> Framing<'a> {
             return Err(here.malformed("a version other than MLS 1.0"));
         }
         let here = reader.clone();
-        let (group_id, content_type) = match reader.u16()? {
-            WIRE_FORMAT_PUBLIC_MESSAGE => public_message(&mut reader)?,
-            WIRE_FORMAT_PRIVATE_MESSAGE => private_message(&mut reader)?,
-            _ => return Err(here.malformed("a wire format that is no group message")),
-        };
-        Ok(Framing {
-            group_id,
-            content_type,
-            length: reader.offset(),
-        })
+        match reader.u16()? {
+            WIRE_FORMAT_PUBLIC_MESSAGE => public_message(&mut reader),
+            WIRE_FORMAT_PRIVATE_MESSAGE => private_message(&mut reader),
+            _ => Err(here.malformed("a wire format that is no group message")),
+        }
     }
 }
 
-fn private_message<'a>(reader: &mut Reader<'a>) -> Result<(&'a [u8], ContentType), Malformed> {
+fn private_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, Malformed> {
     let group_id = reader.vec()?;
     let _epoch = reader.u64()?;
     let content_type = content_type(reader)?;
     let _authenticated_data = reader.vec()?;
-    let _encrypted_sender_data = reader.vec()?;
+    let encrypted_sender_data = reader.vec()?;
     let _ciphertext = reader.vec()?;
-    Ok((group_id, content_type))
+    Ok(Framing {
+        group_id,
+        content_type,
+        lacks_sender: encrypted_sender_data.is_empty(),
+        length: reader.offset(),
+    })
 }
 
-fn public_message<'a>(reader: &mut Reader<'a>) -> Result<(&'a [u8], ContentType), Malformed> {
+fn public_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, Malformed> {
     let group_id = reader.vec()?;
     let _epoch = reader.u64()?;
     let sender_type = sender_type(reader)?;
@@ -97,7 +99,12 @@ fn public_message<'a>(reader: &mut Reader<'a>) -> Result<(&'a [u8], ContentType)
     if sender_type == SenderType::Member {
         let _membership_tag = reader.vec()?;
     }
-    Ok((group_id, content_type))
+    Ok(Framing {
+        group_id,
+        content_type,
+        lacks_sender: false,
+        length: reader.offset(),
+    })
 }
 
 fn content_type(reader: &mut Reader<'_>) -> Result<ContentType, Malformed> {

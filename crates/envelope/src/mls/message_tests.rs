@@ -29,12 +29,8 @@ fn with_commit(commit: &str) -> Vec<u8> {
 fn assert_is_whole(bytes: &[u8], content_type: ContentType) {
     let framing = Framing::parse(bytes).unwrap_or_else(|error| panic!("{error}: {}", hex::encode(bytes)));
     assert_eq!(
-        framing,
-        Framing {
-            group_id: &[0x11; 16],
-            content_type,
-            length: bytes.len()
-        }
+        (framing.group_id, framing.content_type, framing.length),
+        (&[0x11; 16][..], content_type, bytes.len())
     );
     for length in 0..bytes.len() {
         assert!(

@@ -127,6 +127,12 @@ const NAMED: &[(&str, Set)] = &[
             parse::integer(value),
         )
     }),
+    ("RETENTION_CONVERSATION_SECONDS", |builder, value| {
+        set(
+            &mut builder.backend.retention.conversation,
+            parse::integer(value).map(Some),
+        )
+    }),
     ("RETENTION_WELCOME_SECONDS", |builder, value| {
         set(&mut builder.backend.retention.welcome, parse::integer(value))
     }),

@@ -59,6 +59,7 @@ impl<P: Platform> Backend<P> {
 
     /// Reads the Registry's keys and the suspended callers now, so that a change applies to this process at once.
     pub async fn refresh_access_list(&self) {
+        self.callers().borrow_mut().signer.clear();
         if let Some(read) = self.read_access_list(0) {
             read.await;
         }
@@ -85,7 +86,7 @@ impl<P: Platform> Backend<P> {
         Meter::new(self.callers(), caller, move || platform.now_ns())
     }
 
-    fn callers(&self) -> &Rc<RefCell<Callers>> {
+    pub(super) fn callers(&self) -> &Rc<RefCell<Callers>> {
         self.isolate.callers(&self.configuration)
     }
 

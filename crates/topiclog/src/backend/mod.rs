@@ -7,7 +7,7 @@
 //! - [`inboxes`]: serves GetInboxIds;
 //! - `wallets`: VerifySmartContractWalletSignatures;
 //! - [`notification`]: push and attachments, which are not supported;
-//! - [`registry`]: adds the caller to requests for the Registry;
+//! - [`registry`]: adds the caller to requests for the Registry, and caches GetSigner;
 //! - `operator`: the operator's commands;
 //! - [`health`]: the health protocol;
 //! - `shares`: shares memory and chain nodes between callers;
@@ -52,7 +52,7 @@ use crate::{
     moved,
     platform::{ObjectName, Passed as _, Platform},
     routing::Routing,
-    session::{Requests, StreamSession},
+    session::{Requests, ShardLinks, StreamSession},
 };
 use routes::Route;
 
@@ -106,6 +106,7 @@ pub struct Backend<P: Platform> {
     was_moved: Cell<bool>,
     /// The Router instance from the latest answer, for responses that do not call an object.
     router_instance: Rc<RefCell<Option<String>>>,
+    links: Option<ShardLinks<P>>,
 }
 
 impl<P: Platform> Backend<P> {
@@ -126,6 +127,16 @@ impl<P: Platform> Backend<P> {
             routing,
             was_moved: Cell::new(false),
             router_instance: Rc::default(),
+            links: None,
+        }
+    }
+
+    /// Returns a backend that sends a publish on one of `links` where it can, which costs less than a call.
+    #[must_use]
+    pub fn publishing_over(&self, links: ShardLinks<P>) -> Self {
+        Self {
+            links: Some(links),
+            ..self.routed_by(self.shard_count())
         }
     }
 
@@ -254,6 +265,7 @@ impl<P: Platform> Backend<P> {
                 Err(Status::permission_denied("GetStatus needs the operator's token"))
             }
             Some(Route::GetStatus) => self.ask_sequencer("status", context).await,
+            Some(Route::GetSigner) => self.get_signer(message, context).await,
             Some(Route::Registry) => self
                 .call(
                     ObjectName::Registry,

@@ -14,6 +14,7 @@ use prost::Message as _;
 
 use super::{Backend, CallContext, decode_message, invitations, publish_cost, validation::Rejection};
 use crate::{
+    answer,
     budgets::payers,
     meta, moved,
     placement::Placement,
@@ -80,8 +81,21 @@ impl<P: Platform> Backend<P> {
         // With room for the count, so that adding it does not copy megabytes.
         let mut encoded = Vec::with_capacity(request.encoded_len() + moved::COUNT_BYTES_MAX);
         request.encode_raw(&mut encoded);
-        let home = ObjectName::Shard(Placement::of(request, &self.routing).home());
-        self.call(home, "store", encoded, context).await
+        moved::name_count(&mut encoded, &self.routing);
+        let home = Placement::of(request, &self.routing).home();
+        let deadline_ms = self.call_deadline_ms(context);
+        let sent = match &self.links {
+            Some(links) => links.store(home, encoded, deadline_ms),
+            None => Err(encoded),
+        };
+        let answered = match sent {
+            Ok(answered) => answered.await,
+            Err(unsent) => {
+                let home = ObjectName::Shard(home);
+                self.platform.call(home, "store", unsent, deadline_ms).await
+            }
+        };
+        self.heard(answer::decode(answered?))
     }
 
     /// Returns the error with the lowest index: `failure`, unless an earlier envelope fails validation (API-223). An

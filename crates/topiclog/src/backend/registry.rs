@@ -1,15 +1,38 @@
-//! Builds the requests for the Registry object.
+//! Builds the requests for the Registry object, and answers GetSigner from a cache.
 
 use bytes::Bytes;
+use conclave_grpc_web::Status;
 use conclave_limits::Caller;
 use conclave_proto::{
     Rpc as _,
     conclave::{
         internal::v1::{RegisterCall, register_call::Claim},
-        registry::v1::registry_service::Register,
+        registry::v1::registry_service::{GetSigner, Register},
     },
 };
 use prost::Message as _;
+
+use super::{Backend, CallContext};
+use crate::platform::{ObjectName, Platform};
+
+impl<P: Platform> Backend<P> {
+    pub(super) async fn get_signer(&self, request: Bytes, context: &CallContext) -> Result<Vec<u8>, Status> {
+        // A valid request is empty. The Registry judges all others.
+        let is_plain = request.is_empty();
+        let cached = self.callers().borrow().signer.get(self.platform.now_ns());
+        let miss = match cached {
+            Ok(response) if is_plain => return Ok(response.into()),
+            cached => cached.err().filter(|_| is_plain),
+        };
+        let response = self
+            .call(ObjectName::Registry, GetSigner::PATH, request.into(), context)
+            .await?;
+        if let Some(miss) = miss {
+            self.callers().borrow_mut().signer.keep(&miss, response.clone());
+        }
+        Ok(response.into())
+    }
+}
 
 /// Adds the caller to a registration. Other requests stay unchanged.
 pub(super) fn request(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {

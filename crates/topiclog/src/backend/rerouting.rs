@@ -48,6 +48,7 @@ impl<P: Platform> Backend<P> {
             routing: Routing::initial(shard_count),
             was_moved: Cell::new(false),
             router_instance: Rc::clone(&self.router_instance),
+            links: self.links.clone(),
         }
     }
 

@@ -30,6 +30,7 @@ pub(super) enum Route {
     HealthWatch,
     GetInstance,
     GetStatus,
+    GetSigner,
     Registry,
     Timestamp,
 }
@@ -66,7 +67,7 @@ const SERVED: [Served; 22] = [
     served::<health::Watch>(Route::HealthWatch),
     served::<router_service::GetInstance>(Route::GetInstance),
     served::<operator_service::GetStatus>(Route::GetStatus),
-    served::<registry_service::GetSigner>(Route::Registry),
+    served::<registry_service::GetSigner>(Route::GetSigner),
     served::<registry_service::Register>(Route::Registry),
     served::<registry_service::Lookup>(Route::Registry),
     served::<registry_service::List>(Route::Registry),
@@ -96,7 +97,7 @@ pub(super) fn short_request_bytes(path: &str) -> Option<u64> {
     match find(path)? {
         Route::HealthCheck | Route::HealthList | Route::HealthWatch => Some(64),
         Route::GetConfiguration | Route::GetInstance | Route::GetStatus => Some(1_024),
-        Route::Registry | Route::Timestamp => Some(4_096),
+        Route::GetSigner | Route::Registry | Route::Timestamp => Some(4_096),
         _ => None,
     }
 }

@@ -3,12 +3,14 @@
 //! - `meter`: charges one caller, and checks which topics it may read;
 //! - `proofs`: caches verified agent proofs;
 //! - `health_checks`: keeps a flood of health checks away from the objects;
-//! - `access`: caches the Registry's keys and the suspended callers.
+//! - `access`: caches the Registry's keys and the suspended callers;
+//! - `signer`: caches the answer to GetSigner.
 
 mod access;
 mod health_checks;
 mod meter;
 mod proofs;
+mod signer;
 
 use conclave_limits::Limiter;
 
@@ -22,6 +24,7 @@ pub(crate) struct Callers {
     pub(crate) proofs: proofs::ProofCache,
     pub(crate) health: health_checks::HealthChecks,
     pub(crate) access: access::AccessCache,
+    pub(crate) signer: signer::SignerCache,
 }
 
 impl Callers {
@@ -31,6 +34,7 @@ impl Callers {
             proofs: proofs::ProofCache::default(),
             health: health_checks::HealthChecks::default(),
             access: access::AccessCache::default(),
+            signer: signer::SignerCache::default(),
         }
     }
 }

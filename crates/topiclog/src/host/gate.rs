@@ -225,6 +225,14 @@ impl<P: ObjectPlatform> ObjectPlatform for Gate<P> {
         self.platform.sockets()
     }
 
+    fn attach(&self, socket: SocketId, attachment: Option<&[u8]>) {
+        self.platform.attach(socket, attachment);
+    }
+
+    fn attachment(&self, socket: SocketId) -> Option<Vec<u8>> {
+        self.platform.attachment(socket)
+    }
+
     fn close(&self, socket: SocketId, reason: &str) {
         self.platform.close(socket, reason);
     }

@@ -124,19 +124,23 @@ impl<P: ObjectPlatform> Host<P> {
         }
     }
 
-    /// Handles a message from a stream. Closes the stream if the shard cannot serve it.
-    pub async fn message(&self, socket: SocketId, message: Bytes) {
+    /// Handles a message from a stream. Closes the stream if the shard cannot serve it. Returns the failure of a publish,
+    /// for the log.
+    ///
+    /// A publish can take long, so the platform must not wait for one message before it delivers the next.
+    pub async fn message(&self, socket: SocketId, message: Bytes) -> Option<Status> {
         if let Ok(running) = self.running()
             && let Program::Shard(shard) = &running.program
         {
             let bytes = message.len();
             let work = pin!(Rc::clone(shard).message(socket, message));
-            if running.gate.serve(bytes, work).await.is_ok() {
-                return;
+            if let Ok(failure) = running.gate.serve(bytes, work).await {
+                return failure;
             }
         }
         self.closed(socket);
         self.platform.close(socket, "the shard is not available");
+        None
     }
 
     /// Removes a stream that has ended.

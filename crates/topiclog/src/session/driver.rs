@@ -6,6 +6,7 @@
 //! polled again.
 
 mod requests;
+mod shard_links;
 
 use std::{
     cell::RefCell,
@@ -35,6 +36,7 @@ use crate::{
     routing::Routing,
 };
 pub use requests::Requests;
+pub use shard_links::ShardLinks;
 
 /// Maximum concurrent connection attempts. In production only six requests can wait for response headers.
 const CONNECT_WAVE: usize = 6;
@@ -210,7 +212,7 @@ impl<P: Platform> Drop for Driver<P> {
             shared.is_over = true;
             shared.session.forget_frames();
             let wakers = [shared.task.take(), shared.requests.take()];
-            (std::mem::take(&mut shared.links), wakers)
+            (shared.take_links(), wakers)
         };
         drop(links);
         wakers.iter().flatten().for_each(Waker::wake_by_ref);
@@ -271,6 +273,12 @@ impl<P: Platform> Shared<P> {
         self.failure = Some(failure);
         self.is_over = true;
         self.session.retire();
+        self.take_links()
+    }
+
+    /// Returns the connections for the caller to drop. The publishes that wait on them fail with an unknown outcome.
+    fn take_links(&mut self) -> Vec<Link<P::Upstream>> {
+        self.session.stores.abandon();
         std::mem::take(&mut self.links)
     }
 
@@ -403,7 +411,7 @@ async fn run<P: Platform>(shared: Rc<RefCell<Shared<P>>>, mut timers: Timers) {
                 }
                 if state.session.is_finished() {
                     state.is_over = true;
-                    left = std::mem::take(&mut state.links);
+                    left = state.take_links();
                 }
             }
             Err(failure) => left = state.fail(failure),

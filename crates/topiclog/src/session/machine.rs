@@ -29,6 +29,7 @@ use super::{
     outbox::Outbox,
     output::{Kind, Output},
     registrations::Registrations,
+    stores::Stores,
     updates::{Answer, Updates, Waiting},
 };
 use crate::{Configuration, answer, moved, routing::Routing};
@@ -52,6 +53,7 @@ pub(super) struct Session {
     pub(super) output: Output,
     pub(super) memory: Memory,
     pub(super) outbox: Outbox,
+    pub(super) stores: Stores,
     /// Shards to connect to, in the order of their places.
     pub(super) connects: Vec<u32>,
     pub(super) read: Option<PendingRead>,
@@ -84,6 +86,7 @@ impl Session {
             ),
             memory: Memory::default(),
             outbox: Outbox::default(),
+            stores: Stores::default(),
             connects: Vec::new(),
             read: None,
             last_read: 0,
@@ -213,6 +216,7 @@ impl Session {
             }
             Incoming::Push(push) => self.take_push(push)?,
             Incoming::Reintroduce(_) => self.reintroduce(place),
+            Incoming::Stored(stored) => self.stores.answer(stored.id, stored.answer),
             Incoming::Failure(failure) => return Err(answer::from_failure(failure)),
         }
         self.plan_reads();

@@ -7,6 +7,7 @@
 //! - `charges`: applies the caller's rate limits;
 //! - `memory`, `slots`: count the session's memory, and store its topics compactly;
 //! - `outbox`: queues messages to the shards, with pauses for other calls;
+//! - `stores`: the client's publishes that wait on the connections to the shards;
 //! - `output`, `frames`: the bounded queue to the client, and the control frames;
 //! - `registrations`, `updates`, `liveness`, `bucket`: topics, pending updates, keepalives and rate limits.
 
@@ -23,6 +24,7 @@ pub mod output;
 mod registering;
 mod registrations;
 mod slots;
+mod stores;
 #[cfg(test)]
 mod tests;
 mod updates;
@@ -34,7 +36,7 @@ use futures_util::stream::{Stream, StreamExt as _};
 
 use crate::{activity::OpenStream, platform::Platform};
 pub(crate) use charges::Charges;
-pub use driver::Requests;
+pub use driver::{Requests, ShardLinks};
 pub(crate) use driver::{open_bidirectional, open_static};
 
 // The ends of error messages by which the metrics tell why a stream ended.

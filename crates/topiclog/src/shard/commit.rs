@@ -195,6 +195,12 @@ impl<P: ObjectPlatform> Shard<P> {
         self.ids.release();
         let outcomes = match result {
             Ok(committed) => {
+                // Duplicates count too: the first attempt may have been stored and never pushed.
+                let contents = batch.iter().filter_map(Item::content);
+                let mut topics = contents
+                    .flat_map(|content| &content.envelopes)
+                    .map(|new| &new.topic[..]);
+                self.subscribers.reintroduce_matching(&self.platform, &mut topics);
                 self.subscribers.announce(&self.platform, &committed.fresh);
                 committed.outcomes
             }

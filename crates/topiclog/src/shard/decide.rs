@@ -129,6 +129,7 @@ pub(super) fn expiries(
         Retention::GroupMessage,
         Retention::Welcome,
         Retention::KeyPackage,
+        Retention::Conversation,
     ]
     .into_iter()
     .map(|class| match classes.contains(&i32::from(class)) {

@@ -9,7 +9,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::platform::SocketId;
 
-type Fingerprint = [u8; 8];
+pub(super) type Fingerprint = [u8; 8];
 
 #[derive(Debug, Default)]
 pub(super) struct Interests {
@@ -27,7 +27,7 @@ struct Stream {
     topics: usize,
 }
 
-fn fingerprint(topic: &[u8]) -> Fingerprint {
+pub(super) fn fingerprint(topic: &[u8]) -> Fingerprint {
     let hash = Sha256::digest(topic);
     // The first eight bytes chose the shard, so they differ less.
     std::array::from_fn(|index| hash[8 + index])

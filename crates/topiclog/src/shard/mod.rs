@@ -10,7 +10,8 @@
 //! - `ids`: requests sequence ids and times; `times`: remembers the latest time;
 //! - `read`, `joined`: read pages, newest envelopes and heads;
 //! - `lookup`, `associations`: find duplicates, and inboxes by identifier or handle;
-//! - `subscribers`, `interests`: the streams and their topics; `runs`: reads their history;
+//! - `messages`: answers the messages of streams; `runs`: reads their history;
+//! - `subscribers`, `interests`: the streams and their topics; `sleepers`, `topic_filter`: finds them again after a sleep;
 //! - `schema`: the tables.
 //!
 //! A shard has no timers while it is idle, so that it can hibernate. The platform delays its output (answers, calls, messages) until
@@ -29,6 +30,7 @@ mod ids;
 mod interests;
 mod joined;
 mod lookup;
+mod messages;
 pub(crate) mod operator;
 pub mod participate;
 mod parts;
@@ -40,8 +42,10 @@ pub mod retention;
 mod rows;
 mod runs;
 mod schema;
+mod sleepers;
 mod subscribers;
 mod times;
+mod topic_filter;
 mod usage;
 
 use std::rc::Rc;
@@ -143,23 +147,6 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Registers a newly accepted message stream.
     pub fn opened(&self, socket: SocketId) {
         self.subscribers.opened(socket);
-    }
-
-    /// Handles a message from a stream.
-    pub async fn message(self: Rc<Self>, socket: SocketId, message: Bytes) {
-        let record = async {
-            self.deployment_record.check_count(&message).await?;
-            self.deployment_record.ensure().await
-        };
-        match record.await {
-            Ok(record) => {
-                let read = async |request| self.read_runs(&request).await;
-                self.subscribers
-                    .message(&self.platform, socket, message, &record.router_instance, read)
-                    .await;
-            }
-            Err(refusal) => subscribers::Subscribers::refuse(&self.platform, socket, refusal),
-        }
     }
 
     /// Removes a stream that has ended.

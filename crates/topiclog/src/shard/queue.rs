@@ -102,7 +102,7 @@ pub(super) enum Item {
 }
 
 impl Item {
-    fn content(&self) -> Option<&Content> {
+    pub(super) fn content(&self) -> Option<&Content> {
         match self {
             Self::Publish(waiting) => Some(&waiting.content),
             Self::Prepare(preparing) => Some(&preparing.content),

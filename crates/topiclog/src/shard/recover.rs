@@ -104,7 +104,14 @@ impl<P: ObjectPlatform> Shard<P> {
         if self.flush_finished().is_err() || !self.is_finished() {
             self.arm();
         }
-        self.subscribers.reintroduce(&self.platform);
+        // Only a cross-shard publish stores envelopes while no caller waits. Any other crash has closed the streams.
+        if self
+            .deployment_record
+            .known()
+            .is_none_or(|record| record.shard_count > 1)
+        {
+            self.subscribers.reintroduce_all(&self.platform);
+        }
         self.sweep_expired();
         self.apply_decisions().await;
         self.ask_outcomes().await;

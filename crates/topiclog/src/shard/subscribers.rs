@@ -1,30 +1,28 @@
 //! Tracks the topics of each stream connected to a shard, and pushes new envelopes to them. Start at `announce`.
 //!
-//! Registrations are kept only in memory. After hibernation or a restart, a shard still has its streams but not their
-//! topics. Its first publish then asks the unknown streams to register again, and each session catches up from the
-//! heads it gets back. Recovery does the same, because the shard may have stored envelopes without pushing them
+//! Registrations are kept only in memory. After hibernation or a restart, a shard still has its streams, but only a filter
+//! of their topics. A publish then asks the matching streams to register again, and each session catches up from the
+//! heads it gets back. Recovery asks all streams, because the shard may have stored envelopes without pushing them
 //! (docs/decisions/0003-stream-registration.md).
 
 use std::{
-    cell::{Cell, RefCell},
+    cell::RefCell,
     collections::{BTreeMap, HashMap},
 };
 
 use bytes::Bytes;
-use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::{
-    FromShard, StoredEnvelope, ToShard,
-    from_shard::{Link, Message as Outgoing, Page, Push, Registered, Reintroduce},
-    to_shard::{self, Message as Incoming},
+    FromShard, StoredEnvelope,
+    from_shard::{Link, Message as Outgoing, Push, Registered, Reintroduce},
+    to_shard,
 };
 use conclave_sql::SqlError;
 use prost::Message as _;
 
-use super::{batch::Fresh, interests::Interests, read};
+use super::{batch::Fresh, interests::Interests, read, sleepers::Sleepers, topic_filter::TopicFilter};
 use crate::{
-    answer, meta,
+    meta,
     platform::{ObjectPlatform, SocketId},
-    status,
 };
 
 /// Maximum body bytes per push message. A single envelope may exceed it.
@@ -33,7 +31,8 @@ const PUSH_BYTES_MAX: usize = 1 << 20;
 #[derive(Debug, Default)]
 pub(super) struct Subscribers {
     interests: RefCell<Interests>,
-    has_reintroduced: Cell<bool>,
+    /// Read from the sockets at first use.
+    sleepers: RefCell<Option<Sleepers>>,
 }
 
 impl Subscribers {
@@ -47,51 +46,36 @@ impl Subscribers {
         self.interests.borrow_mut().close(socket);
     }
 
-    /// Answers a message from a stream. Closes the stream if the message is malformed.
-    pub(super) async fn message<P: ObjectPlatform>(
+    /// Asks the unknown streams that may want one of `topics` to register again.
+    pub(super) fn reintroduce_matching<P: ObjectPlatform>(
         &self,
         platform: &P,
-        socket: SocketId,
-        message: Bytes,
-        router_instance: &str,
-        read: impl AsyncFnOnce(to_shard::Read) -> Result<Page, Status>,
+        topics: &mut dyn Iterator<Item = &[u8]>,
     ) {
-        let Ok(ToShard {
-            message: Some(message),
-        }) = ToShard::decode(message)
-        else {
-            platform.close(socket, "a message does not decode");
-            return;
-        };
-        let answer = match message {
-            Incoming::Register(register) => self
-                .register(platform, socket, register, router_instance)
-                .map_err(status::from_sql_error),
-            Incoming::Read(request) => read(request).await.map(Outgoing::Page),
-        };
-        let outgoing = answer.unwrap_or_else(|failure| Outgoing::Failure(answer::to_failure(failure)));
-        send(platform, socket, outgoing);
+        self.reintroduce(platform, |sleepers| sleepers.take_matching(topics));
     }
 
-    /// Sends a failure, which makes the session end the stream.
-    pub(super) fn refuse<P: ObjectPlatform>(platform: &P, socket: SocketId, refusal: Status) {
-        send(platform, socket, Outgoing::Failure(answer::to_failure(refusal)));
+    /// Asks every unknown stream to register again.
+    pub(super) fn reintroduce_all<P: ObjectPlatform>(&self, platform: &P) {
+        self.reintroduce(platform, Sleepers::take_all);
     }
 
-    /// Asks every unknown stream to register again. Runs once per restart.
-    pub(super) fn reintroduce<P: ObjectPlatform>(&self, platform: &P) {
-        if self.has_reintroduced.replace(true) {
-            return;
-        }
-        let unknown: Vec<SocketId> = {
-            let known = self.interests.borrow();
-            platform
-                .sockets()
-                .into_iter()
-                .filter(|socket| !known.knows(*socket))
-                .collect()
+    fn reintroduce<P: ObjectPlatform>(
+        &self,
+        platform: &P,
+        take: impl FnOnce(&mut Sleepers) -> Vec<SocketId>,
+    ) {
+        let interests = self.interests.borrow();
+        let is_unknown = |socket: &SocketId| !interests.knows(*socket);
+        let filtered = |socket| {
+            (
+                socket,
+                TopicFilter::decode(platform.attachment(socket).as_deref()),
+            )
         };
-        for socket in unknown {
+        let load = || Sleepers::new(platform.sockets().into_iter().filter(is_unknown).map(filtered));
+        let taken = take(self.sleepers.borrow_mut().get_or_insert_with(load));
+        for socket in taken.into_iter().filter(is_unknown) {
             send(platform, socket, Outgoing::Reintroduce(Reintroduce {}));
         }
     }
@@ -100,7 +84,7 @@ impl Subscribers {
     ///
     /// A read error only loses this push. The session detects the gap at the next one.
     pub(super) fn announce<P: ObjectPlatform>(&self, platform: &P, fresh: &[Fresh]) {
-        self.reintroduce(platform);
+        self.reintroduce_matching(platform, &mut fresh.iter().map(|new| &new.envelope.topic[..]));
         let interests = self.interests.borrow();
         if interests.is_empty() {
             return;
@@ -132,7 +116,7 @@ impl Subscribers {
     }
 
     /// Updates a stream's topics, and returns the heads of the added ones.
-    fn register<P: ObjectPlatform>(
+    pub(super) fn register<P: ObjectPlatform>(
         &self,
         platform: &P,
         socket: SocketId,
@@ -146,6 +130,11 @@ impl Subscribers {
         } else if !interests.knows(socket) {
             return Ok(Outgoing::Reintroduce(Reintroduce {}));
         }
+        let filter = match register.is_whole {
+            true => TopicFilter::NOTHING,
+            false => TopicFilter::decode(platform.attachment(socket).as_deref()),
+        };
+        platform.attach(socket, filter.with(&register.topics).encode());
         for topic in &register.removes {
             interests.remove(socket, topic);
         }
@@ -213,7 +202,7 @@ fn encode_pushes<'a>(links: impl Iterator<Item = &'a Link>) -> Vec<Vec<u8>> {
     pushes.into_iter().map(encode).collect()
 }
 
-fn send<P: ObjectPlatform>(platform: &P, socket: SocketId, message: Outgoing) {
+pub(super) fn send<P: ObjectPlatform>(platform: &P, socket: SocketId, message: Outgoing) {
     platform.send(
         socket,
         FromShard {

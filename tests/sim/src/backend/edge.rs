@@ -8,7 +8,7 @@ use std::{
 };
 
 use conclave_topiclog::{
-    Backend,
+    Backend, ShardLinks,
     platform::{CallError, ObjectName, Platform, SocketId, Upstream},
 };
 
@@ -35,6 +35,12 @@ impl Edge {
     /// The Worker that runs here now, and its life.
     pub(super) fn current(&self) -> (Life, Rc<Backend<Worker>>) {
         self.now.borrow().clone()
+    }
+
+    /// From now on, publishes here use the connections of a stream while they are open.
+    pub(super) fn publish_over(&self, links: ShardLinks<Worker>) {
+        let (_, backend) = &mut *self.now.borrow_mut();
+        *backend = Rc::new(backend.publishing_over(links));
     }
 
     /// Replaces the Worker and cancels all its running work.

@@ -114,6 +114,26 @@ impl ObjectPlatform for Machine {
         self.object.sockets.borrow().keys().copied().collect()
     }
 
+    fn attach(&self, socket: SocketId, attachment: Option<&[u8]>) {
+        assert!(
+            attachment.is_none_or(|bytes| bytes.len() <= 2_000),
+            "an attachment is too long"
+        );
+        if let Some(pipe) = self.object.sockets.borrow().get(&socket) {
+            pipe.attachment.replace(attachment.map(<[u8]>::to_vec));
+        }
+    }
+
+    fn attachment(&self, socket: SocketId) -> Option<Vec<u8>> {
+        self.object
+            .sockets
+            .borrow()
+            .get(&socket)?
+            .attachment
+            .borrow()
+            .clone()
+    }
+
     fn close(&self, socket: SocketId, _reason: &str) {
         self.object.close_socket(socket);
     }

@@ -7,7 +7,9 @@ use std::{
     task::Waker,
 };
 
+use conclave_proto::conclave::internal::v1::{ToShard, to_shard};
 use conclave_topiclog::platform::SocketId;
+use prost::Message as _;
 
 use super::{faults::Fault, object::Object, planted, script::Fate, world::World};
 
@@ -23,6 +25,7 @@ pub(super) struct Pipe {
     filter: planted::StreamFilter,
     is_carrying: Cell<bool>,
     is_delivering: Cell<bool>,
+    pub(super) attachment: RefCell<Option<Vec<u8>>>,
     pub(super) is_closed: Cell<bool>,
     pub(super) waker: RefCell<Option<Waker>>,
 }
@@ -82,7 +85,7 @@ impl Pipe {
         });
     }
 
-    /// Queues a message for the shard, which handles messages in order.
+    /// Queues a message for the shard, which handles messages in order. It does not wait for a publish.
     pub(super) fn send_to_shard(
         self: &Rc<Self>,
         world: &Rc<World>,
@@ -104,7 +107,12 @@ impl Pipe {
                 if pipe.is_closed.get() {
                     break;
                 }
-                object.receive(&carrier, socket, message).await;
+                let decoded = ToShard::decode(&message[..]).expect("a message to a shard decodes");
+                let handled = object.receive(&carrier, socket, message);
+                match decoded.message {
+                    Some(to_shard::Message::Store(_)) => carrier.executor.spawn(handled),
+                    _ => handled.await,
+                }
             }
             pipe.is_delivering.set(false);
         });

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use conclave_topiclog::platform::SocketId;
+use futures_util::FutureExt as _;
 
 use super::{
     bugs::Bug,
@@ -87,12 +88,22 @@ impl Object {
         }
     }
 
-    /// Handles one message of a stream to completion.
-    pub(super) async fn receive(self: &Rc<Self>, world: &Rc<World>, socket: SocketId, message: Vec<u8>) {
+    /// Accepts one message of a stream. The future handles it.
+    pub(super) fn receive(
+        self: &Rc<Self>,
+        world: &Rc<World>,
+        socket: SocketId,
+        message: Vec<u8>,
+    ) -> impl Future<Output = ()> + use<> {
         let run = self.open(world);
-        if let Some(host) = run.program() {
+        let guarded = run.program().map(|host| {
             let work = async move { host.message(socket, message.into()).await };
-            self.guard(world, &run, Work::Request, work).await;
+            self.guard(world, &run, Work::Request, work).boxed_local()
+        });
+        async move {
+            if let Some(guarded) = guarded {
+                guarded.await;
+            }
         }
     }
 }

@@ -88,6 +88,7 @@ impl Subscriber {
             Some(Err(status)) => return status,
             Some(Ok(opened)) => opened,
         };
+        self.client.edges[edge].publish_over(requests.shard_links());
         let number = {
             let mut history = self.client.history.borrow_mut();
             history

@@ -1,12 +1,18 @@
 //! Tests that expired envelopes are deleted lazily, without affecting heads or streams.
 
+use conclave_proto::xmtp::backend::v1::{
+    ClientEnvelope, EnvelopeMeta, GroupMessage, client_envelope::Payload,
+};
 use conclave_topiclog::{
     Configuration,
     platform::ObjectName,
     shard::retention::{EXPIRY_SLACK_MS, PASS_INTERVAL_MS, SKIP_ROWS, SWEEP_PAUSE_MS, SWEEP_ROWS},
 };
 
-use super::{client::*, world::World};
+use super::{
+    client::*,
+    world::{World, with_shards},
+};
 
 const HOUR_S: u64 = 3_600;
 
@@ -195,4 +201,32 @@ fn a_pass_skips_unexpired_rows_in_one_step_and_returns_when_they_expire() {
     assert_eq!(stored_ids(&world.read_all(&group_topic(&group(0)))), [head]);
     world.advance_ms(92 * PASS_INTERVAL_MS);
     assert_eq!(world.read_all(&[1; 33]).len(), 1);
+}
+
+#[test]
+fn a_conversation_has_its_own_retention_and_an_mls_group_keeps_the_published_one() {
+    for shards in [1, 4] {
+        let mut configuration = with_shards(shards);
+        configuration.retention.conversation = Some(HOUR_S);
+        let published = configuration.retention.to_wire().group_message_seconds;
+        let world = World::with(configuration);
+        let of_mls = GroupMessage {
+            // A PrivateMessage whose sender data is "s", and whose ciphertext is "c".
+            data: [&[0, 1, 0, 2, 16][..], &group(2), &[0; 8], b"\x01\x00\x01s\x01c"]
+                .concat()
+                .into(),
+            ..GroupMessage::default()
+        };
+        let of_mls = ClientEnvelope {
+            payload: Some(Payload::GroupMessage(of_mls)),
+        };
+        let mut envelopes =
+            Vec::from_iter((0..shards).map(|shard| message(&group_on(&world, shard, 1), "x")));
+        envelopes.push(of_mls);
+        let metas = world.publish(envelopes).expect("published");
+        let kept_s = |meta: &EnvelopeMeta| (meta.expiry_ns - meta.server_ns + 500_000_000) / 1_000_000_000;
+        let (of_mls, of_conversations) = metas.split_last().expect("metadata");
+        assert!(of_conversations.iter().all(|meta| kept_s(meta) == HOUR_S));
+        assert_eq!(kept_s(of_mls), published);
+    }
 }

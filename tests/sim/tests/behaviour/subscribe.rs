@@ -73,7 +73,7 @@ fn spread(world: &World, count: u32) -> Vec<GroupId> {
 }
 
 /// Subscribes to `groups` from the start and waits for the acknowledgement.
-fn subscribed(world: &World, groups: &[GroupId]) -> Duplex {
+pub(crate) fn subscribed(world: &World, groups: &[GroupId]) -> Duplex {
     let mut stream = world.duplex();
     stream.update(1, from_start(groups), &[]);
     let (frames, ended) = stream.frames(world);

@@ -5,7 +5,7 @@ use std::{cell::RefCell, fmt, future::poll_fn, rc::Weak, task::Poll};
 use bytes::Bytes;
 use conclave_grpc_web::Status;
 
-use super::Shared;
+use super::{ShardLinks, Shared};
 use crate::platform::Platform;
 
 /// Passes a client's requests to a Subscribe stream. Does nothing once the stream has ended.
@@ -14,6 +14,14 @@ pub struct Requests<P: Platform> {
 }
 
 impl<P: Platform> Requests<P> {
+    /// The stream's connections, for [`crate::Backend::publishing_over`].
+    #[must_use]
+    pub fn shard_links(&self) -> ShardLinks<P> {
+        ShardLinks {
+            shared: self.shared.clone(),
+        }
+    }
+
     /// Handles one encoded request frame.
     pub fn push(&self, message: Bytes) {
         self.act(|shared| {

@@ -221,7 +221,7 @@ impl Stream {
                 let positions = positions.map(|position| (number_of(&position.topic), position.after));
                 Sent::Read(read.id, positions.collect())
             }
-            None => panic!("an empty message"),
+            Some(Outgoing::Store(_)) | None => panic!("no message of a session"),
         };
         self.session.take_outbox().into_iter().map(decode).collect()
     }

@@ -1,0 +1,71 @@
+//! Lends a stream's connections to the publishes of the same client (docs/decisions/0058-a-cheaper-backend.md).
+
+use std::{cell::RefCell, fmt, pin::pin, rc::Weak};
+
+use conclave_proto::conclave::internal::v1::{
+    ToShard,
+    to_shard::{Message, Store},
+};
+use futures_util::future::{Either, select};
+use prost::Message as _;
+
+use super::{Link, Shared};
+use crate::platform::{CallError, Platform, Upstream as _};
+
+/// A longer request is sent as a call, so that it delays no read of the stream.
+const REQUEST_BYTES_MAX: usize = 256 << 10;
+
+/// The open connections of one Subscribe stream to its shards. It keeps neither them nor the stream alive.
+///
+/// The runtime lets only the request that opened a connection use it.
+#[derive(Clone)]
+pub struct ShardLinks<P: Platform> {
+    pub(super) shared: Weak<RefCell<Shared<P>>>,
+}
+
+impl<P: Platform> ShardLinks<P> {
+    /// Sends the request of the method "store" to `shard`. The future ends as that of [`Platform::call`] does.
+    ///
+    /// # Errors
+    /// Gives the request back, unsent, if it is too long or the stream has no open connection to that shard.
+    pub(crate) fn store(
+        &self,
+        shard: u32,
+        request: Vec<u8>,
+        deadline_ms: u32,
+    ) -> Result<impl Future<Output = Result<Vec<u8>, CallError>> + use<P>, Vec<u8>> {
+        let Some(shared) = self
+            .shared
+            .upgrade()
+            .filter(|_| request.len() <= REQUEST_BYTES_MAX)
+        else {
+            return Err(request);
+        };
+        let shared = &mut *shared.borrow_mut();
+        let places = shared.session.registrations.places();
+        let place = places.iter().position(|place| place.shard == shard);
+        let Some(Link::Open(upstream)) = place.and_then(|place| shared.links.get(place)) else {
+            return Err(request);
+        };
+        let (id, answer) = shared.session.stores.begin();
+        let request = request.into();
+        let message = Some(Message::Store(Store { id, request }));
+        upstream.send(ToShard { message }.encode_to_vec());
+        let platform = shared.platform.clone();
+        Ok(async move {
+            match select(answer, pin!(platform.delay(deadline_ms))).await {
+                Either::Left((Ok(answer), _)) => Ok(answer.into()),
+                Either::Left((Err(_), _)) => Err(CallError::OutcomeUnknown {
+                    reason: "the connection to the shard has ended".to_owned(),
+                }),
+                Either::Right(_) => Err(CallError::DeadlineExceeded { deadline_ms }),
+            }
+        })
+    }
+}
+
+impl<P: Platform> fmt::Debug for ShardLinks<P> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.debug_struct("ShardLinks").finish_non_exhaustive()
+    }
+}

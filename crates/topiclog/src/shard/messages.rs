@@ -1,0 +1,60 @@
+//! Answers the messages that a session sends on its stream to a shard: registrations, reads and publishes.
+
+use std::rc::Rc;
+
+use bytes::Bytes;
+use conclave_grpc_web::Status;
+use conclave_proto::conclave::internal::v1::{
+    ToShard,
+    from_shard::{Message as Outgoing, Stored},
+    to_shard::{Message as Incoming, Store},
+};
+use prost::Message as _;
+
+use super::{Shard, subscribers::send};
+use crate::{
+    answer,
+    platform::{ObjectPlatform, SocketId},
+    status,
+};
+
+impl<P: ObjectPlatform> Shard<P> {
+    /// Handles a message from a stream, and closes the stream if the message is malformed. Returns the failure of a
+    /// publish, for the log.
+    pub async fn message(self: Rc<Self>, socket: SocketId, message: Bytes) -> Option<Status> {
+        let decoded = ToShard::decode(message.clone()).ok();
+        let record = async {
+            self.deployment_record.check_count(&message).await?;
+            self.deployment_record.ensure().await
+        };
+        let answer = match decoded.and_then(|decoded| decoded.message) {
+            Some(Incoming::Store(store)) => return self.store_for(socket, store).await,
+            Some(Incoming::Register(register)) => record.await.and_then(|record| {
+                self.subscribers
+                    .register(&self.platform, socket, register, &record.router_instance)
+                    .map_err(status::from_sql_error)
+            }),
+            Some(Incoming::Read(read)) => match record.await {
+                Ok(_) => self.read_runs(&read).await.map(Outgoing::Page),
+                Err(refusal) => Err(refusal),
+            },
+            None => {
+                self.platform.close(socket, "a message does not decode");
+                return None;
+            }
+        };
+        // A failure makes the session end the stream.
+        let outgoing = answer.unwrap_or_else(|failure| Outgoing::Failure(answer::to_failure(failure)));
+        send(&self.platform, socket, outgoing);
+        None
+    }
+
+    /// Runs a publish exactly as a call would. Its failure is part of the answer, and leaves the stream open.
+    async fn store_for(self: &Rc<Self>, socket: SocketId, Store { id, request }: Store) -> Option<Status> {
+        let answered = Rc::clone(self).handle("store", request).await;
+        let failure = answered.result.as_ref().err().cloned();
+        let answer = answered.encode().into();
+        send(&self.platform, socket, Outgoing::Stored(Stored { id, answer }));
+        failure
+    }
+}

@@ -1,0 +1,55 @@
+//! An HTTP request whose headers are read from the runtime only once.
+//!
+//! Every call on a WebSocket asks for a dozen headers of the handshake, most of which are absent.
+
+use std::{cell::RefCell, collections::BTreeMap};
+
+use worker::{Request, web_sys};
+
+use crate::bindings;
+
+/// A longer value is read again each time, so that a caller cannot fill the memory with its headers.
+const KEPT_BYTES_MAX: usize = 256;
+
+/// The key of the URL. No header can have this name.
+const URL: &str = ":url";
+
+/// The request of one call, or the handshake of a WebSocket that carries many.
+pub(crate) struct Carrier {
+    request: Request,
+    /// The names come from our own code, so there are few.
+    known: RefCell<BTreeMap<String, Option<String>>>,
+}
+
+impl Carrier {
+    pub(crate) fn new(request: Request) -> Self {
+        Self {
+            request,
+            known: RefCell::default(),
+        }
+    }
+
+    pub(crate) fn inner(&self) -> &web_sys::Request {
+        self.request.inner()
+    }
+
+    pub(crate) fn url(&self) -> String {
+        self.once(URL, &|| Some(self.inner().url())).unwrap_or_default()
+    }
+
+    /// The value of a header. `name` must be a valid header name.
+    pub(crate) fn header(&self, name: &str) -> Option<String> {
+        self.once(name, &|| bindings::header(&self.request, name))
+    }
+
+    fn once(&self, name: &str, read: &dyn Fn() -> Option<String>) -> Option<String> {
+        if let Some(value) = self.known.borrow().get(name) {
+            return value.clone();
+        }
+        let value = read();
+        if value.as_ref().is_none_or(|value| value.len() <= KEPT_BYTES_MAX) {
+            self.known.borrow_mut().insert(name.to_owned(), value.clone());
+        }
+        value
+    }
+}

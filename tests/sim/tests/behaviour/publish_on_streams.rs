@@ -1,0 +1,140 @@
+//! Tests publishes that travel on a stream's connection to a shard.
+
+use std::rc::Rc;
+
+use conclave_grpc_web::Code;
+use conclave_proto::xmtp::backend::v1::{PublishRequest, publish_service::Publish};
+use conclave_topiclog::{Backend, CallContext, platform::ObjectName};
+
+use super::{
+    client::*,
+    subscribe::{delivered, subscribed},
+    world::{Worker, World},
+};
+
+const FIRST: ObjectName = ObjectName::Shard(0);
+
+fn over(world: &World, stream: &Duplex) -> Rc<Backend<Worker>> {
+    Rc::new(world.client().publishing_over(stream.requests.shard_links()))
+}
+
+// API-222, API-254
+#[test]
+fn a_publish_needs_no_call_and_is_stored_once_even_if_the_shard_slept() {
+    for shards in [1, 4] {
+        let world = World::new(shards);
+        let group = group_on(&world, 0, 1);
+        let mut stream = subscribed(&world, &[group]);
+        let backend = over(&world, &stream);
+        let mut stored = Vec::new();
+        for text in ["awake", "asleep"] {
+            let send = || world.run(publish(&backend, vec![message(&group, text)]));
+            let metas = send().expect("published");
+            assert_eq!(send(), Ok(metas.clone()));
+            stored.extend(ids(&metas));
+            world.hibernate(FIRST);
+        }
+        assert_eq!(world.calls(FIRST, "store"), 0);
+        assert_eq!(delivered(&stream.frames(&world).0)[&group_topic(&group)], stored);
+    }
+}
+
+// API-220
+#[test]
+fn a_publish_to_several_shards_uses_the_connection_to_its_lowest_shard_or_else_a_call() {
+    let world = World::new(4);
+    let groups = [0, 1, 2].map(|shard| group_on(&world, shard, shard));
+    let stream = subscribed(&world, &groups[1..2]);
+    let backend = over(&world, &stream);
+    for pair in groups.windows(2) {
+        let envelopes = pair.iter().map(|to| message(to, &format!("{pair:?}"))).collect();
+        world.run(publish(&backend, envelopes)).expect("published");
+    }
+    let calls = [0, 1].map(|shard| world.calls(ObjectName::Shard(shard), "store"));
+    assert_eq!(calls, [1, 0]);
+    assert_eq!(
+        groups.map(|group| world.read_all(&group_topic(&group)).len()),
+        [1, 2, 1]
+    );
+}
+
+// API-224
+#[test]
+fn the_answer_waits_for_the_disk_and_a_crash_before_it_is_unavailable() {
+    let world = World::new(1);
+    let stream = subscribed(&world, &[group(1)]);
+    let backend = over(&world, &stream);
+    let send = || publish(&backend, vec![message(&group(1), "x")]);
+    world.hold_syncs(FIRST, true);
+    let outcome = world.start(send());
+    world.settle();
+    assert!(outcome.take().is_none());
+    world.crash(FIRST);
+    world.hold_syncs(FIRST, false);
+    world.settle();
+    let failure = outcome.take().expect("answered").expect_err("lost");
+    assert_eq!(failure.code, Code::Unavailable);
+    let retried = world.run(send()).expect("published by a call");
+    assert_eq!(
+        stored_ids(&world.read_all(&group_topic(&group(1)))),
+        ids(&retried)
+    );
+}
+
+#[test]
+fn a_publish_ends_when_its_client_leaves() {
+    let world = World::new(1);
+    let stream = subscribed(&world, &[group(1)]);
+    world.hold_syncs(FIRST, true);
+    let outcome = world.start(publish(&over(&world, &stream), vec![message(&group(1), "x")]));
+    world.settle();
+    drop(stream);
+    world.settle();
+    let failure = outcome.take().expect("answered").expect_err("unknown");
+    assert_eq!(failure.code, Code::Unavailable);
+}
+
+// API-224
+#[test]
+fn a_late_answer_is_deadline_exceeded_and_is_not_given_to_the_next_publish() {
+    let world = World::new(1);
+    let mut stream = subscribed(&world, &[group(1)]);
+    let backend = over(&world, &stream);
+    let request = PublishRequest {
+        envelopes: vec![message(&group(1), "late")],
+    };
+    let context = CallContext {
+        deadline_ms: Some(100),
+        ..CallContext::operator()
+    };
+    world.hold_syncs(FIRST, true);
+    let late = world.start(call::<Publish>(&backend, &request, context));
+    world.advance_ms(100);
+    let failure = late.take().expect("answered").expect_err("late");
+    assert_eq!(failure.code, Code::DeadlineExceeded);
+    let next = world.start(publish(&backend, vec![message(&group(1), "next")]));
+    world.settle();
+    world.hold_syncs(FIRST, false);
+    let (frames, ended) = stream.frames(&world);
+    let next = next.take().expect("answered").expect("published");
+    assert_eq!(delivered(&frames)[&group_topic(&group(1))][1..], ids(&next));
+    assert_eq!(ended, None);
+}
+
+#[test]
+fn a_refusal_is_that_of_a_call_and_leaves_the_stream_open() {
+    let world = World::new(1);
+    let mut stream = subscribed(&world, &[group(1)]);
+    let request = PublishRequest {
+        envelopes: vec![message(&group(1), "x")],
+    };
+    let context = CallContext {
+        expected_router_instance: Some("rti_AAAAAAAAAAAAAAAAAAAAAA".to_owned()),
+        ..CallContext::operator()
+    };
+    let refused = world.run(call::<Publish>(&over(&world, &stream), &request, context));
+    assert_eq!(world.calls(FIRST, "store"), 0);
+    let called = world.publish_expecting(request.envelopes, "rti_AAAAAAAAAAAAAAAAAAAAAA");
+    assert_eq!(refused.expect_err("refused"), called.expect_err("refused"));
+    assert_eq!(stream.frames(&world), (Vec::new(), None));
+}
