@@ -271,6 +271,8 @@ pub(crate) enum Family {
     Archive,
     /// Delivering envelopes to streams.
     Streams,
+    /// The backend's CPU time for a post on WebSockets, and the first publish after a sleep. Linux only.
+    Sockets,
     /// A well-behaved client's latency during each attack on a deployment. Linux only.
     Attacks,
     /// Certified posts, recovery and opening, all in one native process.

@@ -11,14 +11,15 @@ const root = fileURLToPath(new URL("../../../", import.meta.url));
 const workerd = path.join(root, "node_modules/workerd/bin/workerd");
 const config = path.join(root, "tests/bench/floor/floor.capnp");
 
-/** Starts workerd with the baseline object and waits until it listens. */
-export async function startFloor() {
+/** Starts workerd with the baselines and waits until it listens. `socket` chooses one: "http" is floor.js, "relay" is relay.js. */
+export async function startFloor(socket = "http") {
   const state = temporaryFolder();
   const flags = [
     "serve",
     config,
     `--directory-path=state=${state.path}`,
     "--socket-addr=http=127.0.0.1:0",
+    "--socket-addr=relay=127.0.0.1:0",
     "--control-fd=3",
   ];
   const runtime = spawn(workerd, flags, { stdio: ["ignore", "inherit", "inherit", "pipe"] });
@@ -26,7 +27,7 @@ export async function startFloor() {
   const port = await new Promise((resolve, reject) => {
     createInterface({ input: runtime.stdio[3] }).on("line", (line) => {
       const event = JSON.parse(line);
-      if (event.event === "listen") resolve(event.port);
+      if (event.event === "listen" && event.socket === socket) resolve(event.port);
     });
     ended.then(() => reject(new Error("the floor ended before it was ready")));
   });

@@ -45,6 +45,7 @@ impl Family {
             Self::Growth => "growth",
             Self::Archive => "archive",
             Self::Streams => "streams",
+            Self::Sockets => "sockets",
             Self::Attacks => "attacks",
             Self::Verification => "verification",
             Self::Strangers => "strangers",
@@ -71,6 +72,7 @@ impl Family {
             | Self::Growth
             | Self::Archive
             | Self::Streams
+            | Self::Sockets
             | Self::Attacks => &[Part::Worker],
             Self::Node => &[Part::Worker, Part::Client],
             Self::Browser | Self::Strangers | Self::Trips => &[Part::Worker, Part::Client, Part::Site],

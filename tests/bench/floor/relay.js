@@ -1,0 +1,86 @@
+// The baseline for a post on WebSockets: our design in plain JavaScript, without any check. A client's socket ends in a
+// Worker, which passes every message on to one shard. The shard commits in batches, drops duplicates and writes three rows
+// for each envelope, as ours does.
+//
+// A publish is a list of envelopes, each after its length in four bytes. An answer starts with 0x40, and a push with 0.
+
+import { DurableObject } from "cloudflare:workers";
+
+const ANSWER = new Uint8Array(200).fill(0x40);
+
+function envelopesOf(publish) {
+  const [view, envelopes] = [new DataView(publish), []];
+  for (let at = 0; at < publish.byteLength; at += 4 + view.getUint32(at))
+    envelopes.push(new Uint8Array(publish, at + 4, view.getUint32(at)));
+  return envelopes;
+}
+
+export class Shard extends DurableObject {
+  #sql = this.ctx.storage.sql;
+  #queue = [];
+  #isCommitting = false;
+
+  constructor(ctx, env) {
+    super(ctx, env);
+    this.#sql.exec(`
+      CREATE TABLE IF NOT EXISTS envelope (seq INTEGER PRIMARY KEY, topic_id INTEGER, hash BLOB, server_ns INTEGER, body BLOB);
+      CREATE UNIQUE INDEX IF NOT EXISTS by_topic ON envelope (topic_id, seq);
+      CREATE UNIQUE INDEX IF NOT EXISTS by_hash ON envelope (topic_id, hash)`);
+  }
+
+  fetch() {
+    const { 0: theirs, 1: ours } = new WebSocketPair();
+    ours.binaryType = "arraybuffer";
+    this.ctx.acceptWebSocket(ours);
+    return new Response(null, { status: 101, webSocket: theirs });
+  }
+
+  async webSocketMessage(socket, publish) {
+    const envelopes = envelopesOf(publish);
+    const hashes = await Promise.all(envelopes.map((envelope) => crypto.subtle.digest("SHA-256", envelope)));
+    await new Promise((done) => {
+      this.#queue.push({ envelopes, hashes, done });
+      if (!this.#isCommitting) this.#commit();
+    });
+    for (const reader of this.ctx.getWebSockets()) reader.send(publish);
+    socket.send(ANSWER);
+  }
+
+  webSocketClose(socket) {
+    socket.close();
+  }
+
+  async #commit() {
+    this.#isCommitting = true;
+    while (this.#queue.length > 0) {
+      const batch = this.#queue.splice(0);
+      this.ctx.storage.transactionSync(() => {
+        for (const { envelopes, hashes } of batch)
+          for (const [at, envelope] of envelopes.entries()) this.#insert(hashes[at], envelope);
+      });
+      await this.ctx.storage.sync();
+      for (const { done } of batch) done();
+    }
+    this.#isCommitting = false;
+  }
+
+  #insert(hash, envelope) {
+    if (this.#sql.exec("SELECT seq FROM envelope WHERE topic_id = 1 AND hash = ?", hash).toArray().length === 0)
+      this.#sql.exec("INSERT INTO envelope VALUES (NULL, 1, ?, ?, ?)", hash, Date.now(), envelope);
+  }
+}
+
+export default {
+  async fetch(request, env) {
+    const { webSocket: upstream } = await env.SHARD.getByName("shard").fetch(request);
+    const { 0: theirs, 1: ours } = new WebSocketPair();
+    for (const socket of [upstream, ours]) {
+      socket.binaryType = "arraybuffer";
+      socket.accept();
+    }
+    upstream.addEventListener("message", ({ data }) => ours.send(data));
+    ours.addEventListener("message", ({ data }) => upstream.send(data));
+    ours.addEventListener("close", () => upstream.close());
+    return new Response(null, { status: 101, webSocket: theirs });
+  },
+};

@@ -1,0 +1,163 @@
+// `cargo xtask bench sockets`: the backend's CPU time for a post of four members, against floor/relay.js, and the first
+// publish after a shard has slept. The clients are Node's WebSockets, which offer compression as browsers do.
+
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { registerAgent } from "../support/agents.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
+import { frame, headFrame } from "../support/raw.mjs";
+import { encode } from "../support/wire.mjs";
+import { cpuMs } from "./support/cpu.mjs";
+import { TURNS, TURN_MS, WARM_UP_MS, isQuick, report } from "./support/figures.mjs";
+import { startFloor } from "./support/floor.mjs";
+import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
+import { profile } from "./support/profile.mjs";
+
+const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
+const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
+const HEAD_FLAG = 0x40;
+const ENVELOPE_BYTES = 1024;
+/** A post is 14 envelopes in 9 publishes. Each row is one trip, with the number of envelopes that each member publishes. */
+const POST = [
+  [2, 0, 0, 0],
+  [0, 1, 1, 1],
+  [2, 2, 2, 2],
+  [1, 0, 0, 0],
+];
+const IDLE_STREAMS = 300;
+const TOPICS_A_STREAM = 10;
+/** The runtime lets an object sleep after ten seconds. */
+const SLEEP_MS = 12_000;
+const SLEEPS = isQuick ? 1 : 5;
+/** The pause before a publish to a shard that is awake. Without one, it would find warm processor caches. */
+const PAUSE_MS = 500;
+
+const variables = {
+  ...RAISED_LIMITS,
+  CONCLAVE_SOCKET_CALLS: 1e9,
+  CONCLAVE_KEEPALIVE_INTERVAL_MS: 3_600_000,
+  CONCLAVE_MAX_PONG_WAIT_MS: 7_200_000,
+};
+
+/** A WebSocket with one call at a time. An answer starts with a head frame, and all else is the stream. */
+class Member {
+  #socket;
+  #waiting = new Map();
+
+  static async open(url, protocols) {
+    const member = new Member();
+    member.#socket = Object.assign(new WebSocket(url, protocols), { binaryType: "arraybuffer" });
+    member.#socket.onmessage = ({ data }) => {
+      const bytes = Buffer.from(data);
+      member.#waiting.get(bytes[0] === HEAD_FLAG ? "answer" : "frame")?.(bytes);
+    };
+    await once(member.#socket, "open");
+    return member;
+  }
+
+  /** Sends `message`, and resolves with the next "answer" or "frame". */
+  ask(message, kind = "answer") {
+    this.#socket.send(message);
+    return new Promise((resolve) => this.#waiting.set(kind, resolve));
+  }
+
+  close() {
+    this.#socket.close();
+  }
+}
+
+async function floorMember(floor) {
+  const member = await Member.open(`ws://127.0.0.1:${floor.port}/`);
+  const envelope = () => frame(randomBytes(ENVELOPE_BYTES)).subarray(1);
+  const publish = (count) => member.ask(Buffer.concat(Array.from({ length: count }, envelope)));
+  return { publish, close: () => member.close() };
+}
+
+/** Opens a stream on `groups`. Its publishes go to the first. */
+async function backendMember(deployment, groups, headers = {}) {
+  const member = await Member.open(deployment.url.replace("http", "ws") + SUBSCRIBE, ["conclave.calls"]);
+  // The first frame is Started, and the second is Applied.
+  await member.ask(headFrame(headers), "frame");
+  const value = { id: 1n, adds: groups.map((group) => ({ topic: groupTopic(group) })) };
+  await member.ask(
+    frame(Buffer.from(encode("xmtp.backend.v1.SubscribeRequest", { request: { case: "update", value } }))),
+    "frame",
+  );
+  const envelope = () => groupMessage(groups[0], randomBytes(ENVELOPE_BYTES / 2).toString("hex"));
+  const publish = async (count) => {
+    const request = encode("xmtp.backend.v1.PublishRequest", { envelopes: Array.from({ length: count }, envelope) });
+    const answer = await member.ask(
+      Buffer.concat([headFrame({ id: 1, path: PUBLISH, ...headers }), frame(Buffer.from(request))]),
+    );
+    if (!answer.includes("grpc-status:0")) throw new Error(`the backend answered ${answer}`);
+  };
+  return { publish, close: () => member.close() };
+}
+
+/** Posts for `milliseconds`. Returns the CPU time of the process `pid` for a post. */
+async function post(members, pid, milliseconds) {
+  const [end, before] = [performance.now() + milliseconds, cpuMs(pid)];
+  let posts = 0;
+  for (; performance.now() < end; posts += 1)
+    for (const trip of POST) await Promise.all(trip.map((count, at) => count > 0 && members[at].publish(count)));
+  return (cpuMs(pid) - before) / posts;
+}
+
+function reportTurns(what, turns, unit, goal) {
+  const [floor, backend] = [0, 1].map((side) => median(turns.map((turn) => turn[side])));
+  const ratio = median(turns.map(([first, second]) => second / first));
+  report({ what, floor, backend, ratio, goal, isMoreBetter: false, unit, digits: 1 });
+}
+
+async function measurePosts(deployment, floor) {
+  const [what, group, ours, theirs] = ["a post of four; the clients offer compression", groupId(), [], []];
+  const { pid } = addressOf(deployment);
+  for (const name of ["alice", "bob", "carol", "dave"]) {
+    ours.push(await backendMember(deployment, [group], (await registerAgent(deployment.url, name)).headers));
+    theirs.push(await floorMember(floor));
+  }
+  const both = async (ms) => [await post(theirs, floor.pid, ms), await post(ours, pid, ms)];
+  await both(2 * WARM_UP_MS);
+  const turns = [];
+  while (turns.length < TURNS) turns.push(await both(2 * TURN_MS));
+  await profile(what, pid, (ms) => post(ours, pid, ms));
+  for (const member of [...ours, ...theirs]) member.close();
+  reportTurns(what, turns, "ms of CPU", 1.8);
+}
+
+async function measureWaking(deployment, idleStreams, goal) {
+  const open = () => backendMember(deployment, Array.from({ length: TOPICS_A_STREAM }, groupId));
+  const [author, ...idle] = [await open()];
+  while (idle.length < idleStreams) idle.push(await open());
+  const publishAfter = async (ms) => {
+    await sleep(ms);
+    const begin = performance.now();
+    await author.publish(1);
+    return performance.now() - begin;
+  };
+  const turns = [];
+  while (turns.length < SLEEPS) {
+    const awake = [];
+    while (awake.length < 5) awake.push(await publishAfter(PAUSE_MS));
+    turns.push([median(awake), await publishAfter(SLEEP_MS)]);
+  }
+  for (const member of [author, ...idle]) member.close();
+  reportTurns(
+    `the first publish after a sleep, with ${idleStreams} idle streams, against one while awake`,
+    turns,
+    "ms",
+    goal,
+  );
+}
+
+const deployment = await Deployment.start({ shards: 1, direct: true, variables });
+const floor = await startFloor("relay");
+try {
+  await measurePosts(deployment, floor);
+  await measureWaking(deployment, 0, null);
+  await measureWaking(deployment, IDLE_STREAMS, 5);
+} finally {
+  await Promise.all([deployment.stop(), floor.stop()]);
+}
