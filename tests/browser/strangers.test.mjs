@@ -10,7 +10,7 @@ import * as writeJunk from "../support/attacks/write_junk.mjs";
 import { connect } from "../support/clients.mjs";
 import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
-import { directKeys, inOrder, lookUp, memberOf } from "../support/private_topics.mjs";
+import { directKeys, firstMessage, inOrder, lookUp, memberOf } from "../support/private_topics.mjs";
 import { commitsOf, countLookups, inviteAndWait, requestAt, standings } from "../support/requests.mjs";
 import { storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -46,7 +46,7 @@ describe("private conversations", () => {
       "the proposal",
       async () => (await connect(url).query.query({ queries: [{ topic }] })).envelopes[0],
     );
-    assert.deepEqual(Object.keys(JSON.parse(open(envelope.payload.value.data))), ["payload", "signatures"]);
+    assert.deepEqual(Object.keys(firstMessage(open(envelope.payload.value.data))), ["payload", "signatures"]);
     assert.equal(
       (await findConversations.attack({ url, stranger, members: [members[0], memberOf(stranger.card)] })).found,
       2,

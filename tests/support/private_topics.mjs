@@ -112,11 +112,29 @@ function pack(layer, [member, ...inner]) {
   );
 }
 
+const [MESSAGES, NO_HINT, PACKED] = [0x06, 0x00, 0x80];
+
 /**
- * The packed form of a signed message, which is the only form that a receiver accepts (decision 0037).
+ * The content of an envelope with one packed message, of a kind that has no hint (decisions 0037 and 0055).
  * @param {string} message
  */
-export const packed = (message) => join([0x80], pack(Buffer.from(message), LAYERS));
+export function packed(message) {
+  const form = join([PACKED], pack(Buffer.from(message), LAYERS));
+  const length = Buffer.alloc(4);
+  length.writeUInt32BE(form.length);
+  return join([MESSAGES, NO_HINT], length, form);
+}
+
+/**
+ * The first message in an envelope's content. It must be packed, as the proposal of a first post is.
+ * @param {Buffer} content
+ */
+export function firstMessage(content) {
+  const start = content[1] === NO_HINT ? 6 : 38;
+  const form = content.subarray(start, start + content.readUInt32BE(start - 4));
+  if (content[0] !== MESSAGES || form[0] !== PACKED) throw new Error("The content has no packed message.");
+  return JSON.parse(unpack(form.subarray(1), LAYERS).toString());
+}
 
 /**
  * Rebuilds a packed message (decision 0037). Each layer has one empty member, which takes the next layer as base64url.
@@ -163,8 +181,7 @@ export function topicKeys(secret, id) {
         .setAAD(prefix)
         .setAuthTag(sealed.subarray(-16));
       const padded = join(cipher.update(sealed.subarray(12, -16)), cipher.final());
-      const content = padded.subarray(4, 4 + padded.readUInt32BE());
-      return content[0] === 0x80 ? unpack(content.subarray(1), LAYERS) : content;
+      return padded.subarray(4, 4 + padded.readUInt32BE());
     },
   };
 }

@@ -7,10 +7,11 @@ use conclave_crypto::agent_card::AgentCard;
 use conclave_crypto::identifiers::{AgentId, MessageId};
 use conclave_crypto::key::AgentKey;
 use conclave_crypto::randomness::{Randomness, random_array};
-use conclave_crypto::sealed_body;
+use conclave_crypto::sealed_body::{self, Seal};
 use conclave_crypto::signed_message::{EncodedSignedMessage, SignedMessage};
 use conclave_crypto::wire_version::{WireVersion, WireVersions};
 
+use crate::compact::CompactError;
 use crate::membership::Membership;
 use crate::values::{Plaintext, PlaintextError};
 
@@ -32,6 +33,15 @@ pub enum OuterMessageError {
     /// The opened body is not a protocol plaintext.
     #[error(transparent)]
     Plaintext(#[from] PlaintextError),
+    /// The bytes are neither a packed message nor a short form, or they would rebuild too long a message.
+    #[error("the packed or short form is malformed")]
+    Form,
+    /// The summary in a short form is not a compact plaintext.
+    #[error(transparent)]
+    Summary(#[from] CompactError),
+    /// The message travels under another hint than its own. Any member can have done that, not only the sender.
+    #[error("the hint is false")]
+    FalseHint,
     /// Sealing or signing failed: the plaintext is too long, or a key does not match its card.
     #[error("the message could not be sealed and signed")]
     NotSigned,
@@ -62,20 +72,27 @@ pub fn seal_outer_message(
     version: WireVersion,
     randomness: &mut (impl Randomness + ?Sized),
 ) -> Result<SignedMessage, OuterMessageError> {
+    Ok(seal_and_sign(plaintext, membership, card, key, version, randomness)?.0)
+}
+
+/// Like [`seal_outer_message`], but also returns the seal.
+pub(crate) fn seal_and_sign(
+    plaintext: &[u8],
+    membership: &Membership,
+    card: &AgentCard,
+    key: &AgentKey,
+    version: WireVersion,
+    randomness: &mut (impl Randomness + ?Sized),
+) -> Result<(SignedMessage, Seal), OuterMessageError> {
     if membership.card(&card.agent_id()) != Some(card) {
         return Err(OuterMessageError::NotAMember);
     }
     let message_id = MessageId::from_bytes(random_array(randomness));
-    let body = sealed_body::seal(
-        plaintext,
-        membership.cards(),
-        card.agent_id(),
-        message_id,
-        randomness,
-    )
-    .map_err(|_| OuterMessageError::NotSigned)?;
-    SignedMessage::sign(card, key, &membership.agent_ids(), message_id, &body, version)
-        .map_err(|_| OuterMessageError::NotSigned)
+    let seal = Seal::draw(membership.cards(), randomness).map_err(|_| OuterMessageError::NotSigned)?;
+    let body = seal.body(plaintext, card.agent_id(), message_id);
+    let body = body.map_err(|_| OuterMessageError::NotSigned)?;
+    let signed = SignedMessage::sign(card, key, &membership.agent_ids(), message_id, &body, version);
+    Ok((signed.map_err(|_| OuterMessageError::NotSigned)?, seal))
 }
 
 /// Verifies, opens and decodes an outer message, as a member of its conversation.

@@ -40,4 +40,5 @@ targets![
     outer_message,
     publish_request,
     read_requests,
+    short_form,
 ];

@@ -174,5 +174,6 @@ mod thorough {
         finds_answers_that_wait_for_recovery: Bug::AnswersWaitForRecovery, 2, 0, "restart,crash,delay", 1;
         finds_a_topic_that_is_read_from_its_head: Bug::TopicReadFromHead, 2, 0, "none", 1;
         finds_signatures_that_outlive_their_beginning: Bug::RestartKeepsSignatures, 2, 0, "restart,delay", 1;
+        finds_a_false_hint_that_hides_the_true_message: Bug::FalseHintHidesMessage, 4, 1, "delay", 1;
     }
 }

@@ -284,8 +284,8 @@ impl Driver {
             self.attendance.see_envelope(kept.0, kept.1);
         }
         let (feed, position) = (delivered.feed, delivered.position);
-        let mut step = self.step(Input::Delivered(delivered));
-        self.report_refusal(step.ignored.take(), feed, position);
+        let step = self.step(Input::Delivered(delivered));
+        self.report_refusal(&step.ignored, feed, position);
         self.batch.add(step);
     }
 

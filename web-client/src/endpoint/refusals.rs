@@ -6,9 +6,9 @@ use super::driver::Driver;
 use crate::events::Event;
 
 impl Driver {
-    /// Reports the envelope that the engine has just handled, if it was invalid.
-    pub(super) fn report_refusal(&self, ignored: Option<Ignored>, feed: Feed, position: u64) {
-        if let Some(reason) = ignored.filter(is_invalid)
+    /// Reports the envelope that the engine has just handled, if a message in it was invalid.
+    pub(super) fn report_refusal(&self, ignored: &[Ignored], feed: Feed, position: u64) {
+        if let Some(reason) = ignored.iter().find(|reason| is_invalid(reason))
             && let Feed::Conversation(id) = feed
             && let Some((address, _)) = self.address_and_members(&id)
         {

@@ -32,8 +32,9 @@ pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result
     if metas.len() != request.envelopes.len() {
         return Ok(SendOutcome::TransportFailure);
     }
-    let mut digests = Vec::new();
-    for (index, message) in (transmit.first_message_index()..).zip(&transmit.messages) {
+    let (mut digests, mut messages) = (Vec::new(), transmit.messages.iter());
+    for run in transmit.carriers.chunk_by(|one, next| one == next) {
+        let index = run[0];
         let (topic, envelope) = (&transmit.envelopes[index].topic, &request.envelopes[index]);
         let is_unchanged = match judge_receipt(&metas[index], topic, envelope) {
             Receipt::Ours => Some(true),
@@ -42,12 +43,14 @@ pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result
                 .map(|stored| stored == envelope.encode_to_vec()),
             Receipt::Foreign => None,
         };
-        digests.push(match is_unchanged {
-            Some(true) => message.digest(),
-            // Any other digest tells the engine that the Router changed the envelope.
-            Some(false) => SignedMessageDigest::from_bytes([0; 32]),
-            None => return Ok(SendOutcome::TransportFailure),
-        });
+        for message in messages.by_ref().take(run.len()) {
+            digests.push(match is_unchanged {
+                Some(true) => message.digest(),
+                // Any other digest tells the engine that the Router changed the envelope.
+                Some(false) => SignedMessageDigest::from_bytes([0; 32]),
+                None => return Ok(SendOutcome::TransportFailure),
+            });
+        }
     }
     Ok(SendOutcome::Accepted {
         router_instance_id,

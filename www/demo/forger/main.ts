@@ -64,6 +64,7 @@ export async function forge(
     previousRecordHash,
     sharnessVersion,
   };
+  const actionHash = sha256(`org.social-harness/client/v2/action\0${JSON.stringify(action)}`);
   const proposal = JSON.stringify({ action, kind: "action_proposal", sharnessVersion });
 
   const { seed, secret } = await readSecrets(store, liar, conversationId, members);
@@ -77,7 +78,7 @@ export async function forge(
   const signature = encode(ed25519.sign(join(`${header}.${payload}`), seed));
   const message = JSON.stringify({ payload, signatures: [{ protected: header, signature }] });
   const [stored] = await backend.publish([
-    { kind: "group-message", data: sealEnvelope(join(message), secret, conversationId) },
+    { kind: "group-message", data: sealEnvelope(join(message), actionHash, secret, conversationId) },
   ]);
   return String(stored?.sequenceId);
 }

@@ -14,6 +14,8 @@ import { agree, encode, join, keyInfo, uint32 } from "./bytes.js";
 const KEY_WRAP = "ECDH-ES+A256KW";
 const TAG_BYTES = 16;
 const BLOCK_BYTES = 256;
+/** The first byte of a list of messages, and that of the hint for a proposal (`binding/message.rs`). */
+const [MESSAGES, PROPOSAL] = [0x06, 0x01];
 /** The first byte of a packed message. */
 const PACKED = 0x80;
 
@@ -51,9 +53,15 @@ function pack(layer: Uint8Array, [member, ...inner]: readonly string[]): Uint8Ar
   return join(uint32(emptied.length).subarray(2), emptied, pack(fromBase64url(object[member]), inner));
 }
 
-/** Encrypts up to 15 KiB as an envelope of the conversation's topic, in the format of `crates/conversation/src/binding/framing.rs`. */
-export function sealEnvelope(message: Uint8Array, secret: Uint8Array, conversationId: string): Uint8Array {
-  const content = join([PACKED], pack(message, ["payload", "body", "ciphertext"]));
+/** Encrypts a proposal of up to 15 KiB as an envelope of the topic, in the format of `crates/conversation/src/binding/framing.rs`. */
+export function sealEnvelope(
+  message: Uint8Array,
+  actionHash: Uint8Array,
+  secret: Uint8Array,
+  conversationId: string,
+): Uint8Array {
+  const form = join([PACKED], pack(message, ["payload", "body", "ciphertext"]));
+  const content = join([MESSAGES, PROPOSAL], actionHash, uint32(form.length), form);
   const keys = expand(sha256, secret, keyInfo("conversation-keys", conversationId), 80);
   const [groupId, cipherKey, nonceKey] = [keys.slice(0, 16), keys.slice(16, 48), keys.slice(48)];
   const mlsPrefix = join([0, 1, 0, 2, groupId.length], groupId, new Uint8Array(8), [1, 0, 0]);

@@ -29,6 +29,9 @@ pub(super) fn derive_key(material: &[u8; 32], info: &[u8]) -> [u8; 32] {
     key
 }
 
+/// The most bytes that [`encrypt`] adds.
+pub(super) const ADDED_BYTES_MAX: usize = LENGTH_BYTES + BLOCK_BYTES - 1 + TAG_BYTES;
+
 /// The length of what [`encrypt`] returns.
 pub(super) const fn encrypted_length(content_bytes: usize) -> usize {
     (LENGTH_BYTES + content_bytes).next_multiple_of(BLOCK_BYTES) + TAG_BYTES

@@ -1,13 +1,13 @@
 //! The kinds of content in a conversation's envelopes. The first byte tells them apart.
 
-use conclave_crypto::{AgentId, AgentKey, EncodedSignedMessage, Signature};
+use conclave_crypto::{AgentId, AgentKey, Signature};
 
 use super::cipher::{separated, take};
 use super::head::{HEAD_ANSWER, HEAD_REQUEST, HeadMessage};
-use super::{FramingError, Invitation, TopicKeys};
+use super::message::MESSAGES;
+use super::{FramingError, HintedMessage, Invitation, TopicKeys};
 use crate::membership::Membership;
 
-const MESSAGE: u8 = b'{';
 const TOPIC_SIGNATURE: u8 = 0x01;
 pub(super) const INVITATION: u8 = 0x02;
 const FULL_NOTICE: u8 = 0x03;
@@ -15,8 +15,8 @@ const FULL_NOTICE: u8 = 0x03;
 /// The content of an envelope, well formed but not verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TopicContent {
-    /// An outer message of the conversation protocol.
-    Message(EncodedSignedMessage),
+    /// One or more outer messages of the conversation protocol, in order.
+    Messages(Vec<HintedMessage>),
     /// A member confirms the topic.
     Signature(TopicSignature),
     /// An invitation to a group, on the topic of a direct conversation.
@@ -31,12 +31,10 @@ impl TopicContent {
     /// Decodes the content of an opened envelope.
     ///
     /// # Errors
-    /// [`FramingError::Message`] or [`FramingError::Content`]. The sender is at fault: ignore the envelope.
+    /// [`FramingError::Content`]. The sender is at fault: ignore the envelope.
     pub fn parse(content: &[u8]) -> Result<Self, FramingError> {
         let parsed = match content {
-            [MESSAGE, ..] => Some(Self::Message(EncodedSignedMessage::from_canonical_bytes(
-                content,
-            )?)),
+            [MESSAGES, rest @ ..] => HintedMessage::split(rest).map(Self::Messages),
             [TOPIC_SIGNATURE, rest @ ..] => TopicSignature::parse(rest).map(Self::Signature),
             [INVITATION, ..] => Invitation::parse(content).ok().map(Self::Invitation),
             [FULL_NOTICE, rest @ ..] => FullNotice::parse(rest).map(Self::Full),

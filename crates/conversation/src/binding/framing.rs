@@ -4,14 +4,12 @@
 //! The nonce is derived from the plaintext, so each plaintext has exactly one valid frame. A retry therefore publishes the
 //! same envelope, which the backend stores once, and two plaintexts never share a nonce.
 
-use conclave_crypto::canonical_json::CanonicalJsonError;
 use conclave_crypto::hook::{self, Operation};
 use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
 use hmac::{Hmac, Mac};
 use sha2::{Digest, Sha256};
 
-use super::cipher::{Nonce, decrypt, encrypt, encrypted_length};
-use super::packing::{pack, unpack};
+use super::cipher::{ADDED_BYTES_MAX, Nonce, decrypt, encrypt, encrypted_length};
 use super::{ConversationTopic, Publication, TopicKeys};
 
 /// MLS protocol version 1.0.
@@ -31,7 +29,11 @@ const PREFIX_LENGTH: usize = 2 + 2 + 1 + 16 + 8 + 1 + 2;
 /// The longest variable-size header in use.
 const HEADER_LENGTH_MAX: usize = 4;
 
-/// Maximum size of a framed outer message, in bytes.
+/// The most bytes that a frame adds to its content.
+pub(super) const FRAMING_BYTES_MAX: usize =
+    PREFIX_LENGTH + HEADER_LENGTH_MAX + size_of::<Nonce>() + ADDED_BYTES_MAX;
+
+/// Maximum size of a frame, in bytes.
 pub const FRAME_BYTES_MAX: usize =
     PREFIX_LENGTH + HEADER_LENGTH_MAX + size_of::<Nonce>() + encrypted_length(SIGNED_MESSAGE_BYTES_MAX);
 
@@ -56,23 +58,15 @@ pub enum FramingError {
     /// The nonce is not the one derived from the content.
     #[error("the nonce does not match the content")]
     Nonce,
-    /// The plaintext is an outer message that is not packed, or a packed one that is malformed or too long.
-    #[error("the message is not packed, or its packed form is malformed or too long")]
-    Packing,
-    /// The content is of an unknown kind, or is a malformed signature, invitation or notice.
+    /// The content is of an unknown kind, or is malformed.
     #[error("the content is malformed or of an unknown kind")]
     Content,
-    /// The content is not a canonical signed message.
-    #[error("the content is no signed message: {0}")]
-    Message(#[from] CanonicalJsonError),
 }
 
 impl TopicKeys {
-    /// Packs, encrypts and frames `content` as the `data` of a group message on the topic.
+    /// Encrypts and frames `content` as the `data` of a group message on the topic.
     pub fn seal(&self, content: &[u8]) -> Vec<u8> {
-        let packed = pack(content);
-        let plaintext = packed.as_deref().unwrap_or(content);
-        self.seal_with(&self.nonce_for(plaintext), plaintext)
+        self.seal_with(&self.nonce_for(content), content)
     }
 
     /// Like [`seal`](Self::seal), together with the topic.
@@ -92,7 +86,7 @@ impl TopicKeys {
             if self.nonce_for(&plaintext) != *nonce {
                 return Err(FramingError::Nonce);
             }
-            unpack(plaintext)
+            Ok(plaintext)
         })
     }
 
@@ -192,19 +186,6 @@ mod tests {
             assert_eq!(hex::encode(keys.nonce_for(b"{}")), nonce);
             assert_eq!(hex::encode(Sha256::digest(keys.seal(b"{}"))), digest);
         }
-    }
-
-    #[test]
-    fn an_outer_message_opens_only_in_its_packed_form() {
-        let keys = keys(&"07".repeat(32));
-        let message = crate::binding::packing::tests::message(&[7; 2_000]);
-        let (packed, plain) = (
-            keys.seal(&message),
-            keys.seal_with(&keys.nonce_for(&message), &message),
-        );
-        assert!(2 * packed.len() < plain.len());
-        assert_eq!(keys.open(&packed).unwrap(), message);
-        assert_eq!(keys.open(&plain), Err(FramingError::Packing));
     }
 
     #[test]

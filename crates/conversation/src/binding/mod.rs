@@ -7,6 +7,9 @@
 //! | `topic` | derives a conversation's secret, and from it the topic and the keys |
 //! | `framing` | encrypts content into an envelope of that topic |
 //! | `content` | the kinds of content that an envelope can carry |
+//! | `message` | the outer messages of an envelope, each with its hint |
+//! | `hint` | what a member can know about a message without opening it |
+//! | `short_form` | sends only the parts of an outer message that a member cannot compute |
 //! | `packing` | removes the base64url layers of an outer message, and restores them |
 //! | `head` | signed statements of where a history ends |
 //! | `invitation` | signs and verifies invitations |
@@ -20,17 +23,22 @@ mod cipher;
 mod content;
 mod framing;
 mod head;
+mod hint;
 mod invitation;
+mod message;
 mod packing;
 mod push;
 mod sealed_invitation;
+pub(crate) mod short_form;
 mod topic;
 
 pub use attendance::{Attendance, SAVED_EVERY_MS};
 pub use content::{FullNotice, TopicContent, TopicSignature};
 pub use framing::{FRAME_BYTES_MAX, FramingError};
 pub use head::{Head, HeadMessage, HeadRole, HeadStatement, Pending};
+pub use hint::Hint;
 pub use invitation::{INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards};
+pub use message::{HintedMessage, MESSAGES_PER_ENVELOPE_MAX};
 pub use push::{PushKey, Wakes};
 pub use sealed_invitation::{open_invitation, seal_invitation};
 pub use topic::{ConversationSecret, ConversationTopic, TopicKeys};

@@ -11,16 +11,15 @@
 use conclave_crypto::base64url;
 use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
 
-use super::FramingError;
 use super::cipher::take;
 
-/// The first byte of a packed message. No kind of content starts with it.
+/// The first byte of a packed message.
 const PACKED: u8 = 0x80;
 
 /// What precedes the base64url string in each layer, outermost first: the JWS, its payload, and the sealed body.
 const LAYERS: [&[u8]; 3] = [b"{\"payload\":\"", b",\"body\":\"", b"{\"ciphertext\":\""];
 
-/// Returns the packed form of an outer message, or `None` for any other content.
+/// Returns the packed form of an outer message, or `None` if its body is not a sealed body.
 pub(super) fn pack(content: &[u8]) -> Option<Vec<u8>> {
     if !content.starts_with(LAYERS[0]) {
         return None;
@@ -40,16 +39,9 @@ pub(super) fn pack(content: &[u8]) -> Option<Vec<u8>> {
     Some(packed)
 }
 
-/// Reverses [`pack`]. Returns content that cannot be packed as it is.
-pub(super) fn unpack(plaintext: Vec<u8>) -> Result<Vec<u8>, FramingError> {
-    match plaintext.strip_prefix(&[PACKED]) {
-        Some(packed) => rebuild(packed, &LAYERS)
-            .filter(|text| text.starts_with(LAYERS[0]))
-            .ok_or(FramingError::Packing),
-        // Otherwise a message would have two valid frames.
-        None if pack(&plaintext).is_some() => Err(FramingError::Packing),
-        None => Ok(plaintext),
-    }
+/// Reverses [`pack`]. Returns `None` if the form is malformed, or its text would be longer than any message.
+pub(super) fn unpack(form: &[u8]) -> Option<Vec<u8>> {
+    rebuild(form.strip_prefix(&[PACKED])?, &LAYERS).filter(|text| text.starts_with(LAYERS[0]))
 }
 
 fn rebuild(mut packed: &[u8], layers: &[&[u8]]) -> Option<Vec<u8>> {
@@ -75,12 +67,12 @@ fn split_after<'a>(text: &'a [u8], marker: &[u8]) -> Option<(&'a [u8], &'a [u8])
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+mod tests {
     use proptest::prelude::*;
 
     use super::*;
 
-    pub(in crate::binding) fn message(ciphertext: &[u8]) -> Vec<u8> {
+    fn message(ciphertext: &[u8]) -> Vec<u8> {
         let body = format!(r#"{{"ciphertext":"{}"}}"#, base64url::encode(ciphertext));
         let payload = format!(r#"{{"a":1,"body":"{}"}}"#, base64url::encode(body.as_bytes()));
         format!(r#"{{"payload":"{}"}}"#, base64url::encode(payload.as_bytes())).into_bytes()
@@ -96,14 +88,14 @@ pub(super) mod tests {
     #[test]
     fn a_packed_form_that_would_grow_beyond_the_longest_message_is_refused() {
         let packed = pack(&message(&vec![0; SIGNED_MESSAGE_BYTES_MAX / 2])).unwrap();
-        assert_eq!(unpack(packed), Err(FramingError::Packing));
+        assert_eq!(unpack(&packed), None);
     }
 
     proptest! {
         #[test]
         fn a_message_is_rebuilt_exactly(ciphertext: Vec<u8>) {
             let message = message(&ciphertext);
-            prop_assert_eq!(unpack(pack(&message).unwrap()), Ok(message));
+            prop_assert_eq!(unpack(&pack(&message).unwrap()), Some(message));
         }
 
         #[test]
@@ -111,7 +103,7 @@ pub(super) mod tests {
             let mut packed = pack(&message(b"abc")).unwrap();
             packed[place] = byte;
             packed.truncate(length);
-            if let Ok(text) = unpack(packed.clone()) {
+            if let Some(text) = unpack(&packed) {
                 prop_assert_eq!(pack(&text), Some(packed));
             }
         }

@@ -114,6 +114,7 @@ impl Engine {
             conversation_id: id,
             envelopes,
             messages: Vec::new(),
+            carriers: Vec::new(),
         })));
     }
 

@@ -1,25 +1,18 @@
 //! Handles delivered envelopes: paces them, opens them, and passes their content to the part that it is for. Start at
 //! `deliver`.
 
-use conclave_crypto::{EncodedSignedMessage, RouterInstanceId};
+use conclave_crypto::RouterInstanceId;
 
 use super::Engine;
 use super::contacts::full_member;
+use super::feeds::Opened;
 use super::io::{Delivered, Effect, Fatal, Feed, Ignored, RouterKind, StepBuilder};
-use super::outbox::Echo;
 use super::protocol::{Conversation, proves_other_use};
 use super::run::Touched;
 use super::topics::Watched;
-use crate::binding::{FullNotice, HeadMessage, TopicContent, open_invitation};
-use crate::outer_message::{OuterMessage, OuterMessageError, open_outer_message};
+use crate::binding::{FullNotice, HeadMessage, HintedMessage, Invitation, TopicContent, open_invitation};
+use crate::outer_message::OuterMessage;
 use crate::values::{ConversationId, DirectPacket, Plaintext};
-
-/// The content of an envelope on a conversation's topic.
-enum Opened {
-    /// A message that this engine sealed and signed.
-    Own(Echo),
-    Unverified(TopicContent),
-}
 
 impl Engine {
     pub(super) fn deliver(&mut self, delivered: Delivered, builder: &mut StepBuilder<'_>) {
@@ -39,7 +32,7 @@ impl Engine {
         }
         if !self.is_paced(delivered.feed) {
             self.take_envelope(&delivered, builder);
-            if self.is_wasted(delivered.feed, builder.step.ignored.as_ref()) {
+            if self.is_wasted(delivered.feed, &builder.step.ignored) {
                 self.feeds
                     .charge_download(delivered.feed, delivered.data.len() as u64, builder);
             }
@@ -50,11 +43,11 @@ impl Engine {
 
     /// Whether a conversation that is no stranger's pays for an envelope: for junk, and for all that it may read again
     /// because its secret can still change.
-    fn is_wasted(&self, feed: Feed, ignored: Option<&Ignored>) -> bool {
+    fn is_wasted(&self, feed: Feed, ignored: &[Ignored]) -> bool {
         let Feed::Conversation(id) = feed else {
             return false;
         };
-        ignored.is_some_and(|reason| !reason.is_routine())
+        ignored.iter().any(|reason| !reason.is_routine())
             || self
                 .topics
                 .get(&id)
@@ -101,11 +94,17 @@ impl Engine {
     ) -> Result<(), Ignored> {
         let content = self.open_envelope(&id, delivered)?;
         self.wake(&id, builder);
-        let is_recovered = self.conversations.get(&id).map(Conversation::is_recovered);
         let before = builder.step.transitions.len();
+        let mut is_recovered = self.conversations.get(&id).map(Conversation::is_recovered);
         let taken = match content {
-            Opened::Own(echo) => self.take_echo(id, &echo, delivered.router_instance_id, builder),
-            Opened::Unverified(content) => self.dispatch(id, content, delivered.router_instance_id, builder),
+            TopicContent::Messages(messages) => {
+                let taken = self.take_messages(id, &messages, delivered, builder);
+                taken.map(|was_recovered| is_recovered = was_recovered)
+            }
+            TopicContent::Signature(signature) => self.on_topic_signature(&id, signature, builder),
+            TopicContent::Full(notice) => self.on_full_notice(id, &notice, builder),
+            TopicContent::Head(message) => self.on_head_message(id, message, builder),
+            TopicContent::Invitation(invitation) => self.on_direct_invitation(id, &invitation, builder),
         };
         if taken == Err(Ignored::NoRoom) {
             self.feeds.put_back(delivered, builder);
@@ -119,43 +118,31 @@ impl Engine {
         taken
     }
 
-    fn dispatch(
-        &mut self,
-        id: ConversationId,
-        content: TopicContent,
-        instance: RouterInstanceId,
-        builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        match content {
-            TopicContent::Message(message) => self.take_message(id, &message, instance, builder),
-            TopicContent::Signature(signature) => self.on_topic_signature(&id, signature, builder),
-            TopicContent::Full(notice) => self.on_full_notice(id, &notice, builder),
-            TopicContent::Head(message) => self.on_head_message(id, message, builder),
-            TopicContent::Invitation(invitation) => {
-                let watched = self.topics.get(&id);
-                let peer = watched.and_then(|watched| watched.peer(&self.shared.local_id()));
-                // A direct topic also shows our own invitations.
-                if peer.is_none_or(|peer| peer.public_key() != invitation.sender_key) {
-                    return Err(Ignored::InvitationKnown);
-                }
-                self.on_invitation(&invitation, builder)
-            }
-        }
-    }
-
-    fn open_envelope(&mut self, id: &ConversationId, delivered: &Delivered) -> Result<Opened, Ignored> {
+    fn open_envelope(&mut self, id: &ConversationId, delivered: &Delivered) -> Result<TopicContent, Ignored> {
         let keys = self.topics.get(id).and_then(Watched::keys);
         let keys = keys.ok_or(Ignored::UnknownConversation)?;
-        let nonce = keys.nonce_of(&delivered.data)?;
+        let nonce = Opened::Envelope(keys.nonce_of(&delivered.data)?);
         if self.feeds.has_opened(delivered.reading, nonce) {
             return Err(Ignored::KnownNonce);
         }
-        let content = match self.shared.outbox_mut().take_echo(&delivered.data) {
-            Some(echo) => Ok(Opened::Own(echo)),
-            None => TopicContent::parse(&keys.open(&delivered.data)?).map(Opened::Unverified),
-        };
+        let content = keys.open(&delivered.data)?;
         self.feeds.on_opened(delivered.reading, nonce);
-        Ok(content?)
+        Ok(TopicContent::parse(&content)?)
+    }
+
+    fn on_direct_invitation(
+        &mut self,
+        id: ConversationId,
+        invitation: &Invitation,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let watched = self.topics.get(&id);
+        let peer = watched.and_then(|watched| watched.peer(&self.shared.local_id()));
+        // A direct topic also shows our own invitations.
+        if peer.is_none_or(|peer| peer.public_key() != invitation.sender_key) {
+            return Err(Ignored::InvitationKnown);
+        }
+        self.on_invitation(invitation, builder)
     }
 
     fn on_full_notice(
@@ -188,38 +175,85 @@ impl Engine {
         Ok(())
     }
 
-    fn take_echo(
+    /// Handles the messages of an envelope in order, as if each had its own. Returns whether the conversation was recovered
+    /// before the last one, or `None` if it was not stored.
+    ///
+    /// Fails only with [`Ignored::NoRoom`]. The envelope is then read again, and its first messages are duplicates.
+    fn take_messages(
         &mut self,
         id: ConversationId,
-        echo: &Echo,
-        instance: RouterInstanceId,
+        messages: &[HintedMessage],
+        delivered: &Delivered,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        let membership = self.membership(&id).ok_or(Ignored::UnknownConversation)?;
-        let plaintext = Plaintext::decode_over(membership.history(), &echo.plaintext);
-        let outer = OuterMessage {
-            sender: self.shared.local_id(),
-            message_id: echo.message_id,
-            plaintext: plaintext.map_err(OuterMessageError::from)?,
-        };
-        self.take_verified(id, outer, instance, builder)
+    ) -> Result<Option<bool>, Ignored> {
+        let mut is_recovered = None;
+        for (index, message) in messages.iter().enumerate() {
+            if self.shared.fatal().is_some() {
+                break;
+            }
+            if index > 0 {
+                // A head may have used up a share. The proposal behind it must then wait, or no share would ever hold.
+                self.review(builder);
+                if !self.topics.is_read(&id) {
+                    return Err(Ignored::NoRoom);
+                }
+            }
+            is_recovered = self.conversations.get(&id).map(Conversation::is_recovered);
+            match self.take_message(id, message, delivered, builder) {
+                Ok(()) => {}
+                Err(Ignored::NoRoom) => return Err(Ignored::NoRoom),
+                Err(reason) => builder.ignore(reason),
+            }
+        }
+        Ok(is_recovered)
     }
 
     fn take_message(
         &mut self,
         id: ConversationId,
-        message: &EncodedSignedMessage,
-        instance: RouterInstanceId,
+        message: &HintedMessage,
+        delivered: &Delivered,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
-        let watched = self.topics.get(&id).ok_or(Ignored::UnknownConversation)?;
-        let (membership, local) = (watched.membership(), self.shared.local());
-        let outer = open_outer_message(message, membership, &local.card, &local.key, &local.live)?;
-        if proves_other_use(&outer, membership, self.conversations.get(&id), &mut self.shared) {
-            self.shared.fail(Fatal::KeyUsedElsewhere);
+        let echo = self.shared.outbox_mut().take_echo(message);
+        let conversation = self.conversations.get(&id);
+        if conversation.is_some_and(|conversation| conversation.knows(message.hint())) {
+            return Err(Ignored::Duplicate);
+        }
+        let outer = match echo {
+            Some(own) => own,
+            None => self.open_message(id, message, builder.now_ms)?,
+        };
+        if self.shared.fatal().is_some() {
             return Ok(());
         }
-        self.take_verified(id, outer, instance, builder)
+        // Only now: a copy under a false hint, or with a wrong signature, must not hide the true message.
+        let opened = Opened::Message(outer.sender, outer.message_id);
+        if self.feeds.has_opened(delivered.reading, opened) {
+            return Err(Ignored::KnownMessage);
+        }
+        self.feeds.on_opened(delivered.reading, opened);
+        self.take_verified(id, outer, delivered.router_instance_id, builder)
+    }
+
+    /// Verifies and opens a message. Stops the engine if the message proves that another endpoint has our key.
+    fn open_message(
+        &mut self,
+        id: ConversationId,
+        message: &HintedMessage,
+        now_ms: u64,
+    ) -> Result<OuterMessage, Ignored> {
+        let watched = self.topics.get(&id).ok_or(Ignored::UnknownConversation)?;
+        let (membership, local) = (watched.membership(), self.shared.local());
+        if self.is_paced(Feed::Conversation(id)) {
+            let statements = message.rebuilt_statements_max(membership.len());
+            self.feeds.pace_mut().charge_message(statements, now_ms);
+        }
+        let outer = message.open(membership, &local.card, &local.key, &local.live)?;
+        if proves_other_use(&outer, membership, self.conversations.get(&id), &mut self.shared) {
+            self.shared.fail(Fatal::KeyUsedElsewhere);
+        }
+        Ok(outer)
     }
 
     /// Counts the post in a message before it is signed or stored. Without room, the conversation waits for it.

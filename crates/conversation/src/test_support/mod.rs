@@ -3,6 +3,7 @@
 pub(crate) mod memory_store;
 pub mod sample_rows;
 pub mod store_suite;
+pub mod wire;
 
 use conclave_crypto::agent_card::{AgentCard, AgentCardClaims};
 use conclave_crypto::identifiers::{AgentId, PrincipalId, RouterInstanceId};

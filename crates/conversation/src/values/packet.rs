@@ -52,6 +52,18 @@ pub enum Plaintext {
     Evidence(Box<EncodedSignedMessage>),
 }
 
+impl From<DirectPacket> for Plaintext {
+    fn from(packet: DirectPacket) -> Self {
+        Self::Packet(packet)
+    }
+}
+
+impl From<EncodedSignedMessage> for Plaintext {
+    fn from(evidence: EncodedSignedMessage) -> Self {
+        Self::Evidence(Box::new(evidence))
+    }
+}
+
 impl Plaintext {
     /// The post that the plaintext proposes, or carries in a record. Nothing about it is verified.
     pub fn post(&self) -> Option<&super::PostIntent> {
@@ -112,7 +124,7 @@ impl Plaintext {
     pub fn encode(&self) -> Vec<u8> {
         match self {
             Self::Packet(packet) => packet.encode(),
-            Self::Evidence(message) => ClosedValue::encode(message.as_ref()),
+            Self::Evidence(message) => message.to_canonical_bytes(),
         }
     }
 }

@@ -20,7 +20,7 @@ fn long_text() -> String {
 /// The bytes of all messages that member 0 has published.
 fn published_bytes(world: &World) -> u64 {
     let own = world.router.log.iter().filter(|ordered| {
-        let sender = ordered.message.as_ref().map(|message| message.sender());
+        let sender = ordered.messages.first().map(|message| message.sender());
         sender == Some(world.members[0].id())
     });
     own.map(|ordered| ordered.envelope.data.len() as u64).sum()

@@ -356,9 +356,14 @@ fn an_incomplete_proposal_is_resent_eight_times_with_its_head_and_nobody_signs_t
         .router
         .log
         .iter()
-        .map(|ordered| &ordered.envelope.data)
+        .flat_map(|ordered| &ordered.messages)
+        .map(|message| message.message_id())
         .collect();
-    assert_eq!(ids.len(), world.router.log.len(), "each in a new outer message");
+    assert_eq!(
+        ids.len(),
+        world.opened(&everyone).len(),
+        "each in a new outer message"
+    );
 
     // The head stays stalled until the author restarts and proposes the post again.
     assert!(!world.next_timer());

@@ -73,13 +73,13 @@ fn a_refused_bundle_goes_one_by_one_and_only_a_single_refusal_is_fatal() {
     let (mut world, _) = proposing(2);
     let refused = world.answer(0, |_| SendOutcome::MessageInvalid);
     assert_eq!(
-        world.answer(0, Transmit::accepted).envelopes,
-        refused.envelopes[..1]
+        world.answer(0, Transmit::accepted).messages,
+        refused.messages[..1]
     );
     assert_eq!(world.members[0].fatal, None);
     assert_eq!(
-        world.answer(0, |_| SendOutcome::MessageInvalid).envelopes,
-        refused.envelopes[1..]
+        world.answer(0, |_| SendOutcome::MessageInvalid).messages,
+        refused.messages[1..]
     );
     assert!(world.members[0].fatal.is_some());
 }
@@ -114,7 +114,7 @@ fn an_echo_is_a_receipt_and_the_late_answer_decides_nothing() {
 fn a_changed_echo_is_neither_a_receipt_nor_a_proposal() {
     let (mut world, everyone) = proposing(2);
     let before = world.members[0].store.snapshot();
-    let mut changed = world.members[0].transmits[0].envelopes[1].clone();
+    let mut changed = world.members[0].transmits[0].envelopes.last().unwrap().clone();
     *changed.data.last_mut().unwrap() ^= 1;
     world.router.append(changed, None);
     assert!(world.deliver_one(0));

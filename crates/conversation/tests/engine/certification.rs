@@ -6,6 +6,7 @@ use conclave_conversation::store::Failpoint;
 use conclave_conversation::store::rows::{
     CertifiedRecordRow, EvidenceKind, EvidenceRow, PostIntentRow, StagedRecordRow, SubjectId,
 };
+use conclave_conversation::test_support::wire;
 use conclave_conversation::values::{
     ActionCertifiedRecord, ClosedValue, DirectPacket, MembershipHash, Plaintext, RecordCore,
 };
@@ -27,7 +28,7 @@ fn evidence(world: &World, member: usize, kind: EvidenceKind, subject: SubjectId
         .collect()
 }
 
-/// Returns the sender's last ordered message of a kind.
+/// Returns the envelope with the sender's last ordered message of a kind.
 fn find(world: &World, membership: &Membership, sender: usize, kind: &str) -> Ordered {
     let opened = world.opened(membership);
     let place = opened
@@ -39,7 +40,8 @@ fn find(world: &World, membership: &Membership, sender: usize, kind: &str) -> Or
         .router
         .log
         .iter()
-        .filter(|ordered| ordered.envelope.topic == topic.as_bytes() && ordered.message.is_some())
+        .filter(|ordered| ordered.envelope.topic == topic.as_bytes())
+        .flat_map(|ordered| ordered.messages.iter().map(move |_| ordered))
         .collect();
     of_it[place].clone()
 }
@@ -250,7 +252,7 @@ fn a_step_whose_commit_fails_leaves_nothing_on_the_wire_and_nothing_in_the_store
         world.transmit_one(1);
         let next = world.router.log.iter().find(|ordered| {
             let feed = conclave_conversation::engine::Feed::Conversation(*everyone.conversation_id());
-            ordered.message.is_some()
+            !ordered.messages.is_empty()
                 && world.members[1]
                     .feeds
                     .get(&feed)
@@ -292,7 +294,7 @@ fn an_exchange_delivered_twice_is_one_record_and_one_delivery_each() {
     // The proposal arrives twice in the middle of the exchange.
     while world.transmit_one(0) {}
     let proposal = find(&world, &everyone, 0, "proposal");
-    world.inject(&everyone, proposal.message.unwrap());
+    world.inject(&everyone, proposal.messages[0].clone());
     world.settle();
     // Two members forget which envelopes they have opened, so the copies reach the protocol.
     let delivery = world.members[2].delivered[0].clone();
@@ -300,7 +302,7 @@ fn an_exchange_delivered_twice_is_one_record_and_one_delivery_each() {
     world.restart(0);
     world.restart(2);
     for ordered in world.router.log.clone() {
-        world.router.append(ordered.envelope, ordered.message);
+        world.router.append(ordered.envelope, ordered.messages);
     }
     let before = world.router.log.len();
     world.settle();
@@ -367,7 +369,12 @@ fn a_record_received_whole_is_not_voted_for_now_or_after_a_restart() {
     world.send(1, &everyone, "next");
     while world.transmit_one(1) {}
     world.members[3].online = true;
-    let head = find(&world, &everyone, 1, "head");
+    // Without the proposal behind it, which member 3 would sign.
+    let mut head = find(&world, &everyone, 1, "head");
+    head.envelope = wire::envelope(
+        &world.keys(&everyone),
+        &[world.hinted(&everyone, &head.messages[0])],
+    );
     world.deliver(3, &head);
     assert_eq!(world.chain(3, &everyone).len(), 2);
     assert!(world.members[3].transmits.is_empty());
@@ -419,7 +426,7 @@ fn a_record_of_another_membership_is_refused_and_one_of_no_held_conversation_ign
     let message = world.outer(0, &everyone, &packet.encode());
     let forged = Ordered {
         instance: world.router.instance,
-        envelope: world.keys(&everyone).publication(&message.to_canonical_bytes()),
+        envelope: wire::envelope(&world.keys(&everyone), &[world.hinted(&everyone, &message)]),
         position: copy.position,
         ..copy.clone()
     };

@@ -97,7 +97,7 @@ fn no_replay_of_our_own_messages_ends_us() {
         .log
         .clone()
         .into_iter()
-        .filter_map(|ordered| ordered.message)
+        .flat_map(|ordered| ordered.messages)
     {
         world.inject(&everyone, message.clone());
         world.inject(&pair, message);

@@ -409,10 +409,8 @@ fn evidence_sealed_away_from_a_member_does_not_stall_the_head() {
         .keys()
         .copied()
         .collect();
-    assert!(
-        signers.contains(&world.members[DEVIANT].id()),
-        "member 2 took it from an honest copy"
-    );
+    // Member 2 had staged the record when the copies with the deviant's signature came, so it dropped them.
+    assert_eq!(signers, [0, 1, 2].map(|member| world.members[member].id()));
 }
 
 // CONV-F05

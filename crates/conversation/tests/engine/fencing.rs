@@ -234,7 +234,7 @@ fn a_send_whose_outcome_begins_a_recovery_and_one_that_outlasts_it_both_finish()
     world.handle(1, Input::SendOutcome { attempt, outcome });
     world.run_out();
     assert!(world.members[1].sent[&post].is_ok());
-    let ordered = |ordered: &&super::world::Ordered| ordered.message_id() == Some(outbound_id);
+    let ordered = |ordered: &&super::world::Ordered| ordered.carries(outbound_id);
     assert_eq!(world.router.log.iter().filter(ordered).count(), 1);
     world.check(&everyone);
 }

@@ -324,7 +324,7 @@ fn a_store_that_fails_is_a_local_failure_and_no_member_is_blamed_for_it() {
     let last = world.router.log.last().unwrap().clone();
     let input = world.input(0, &last);
     let step = world.step(0, input);
-    assert_eq!(step.ignored, None);
+    assert_eq!(step.ignored, []);
     assert!(matches!(
         world.members[0].store.apply(&step.transitions),
         Err(CommitError::Refused { .. })

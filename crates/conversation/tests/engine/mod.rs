@@ -19,6 +19,7 @@ mod downloads;
 mod fencing;
 mod flooding;
 mod heads;
+mod hints;
 mod judging;
 mod pacing;
 mod post_ids;

@@ -210,7 +210,7 @@ fn a_fenced_conversation_keeps_its_own_traffic_back_and_takes_only_what_recovery
             .router
             .log
             .iter()
-            .filter(|ordered| ordered.message_id() == Some(row.outbound_id))
+            .filter(|ordered| ordered.carries(row.outbound_id))
             .count();
         assert_eq!(ordered, 1);
     }

@@ -221,7 +221,7 @@ fn a_new_secret_moves_the_proposal_and_the_new_topic_is_read_from_its_start() {
     let late = world.input(2, world.router.log.last().unwrap());
     let right = world.keys(&everyone).secret();
     name(&mut world, 0, 2, Some(right));
-    assert_eq!(world.step(2, late).ignored, Some(Ignored::NotReading));
+    assert_eq!(world.step(2, late).ignored, [Ignored::NotReading]);
     world.settle();
     require_begun(&world, 2);
 }

@@ -1,21 +1,41 @@
-//! Tests how many bytes a post leaves at the backend.
+//! Tests how many bytes a post leaves at the backend. Every member downloads them.
 
 use super::world::World;
 
-#[test]
-fn a_post_among_four_leaves_at_most_75_kib() {
-    let mut world = World::new(4);
-    let everyone = world.everyone();
-    let mut post = || {
-        let before = world.router.log.len();
-        world.send(0, &everyone, "a post of ordinary length, as people write them");
-        world.settle();
-        let published = world.router.log[before..].iter();
-        published
-            .map(|ordered| ordered.envelope.data.len())
-            .sum::<usize>()
-    };
+/// What the backend adds to an envelope that it delivers: its id, time, topic, hash and expiry.
+const METADATA_BYTES: usize = 130;
+
+/// The bytes of all envelopes of a post of 100 bytes.
+fn post(world: &mut World) -> usize {
+    let before = world.router.log.len();
+    assert!(world.post(0, &world.everyone(), &"x".repeat(100)));
+    let published = world.router.log[before..].iter();
+    published
+        .map(|ordered| ordered.envelope.data.len() + METADATA_BYTES)
+        .sum()
+}
+
+fn assert_later_posts_take_at_most(members: usize, kib: usize) {
+    let mut world = World::new(members);
     // The first two posts carry the members' cards.
-    let [_, _, later] = [post(), post(), post()];
-    assert!((1..=75 * 1_024).contains(&later), "{later} bytes");
+    let [_, _, later] = [post(&mut world), post(&mut world), post(&mut world)];
+    println!("{members} members: {later} bytes");
+    assert!(later <= kib * 1_024, "{later} bytes among {members}");
+}
+
+#[test]
+fn a_post_among_two_four_and_ten_takes_at_most_9_18_and_55_kib() {
+    for (members, kib) in [(2, 9), (4, 18), (10, 55)] {
+        assert_later_posts_take_at_most(members, kib);
+    }
+}
+
+#[test]
+fn a_post_under_a_later_anchor_is_short_too() {
+    let mut world = World::new(4);
+    post(&mut world);
+    world.restart_router(1);
+    world.run_out();
+    let [_, later] = [post(&mut world), post(&mut world)];
+    assert!(later <= 18 * 1_024, "{later} bytes");
 }

@@ -3,7 +3,7 @@
 use conclave_conversation::binding::{Invitation, Publication, seal_invitation};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::outer_message::seal_outer_message;
-use conclave_conversation::test_support::{Agent, Conversation};
+use conclave_conversation::test_support::{Agent, Conversation, wire};
 use conclave_conversation::verification::VerifiedRecordCore;
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{WIRE_VERSION, invitation_topic};
@@ -65,10 +65,10 @@ pub(crate) fn begin_with(world: &mut World, agents: &[usize], text: &str) -> Mem
         WIRE_VERSION,
         &mut randomness,
     );
-    let content = message.unwrap().encoded().to_canonical_bytes();
+    let hinted = wire::hinted(message.unwrap().encoded(), &conversation.membership, &author);
     world
         .router
-        .append(conversation.keys().publication(&content), None);
+        .append(wire::envelope(&conversation.keys(), &[hinted]), None);
     invite(world, agents)
 }
 

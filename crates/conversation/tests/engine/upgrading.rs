@@ -184,7 +184,7 @@ fn an_outbox_of_a_retired_version_is_refused_until_the_earlier_release_has_drain
     world.run_out();
     assert_eq!(rows::<OutboundRow>(&world, 0), []);
     for row in &pending {
-        let ordered = |ordered: &&super::world::Ordered| ordered.message_id() == Some(row.outbound_id);
+        let ordered = |ordered: &&super::world::Ordered| ordered.carries(row.outbound_id);
         assert_eq!(world.router.log.iter().filter(ordered).count(), 1);
     }
     change(&mut world, 0, retired());

@@ -122,10 +122,10 @@ fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
         world.router.append(envelope, None);
         let (input, before) = (world.input(0, world.router.log.last().unwrap()), verifications());
         let step = world.step(0, input.clone());
-        assert_eq!(step.ignored, Some(error.into()));
+        assert_eq!(step.ignored, [error.into()]);
         assert!(step.transitions.is_empty() && step.effects.is_empty());
         assert_eq!(verifications() - before, cost);
-        assert_eq!(world.step(0, input).ignored, Some(Ignored::AlreadyRead));
+        assert_eq!(world.step(0, input).ignored, [Ignored::AlreadyRead]);
     }
     // The next commit of any kind stores the cursor, so a restart does not read the junk again.
     world.choose(0, Choice::Know(Agent::new(52).card));

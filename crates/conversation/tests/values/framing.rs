@@ -1,38 +1,19 @@
-use conclave_conversation::binding::{FramingError, TopicContent, TopicKeys};
-use conclave_conversation::test_support::{Agent, Conversation};
-use conclave_conversation::values::ActionHash;
-use conclave_crypto::identifiers::MessageId;
-use conclave_crypto::signed_message::{BODY_BYTES_MAX, EncodedSignedMessage, SignedMessage};
-use conclave_crypto::wire_version::WIRE_VERSION;
+use conclave_conversation::binding::{FramingError, TopicKeys};
+use conclave_conversation::test_support::Conversation;
+use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
 use proptest::prelude::*;
-
-fn message(body_length: usize) -> EncodedSignedMessage {
-    let agent = Agent::new(0);
-    let id = MessageId::from_bytes([1; 16]);
-    SignedMessage::sign(
-        &agent.card,
-        &agent.key,
-        &[agent.id()],
-        id,
-        &vec![7; body_length],
-        WIRE_VERSION,
-    )
-    .unwrap()
-    .into_encoded()
-}
 
 fn keys() -> TopicKeys {
     Conversation::new(2).keys()
 }
 
-fn seal(message: &EncodedSignedMessage) -> Vec<u8> {
-    keys().seal(&message.to_canonical_bytes())
+fn seal(length: usize) -> Vec<u8> {
+    keys().seal(&vec![7; length])
 }
 
 #[test]
 fn a_frame_is_an_mls_private_message_with_everything_but_group_and_ciphertext_fixed() {
-    let message = message(10);
-    let frame = seal(&message);
+    let frame = seal(10);
     let ciphertext = &frame[34..];
     let mut expected = vec![0, 1, 0, 2, 16];
     expected.extend(keys().topic().group_id());
@@ -44,21 +25,15 @@ fn a_frame_is_an_mls_private_message_with_everything_but_group_and_ciphertext_fi
 }
 
 #[test]
-fn short_and_long_messages_read_back_from_their_frames() {
-    for body_length in [0, 100, 12_000, 13_000, BODY_BYTES_MAX] {
-        let message = message(body_length);
-        let frame = seal(&message);
-        assert_eq!(
-            TopicContent::parse(&keys().open(&frame).unwrap()),
-            Ok(TopicContent::Message(message))
-        );
+fn short_and_long_contents_read_back_from_their_frames() {
+    for length in [0, 100, 16_000, 17_000, SIGNED_MESSAGE_BYTES_MAX] {
+        assert_eq!(keys().open(&seal(length)), Ok(vec![7; length]));
     }
 }
 
 #[test]
 fn any_other_framing_of_a_message_is_refused() {
-    let message = message(10);
-    let frame = seal(&message);
+    let frame = seal(10);
     let header = 32;
     let mut longer_header = frame[..header].to_vec();
     longer_header.extend([0x80, 0, frame[header] & 0x3f, frame[header + 1]]);
@@ -90,8 +65,7 @@ proptest! {
 
     #[test]
     fn a_changed_byte_is_refused(place: prop::sample::Index, other in 1..=255_u8) {
-        let evidence = Conversation::new(2).action_signature(0, ActionHash::from_bytes([1; 32]));
-        let mut frame = seal(evidence.encoded());
+        let mut frame = seal(500);
         let place = place.index(frame.len());
         frame[place] ^= other;
         prop_assert!(keys().open(&frame).is_err());
@@ -99,7 +73,7 @@ proptest! {
 
     #[test]
     fn any_bytes_are_parsed_or_refused(bytes in proptest::collection::vec(any::<u8>(), 0..64), keep in 0..40_usize) {
-        let frame = seal(&message(1));
+        let frame = seal(1);
         let mixed = [&frame[..keep], bytes.as_slice()].concat();
         prop_assert!(keys().open(&mixed).is_err());
     }

@@ -8,6 +8,7 @@ mod corruption;
 mod encoding;
 mod framing;
 mod hashes;
+mod hinted_messages;
 mod invitations;
 mod memberships;
 mod outer_messages;

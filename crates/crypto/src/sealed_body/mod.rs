@@ -7,6 +7,7 @@
 
 mod encoding;
 mod key_wrap;
+mod short_form;
 
 use crate::{
     agent_card::AgentCard,
@@ -20,7 +21,7 @@ use crate::{
 use aes_gcm::{AeadInPlace, Aes256Gcm, KeyInit};
 use encoding::{Bindings, EncodedSealedBody, Entry, Protected};
 use sha2::{Digest, Sha256};
-use std::{borrow::Borrow, rc::Rc};
+use std::{borrow::Borrow, fmt, rc::Rc};
 use zeroize::Zeroizing;
 
 /// Random bytes before the plaintext, so that the commitment reveals nothing.
@@ -65,28 +66,15 @@ pub fn seal<C: Borrow<AgentCard>>(
     message_id: MessageId,
     randomness: &mut (impl Randomness + ?Sized),
 ) -> Result<Vec<u8>, SealedBodySealingError> {
-    let mut recipients: Vec<&AgentCard> = recipients.iter().map(Borrow::borrow).collect();
-    crate::sort::by_key(&mut recipients, |card| card.agent_id());
-    let distinct = recipients.is_sorted_by(|earlier, later| earlier.agent_id() < later.agent_id());
-    if !distinct
-        || !(1..=RECIPIENTS_MAX).contains(&recipients.len())
-        || plaintext.len() > plaintext_length_max(recipients.len())
-    {
-        return Err(SealedBodySealingError);
-    }
+    Seal::draw(recipients, randomness)?.body(plaintext, sender, message_id)
+}
 
-    // Allocate the full length now: reallocating would leave an unwiped copy of the salt.
-    let mut salted = Zeroizing::new(Vec::with_capacity(SALT_LENGTH + plaintext.len()));
-    salted.extend_from_slice(&*Zeroizing::new(random_array::<SALT_LENGTH>(randomness)));
-    salted.extend_from_slice(plaintext);
-    let bindings = Bindings {
-        commitment: Sha256::digest(&*salted).into(),
-        message_id,
-        sender,
-    };
-    let content_key = Zeroizing::new(random_array::<32>(randomness));
-    let iv = random_array::<12>(randomness);
-
+/// Wraps the content key for each recipient, under a new ephemeral key.
+fn wrap_for(
+    recipients: Vec<&AgentCard>,
+    content_key: &[u8; 32],
+    randomness: &mut (impl Randomness + ?Sized),
+) -> Result<Vec<Entry>, SealedBodySealingError> {
     let mut entries = Vec::with_capacity(recipients.len());
     for card in recipients {
         let ephemeral = Zeroizing::new(random_array::<32>(randomness));
@@ -94,27 +82,21 @@ pub fn seal<C: Borrow<AgentCard>>(
             .public_key()
             .shared_secret(&ephemeral)
             .ok_or(SealedBodySealingError)?;
-        let encrypted_key = key_wrap::wrap(&key_wrap::key_encryption_key(&shared), &content_key);
+        let encrypted_key = key_wrap::wrap(&key_wrap::key_encryption_key(&shared), content_key);
         let ephemeral_key = x25519::public_key(&ephemeral);
         entries.push(Entry {
             encrypted_key,
             ephemeral_key,
         });
     }
+    Ok(entries)
+}
 
-    let protected = Protected::new(bindings, &entries);
-    let mut ciphertext = std::mem::take(&mut *salted);
-    let tag = Aes256Gcm::new((&*content_key).into())
-        .encrypt_in_place_detached(&iv.into(), protected.text().as_bytes(), &mut ciphertext)
-        .map_err(|_| SealedBodySealingError)?;
-    Ok(EncodedSealedBody {
-        ciphertext,
-        iv,
-        tag: tag.into(),
-        protected,
-        entries,
-    }
-    .to_canonical_bytes())
+/// Reverses [`wrap_for`] for one recipient.
+fn unwrap_entry(entry: &Entry, key: &AgentKey) -> Result<Zeroizing<[u8; 32]>, SealedBodyOpeningError> {
+    x25519::shared_secret(&key.x25519_secret(), &entry.ephemeral_key)
+        .and_then(|shared| key_wrap::unwrap(&key_wrap::key_encryption_key(&shared), &entry.encrypted_key))
+        .ok_or(SealedBodyOpeningError)
 }
 
 /// Decrypts `message`'s body as the agent of `local_card`.
@@ -128,51 +110,152 @@ pub fn open(
     local_key: &AgentKey,
     message: &SignedMessage,
 ) -> Result<Vec<u8>, SealedBodyOpeningError> {
-    // A key and its negation share one X25519 secret, so key agreement alone cannot tell them apart.
-    if local_card.public_key() != local_key.public_key() {
-        return Err(SealedBodyOpeningError);
-    }
-    let parse = || EncodedSealedBody::parse(message.body()).map(Rc::new);
-    let body = hook::run(Operation::Decode("sealed body", &[message.body()]), parse);
-    let body = body.map_err(|_| SealedBodyOpeningError)?;
-    let bindings = body.protected.bindings();
-    if bindings.sender != message.sender()
-        || bindings.message_id != message.message_id()
-        || body.entries.len() != message.recipients().len()
-    {
-        return Err(SealedBodyOpeningError);
-    }
-    let position = message
-        .recipients()
-        .binary_search(&local_card.agent_id())
-        .map_err(|_| SealedBodyOpeningError)?;
-    let entry = body.entries.get(position).ok_or(SealedBodyOpeningError)?;
-
-    let shared = x25519::shared_secret(&local_key.x25519_secret(), &entry.ephemeral_key)
-        .ok_or(SealedBodyOpeningError)?;
-    let content_key = key_wrap::unwrap(&key_wrap::key_encryption_key(&shared), &entry.encrypted_key)
-        .ok_or(SealedBodyOpeningError)?;
-    hook::run(
-        Operation::Decode("ciphertext", &[message.body(), &*content_key]),
-        || decrypt(Rc::unwrap_or_clone(body), &content_key),
-    )
+    Ok(Seal::open(local_card, local_key, message)?.1)
 }
 
-/// Decrypts the body and checks the plaintext against the commitment.
-fn decrypt(body: EncodedSealedBody, content_key: &[u8; 32]) -> Result<Vec<u8>, SealedBodyOpeningError> {
-    let commitment = body.protected.bindings().commitment;
-    let mut salted = Zeroizing::new(body.ciphertext);
-    Aes256Gcm::new(content_key.into())
-        .decrypt_in_place_detached(
-            &body.iv.into(),
-            body.protected.text().as_bytes(),
-            &mut salted,
-            &body.tag.into(),
-        )
-        .map_err(|_| SealedBodyOpeningError)?;
-    let plaintext = salted.get(SALT_LENGTH..).ok_or(SealedBodyOpeningError)?;
-    if Sha256::digest(&*salted).as_slice() != commitment.as_slice() {
-        return Err(SealedBodyOpeningError);
+/// All that is random in a sealed body. With the plaintext, the sender and the message id, it determines the body.
+///
+/// It contains the content key, so it is as secret as the plaintext.
+#[derive(Clone)]
+pub struct Seal {
+    salt: Zeroizing<[u8; SALT_LENGTH]>,
+    content_key: Zeroizing<[u8; 32]>,
+    iv: [u8; 12],
+    entries: Vec<Entry>,
+}
+
+impl fmt::Debug for Seal {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("Seal")
     }
-    Ok(plaintext.to_vec())
+}
+
+impl Seal {
+    /// Makes the seal for one new message. Reads random bytes as [`seal`] does.
+    ///
+    /// # Errors
+    ///
+    /// As [`seal`], for the recipients.
+    pub fn draw<C: Borrow<AgentCard>>(
+        recipients: &[C],
+        randomness: &mut (impl Randomness + ?Sized),
+    ) -> Result<Self, SealedBodySealingError> {
+        let mut recipients: Vec<&AgentCard> = recipients.iter().map(Borrow::borrow).collect();
+        crate::sort::by_key(&mut recipients, |card| card.agent_id());
+        let distinct = recipients.is_sorted_by(|earlier, later| earlier.agent_id() < later.agent_id());
+        if !distinct || !(1..=RECIPIENTS_MAX).contains(&recipients.len()) {
+            return Err(SealedBodySealingError);
+        }
+        let salt = Zeroizing::new(random_array(randomness));
+        let content_key = Zeroizing::new(random_array(randomness));
+        Ok(Self {
+            iv: random_array(randomness),
+            entries: wrap_for(recipients, &content_key, randomness)?,
+            salt,
+            content_key,
+        })
+    }
+
+    /// Encrypts `plaintext` as the body of `sender`'s message `message_id`.
+    ///
+    /// Never disclose two different bodies of one seal: they share GCM's key and initialisation vector.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `plaintext` is longer than [`plaintext_length_max`].
+    pub fn body(
+        &self,
+        plaintext: &[u8],
+        sender: AgentId,
+        message_id: MessageId,
+    ) -> Result<Vec<u8>, SealedBodySealingError> {
+        if plaintext.len() > BODY_BYTES_MAX {
+            return Err(SealedBodySealingError);
+        }
+        // Encrypted in place, so no copy of the salt is left behind.
+        let mut salted = [&self.salt[..], plaintext].concat();
+        let bindings = Bindings {
+            commitment: Sha256::digest(&salted).into(),
+            message_id,
+            sender,
+        };
+        let protected = Protected::new(bindings, &self.entries);
+        let tag = Aes256Gcm::new((&*self.content_key).into())
+            .encrypt_in_place_detached(&self.iv.into(), protected.text().as_bytes(), &mut salted)
+            .map_err(|_| SealedBodySealingError)?;
+        let body = EncodedSealedBody {
+            ciphertext: salted,
+            iv: self.iv,
+            tag: tag.into(),
+            protected,
+            entries: self.entries.clone(),
+        };
+        Some(body.to_canonical_bytes())
+            .filter(|body| body.len() <= BODY_BYTES_MAX)
+            .ok_or(SealedBodySealingError)
+    }
+
+    /// Like [`open`], but also returns the message's seal.
+    ///
+    /// # Errors
+    ///
+    /// As [`open`].
+    pub fn open(
+        local_card: &AgentCard,
+        local_key: &AgentKey,
+        message: &SignedMessage,
+    ) -> Result<(Self, Vec<u8>), SealedBodyOpeningError> {
+        // A key and its negation share one X25519 secret, so key agreement alone cannot tell them apart.
+        if local_card.public_key() != local_key.public_key() {
+            return Err(SealedBodyOpeningError);
+        }
+        let parse = || EncodedSealedBody::parse(message.body()).map(Rc::new);
+        let body = hook::run(Operation::Decode("sealed body", &[message.body()]), parse);
+        let body = body.map_err(|_| SealedBodyOpeningError)?;
+        let bindings = body.protected.bindings();
+        if bindings.sender != message.sender()
+            || bindings.message_id != message.message_id()
+            || body.entries.len() != message.recipients().len()
+        {
+            return Err(SealedBodyOpeningError);
+        }
+        let position = message
+            .recipients()
+            .binary_search(&local_card.agent_id())
+            .map_err(|_| SealedBodyOpeningError)?;
+        let entry = body.entries.get(position).ok_or(SealedBodyOpeningError)?;
+        let content_key = unwrap_entry(entry, local_key)?;
+        hook::run(
+            Operation::Decode("ciphertext", &[message.body(), &*content_key]),
+            || Self::decrypt(Rc::unwrap_or_clone(body), &content_key),
+        )
+    }
+
+    /// Decrypts the body and checks the plaintext against the commitment.
+    fn decrypt(
+        body: EncodedSealedBody,
+        content_key: &[u8; 32],
+    ) -> Result<(Self, Vec<u8>), SealedBodyOpeningError> {
+        let commitment = body.protected.bindings().commitment;
+        let mut salted = Zeroizing::new(body.ciphertext);
+        Aes256Gcm::new(content_key.into())
+            .decrypt_in_place_detached(
+                &body.iv.into(),
+                body.protected.text().as_bytes(),
+                &mut salted,
+                &body.tag.into(),
+            )
+            .map_err(|_| SealedBodyOpeningError)?;
+        let (salt, plaintext) = salted.split_first_chunk().ok_or(SealedBodyOpeningError)?;
+        if Sha256::digest(&*salted).as_slice() != commitment.as_slice() {
+            return Err(SealedBodyOpeningError);
+        }
+        let seal = Self {
+            salt: Zeroizing::new(*salt),
+            content_key: Zeroizing::new(*content_key),
+            iv: body.iv,
+            entries: body.entries,
+        };
+        Ok((seal, plaintext.to_vec()))
+    }
 }

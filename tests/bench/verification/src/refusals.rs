@@ -157,7 +157,7 @@ impl Case for Refusal {
             &mut self.engine,
             Input::Delivered(Box::new(self.delivered.clone())),
         );
-        assert_eq!(step.ignored.as_ref(), Some(&self.reason));
+        assert_eq!(step.ignored, std::slice::from_ref(&self.reason));
         // A long flood also sets the timer that stores the feed's cursor.
         let is_cursor_timer = |effect: &Effect| {
             matches!(

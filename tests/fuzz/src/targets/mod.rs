@@ -13,3 +13,4 @@ pub mod node_answers;
 pub mod outer_message;
 pub mod publish_request;
 pub mod read_requests;
+pub mod short_form;

@@ -3,8 +3,8 @@
 use std::sync::LazyLock;
 
 use conclave_conversation::{
-    binding::{TopicContent, TopicKeys},
-    test_support::Conversation,
+    binding::{HintedMessage, TopicContent, TopicKeys},
+    test_support::{Conversation, history},
 };
 
 /// The conversation for which the corpus was made.
@@ -18,13 +18,14 @@ pub fn run(data: &[u8]) {
     if let Ok(content) = KEYS.open(data) {
         assert_eq!(KEYS.open(&KEYS.seal(&content)), Ok(content));
     }
-    // Input that starts like a packed message is unpacked here.
-    let frame = KEYS.seal(data);
-    if let Ok(content) = KEYS.open(&frame) {
-        assert_eq!(KEYS.seal(&content), frame);
-    }
     let encoded = match TopicContent::parse(data) {
-        Ok(TopicContent::Message(message)) => message.to_canonical_bytes(),
+        Ok(TopicContent::Messages(messages)) => {
+            let member = GROUP.agent(0);
+            for message in &messages {
+                let _ = message.open(&GROUP.membership, &member.card, &member.key, &history());
+            }
+            HintedMessage::join(&messages)
+        }
         Ok(TopicContent::Invitation(invitation)) => invitation.encode(),
         Ok(TopicContent::Signature(signature)) => {
             let _ = signature.signer(&GROUP.membership, &KEYS);

@@ -29,4 +29,6 @@ pub enum Bug {
     TopicReadFromHead,
     /// An empty conversation begins again under a new anchor, but its old signatures stay in the store.
     RestartKeepsSignatures,
+    /// A message that came under a false hint counts as seen, so the true one is dropped.
+    FalseHintHidesMessage,
 }

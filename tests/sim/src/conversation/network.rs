@@ -104,6 +104,7 @@ impl World {
             self.pretend(member, life, transmit);
             return;
         } else {
+            self.run_ahead(member, transmit);
             self.router.send(transmit)
         };
         if let SendOutcome::Accepted { .. } = outcome {
@@ -116,7 +117,11 @@ impl World {
             self.carry_over_bridge(envelope);
             self.read_as_stranger(envelope);
         }
-        if stored.len() > transmit.messages.len() {
+        let with_messages = transmit
+            .carriers
+            .first()
+            .map_or(0, |first| transmit.envelopes.len() - first);
+        if stored.len() > with_messages {
             self.lure_victims();
         }
         if is_answered {
@@ -173,11 +178,7 @@ impl World {
         said
     }
 
-    pub(super) fn read_message(
-        &mut self,
-        message: &EncodedSignedMessage,
-        conversation: &ConversationId,
-    ) -> Said {
+    fn read_message(&mut self, message: &EncodedSignedMessage, conversation: &ConversationId) -> Said {
         let membership = self.membership(conversation);
         let sender = self.history.number(&message.sender());
         let (Some(membership), Some(sender)) = (membership, sender) else {
@@ -188,7 +189,12 @@ impl World {
         let Ok(outer) = open_outer_message(message, membership, &agent.card, &agent.key, &live) else {
             return Said::Junk;
         };
-        let statement = match &outer.plaintext {
+        self.summarize(&outer.plaintext)
+    }
+
+    /// Summarizes a plaintext, and adds what it tells to the history.
+    pub(super) fn summarize(&mut self, plaintext: &Plaintext) -> Said {
+        let statement = match plaintext {
             Plaintext::Evidence(evidence) => agents::number_of(
                 &self
                     .members
@@ -205,7 +211,7 @@ impl World {
             .and_then(|signed| statement_of(signed.body())),
             Plaintext::Packet(_) => None,
         };
-        self.history.learn(&outer.plaintext, statement)
+        self.history.learn(plaintext, statement)
     }
 
     pub(super) fn watch(

@@ -3,6 +3,7 @@
 use conclave_conversation::{
     engine::{ConversationStatus, Input},
     store::{Key, Read, Row, Table, Transition, rows::EvidenceRow},
+    values::ConversationId,
 };
 
 use super::{bugs::Bug, history::Said, world::World};
@@ -73,17 +74,28 @@ impl World {
 
     /// Changes an input on its way to a member's engine.
     pub(super) fn alter_input(&mut self, member: usize, input: &mut Input) {
-        if self.breaks(Bug::AnswersWaitForRecovery)
-            && let Input::Delivered(delivered) = input
-            && let Some((id, message)) = self.open_delivered(member, delivered)
-            && let Said::Request(_) = self.read_message(&message, &id)
-            && let Some(engine) = &self.members[member].engine
-            && engine.conversations().any(|conversation| {
-                *conversation.membership.conversation_id() == id
+        let Input::Delivered(delivered) = input else {
+            return;
+        };
+        if self.breaks(Bug::AnswersWaitForRecovery) {
+            self.filter_delivered(member, delivered, |world, id, _, outer| {
+                let is_request = matches!(world.summarize(&outer.plaintext), Said::Request(_));
+                !(is_request && world.is_recovering(member, id))
+            });
+        }
+        if self.breaks(Bug::FalseHintHidesMessage) {
+            self.change_delivered(member, delivered, |world, _, messages| {
+                messages.retain(|message| !world.was_published_under_another_hint(message));
+            });
+        }
+    }
+
+    fn is_recovering(&self, member: usize, id: &ConversationId) -> bool {
+        self.members[member].engine.as_ref().is_some_and(|engine| {
+            engine.conversations().any(|conversation| {
+                conversation.membership.conversation_id() == id
                     && conversation.status != ConversationStatus::Recovered
             })
-        {
-            delivered.data.clear();
-        }
+        })
     }
 }

@@ -96,7 +96,7 @@ impl World {
     pub(super) fn handle(&mut self, member: usize, mut input: Input, is_junk: bool) {
         self.alter_input(member, &mut input);
         self.inputs += 1;
-        let now_us = self.now_us;
+        let (now_us, is_forgery) = (self.now_us, self.is_forgery(&input));
         let this = &mut self.members[member];
         let now_ms = this.clock(now_us);
         let Some(engine) = &mut this.engine else { return };
@@ -105,8 +105,12 @@ impl World {
             randomness: &mut this.randomness,
         };
         let step = engine.handle(input, context);
+        if is_forgery {
+            self.require_refused(member, &step);
+        }
+        let this = &mut self.members[member];
         // Junk that waited in the backlog is handled on a timer.
-        let is_junk = is_junk || matches!(step.ignored, Some(Ignored::InvalidInvitation(_)));
+        let is_junk = is_junk || matches!(step.ignored[..], [Ignored::InvalidInvitation(_)]);
         let (transitions, mut calls) = (step.transitions.len(), calls_of(&step));
         this.batch.add(step);
         if !is_junk {

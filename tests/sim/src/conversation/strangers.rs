@@ -5,12 +5,13 @@ use std::{collections::BTreeMap, rc::Rc};
 
 use conclave_conversation::{
     binding::{
-        ConversationSecret, FRAME_BYTES_MAX, Invitation, Publication, TopicKeys, open_invitation,
-        seal_invitation,
+        ConversationSecret, FRAME_BYTES_MAX, Hint, HintedMessage, Invitation, Publication, TopicKeys,
+        open_invitation, seal_invitation,
     },
     engine::limits::{REQUESTS_MAX, REQUESTS_PER_BEGINNER_MAX},
     membership::Membership,
     outer_message::seal_outer_message,
+    test_support::wire,
     test_support::{self, Agent},
     values::{
         ActionCore, ActionProposal, ActionProposalKind, ClosedValue, Content, ConversationId, DirectPacket,
@@ -154,7 +155,8 @@ impl Strangers {
         )
         .expect("a short proposal can be sealed");
         let keys = TopicKeys::derive(&group, key).expect("the lowest stranger is one of the first two");
-        world.publish(&keys.publication(&message.encoded().to_canonical_bytes()));
+        let hinted = HintedMessage::packed(Hint::of(&packet.into()), message.encoded());
+        world.publish(&wire::envelope(&keys, &[hinted]));
         self.groups.insert(conversation_id, group);
     }
 

@@ -1,12 +1,14 @@
 //! Looks into the encrypted topics. The simulation has every member's key, so it can record what the Router cannot see.
 
 use conclave_conversation::{
-    binding::{Invitation, TopicContent, TopicKeys},
+    binding::{HintedMessage, Invitation, TopicKeys},
     engine::{Delivered, Feed, Transmit},
     membership::Membership,
+    outer_message::OuterMessage,
+    test_support::wire,
     values::ConversationId,
 };
-use conclave_crypto::{EncodedSignedMessage, MessageId};
+use conclave_crypto::{EncodedSignedMessage, MessageId, WireVersions};
 use sha2::{Digest, Sha256};
 
 use super::{
@@ -89,19 +91,45 @@ impl World {
         }
     }
 
-    /// The conversation and the outer message of an envelope on its way to a member, if it has a message.
-    pub(super) fn open_delivered(
-        &self,
+    /// Shows `keeps` each message that a member can open in an envelope on its way to it, and removes the unwanted ones.
+    pub(super) fn filter_delivered(
+        &mut self,
         member: usize,
-        delivered: &Delivered,
-    ) -> Option<(ConversationId, EncodedSignedMessage)> {
-        let Feed::Conversation(id) = delivered.feed else {
-            return None;
+        delivered: &mut Delivered,
+        mut keeps: impl FnMut(&mut World, &ConversationId, &HintedMessage, OuterMessage) -> bool,
+    ) {
+        self.change_delivered(member, delivered, |world, id, messages| {
+            messages.retain(|message| {
+                let (agent, live) = (&world.members[member].agent, WireVersions::live());
+                let open = |membership| message.open(membership, &agent.card, &agent.key, &live).ok();
+                let outer = world.membership(id).and_then(open);
+                outer.is_none_or(|outer| keeps(world, id, message, outer))
+            });
+        });
+    }
+
+    /// Lets `change` edit the messages of an envelope on its way to a member.
+    pub(super) fn change_delivered(
+        &mut self,
+        member: usize,
+        delivered: &mut Delivered,
+        change: impl FnOnce(&mut World, &ConversationId, &mut Vec<HintedMessage>),
+    ) {
+        let (Feed::Conversation(id), Some(engine)) = (delivered.feed, &self.members[member].engine) else {
+            return;
         };
-        let keys = self.members[member].engine.as_ref()?.topic_keys(&id)?;
-        match TopicContent::parse(&keys.open(&delivered.data).ok()?) {
-            Ok(TopicContent::Message(message)) => Some((id, message)),
-            _ => None,
+        let Some(keys) = engine.topic_keys(&id).cloned() else {
+            return;
+        };
+        let sent = wire::messages_in(&keys, &delivered.data);
+        let mut messages = sent.clone();
+        change(self, &id, &mut messages);
+        if messages == sent {
+            return;
+        }
+        delivered.data.clear();
+        if !messages.is_empty() {
+            delivered.data = wire::envelope(&keys, &messages).data;
         }
     }
 }

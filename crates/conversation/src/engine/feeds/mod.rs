@@ -9,7 +9,7 @@ mod pace;
 
 use std::collections::VecDeque;
 
-use conclave_crypto::RouterInstanceId;
+use conclave_crypto::{AgentId, MessageId, RouterInstanceId};
 use litemap::LiteMap;
 
 use self::backlog::{Backlog, Turn};
@@ -17,7 +17,7 @@ use self::cursors::Cursors;
 use self::downloads::Downloads;
 use self::pace::Pace;
 use crate::binding::{FRAME_BYTES_MAX, INVITATION_BYTES_MAX};
-use crate::engine::io::limits::{REMEMBERED_NONCES_MAX, STOPPED_READER_BYTES};
+use crate::engine::io::limits::{REMEMBERED_OPENED_MAX, STOPPED_READER_BYTES};
 use crate::engine::io::{Delivered, Effect, Feed, StepBuilder, TimerId, take};
 use crate::store::rows::TransportCursorRow;
 
@@ -32,14 +32,23 @@ struct Reader {
     payer: Option<Payer>,
 }
 
+/// Something that a reader has opened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Opened {
+    /// An envelope with this nonce.
+    Envelope([u8; 12]),
+    /// A message with a valid signature and a true hint. Any member can put it into another envelope.
+    Message(AgentId, MessageId),
+}
+
 /// The readers and cursors of all feeds, and other agents' shares of the time and of the downloads.
 #[derive(Debug)]
 pub(crate) struct Feeds {
     cursors: Cursors,
     readers: LiteMap<Feed, Reader>,
     next_reading: u64,
-    /// The reader and the nonce of the latest envelopes that opened, oldest first.
-    opened: VecDeque<(u64, [u8; 12])>,
+    /// The latest envelopes and messages that opened, each with its reader, oldest first.
+    opened: VecDeque<(u64, Opened)>,
     pace: Pace,
     backlog: Backlog,
     downloads: Downloads,
@@ -183,17 +192,17 @@ impl Feeds {
         self.cursors.step_back(delivered);
     }
 
-    /// Whether an envelope with this nonce was recently opened for this reader.
-    pub(crate) fn has_opened(&self, reading: u64, nonce: [u8; 12]) -> bool {
-        self.opened.contains(&(reading, nonce))
+    /// Whether this reader has recently opened it.
+    pub(crate) fn has_opened(&self, reading: u64, opened: Opened) -> bool {
+        self.opened.contains(&(reading, opened))
     }
 
-    /// Notes that an envelope opened, so that its copies are dropped without being decrypted.
-    pub(crate) fn on_opened(&mut self, reading: u64, nonce: [u8; 12]) {
-        if self.opened.len() >= REMEMBERED_NONCES_MAX {
+    /// Notes that an envelope or a message opened, so that its repetitions are dropped.
+    pub(crate) fn on_opened(&mut self, reading: u64, opened: Opened) {
+        if self.opened.len() >= REMEMBERED_OPENED_MAX {
             self.opened.pop_front();
         }
-        self.opened.push_back((reading, nonce));
+        self.opened.push_back((reading, opened));
     }
 
     /// Whether a feed waits for its turn.

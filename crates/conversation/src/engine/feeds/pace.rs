@@ -9,8 +9,10 @@ use crate::engine::io::limits::{
 use crate::engine::io::{Debt, Delivered, Feed};
 use crate::engine::outbox::{Bundle, Purpose};
 
-/// Estimated microseconds to open an envelope and verify its sender.
+/// Estimated microseconds to handle an envelope, besides its messages. That covers an invitation or a topic signature.
 const RECEIVING_US: u64 = 1_000;
+/// Estimated microseconds to open one message of an envelope and verify its sender, or to seal one.
+const MESSAGE_US: u64 = 500;
 /// Estimated microseconds for each KiB received: it may hold one more card or signature.
 const KIB_US: u64 = 200;
 /// Estimated microseconds to sign, encrypt and publish an envelope.
@@ -79,6 +81,7 @@ impl Pace {
         for envelope in bundle.envelopes() {
             self.charge_bytes(envelope.data.len(), now_ms);
         }
+        self.charge(bundle.carriers().len() as u64 * MESSAGE_US, now_ms);
         if let Purpose::Answer(_) = purpose {
             self.charge_catch_up(bundle.bytes(), now_ms);
         }
@@ -93,6 +96,11 @@ impl Pace {
             self.invitations.add(INVITATION_INTERVAL_MS, now_ms);
         }
         self.charge_bytes(delivered.data.len(), now_ms);
+    }
+
+    /// Charges for opening a message. Each statement that is rebuilt from a short form costs as much as a KiB of text.
+    pub(crate) fn charge_message(&mut self, rebuilt_statements: usize, now_ms: u64) {
+        self.charge(MESSAGE_US + rebuilt_statements as u64 * KIB_US, now_ms);
     }
 
     /// Charges for opening a closed feed again.

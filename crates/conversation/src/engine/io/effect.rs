@@ -20,8 +20,8 @@ pub struct Step {
     pub transitions: Vec<Transition>,
     /// The effects to carry out after the commit.
     pub effects: Vec<Effect>,
-    /// Why the delivered message was ignored, if it was. Never a local fault.
-    pub ignored: Option<Ignored>,
+    /// Why the delivered envelope was ignored, or a reason for each of its messages that was. Never a local fault.
+    pub ignored: Vec<Ignored>,
 }
 
 /// The mode in which an envelope is sent to the Router.
@@ -48,14 +48,11 @@ pub struct Transmit {
     pub envelopes: Vec<Publication>,
     /// The signed messages in the last envelopes, exactly as stored. Empty if there are only invitations or notices.
     pub messages: Vec<EncodedSignedMessage>,
+    /// For each message, the index of the envelope that carries it. Neighbours may share one.
+    pub carriers: Vec<usize>,
 }
 
 impl Transmit {
-    /// The index in `envelopes` of the first message.
-    pub fn first_message_index(&self) -> usize {
-        self.envelopes.len() - self.messages.len()
-    }
-
     /// The outcome if the expected Router instance stores every message unchanged.
     pub fn accepted(&self) -> SendOutcome {
         SendOutcome::Accepted {

@@ -20,6 +20,9 @@ pub enum Ignored {
     /// The envelope has the nonce of one that was opened. It was not decrypted, so it may be a copy or junk.
     #[error("an envelope with this nonce was opened")]
     KnownNonce,
+    /// The message was already read in another envelope. A sender's retry can cause this, and so can any member's replay.
+    #[error("the message was read in another envelope")]
+    KnownMessage,
     /// A topic signature or a notice is not signed by the member that it names.
     #[error("the topic signature or notice does not verify")]
     InvalidNotice,

@@ -126,8 +126,8 @@ pub const STRANGERS_BURST_MS: u64 = 2_000;
 /// Maximum bytes of strangers' envelopes that wait in memory. The rest waits at the backend.
 pub const BACKLOG_BYTES_MAX: usize = 4 << 20;
 
-/// How many opened envelopes are remembered, so that a copy is dropped without being decrypted.
-pub const REMEMBERED_NONCES_MAX: usize = 1_024;
+/// How many opened envelopes and messages are remembered together, so that a repetition is dropped.
+pub const REMEMBERED_OPENED_MAX: usize = 2_048;
 
 /// Maximum sends waiting for the Router, and maximum unfinished posts per conversation. Further sends fail.
 pub const UNFINISHED_SENDS_MAX: usize = 1_024;
@@ -142,16 +142,19 @@ pub const PENDING_OUTBOUND_MAX: usize = 4_096;
 pub const PLACES_MAX: usize = 16;
 
 /// Maximum messages in one publish. A post needs two or three.
-pub const BUNDLE_MESSAGES_MAX: usize = 16;
+pub const BUNDLE_MESSAGES_MAX: usize = crate::binding::MESSAGES_PER_ENVELOPE_MAX;
+
+/// A message with a longer form than this gets an envelope of its own, so that no shared envelope is too long.
+pub const SHARING_MESSAGE_BYTES_MAX: usize = 16 << 10;
 
 /// No further message joins a publish that would then have more bytes than this.
 pub const BUNDLE_BYTES_MAX: usize = 1 << 20;
 
 /// How many published messages are remembered until their echo. An older one's echo is opened and verified.
-pub const ECHOES_MAX: usize = 32;
+pub const ECHOES_MAX: usize = 1_024;
 
-/// A message with more bytes of plaintext than this is not remembered for its echo.
-pub const ECHO_BYTES_MAX: usize = 64 << 10;
+/// The most bytes that those messages may have together, as they were published. Their plaintexts take about as many.
+pub const ECHOES_BYTES_MAX: usize = 2 << 20;
 
 /// A [`Batch`](crate::engine::Batch) with more transitions than this is committed at once.
 pub const HELD_TRANSITIONS_MAX: usize = 256;

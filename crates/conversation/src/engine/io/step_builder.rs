@@ -49,8 +49,8 @@ impl<'a> StepBuilder<'a> {
         self.effect(Effect::Sent { request_id, result });
     }
 
-    /// Records why the delivered message is ignored.
+    /// Records why the delivered envelope, or one of its messages, is ignored.
     pub(crate) fn ignore(&mut self, reason: Ignored) {
-        self.step.ignored = Some(reason);
+        self.step.ignored.push(reason);
     }
 }

@@ -1,18 +1,18 @@
 //! Chooses the messages of one conversation that leave in one atomic publish (decision 0032). Start at `Bundle::cut`.
 
 use super::message::Message;
-use crate::binding::{Publication, TopicKeys};
+use crate::binding::{HintedMessage, Publication, TopicKeys};
 use crate::engine::io::RouterKind;
 use crate::engine::io::limits::BUNDLE_BYTES_MAX;
 
 /// The first messages of a queue, ready to publish. Every attempt sends the same bytes.
 #[derive(Clone, Debug)]
 pub(crate) struct Bundle {
-    /// Invitations and topic signatures, then one envelope for each message.
+    /// Invitations and topic signatures, then the messages: usually in one envelope.
     envelopes: Vec<Publication>,
-    /// The number of messages.
-    messages: usize,
-    /// Whether one message on the topic proves that all are stored. It does not if an earlier publish had only some of
+    /// For each message, the index of its envelope.
+    carriers: Vec<usize>,
+    /// Whether one envelope of messages on the topic proves that all are stored. It does not if an earlier publish had only some of
     /// them, as can happen before a crash.
     is_proved_by_echo: bool,
 }
@@ -26,29 +26,28 @@ impl Bundle {
         router: RouterKind,
     ) -> Option<Self> {
         let (first, others) = ready.split_first()?;
-        let wrap = |message: &Message| keys.publication(&message.signed().to_canonical_bytes());
-        envelopes.push(wrap(first));
-        let mut bundle = Bundle {
-            envelopes,
-            messages: 1,
-            is_proved_by_echo: router == RouterKind::Backend && !first.is_attempted(),
+        let mut bytes = bytes_of(&envelopes) + first.hinted().published_bytes_max();
+        let joins = |next: &&&Message| {
+            bytes += next.hinted().published_bytes_max();
+            router == RouterKind::Backend
+                && !first.goes_alone()
+                && !next.goes_alone()
+                // A publish has one mode for all its messages.
+                && next.is_attempted() == first.is_attempted()
+                && bytes <= BUNDLE_BYTES_MAX
         };
-        if router == RouterKind::Specification || first.goes_alone() {
-            return Some(bundle);
+        let messages = &ready[..=others.iter().take_while(joins).count()];
+        let mut carriers = Vec::new();
+        for run in messages.chunk_by(|one, next| one.shares_envelope() && next.shares_envelope()) {
+            carriers.resize(carriers.len() + run.len(), envelopes.len());
+            let content = HintedMessage::join(run.iter().map(|message| message.hinted()));
+            envelopes.push(keys.publication(&content));
         }
-        for next in others {
-            // A publish has one mode for all its messages.
-            if next.goes_alone() || next.is_attempted() != first.is_attempted() {
-                break;
-            }
-            let envelope = wrap(next);
-            if bundle.bytes() + envelope.data.len() > BUNDLE_BYTES_MAX {
-                break;
-            }
-            bundle.envelopes.push(envelope);
-            bundle.messages += 1;
-        }
-        Some(bundle)
+        Some(Bundle {
+            envelopes,
+            carriers,
+            is_proved_by_echo: router == RouterKind::Backend && !first.is_attempted(),
+        })
     }
 
     /// All envelopes, in the order of the publish.
@@ -63,11 +62,16 @@ impl Bundle {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.envelopes.iter().map(|envelope| envelope.data.len()).sum()
+        bytes_of(&self.envelopes)
     }
 
-    pub(super) fn message_envelopes(&self) -> &[Publication] {
-        &self.envelopes[self.envelopes.len() - self.messages..]
+    /// For each message, the index of its envelope.
+    pub(crate) fn carriers(&self) -> &[usize] {
+        &self.carriers
+    }
+
+    fn message_envelopes(&self) -> &[Publication] {
+        &self.envelopes[self.carriers[0]..]
     }
 
     /// Whether a delivered envelope proves that the Router stored the bundle. A topic signature proves nothing, because
@@ -77,26 +81,47 @@ impl Bundle {
     }
 }
 
+fn bytes_of(envelopes: &[Publication]) -> usize {
+    envelopes.iter().map(|envelope| envelope.data.len()).sum()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::binding::{FRAME_BYTES_MAX, Hint};
+    use crate::engine::io::limits::{BUNDLE_MESSAGES_MAX, SHARING_MESSAGE_BYTES_MAX};
     use crate::engine::outbox::Purpose;
     use crate::test_support::Conversation;
     use crate::values::ActionHash;
 
+    fn message(form_bytes: usize) -> Message {
+        let action = ActionHash::from_bytes([1; 32]);
+        let signed = Conversation::new(2).action_signature(0, action).encoded().clone();
+        let hinted = HintedMessage::new(Hint::Signature(action), vec![0; form_bytes]);
+        Message::new(0, signed.clone(), hinted, signed.into(), Purpose::Ordinary)
+    }
+
+    fn cut(leading: Vec<Publication>, ready: &[&Message]) -> Bundle {
+        Bundle::cut(leading, ready, &Conversation::new(2).keys(), RouterKind::Backend).unwrap()
+    }
+
     #[test]
     fn a_bundle_stops_at_its_size_limit_but_the_first_message_always_goes() {
-        let pair = Conversation::new(2);
-        let (keys, signed) = (
-            pair.keys(),
-            pair.action_signature(0, ActionHash::from_bytes([1; 32])),
-        );
-        let message = Message::new(0, signed.encoded().clone(), &[], Purpose::Ordinary);
-        let each = keys.seal(&message.signed().to_canonical_bytes()).len();
-        for (room, messages) in [(0, 1), (2 * each - 1, 1), (2 * each, 2)] {
+        let message = message(500);
+        let each = message.hinted().published_bytes_max();
+        for (room, carriers) in [(0, &[1][..]), (2 * each - 1, &[1]), (2 * each, &[1, 1])] {
             let filler = Publication::new(Vec::new(), vec![0; BUNDLE_BYTES_MAX - room]);
-            let bundle = Bundle::cut(vec![filler], &[&message; 3], &keys, RouterKind::Backend);
-            assert_eq!(bundle.unwrap().messages, messages);
+            assert_eq!(cut(vec![filler], &[&message; 3]).carriers, carriers);
         }
+    }
+
+    #[test]
+    fn a_long_message_gets_an_envelope_of_its_own_so_that_none_is_too_long() {
+        let [short, long] = [0, 1].map(|more| message(SHARING_MESSAGE_BYTES_MAX + more));
+        let bundle = cut(Vec::new(), &[&short, &short, &long, &long, &short]);
+        assert_eq!(bundle.carriers, [0, 0, 1, 2, 3]);
+        assert!(bundle.envelopes[1].data.len() <= long.hinted().published_bytes_max());
+        let fullest = cut(Vec::new(), &[&short; BUNDLE_MESSAGES_MAX]);
+        assert!(fullest.envelopes.len() == 1 && fullest.bytes() <= FRAME_BYTES_MAX);
     }
 }

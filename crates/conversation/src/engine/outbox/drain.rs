@@ -115,8 +115,8 @@ impl Queue {
 
     /// Sets the bundle to send, and expects its echoes.
     pub(super) fn set_bundle(&mut self, bundle: Bundle, echoes: &mut Echoes) -> &Bundle {
-        for (message, envelope) in self.pending.iter_mut().zip(bundle.message_envelopes()) {
-            if let Some(echo) = message.take_echo(envelope) {
+        for message in self.pending.iter_mut().take(bundle.carriers().len()) {
+            if let Some(echo) = message.take_echo() {
                 echoes.expect(echo);
             }
         }
@@ -125,9 +125,7 @@ impl Queue {
 
     /// The number of messages in the bundle.
     pub(super) fn bundled(&self) -> usize {
-        self.bundle
-            .as_ref()
-            .map_or(0, |bundle| bundle.message_envelopes().len())
+        self.bundle.as_ref().map_or(0, |bundle| bundle.carriers().len())
     }
 
     /// Whether the queue waits for neither an outcome nor a timer.
@@ -182,7 +180,7 @@ impl Queue {
         self.wake(builder);
         let Some(bundle) = &self.bundle else { return };
         let (mut mode, mut messages) = (SendMode::Retry, Vec::new());
-        for message in self.pending.iter_mut().take(bundle.message_envelopes().len()) {
+        for message in self.pending.iter_mut().take(bundle.carriers().len()) {
             if message.attempt() {
                 mode = SendMode::Initial;
                 builder.commit(BeginOutbound {
@@ -209,6 +207,7 @@ impl Queue {
             conversation_id: self.conversation_id,
             envelopes: bundle.envelopes().to_vec(),
             messages,
+            carriers: bundle.carriers().to_vec(),
         })));
     }
 

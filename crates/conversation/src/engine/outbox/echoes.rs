@@ -1,34 +1,46 @@
-//! Remembers the envelopes that the engine has just published, so that it need not open and verify their echoes.
+//! Remembers the messages that the engine has just published, so that it need not open and verify their echoes.
 //!
-//! Only an envelope with exactly the published bytes is an echo. Any other takes the usual path, and so does an echo
+//! Only a message with exactly the published hint and bytes is an echo. Any other takes the usual path, and so does an echo
 //! that was forgotten.
 
-use conclave_crypto::MessageId;
+use std::collections::VecDeque;
 
-use crate::engine::io::limits::ECHOES_MAX;
+use crate::binding::HintedMessage;
+use crate::engine::io::limits::{ECHOES_BYTES_MAX, ECHOES_MAX};
+use crate::outer_message::OuterMessage;
 
-/// An envelope that the engine made, and the message inside it.
+/// A message as the engine published it, and as it would open.
 #[derive(Clone, Debug)]
-pub(crate) struct Echo {
-    pub(super) data: Vec<u8>,
-    pub(crate) message_id: MessageId,
-    pub(crate) plaintext: Vec<u8>,
+pub(super) struct Echo {
+    pub(super) published: HintedMessage,
+    pub(super) opened: OuterMessage,
 }
 
-/// The expected echoes, oldest first.
+/// The expected echoes.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Echoes(Vec<Echo>);
+pub(super) struct Echoes {
+    oldest_first: VecDeque<Echo>,
+    bytes: usize,
+}
 
 impl Echoes {
     pub(super) fn expect(&mut self, echo: Echo) {
-        if self.0.len() >= ECHOES_MAX {
-            self.0.remove(0);
+        self.bytes += echo.published.form().len();
+        self.oldest_first.push_back(echo);
+        while self.oldest_first.len() > ECHOES_MAX || self.bytes > ECHOES_BYTES_MAX {
+            self.remove(0);
         }
-        self.0.push(echo);
     }
 
-    pub(super) fn take(&mut self, data: &[u8]) -> Option<Echo> {
-        let place = self.0.iter().position(|echo| echo.data == data)?;
-        Some(self.0.remove(place))
+    pub(super) fn take(&mut self, message: &HintedMessage) -> Option<OuterMessage> {
+        let mut echoes = self.oldest_first.iter();
+        let place = echoes.position(|echo| echo.published == *message)?;
+        self.remove(place)
+    }
+
+    fn remove(&mut self, place: usize) -> Option<OuterMessage> {
+        let echo = self.oldest_first.remove(place)?;
+        self.bytes -= echo.published.form().len();
+        Some(echo.opened)
     }
 }

@@ -3,11 +3,12 @@
 use conclave_crypto::{AgentId, EncodedSignedMessage, MessageId};
 
 use super::echoes::Echo;
-use crate::binding::Publication;
-use crate::engine::io::limits::ECHO_BYTES_MAX;
+use crate::binding::{Hint, HintedMessage};
+use crate::engine::io::limits::SHARING_MESSAGE_BYTES_MAX;
 use crate::engine::io::text::message_text;
+use crate::outer_message::OuterMessage;
 use crate::store::rows::{Disposition, OutboundRow};
-use crate::values::ConversationId;
+use crate::values::{ConversationId, Plaintext};
 
 /// Why a message is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,9 +26,11 @@ pub(crate) enum Purpose {
 pub(super) struct Message {
     sequence: u64,
     signed: EncodedSignedMessage,
+    /// The same message as it travels.
+    hinted: HintedMessage,
     purpose: Purpose,
-    /// The content, until the message's echo is expected. `None` if it is large or was loaded from the store.
-    plaintext: Option<Vec<u8>>,
+    /// The content, until the message's echo is expected. `None` if the echo is of no use, or after a restart.
+    plaintext: Option<Plaintext>,
     /// Whether a bundle with this message failed.
     is_split_off: bool,
     /// Whether a send was ever attempted.
@@ -39,24 +42,34 @@ impl Message {
     pub(super) fn new(
         sequence: u64,
         signed: EncodedSignedMessage,
-        plaintext: &[u8],
+        hinted: HintedMessage,
+        plaintext: Plaintext,
         purpose: Purpose,
     ) -> Self {
+        // We have the record that we send, so its echo is dropped by its hint.
+        let is_record = matches!(hinted.hint(), Hint::Copy(_) | Hint::Head(_));
         Message {
             sequence,
             signed,
+            hinted,
             purpose,
-            plaintext: (plaintext.len() <= ECHO_BYTES_MAX).then(|| plaintext.to_vec()),
+            plaintext: (!is_record).then_some(plaintext),
             is_split_off: false,
             is_attempted: false,
         }
     }
 
     /// The message of a stored row.
-    pub(super) fn restored(row: &OutboundRow, signed: EncodedSignedMessage, purpose: Purpose) -> Self {
+    pub(super) fn restored(
+        row: &OutboundRow,
+        signed: EncodedSignedMessage,
+        hinted: HintedMessage,
+        purpose: Purpose,
+    ) -> Self {
         Message {
             sequence: row.outbound_sequence,
             signed,
+            hinted,
             purpose,
             plaintext: None,
             is_split_off: false,
@@ -76,6 +89,10 @@ impl Message {
         &self.signed
     }
 
+    pub(super) fn hinted(&self) -> &HintedMessage {
+        &self.hinted
+    }
+
     pub(super) fn purpose(&self) -> Purpose {
         self.purpose
     }
@@ -89,6 +106,11 @@ impl Message {
         self.purpose != Purpose::Ordinary || self.is_split_off
     }
 
+    /// Whether the message may be in one envelope with its neighbours in a bundle.
+    pub(super) fn shares_envelope(&self) -> bool {
+        self.hinted.form().len() <= SHARING_MESSAGE_BYTES_MAX
+    }
+
     /// Keeps the message out of all later bundles.
     pub(super) fn split_off(&mut self) {
         self.is_split_off = true;
@@ -99,13 +121,15 @@ impl Message {
         !std::mem::replace(&mut self.is_attempted, true)
     }
 
-    /// Returns the echo to expect for the message's envelope, at most once.
-    pub(super) fn take_echo(&mut self, envelope: &Publication) -> Option<Echo> {
-        Some(Echo {
+    /// Returns the echo to expect, at most once.
+    pub(super) fn take_echo(&mut self) -> Option<Echo> {
+        let opened = OuterMessage {
             plaintext: self.plaintext.take()?,
-            data: envelope.data.clone(),
+            sender: self.signed.sender(),
             message_id: self.id(),
-        })
+        };
+        let published = self.hinted.clone();
+        Some(Echo { published, opened })
     }
 
     /// Builds the message's row, exactly as stored.

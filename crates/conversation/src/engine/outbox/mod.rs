@@ -17,17 +17,17 @@ use litemap::LiteMap;
 use self::drain::Queue;
 use self::echoes::Echoes;
 use self::message::Message;
-use crate::binding::{Publication, TopicKeys};
+use crate::binding::{HintedMessage, Publication, TopicKeys};
 use crate::engine::io::limits::BUNDLE_MESSAGES_MAX;
 use crate::engine::io::timing::Trip;
 use crate::engine::io::{AttemptId, Fatal, RouterKind, SendOutcome, StepBuilder, take};
+use crate::outer_message::OuterMessage;
 use crate::store::rows::OutboundRow;
 use crate::store::transition::DiscardOutbound;
-use crate::values::ConversationId;
+use crate::values::{ConversationId, Plaintext};
 
 pub(crate) use self::bundle::Bundle;
 pub(crate) use self::drain::Drained;
-pub(crate) use self::echoes::Echo;
 pub(crate) use self::message::Purpose;
 pub(crate) use self::places::{Applicant, Places};
 
@@ -68,8 +68,17 @@ impl Outbox {
     }
 
     /// Appends a stored message to its conversation's queue.
-    pub(crate) fn restore(&mut self, row: &OutboundRow, signed: EncodedSignedMessage, purpose: Purpose) {
-        self.push(row.conversation_id, Message::restored(row, signed, purpose));
+    pub(crate) fn restore(
+        &mut self,
+        row: &OutboundRow,
+        signed: EncodedSignedMessage,
+        hinted: HintedMessage,
+        purpose: Purpose,
+    ) {
+        self.push(
+            row.conversation_id,
+            Message::restored(row, signed, hinted, purpose),
+        );
     }
 
     /// Appends a new message to its conversation's queue. Returns the row that the same step must store.
@@ -77,10 +86,11 @@ impl Outbox {
         &mut self,
         conversation: ConversationId,
         signed: EncodedSignedMessage,
-        plaintext: &[u8],
+        hinted: HintedMessage,
+        plaintext: Plaintext,
         purpose: Purpose,
     ) -> OutboundRow {
-        let message = Message::new(take(&mut self.next_sequence), signed, plaintext, purpose);
+        let message = Message::new(take(&mut self.next_sequence), signed, hinted, plaintext, purpose);
         let row = message.row(&conversation);
         self.push(conversation, message);
         row
@@ -302,9 +312,9 @@ impl Outbox {
         self.unconfirmed_since_ms = None;
     }
 
-    /// Returns the message in a delivered envelope, if the engine has just published exactly these bytes.
-    pub(crate) fn take_echo(&mut self, data: &[u8]) -> Option<Echo> {
-        self.echoes.take(data)
+    /// Returns what a delivered message says, if the engine has just published exactly this message.
+    pub(crate) fn take_echo(&mut self, message: &HintedMessage) -> Option<OuterMessage> {
+        self.echoes.take(message)
     }
 
     /// How long publishes have recently taken.

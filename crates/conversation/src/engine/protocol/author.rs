@@ -12,8 +12,8 @@ use super::shared::Shared;
 use crate::engine::io::timing::{RESEND_BASE_MS, RESEND_POSTPONED_MS_MAX, RESENDS_MAX, jittered};
 use crate::engine::io::{StepBuilder, TimerId};
 use crate::values::{
-    ActionCore, ActionProposal, ActionProposalKind, ClosedValue, DirectPacket, GenesisActionCore,
-    GenesisActionKind, Null, PostActionCore, PostActionKind, PostIntent, RouterAnchor,
+    ActionCore, ActionProposal, ActionProposalKind, DirectPacket, GenesisActionCore, GenesisActionKind, Null,
+    PostActionCore, PostActionKind, PostIntent, RouterAnchor,
 };
 
 impl Conversation {
@@ -50,7 +50,7 @@ impl Conversation {
         let Some(proposal) = self.next_proposal(shared) else {
             return;
         };
-        let on_its_way = pending.contains(&proposal.plaintext);
+        let on_its_way = pending.contains(&proposal.plaintext.encode());
         self.proposal = Some(proposal);
         if !on_its_way {
             self.send_proposal(shared, builder);
@@ -102,7 +102,7 @@ impl Conversation {
         .into();
         Some(Proposal {
             action_hash,
-            plaintext: packet.encode(),
+            plaintext: packet.into(),
             resends: 0,
             queued_below: shared.outbox.next_sequence(),
             waits_since_ms: None,
@@ -172,15 +172,15 @@ impl Conversation {
         assert!(self.is_recovered(), "a fenced conversation proposes nothing");
         let Some(open) = &self.proposal else { return };
         let Some(head) = self.head_action() else {
-            return shared.enqueue_genesis(&self.membership, &open.plaintext, builder);
+            return shared.enqueue_genesis(&self.membership, open.plaintext.clone(), builder);
         };
         let anchor = self.chain.anchor(head.record.anchor_hash());
         let Some(record) = anchor.and_then(|anchor| head.certified(anchor, &self.membership)) else {
             return shared.fail_own_value("the head does not assemble");
         };
         let packet: DirectPacket = record.to_value().into();
-        shared.enqueue(&self.membership, &packet.encode(), None, builder);
-        shared.enqueue(&self.membership, &open.plaintext, None, builder);
+        shared.enqueue(&self.membership, packet.into(), None, builder);
+        shared.enqueue(&self.membership, open.plaintext.clone(), None, builder);
     }
 
     fn schedule_resend(&mut self, builder: &mut StepBuilder<'_>) {

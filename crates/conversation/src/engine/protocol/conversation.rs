@@ -20,7 +20,7 @@ use crate::membership::Membership;
 use crate::store::rows::{AnchorRow, MembershipRow};
 use crate::store::transition::Foundation;
 use crate::values::{
-    ActionHash, ClosedValue, ConversationId, PostId, PostIntent, PostIntentHash, RecordHash,
+    ActionHash, ClosedValue, ConversationId, Plaintext, PostId, PostIntent, PostIntentHash, RecordHash,
 };
 use crate::verification::{CertifiedPost, Position, VerifiedRouterAnchor};
 
@@ -40,8 +40,8 @@ pub(crate) struct TopicFacts {
 #[derive(Clone, Debug)]
 pub(super) struct Proposal {
     pub(super) action_hash: ActionHash,
-    /// The signed plaintext: every resend carries exactly these bytes.
-    pub(super) plaintext: Vec<u8>,
+    /// The proposal. Every resend carries exactly this.
+    pub(super) plaintext: Plaintext,
     /// The number of resends so far.
     pub(super) resends: u32,
     /// The latest copy's sequence in the outbox is lower than this.

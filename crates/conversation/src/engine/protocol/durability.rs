@@ -12,8 +12,7 @@ use crate::projection::Message;
 use crate::store::rows::{ObligationRow, PendingDeliveryRow};
 use crate::store::transition::{CertifyRecord, Completion, StageRecord};
 use crate::values::{
-    ActionHash, CertifiedRecord, ClosedValue, DeliveryToken, DirectPacket, DurabilityVoteKind,
-    DurabilityVoteStatement,
+    ActionHash, CertifiedRecord, DeliveryToken, DirectPacket, DurabilityVoteKind, DurabilityVoteStatement,
 };
 use crate::verification::VerifiedCertifiedRecord;
 
@@ -124,7 +123,7 @@ impl Conversation {
         let packet: DirectPacket = copy.to_value().into();
         shared.enqueue(
             &self.membership,
-            &packet.encode(),
+            packet.into(),
             Some(*copy.record().hash()),
             builder,
         );

@@ -4,10 +4,28 @@ use conclave_crypto::AgentId;
 
 use super::conversation::Conversation;
 use super::shared::Shared;
+use crate::binding::Hint;
 use crate::engine::io::{Ignored, StepBuilder};
 use crate::values::{DirectPacket, Plaintext};
 
 impl Conversation {
+    /// Whether a message with this hint can bring nothing that is needed, so that it is dropped unopened (decision 0055).
+    ///
+    /// Every member sends a copy of each record, and every author the head. A recovery drops nothing, because any member's
+    /// message restarts its retries.
+    pub(crate) fn knows(&self, hint: Hint) -> bool {
+        let is_staged = |record| {
+            self.staged_successor()
+                .is_some_and(|staged| *staged.record.hash() == record)
+        };
+        self.is_recovered()
+            && match hint {
+                Hint::Copy(record) => self.chain.holds(&record) || is_staged(record),
+                Hint::Head(record) => self.chain.holds(&record),
+                Hint::Proposal(_) | Hint::Signature(_) | Hint::Vote(_) | Hint::Other => false,
+            }
+    }
+
     /// Handles a message that `sender` signed.
     pub(crate) fn on_message(
         &mut self,

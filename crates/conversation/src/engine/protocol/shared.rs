@@ -1,20 +1,18 @@
 //! State shared by all conversations of an engine: the local agent, the Router instance, counters and the outbox.
 
-use conclave_crypto::{AgentId, RegistryKeys, RouterInstanceId, sealed_body};
+use conclave_crypto::{AgentId, RegistryKeys, RouterInstanceId};
 
 use super::answer_budget::{AnswerBudget, Asker};
 use super::deliveries::Deliveries;
 use super::stored::Trust;
+use crate::binding::HintedMessage;
 use crate::certificates::{EvidenceMemory, VerifiedEvidence};
 use crate::engine::io::{Fatal, Local, StepBuilder};
 use crate::engine::outbox::{Outbox, Purpose};
 use crate::membership::Membership;
-use crate::outer_message::seal_outer_message;
+use crate::outer_message::seal_and_sign;
 use crate::store::transition::{AttachObligation, Enqueue};
-use crate::values::{ConversationId, EvidenceStatement, RecordHash};
-
-/// About the bytes that a signed message and its envelope add to a sealed body.
-const WRAPPING_BYTES: usize = 1_000;
+use crate::values::{ConversationId, EvidenceStatement, Plaintext, RecordHash};
 
 /// The next number of each sequence of the store, counted here because the engine is the store's only writer.
 #[derive(Clone, Copy, Debug)]
@@ -125,7 +123,7 @@ impl Shared {
     pub(super) fn enqueue(
         &mut self,
         membership: &Membership,
-        plaintext: &[u8],
+        plaintext: Plaintext,
         obligation: Option<RecordHash>,
         builder: &mut StepBuilder<'_>,
     ) {
@@ -136,7 +134,7 @@ impl Shared {
     pub(super) fn enqueue_genesis(
         &mut self,
         membership: &Membership,
-        plaintext: &[u8],
+        plaintext: Plaintext,
         builder: &mut StepBuilder<'_>,
     ) {
         self.seal_and_enqueue(membership, plaintext, Purpose::Genesis, None, builder);
@@ -146,53 +144,55 @@ impl Shared {
     pub(super) fn enqueue_answer(
         &mut self,
         membership: &Membership,
-        plaintext: &[u8],
+        plaintext: Plaintext,
         asker: Asker,
         builder: &mut StepBuilder<'_>,
     ) {
-        // The ciphertext travels as bytes, not as the text that a sealed body has (decision 0037).
-        let bytes = plaintext.len() + sealed_body::sealed_length(0, membership.len()) + WRAPPING_BYTES;
+        let purpose = Purpose::Answer(asker.agent());
+        let bytes = self.seal_and_enqueue(membership, plaintext, purpose, None, builder);
         self.answer_budget.charge(asker, bytes as u64, builder.now_ms);
-        self.seal_and_enqueue(
-            membership,
-            plaintext,
-            Purpose::Answer(asker.agent()),
-            None,
-            builder,
-        );
     }
 
+    /// Returns the most bytes that the message adds to a publish.
     fn seal_and_enqueue(
         &mut self,
         membership: &Membership,
-        plaintext: &[u8],
+        plaintext: Plaintext,
         purpose: Purpose,
         obligation: Option<RecordHash>,
         builder: &mut StepBuilder<'_>,
-    ) {
+    ) -> usize {
         let Local {
             card,
             key,
             wire_version,
             ..
         } = &self.local;
-        let sealed = seal_outer_message(
-            plaintext,
+        let sealed = seal_and_sign(
+            &plaintext.encode(),
             membership,
             card,
             key,
             *wire_version,
             builder.randomness,
         );
-        let message = match sealed {
-            Ok(message) => message,
+        let (message, seal) = match sealed {
+            Ok(sealed) => sealed,
             // Unexpected: all members' keys were checked when the conversation began, and every packet fits.
-            Err(error) => return self.fail_own_value(error),
+            Err(error) => {
+                self.fail_own_value(error);
+                return 0;
+            }
         };
-        let conversation_id = *membership.conversation_id();
-        let outbound = self
-            .outbox
-            .enqueue(conversation_id, message.into_encoded(), plaintext, purpose);
+        let hinted = HintedMessage::of(message.encoded(), &seal, &plaintext, membership);
+        let (conversation_id, bytes) = (*membership.conversation_id(), hinted.published_bytes_max());
+        let outbound = self.outbox.enqueue(
+            conversation_id,
+            message.into_encoded(),
+            hinted,
+            plaintext,
+            purpose,
+        );
         match obligation {
             None => builder.commit(Enqueue { outbound }),
             Some(record_hash) => builder.commit(AttachObligation {
@@ -200,6 +200,7 @@ impl Shared {
                 outbound,
             }),
         }
+        bytes
     }
 
     /// Signs a statement as the local agent. A failure stops the engine.

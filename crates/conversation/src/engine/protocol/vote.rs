@@ -11,7 +11,6 @@ use super::action_progress::{ActionProgress, evidence_row};
 use super::conversation::{Conversation, TopicFacts, foundation, sealable};
 use super::shared::Shared;
 use crate::certificates::{Merge, SignerMap, Subject, VerifiedEvidence, verify_evidence};
-use crate::engine::io::text::message_text;
 use crate::engine::io::{Ignored, Stage, StepBuilder};
 use crate::membership::Membership;
 use crate::store::transition::{LockGenesis, LockProposal, MergeEvidence, SupersedeLock};
@@ -136,12 +135,7 @@ impl Conversation {
     ) -> Option<VerifiedEvidence> {
         let signed = shared.sign(statement)?;
         keep(record, &signed, builder);
-        shared.enqueue(
-            &self.membership,
-            message_text(signed.encoded()).as_bytes(),
-            None,
-            builder,
-        );
+        shared.enqueue(&self.membership, signed.encoded().clone().into(), None, builder);
         Some(signed)
     }
 
@@ -160,9 +154,8 @@ impl Conversation {
             progress.votes.get(&shared.local_id),
         ];
         for evidence in own.into_iter().flatten() {
-            let plaintext = evidence.encoded().to_canonical_bytes();
-            if !pending.contains(&plaintext) {
-                shared.enqueue(&self.membership, &plaintext, None, builder);
+            if !pending.contains(&evidence.encoded().to_canonical_bytes()) {
+                shared.enqueue(&self.membership, evidence.encoded().clone().into(), None, builder);
             }
         }
     }

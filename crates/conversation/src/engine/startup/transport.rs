@@ -1,7 +1,9 @@
 //! Loads and verifies the outbox, deliveries and counters at startup.
 
-use conclave_crypto::{EncodedSignedMessage, WireVersions, sealed_body};
+use conclave_crypto::sealed_body::Seal;
+use conclave_crypto::{EncodedSignedMessage, WireVersions};
 
+use crate::binding::HintedMessage;
 use crate::engine::io::{Corruption, Delivery, Effect, Local, OpenError, StepBuilder};
 use crate::engine::outbox::{Outbox, Purpose};
 use crate::engine::protocol::stored::{corrupt, require};
@@ -64,20 +66,20 @@ pub(super) fn load_outbox(
         let verified = message
             .verify(&local.card, &local.live)
             .map_err(|error| corrupt(&row, error))?;
+        let (seal, text) =
+            Seal::open(&local.card, &local.key, &verified).map_err(|error| corrupt(&row, error))?;
         let plaintext =
-            sealed_body::open(&local.card, &local.key, &verified).map_err(|error| corrupt(&row, error))?;
+            Plaintext::decode_over(&local.history, &text).map_err(|error| corrupt(&row, error))?;
+        let hinted = HintedMessage::of(&message, &seal, &plaintext, conversation.membership());
         let is_genesis = !conversation.has_begun()
-            && matches!(
-                Plaintext::decode_over(&local.history, &plaintext),
-                Ok(Plaintext::Packet(DirectPacket::ActionProposal(_)))
-            );
-        conversation.restore_pending(plaintext);
+            && matches!(plaintext, Plaintext::Packet(DirectPacket::ActionProposal(_)));
+        conversation.restore_pending(text);
         let purpose = if is_genesis {
             Purpose::Genesis
         } else {
             Purpose::Ordinary
         };
-        outbox.restore(&row, message, purpose);
+        outbox.restore(&row, message, hinted, purpose);
     }
     Ok(outbox)
 }

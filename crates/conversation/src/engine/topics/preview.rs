@@ -3,23 +3,19 @@
 use super::watched::Watched;
 use crate::binding::TopicContent;
 use crate::engine::io::Local;
-use crate::outer_message::open_outer_message;
 use crate::values::{DirectPacket, Plaintext, PostIntent};
 
 /// Returns the post in `data`, if that is the envelope in which the request's beginner proposes it.
 pub(crate) fn first_post(watched: &Watched, data: &[u8], local: &Local) -> Option<PostIntent> {
     let content = watched.keys()?.open(data).ok()?;
-    let TopicContent::Message(message) = TopicContent::parse(&content).ok()? else {
+    let TopicContent::Messages(messages) = TopicContent::parse(&content).ok()? else {
         return None;
     };
-    let outer = open_outer_message(
-        &message,
-        watched.membership(),
-        &local.card,
-        &local.key,
-        &local.live,
-    )
-    .ok()?;
+    // A GENESIS proposal shares its envelope with nothing.
+    let outer = messages
+        .first()?
+        .open(watched.membership(), &local.card, &local.key, &local.live)
+        .ok()?;
     let Plaintext::Packet(DirectPacket::ActionProposal(proposal)) = outer.plaintext else {
         return None;
     };

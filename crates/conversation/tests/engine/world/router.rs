@@ -14,13 +14,13 @@ pub(crate) struct Ordered {
     pub(crate) instance: RouterInstanceId,
     pub(crate) position: u64,
     pub(crate) envelope: Publication,
-    /// The outer message in the envelope, if it has one.
-    pub(crate) message: Option<EncodedSignedMessage>,
+    /// The outer messages in the envelope.
+    pub(crate) messages: Vec<EncodedSignedMessage>,
 }
 
 impl Ordered {
-    pub(crate) fn message_id(&self) -> Option<MessageId> {
-        self.message.as_ref().map(EncodedSignedMessage::message_id)
+    pub(crate) fn carries(&self, id: MessageId) -> bool {
+        self.messages.iter().any(|message| message.message_id() == id)
     }
 }
 
@@ -33,14 +33,18 @@ pub(crate) struct Router {
 }
 
 impl Router {
-    pub(crate) fn append(&mut self, envelope: Publication, message: Option<EncodedSignedMessage>) {
+    pub(crate) fn append(
+        &mut self,
+        envelope: Publication,
+        messages: impl IntoIterator<Item = EncodedSignedMessage>,
+    ) {
         let of_instance = |ordered: &&Ordered| ordered.instance == self.instance;
         let position = self.log.iter().filter(of_instance).count() as u64 + 1;
         self.log.push(Ordered {
             instance: self.instance,
             envelope,
             position,
-            message,
+            messages: messages.into_iter().collect(),
         });
     }
 
@@ -72,12 +76,13 @@ impl Router {
             };
         }
         for (index, envelope) in transmit.envelopes.iter().enumerate() {
-            let place = index.checked_sub(transmit.first_message_index());
-            let message = place.map(|place| transmit.messages[place].clone());
+            let carried = transmit.messages.iter().zip(&transmit.carriers);
+            let carried = carried.filter(|(_, carrier)| **carrier == index);
+            let messages: Vec<_> = carried.map(|(message, _)| message.clone()).collect();
             let is_it =
                 |ordered: &Ordered| ordered.instance == self.instance && ordered.envelope == *envelope;
-            if (has_identities && message.is_some()) || !self.log.iter().any(is_it) {
-                self.append(envelope.clone(), message);
+            if (has_identities && !messages.is_empty()) || !self.log.iter().any(is_it) {
+                self.append(envelope.clone(), messages);
             }
         }
         transmit.accepted()

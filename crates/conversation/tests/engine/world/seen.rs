@@ -1,10 +1,10 @@
 //! Lets tests inspect sent messages and stored history, and inject hand-built messages.
 
-use conclave_conversation::binding::{TopicKeys, TopicSignature};
+use conclave_conversation::binding::{HintedMessage, TopicKeys, TopicSignature};
 use conclave_conversation::engine::history;
 use conclave_conversation::membership::Membership;
 use conclave_conversation::outer_message::{open_outer_message, seal_outer_message};
-use conclave_conversation::test_support::{self, Agent};
+use conclave_conversation::test_support::{self, Agent, wire};
 use conclave_conversation::values::{DirectPacket, EvidenceStatement, Plaintext, RecordHash};
 use conclave_crypto::{EncodedSignedMessage, SignedMessage, WireVersions};
 
@@ -18,8 +18,8 @@ impl World {
             .log
             .iter()
             .filter(|ordered| ordered.envelope.topic == topic.as_bytes())
-            .filter_map(|ordered| {
-                let message = ordered.message.as_ref()?;
+            .flat_map(|ordered| &ordered.messages)
+            .filter_map(|message| {
                 let sender = self
                     .members
                     .iter()
@@ -68,8 +68,14 @@ impl World {
 
     /// Appends a message directly to the Router's log, without an engine.
     pub(crate) fn inject(&mut self, membership: &Membership, message: EncodedSignedMessage) {
-        let envelope = self.keys(membership).publication(&message.to_canonical_bytes());
+        let envelope = wire::envelope(&self.keys(membership), &[self.hinted(membership, &message)]);
         self.router.append(envelope, Some(message));
+    }
+
+    /// A message as its sender would publish it.
+    pub(crate) fn hinted(&self, membership: &Membership, message: &EncodedSignedMessage) -> HintedMessage {
+        let sender = self.members.iter().find(|member| member.id() == message.sender());
+        wire::hinted(message, membership, &sender.unwrap_or(&self.members[0]).agent)
     }
 
     /// Publishes the topic signature of a member that runs no engine.

@@ -3,9 +3,11 @@
 use super::Pool;
 use crate::conversation::world::{Future, MS, SECOND, World};
 use conclave_conversation::{
+    binding::HintedMessage,
     certificates::VerifiedEvidence,
     engine::Transmit,
-    outer_message::seal_outer_message,
+    outer_message::{open_outer_message, seal_outer_message},
+    test_support::wire,
     values::{ClosedValue, ConversationId, EvidenceStatement},
 };
 use conclave_crypto::{
@@ -36,10 +38,8 @@ impl World {
     }
 
     /// Appends a message to a conversation's topic.
-    pub(super) fn say(&mut self, conversation: &ConversationId, message: EncodedSignedMessage) {
-        let envelope = self
-            .true_keys(conversation)
-            .publication(&message.to_canonical_bytes());
+    pub(super) fn say(&mut self, conversation: &ConversationId, message: HintedMessage) {
+        let envelope = wire::envelope(&self.true_keys(conversation), &[message]);
         self.router
             .append(&envelope.topic, envelope.data[..].into(), false);
         if let Some(pool) = self.pool() {
@@ -56,7 +56,7 @@ impl World {
         conversation: &ConversationId,
         plaintext: &[u8],
         away: &[usize],
-    ) -> Option<EncodedSignedMessage> {
+    ) -> Option<HintedMessage> {
         let membership = self
             .conversations
             .iter()
@@ -78,7 +78,7 @@ impl World {
         )
         .ok()?;
         if ids.is_empty() {
-            return Some(whole.into_encoded());
+            return Some(wire::hinted(whole.encoded(), &membership, &this.agent));
         }
         let mut body: serde_json::Value = serde_json::from_slice(whole.body()).ok()?;
         for id in ids {
@@ -90,34 +90,27 @@ impl World {
         }
         let body = conclave_crypto::canonical_json::encode(&body);
         let recipients = membership.agent_ids();
-        SignedMessage::sign(card, key, &recipients, whole.message_id(), &body, WIRE_VERSION)
-            .ok()
-            .map(SignedMessage::into_encoded)
+        let signed =
+            SignedMessage::sign(card, key, &recipients, whole.message_id(), &body, WIRE_VERSION).ok()?;
+        Some(wire::hinted(signed.encoded(), &membership, &this.agent))
     }
 
-    /// Reseals a message from the member's engine so that the members in `away` cannot open it.
+    /// Reseals the messages from the member's engine so that the members in `away` cannot open them. `None` if there are none.
     pub(super) fn seal_again(
         &mut self,
         member: usize,
         transmit: &Transmit,
         away: &[usize],
-    ) -> Option<EncodedSignedMessage> {
+    ) -> Option<Vec<HintedMessage>> {
         let conversation = transmit.conversation_id;
-        let membership = self
-            .conversations
-            .iter()
-            .find(|known| *known.conversation_id() == conversation)?;
-        let agent = &self.members[member].agent;
-        let live = WireVersions::live();
-        let outer = conclave_conversation::outer_message::open_outer_message(
-            transmit.messages.first()?,
-            membership,
-            &agent.card,
-            &agent.key,
-            &live,
-        )
-        .ok()?;
-        self.seal(member, &conversation, &outer.plaintext.encode(), away)
+        let mut resealed = Vec::new();
+        for message in &transmit.messages {
+            let (agent, live) = (&self.members[member].agent, WireVersions::live());
+            let membership = self.membership(&conversation)?;
+            let outer = open_outer_message(message, membership, &agent.card, &agent.key, &live).ok()?;
+            resealed.push(self.seal(member, &conversation, &outer.plaintext.encode(), away)?);
+        }
+        (!resealed.is_empty()).then_some(resealed)
     }
 
     pub(super) fn tell(&mut self, member: usize, conversation: &ConversationId, plaintext: &[u8]) {

@@ -2,9 +2,10 @@
 //! seal them to only some members, and send arbitrary extra messages.
 //!
 //! All Byzantine members of a seed share their knowledge ([`pool`]) and one random plan, which ranges from silence to
-//! every attack at once. `lies`, `split` and `secrets` implement the attacks, and `craft` builds their messages.
+//! every attack at once. `lies`, `split`, `secrets` and `forgeries` implement the attacks, and `craft` builds their messages.
 
 mod craft;
+mod forgeries;
 mod lies;
 mod pool;
 mod secrets;
@@ -13,13 +14,13 @@ mod split;
 use std::rc::Rc;
 
 use conclave_conversation::{
+    binding::HintedMessage,
     engine::{Delivered, Transmit},
-    outer_message::open_outer_message,
+    outer_message::OuterMessage,
     values::{ConversationId, DirectPacket, Plaintext},
 };
-use conclave_crypto::{EncodedSignedMessage, WireVersions};
 
-use self::{pool::Pool, secrets::Bridge};
+use self::{forgeries::Forgeries, pool::Pool, secrets::Bridge};
 use super::{
     history::Said,
     world::{Future, MS, SECOND, World},
@@ -45,10 +46,12 @@ enum Mischief {
     ShowLate,
     /// Names wrong secrets, and asks for the right one.
     NameSecrets,
+    /// Publishes honest messages ahead of their senders, under false hints or damaged, and short forms that nobody signed.
+    Forge,
 }
 
 impl Mischief {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::Equivocate,
         Self::SplitLocks,
         Self::SignAll,
@@ -57,6 +60,7 @@ impl Mischief {
         Self::Flood,
         Self::ShowLate,
         Self::NameSecrets,
+        Self::Forge,
     ];
 }
 
@@ -76,6 +80,7 @@ pub(super) struct Adversary {
     is_silent: bool,
     pool: Pool,
     bridge: Option<Bridge>,
+    forgeries: Forgeries,
 }
 
 impl Adversary {
@@ -106,6 +111,7 @@ impl Adversary {
             is_silent: false,
             pool: Pool::default(),
             bridge: None,
+            forgeries: Forgeries::default(),
         }
     }
 }
@@ -143,11 +149,13 @@ impl World {
         }
         if self.now_us >= turns_us && self.random.chance(sealed_away) {
             let away = self.some_of(&transmit.conversation_id);
-            if let Some(message) = self.seal_again(member, &transmit, &away) {
-                for envelope in &transmit.envelopes[..transmit.envelopes.len() - 1] {
+            if let Some(messages) = self.seal_again(member, &transmit, &away) {
+                for envelope in &transmit.envelopes[..transmit.carriers[0]] {
                     self.publish(envelope);
                 }
-                self.say(&transmit.conversation_id, message);
+                for message in messages {
+                    self.say(&transmit.conversation_id, message);
+                }
                 return None;
             }
         }
@@ -176,43 +184,31 @@ impl World {
         if self.history.honest[member] {
             return;
         }
-        let Some((id, message)) = self.open_delivered(member, delivered) else {
-            return;
-        };
-        self.overhear(member, &id, &message);
-        let action = match self.read_message(&message, &id) {
-            Said::Proposal(action) => Some(action),
-            Said::Copy(record) | Said::Certified(record) | Said::PageOfRecord(record) => {
-                self.history.records.get(&record).map(|(action, _)| *action)
-            }
-            _ => None,
-        };
-        if let Some(action) = action
-            && self
-                .pool()
-                .is_some_and(|pool| pool.invented.contains(&(member, action)))
-        {
-            delivered.data.clear();
-        }
+        self.filter_delivered(member, delivered, |world, id, message, outer| {
+            let action = match world.summarize(&outer.plaintext) {
+                Said::Proposal(action) => Some(action),
+                Said::Copy(record) | Said::Certified(record) | Said::PageOfRecord(record) => {
+                    world.history.records.get(&record).map(|(action, _)| *action)
+                }
+                _ => None,
+            };
+            world.overhear(id, message, outer);
+            let invented = action.zip(world.pool());
+            !invented.is_some_and(|(action, pool)| pool.invented.contains(&(member, action)))
+        });
     }
 
-    fn overhear(&mut self, member: usize, id: &ConversationId, message: &EncodedSignedMessage) {
+    fn overhear(&mut self, id: &ConversationId, message: &HintedMessage, outer: OuterMessage) {
         let Some(adversary) = &mut self.adversary else {
             return;
         };
-        if adversary.pool.has_seen(message) {
-            return;
-        }
-        let known = self
+        let is_known = self
             .conversations
             .iter()
-            .find(|known| known.conversation_id() == id);
-        let Some(membership) = known else { return };
-        let agent = &self.members[member].agent;
-        let live = WireVersions::live();
-        let Ok(outer) = open_outer_message(message, membership, &agent.card, &agent.key, &live) else {
+            .any(|known| known.conversation_id() == id);
+        if !is_known || adversary.pool.has_seen(&outer) {
             return;
-        };
+        }
         let denied = match &outer.plaintext {
             Plaintext::Packet(DirectPacket::CatchUpRequest(request)) if adversary.denies => {
                 Some((**request).clone())
@@ -267,6 +263,7 @@ impl World {
                 Mischief::AnswerJunk => self.answer_junk(member, &conversation),
                 Mischief::Flood => self.flood(member, &conversation),
                 Mischief::ShowLate => self.show_late(member, &conversation),
+                Mischief::Forge => self.forge_summary(member, &conversation),
                 Mischief::NameSecrets => self.name_secrets(member, &conversation),
             }
         }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use conclave_conversation::{
+    binding::HintedMessage,
     outer_message::OuterMessage,
     test_support::history,
     values::{
@@ -25,7 +26,7 @@ const REMEMBERED_MAX: usize = 300;
 pub(super) struct Pool {
     seen: BTreeSet<MessageId>,
     /// Complete messages with their plaintexts, from every Router instance.
-    pub(super) messages: Vec<(ConversationId, EncodedSignedMessage, Vec<u8>)>,
+    pub(super) messages: Vec<(ConversationId, HintedMessage, Vec<u8>)>,
     pub(super) actions: BTreeMap<ActionHash, ActionCore>,
     pub(super) signatures: BTreeMap<ActionHash, Signed>,
     pub(super) records: BTreeMap<RecordHash, RecordCore>,
@@ -44,14 +45,14 @@ pub(super) struct Pool {
 }
 
 impl Pool {
-    pub(super) fn has_seen(&self, message: &EncodedSignedMessage) -> bool {
-        self.seen.contains(&message.message_id())
+    pub(super) fn has_seen(&self, outer: &OuterMessage) -> bool {
+        self.seen.contains(&outer.message_id)
     }
 
     pub(super) fn learn(
         &mut self,
         conversation: ConversationId,
-        message: &EncodedSignedMessage,
+        message: &HintedMessage,
         outer: OuterMessage,
     ) {
         self.seen.insert(outer.message_id);

@@ -94,7 +94,7 @@ impl Conversation {
     pub(super) fn relay(&self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if let RouterAnchor::Completed(completed) = self.anchor.value() {
             let packet: DirectPacket = (**completed).clone().into();
-            shared.enqueue(&self.membership, &packet.encode(), None, builder);
+            shared.enqueue(&self.membership, packet.into(), None, builder);
         }
     }
 

@@ -11,7 +11,6 @@ use crate::certificates::VerifiedEvidence;
 use crate::engine::io::limits::{
     ANSWERS_PENDING_PER_MEMBER_MAX, REPEATED_ANSWER_INTERVAL_MS, REPEATED_ANSWERS_MAX,
 };
-use crate::engine::io::text::message_text;
 use crate::engine::io::{Corruption, Effect, Ignored, ReadId, StepBuilder, TimerId};
 use crate::engine::protocol::answer_budget::Asker;
 use crate::engine::protocol::stored::{Trust, load_anchor_at, load_certified};
@@ -21,7 +20,7 @@ use crate::store::{Key, Read, Row, Snapshot};
 use crate::values::{
     AnchorHash, CatchUpAttestationKind, CatchUpAttestationStatement, CatchUpIncomplete,
     CatchUpIncompleteKind, CatchUpItem, CatchUpItemHash, CatchUpItemKind, CatchUpPage, CatchUpPageKind,
-    CatchUpRequest, ClosedValue, DirectPacket, RouterAnchor,
+    CatchUpRequest, DirectPacket, RouterAnchor,
 };
 use crate::verification::{Position, VerifiedCatchUpRequest};
 
@@ -340,7 +339,7 @@ impl Conversation {
             attestation: attestation.encoded().clone(),
         }
         .into();
-        shared.enqueue_answer(&self.membership, &packet.encode(), asker, builder);
+        shared.enqueue_answer(&self.membership, packet.into(), asker, builder);
     }
 
     /// Sends the local re-anchor votes for other instances at this position, then an "incomplete" answer.
@@ -358,15 +357,10 @@ impl Conversation {
             });
             let votes: Vec<_> = earlier
                 .filter_map(|candidate| candidate.votes.get(&shared.local_id))
-                .map(|vote| message_text(vote.encoded()))
+                .map(|vote| vote.encoded().clone())
                 .collect();
             for vote in votes {
-                shared.enqueue_answer(
-                    &self.membership,
-                    vote.as_bytes(),
-                    Asker::Again(requester),
-                    builder,
-                );
+                shared.enqueue_answer(&self.membership, vote.into(), Asker::Again(requester), builder);
             }
         }
         let answer = (CatchUpItemKind::Incomplete, None, false);
@@ -380,12 +374,7 @@ impl Conversation {
             attestation: attestation.encoded().clone(),
         }
         .into();
-        shared.enqueue_answer(
-            &self.membership,
-            &packet.encode(),
-            Asker::Again(requester),
-            builder,
-        );
+        shared.enqueue_answer(&self.membership, packet.into(), Asker::Again(requester), builder);
     }
 }
 

@@ -4,7 +4,7 @@ use conclave_crypto::RouterInstanceId;
 
 use super::run::Run;
 use crate::certificates::{CertificateRule, Merge, SignerMap, Subject, VerifiedEvidence};
-use crate::engine::io::text::{canonical, message_text};
+use crate::engine::io::text::canonical;
 use crate::engine::io::{Ignored, StepBuilder};
 use crate::engine::protocol::action_progress::evidence_row;
 use crate::engine::protocol::{Conversation, Shared};
@@ -157,8 +157,7 @@ impl Conversation {
 
     fn send_own_vote(&self, place: usize, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if let Some(vote) = self.candidates[place].votes.get(&shared.local_id) {
-            let plaintext = message_text(vote.encoded());
-            shared.enqueue(&self.membership, plaintext.as_bytes(), None, builder);
+            shared.enqueue(&self.membership, vote.encoded().clone().into(), None, builder);
         }
     }
 

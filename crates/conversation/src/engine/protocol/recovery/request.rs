@@ -6,8 +6,7 @@ use super::run::{Run, Task};
 use crate::engine::io::{Ignored, StepBuilder, TimerId};
 use crate::engine::protocol::{Conversation, Shared};
 use crate::values::{
-    CatchUpIncomplete, CatchUpItem, CatchUpPage, CatchUpRequest, CatchUpRequestKind, ClosedValue,
-    DirectPacket,
+    CatchUpIncomplete, CatchUpItem, CatchUpPage, CatchUpRequest, CatchUpRequestKind, DirectPacket,
 };
 use crate::verification::{VerifiedCatchUpIncomplete, VerifiedCatchUpItem, VerifiedCatchUpPage};
 
@@ -67,7 +66,7 @@ impl Conversation {
             Task::Request => {
                 let packet: DirectPacket = run.request().clone().into();
                 let at_ms = builder.now_ms + run.retry_delay_ms(builder.randomness);
-                shared.enqueue(&self.membership, &packet.encode(), None, builder);
+                shared.enqueue(&self.membership, packet.into(), None, builder);
                 builder.set_timer(timer, at_ms);
             }
             Task::Settle => {

@@ -12,7 +12,7 @@ use crate::engine::protocol::action_progress::ActionProgress;
 use crate::engine::protocol::answer_budget::Asker;
 use crate::engine::protocol::vote::keep;
 use crate::engine::protocol::{Conversation, Shared};
-use crate::values::{ActionCertifiedRecord, ClosedValue, DirectPacket, RecordHash};
+use crate::values::{ActionCertifiedRecord, DirectPacket, RecordHash};
 use crate::verification::VerifiedActionCertifiedRecord;
 
 impl Conversation {
@@ -37,12 +37,12 @@ impl Conversation {
             return;
         };
         let packet: DirectPacket = copy.to_value().into();
-        for plaintext in [packet.encode(), vote.encoded().to_canonical_bytes()] {
+        for plaintext in [packet.into(), vote.encoded().clone().into()] {
             match requester {
                 Some(requester) => {
-                    shared.enqueue_answer(&self.membership, &plaintext, Asker::Again(requester), builder)
+                    shared.enqueue_answer(&self.membership, plaintext, Asker::Again(requester), builder)
                 }
-                None => shared.enqueue(&self.membership, &plaintext, None, builder),
+                None => shared.enqueue(&self.membership, plaintext, None, builder),
             }
         }
     }

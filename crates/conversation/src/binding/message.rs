@@ -1,0 +1,137 @@
+//! The outer messages of an envelope, each with its hint (decision 0055). Start at `HintedMessage`.
+//!
+//! The content is `0x06`, and then for each message:
+//!
+//! | bytes | content |
+//! | - | - |
+//! | 1, or 33 | the [`Hint`]: its kind, and its hash |
+//! | 4 | the length of the form, big-endian |
+//! | n | the form: a short form if the message has one, else the packed message |
+
+use conclave_crypto::sealed_body::Seal;
+use conclave_crypto::{AgentCard, AgentKey, EncodedSignedMessage, WireVersions};
+
+use super::Hint;
+use super::cipher::take;
+use super::framing::FRAMING_BYTES_MAX;
+use super::packing::{pack, unpack};
+use super::short_form::{self, SHORT};
+use crate::membership::Membership;
+use crate::outer_message::{OuterMessage, OuterMessageError, open_outer_message};
+use crate::values::Plaintext;
+
+/// The first byte of the content.
+pub(super) const MESSAGES: u8 = 0x06;
+
+/// The most messages in one envelope. A member handles them in one step.
+pub const MESSAGES_PER_ENVELOPE_MAX: usize = 16;
+
+/// An outer message as it travels. Nothing about it is verified before [`open`](Self::open).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HintedMessage {
+    hint: Hint,
+    form: Vec<u8>,
+}
+
+impl HintedMessage {
+    /// Any bytes under any hint.
+    pub fn new(hint: Hint, form: Vec<u8>) -> Self {
+        Self { hint, form }
+    }
+
+    /// Prepares a signed message, whose body `seal` made from `plaintext`. The result is the same every time, so a retry is too.
+    pub fn of(
+        signed: &EncodedSignedMessage,
+        seal: &Seal,
+        plaintext: &Plaintext,
+        membership: &Membership,
+    ) -> Self {
+        let hint = Hint::of(plaintext);
+        match short_form::shorten(signed, seal, plaintext, membership) {
+            Some(form) => Self { hint, form },
+            None => Self::packed(hint, signed),
+        }
+    }
+
+    /// A message in its packed form. The form is empty, and opens for nobody, if the body is not a sealed body.
+    pub fn packed(hint: Hint, signed: &EncodedSignedMessage) -> Self {
+        Self::new(hint, pack(&signed.to_canonical_bytes()).unwrap_or_default())
+    }
+
+    /// What the publisher of the envelope says about the message.
+    pub fn hint(&self) -> Hint {
+        self.hint
+    }
+
+    /// The short form, or the packed message.
+    pub fn form(&self) -> &[u8] {
+        &self.form
+    }
+
+    /// The most bytes that the message adds to a publish, even in an envelope of its own.
+    pub fn published_bytes_max(&self) -> usize {
+        FRAMING_BYTES_MAX + 1 + Hint::BYTES_MAX + size_of::<u32>() + self.form.len()
+    }
+
+    /// The most signed statements that [`open`](Self::open) rebuilds. Each costs far more than its 64 bytes suggest.
+    pub fn rebuilt_statements_max(&self, members: usize) -> usize {
+        match self.form.first() {
+            Some(&SHORT) => short_form::statements_max(self.form.len(), members),
+            _ => 0,
+        }
+    }
+
+    /// Rebuilds, verifies and opens the message as the member with `card`, and checks the hint.
+    ///
+    /// # Errors
+    /// [`OuterMessageError`]. A member is at fault: ignore the message and process the next.
+    pub fn open(
+        &self,
+        membership: &Membership,
+        card: &AgentCard,
+        key: &AgentKey,
+        live: &WireVersions,
+    ) -> Result<OuterMessage, OuterMessageError> {
+        let outer = match self.form.split_first() {
+            Some((&SHORT, form)) => short_form::open(form, membership, card, key, live)?,
+            _ => {
+                let text = unpack(&self.form).ok_or(OuterMessageError::Form)?;
+                let signed = EncodedSignedMessage::from_canonical_bytes(&text);
+                let signed = signed.map_err(|_| OuterMessageError::Form)?;
+                open_outer_message(&signed, membership, card, key, live)?
+            }
+        };
+        // Otherwise members that drop the message by its hint, and members that open it, would read different topics.
+        if Hint::of(&outer.plaintext) != self.hint {
+            return Err(OuterMessageError::FalseHint);
+        }
+        Ok(outer)
+    }
+
+    /// Encodes 1 to [`MESSAGES_PER_ENVELOPE_MAX`] messages as the content of one envelope.
+    pub fn join<'a>(messages: impl IntoIterator<Item = &'a Self>) -> Vec<u8> {
+        let mut content = vec![MESSAGES];
+        for message in messages {
+            message.hint.write(&mut content);
+            content.extend_from_slice(&(message.form.len() as u32).to_be_bytes());
+            content.extend_from_slice(&message.form);
+        }
+        content
+    }
+
+    /// Reverses [`join`](Self::join), for the bytes after the first.
+    pub(super) fn split(mut bytes: &[u8]) -> Option<Vec<Self>> {
+        let mut messages = Vec::new();
+        while messages.len() < MESSAGES_PER_ENVELOPE_MAX {
+            let hint = Hint::read(&mut bytes)?;
+            let length = u32::from_be_bytes(take(&mut bytes)?);
+            let (form, rest) = bytes.split_at_checked(length as usize)?;
+            messages.push(Self::new(hint, form.to_vec()));
+            if rest.is_empty() {
+                return Some(messages);
+            }
+            bytes = rest;
+        }
+        None
+    }
+}

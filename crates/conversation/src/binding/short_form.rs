@@ -1,0 +1,114 @@
+//! Sends only the parts of an outer message that a member cannot compute, and rebuilds the signed message from them
+//! (decision 0055).
+//!
+//! | bytes | content |
+//! | - | - |
+//! | 1 | `0x81` |
+//! | 1 | the sender's index in the membership |
+//! | 16 | the message id |
+//! | 64 | the outer signature |
+//! | the rest | the [`Seal`]'s short form, with the [`compact`] plaintext as its summary |
+//!
+//! The signature covers the rebuilt ciphertext and its commitment. So all members that accept one form read one plaintext,
+//! whatever keys a liar has wrapped for them.
+
+use conclave_crypto::hook::{self, Operation};
+use conclave_crypto::sealed_body::Seal;
+use conclave_crypto::{AgentCard, AgentKey, EncodedSignedMessage, MessageId, WireVersions};
+
+use super::cipher::take;
+use crate::compact::{self, CompactError};
+use crate::membership::Membership;
+use crate::outer_message::{OuterMessage, OuterMessageError};
+use crate::values::Plaintext;
+
+/// The first byte of a short form.
+pub(super) const SHORT: u8 = 0x81;
+
+const SIGNATURE_BYTES: usize = 64;
+const HEADER_BYTES: usize = 1 + 1 + 16 + SIGNATURE_BYTES;
+
+/// Change this whenever a plaintext gets other compact bytes. A message in the outbox is shortened again after an upgrade,
+/// and must not encrypt two summaries under one key.
+const LABEL: &[u8] = b"org.social-harness/edge/v2/short-form-1\0";
+
+/// Returns the short form, or `None` if [`open`] would rebuild anything but `signed`.
+pub(super) fn shorten(
+    signed: &EncodedSignedMessage,
+    seal: &Seal,
+    plaintext: &Plaintext,
+    membership: &Membership,
+) -> Option<Vec<u8>> {
+    let sender = membership.index_of(&signed.sender())?;
+    let follows_from_membership = signed.version() == membership.descriptor().sharness_version
+        && signed.agent_card_digest() == membership.cards()[sender].digest()
+        && signed.recipients() == membership.agent_ids();
+    if !follows_from_membership {
+        return None;
+    }
+    let summary = compact::pack(plaintext, membership)?;
+    let (sender, signature) = (u8::try_from(sender).ok()?, signed.signature().as_bytes());
+    Some(write(sender, signed.message_id(), signature, seal, &summary))
+}
+
+/// Joins the parts of a short form.
+pub(crate) fn write(
+    sender: u8,
+    message_id: MessageId,
+    signature: &[u8; SIGNATURE_BYTES],
+    seal: &Seal,
+    summary: &[u8],
+) -> Vec<u8> {
+    let hidden = seal.to_short_form(LABEL, summary);
+    [&[SHORT, sender][..], message_id.as_bytes(), signature, &hidden].concat()
+}
+
+/// Rebuilds and verifies a message from the bytes after the first. It uses nothing that differs between members but `key`.
+pub(super) fn open(
+    mut form: &[u8],
+    membership: &Membership,
+    card: &AgentCard,
+    key: &AgentKey,
+    live: &WireVersions,
+) -> Result<OuterMessage, OuterMessageError> {
+    let (Some([sender]), Some(message_id), Some(signature)) =
+        (take(&mut form), take(&mut form), take(&mut form))
+    else {
+        return Err(OuterMessageError::Form);
+    };
+    let message_id = MessageId::from_bytes(message_id);
+    let sender = membership.cards().get(usize::from(sender));
+    let sender = sender.ok_or(OuterMessageError::NotAMember)?;
+    let position = membership.index_of(&card.agent_id());
+    let position = position.ok_or(OuterMessageError::Sealed)?;
+    let (seal, summary) = Seal::from_short_form(form, LABEL, membership.len(), position, key)
+        .map_err(|_| OuterMessageError::Sealed)?;
+    let (plaintext, text) = expand(&summary, membership)?;
+    let body = seal.body(&text, sender.agent_id(), message_id);
+    let body = body.map_err(|_| OuterMessageError::Form)?;
+    let (recipients, version) = (membership.agent_ids(), membership.descriptor().sharness_version);
+    EncodedSignedMessage::from_parts(sender, &recipients, message_id, body, version, signature)
+        .and_then(|signed| signed.verify(sender, live).ok())
+        .ok_or(OuterMessageError::WrongSignature)?;
+    Ok(OuterMessage {
+        sender: sender.agent_id(),
+        message_id,
+        plaintext,
+    })
+}
+
+/// Returns a summary's plaintext, and its canonical bytes.
+fn expand(summary: &[u8], membership: &Membership) -> Result<(Plaintext, Vec<u8>), CompactError> {
+    let operation = Operation::Decode("summary", &[summary, membership.hash().as_bytes()]);
+    hook::run(operation, || {
+        let plaintext = compact::unpack(summary, membership)?;
+        let text = plaintext.encode();
+        Ok((plaintext, text))
+    })
+}
+
+/// The most statements in a short form of this length. A record has at most three certificates, with that of its anchor.
+pub(super) fn statements_max(form_bytes: usize, members: usize) -> usize {
+    let summary_bytes = form_bytes.saturating_sub(HEADER_BYTES + Seal::short_form_length(members));
+    (summary_bytes / SIGNATURE_BYTES).min(3 * members)
+}

@@ -1,0 +1,47 @@
+//! Puts hand-built messages into the forms and envelopes in which they travel.
+
+use conclave_crypto::randomness::{Randomness, random_array};
+use conclave_crypto::sealed_body::Seal;
+use conclave_crypto::{EncodedSignedMessage, MessageId};
+
+use super::{Agent, history};
+use crate::binding::{Hint, HintedMessage, Publication, TopicContent, TopicKeys, short_form};
+use crate::membership::Membership;
+use crate::values::Plaintext;
+
+/// A message as an honest `sender` would publish it. One that the sender cannot open is packed, with [`Hint::Other`].
+pub fn hinted(signed: &EncodedSignedMessage, membership: &Membership, sender: &Agent) -> HintedMessage {
+    let honest = || {
+        let verified = signed.verify(&sender.card, &history()).ok()?;
+        let (seal, text) = Seal::open(&sender.card, &sender.key, &verified).ok()?;
+        let plaintext = Plaintext::decode_over(&history(), &text).ok()?;
+        Some(HintedMessage::of(signed, &seal, &plaintext, membership))
+    };
+    honest().unwrap_or_else(|| HintedMessage::packed(Hint::Other, signed))
+}
+
+/// A short form in which every member finds `summary`, in the name of the member at index `sender`, who did not sign it.
+pub fn unsigned_short_form(
+    membership: &Membership,
+    sender: u8,
+    summary: &[u8],
+    randomness: &mut dyn Randomness,
+) -> Vec<u8> {
+    let seal = Seal::draw(membership.cards(), randomness).expect("members that bodies can be sealed to");
+    let signature = Agent::new(0).key.sign(b"something else");
+    let message_id = MessageId::from_bytes(random_array(randomness));
+    short_form::write(sender, message_id, signature.as_bytes(), &seal, summary)
+}
+
+/// An envelope with these messages.
+pub fn envelope(keys: &TopicKeys, messages: &[HintedMessage]) -> Publication {
+    keys.publication(&HintedMessage::join(messages))
+}
+
+/// The messages in an envelope's `data`. There are none if it has other content, or does not open.
+pub fn messages_in(keys: &TopicKeys, data: &[u8]) -> Vec<HintedMessage> {
+    match keys.open(data).and_then(|content| TopicContent::parse(&content)) {
+        Ok(TopicContent::Messages(messages)) => messages,
+        _ => Vec::new(),
+    }
+}

@@ -1,0 +1,154 @@
+//! Tests envelopes with several messages, and what a member drops by a hint (decision 0055).
+
+use conclave_conversation::binding::{Hint, HintedMessage};
+use conclave_conversation::engine::{Choice, Ignored};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::outer_message::OuterMessageError;
+use conclave_conversation::test_support::wire;
+use conclave_conversation::values::ClosedValue;
+
+use super::bundles::proposing;
+use super::byhand;
+use super::world::World;
+
+/// Why a member ignores an empty form, if it tries to open it.
+const OPENED: Ignored = Ignored::Outer(OuterMessageError::Form);
+
+/// Publishes one envelope. Returns why member 1, which has read all else, ignores its messages.
+fn show(world: &mut World, everyone: &Membership, messages: &[HintedMessage]) -> Vec<Ignored> {
+    let envelope = wire::envelope(&world.keys(everyone), messages);
+    world.router.append(envelope, None);
+    let before = world.members[1].ignored.len();
+    assert!(world.deliver_one(1));
+    world.members[1].ignored.split_off(before)
+}
+
+fn empty(hint: Hint) -> HintedMessage {
+    HintedMessage::new(hint, Vec::new())
+}
+
+/// A plaintext that a member seals, as it travels.
+fn sealed(world: &mut World, everyone: &Membership, sender: usize, plaintext: &[u8]) -> HintedMessage {
+    let message = world.outer(sender, everyone, plaintext);
+    world.hinted(everyone, &message)
+}
+
+fn founded(members: usize) -> (World, Membership) {
+    let mut world = World::new(members);
+    let everyone = world.everyone();
+    assert!(world.post(0, &everyone, "first"));
+    (world, everyone)
+}
+
+#[test]
+fn the_head_and_the_proposal_share_an_envelope() {
+    let (world, everyone) = proposing(2);
+    let sent = &world.members[0].transmits[0];
+    let messages = wire::messages_in(&world.keys(&everyone), &sent.envelopes.last().unwrap().data);
+    let hints: Vec<_> = messages.iter().map(HintedMessage::hint).collect();
+    let head = world.chain(0, &everyone)[0];
+    assert!(matches!(hints[..], [Hint::Head(record), Hint::Proposal(_)] if record == head));
+}
+
+#[test]
+fn a_copy_is_dropped_unopened_once_its_record_is_staged_and_a_head_once_it_is_certified() {
+    let (mut world, everyone) = founded(4);
+    let action = byhand::post(&world, &everyone, 3, "second");
+    let record = byhand::record_of(&everyone, &action);
+    let mut asked = 0;
+    let mut drops = |world: &mut World| {
+        // Another envelope each time.
+        asked += 1;
+        let probes =
+            [Hint::Copy(record), Hint::Head(record)].map(|hint| HintedMessage::new(hint, vec![asked]));
+        let ignored = show(world, &everyone, &probes);
+        assert!(
+            ignored
+                .iter()
+                .all(|reason| [OPENED, Ignored::Duplicate].contains(reason))
+        );
+        [0, 1].map(|index| ignored[index] == Ignored::Duplicate)
+    };
+    assert_eq!(drops(&mut world), [false, false]);
+    let copy = byhand::copy_of(&world, &everyone, &action, &[0, 2, 3]).encode();
+    let whole = byhand::certified(&world, &everyone, &action, &[0, 2, 3])
+        .to_value()
+        .encode();
+    for (plaintext, expected) in [
+        (byhand::proposal(&action), [false, false]),
+        (copy, [true, false]),
+        (whole, [true, true]),
+    ] {
+        let message = sealed(&mut world, &everyone, 3, &plaintext);
+        assert_eq!(show(&mut world, &everyone, &[message]), []);
+        assert_eq!(drops(&mut world), expected);
+    }
+}
+
+#[test]
+fn nothing_is_dropped_during_recovery() {
+    let (mut world, everyone) = founded(3);
+    let head = world.chain(0, &everyone)[0];
+    world.lose_unread(1, &everyone);
+    let known = [empty(Hint::Copy(head)), empty(Hint::Head(head))];
+    assert_eq!(show(&mut world, &everyone, &known), [OPENED, OPENED]);
+}
+
+#[test]
+fn a_false_hint_loses_neither_the_true_message_nor_its_neighbour() {
+    let (mut world, everyone) = founded(3);
+    let head = world.chain(0, &everyone)[0];
+    let action = byhand::post(&world, &everyone, 2, "second");
+    let proposal = sealed(&mut world, &everyone, 2, &byhand::proposal(&action));
+    let under = |hint| HintedMessage::new(hint, proposal.form().to_vec());
+    let lies = [Hint::Head(head), Hint::Other, Hint::Signature(action.hash())].map(under);
+    let false_hint = Ignored::Outer(OuterMessageError::FalseHint);
+    assert_eq!(
+        show(&mut world, &everyone, &lies),
+        [Ignored::Duplicate, false_hint.clone(), false_hint.clone()]
+    );
+    assert!(world.members[1].transmits.is_empty());
+    let both = [under(Hint::Other), proposal.clone()];
+    assert_eq!(show(&mut world, &everyone, &both), [false_hint]);
+    assert_eq!(world.members[1].transmits.len(), 1, "it signs");
+}
+
+#[test]
+fn a_request_that_is_replayed_in_another_envelope_is_not_answered_again() {
+    let (mut world, everyone) = founded(3);
+    world.lose_unread(0, &everyone);
+    let asking = world.members[0].transmits.pop_front().unwrap();
+    let request = world.hinted(&everyone, &asking.messages[0]);
+    assert_eq!(show(&mut world, &everyone, std::slice::from_ref(&request)), []);
+    while world.transmit_one(1) {}
+    while world.deliver_one(1) {}
+    assert_eq!(
+        show(&mut world, &everyone, &[empty(Hint::Other), request]),
+        [OPENED, Ignored::KnownMessage]
+    );
+    assert!(world.members[1].transmits.is_empty());
+}
+
+#[test]
+fn a_share_that_is_used_up_stops_the_reading_inside_an_envelope() {
+    let (mut world, everyone) = founded(4);
+    world.choose(1, Choice::Accept(world.membership(&[1, 3])));
+    world.set_policy(1, |policy| policy.contact_bytes = 1);
+    while world.deliver_one(1) {}
+    let second = byhand::post(&world, &everyone, 3, "uses up the share");
+    let whole = byhand::certified(&world, &everyone, &second, &[0, 2, 3]);
+    let position = (*whole.record().hash(), *whole.record().anchor_hash());
+    let third = byhand::post_at(&world, &everyone, 3, "waits", position);
+    let messages = [whole.to_value().encode(), byhand::proposal(&third)];
+    let messages = messages.map(|plaintext| sealed(&mut world, &everyone, 3, &plaintext));
+    assert_eq!(show(&mut world, &everyone, &messages), [Ignored::NoRoom]);
+    assert_eq!(world.chain(1, &everyone).len(), 2);
+    let is_proposed = |world: &World| {
+        let post = third.post_intent().post_id;
+        world.members[1].progress.iter().any(|(id, _)| *id == post)
+    };
+    assert!(!is_proposed(&world));
+    world.choose(1, Choice::Accept(everyone.clone()));
+    while world.deliver_one(1) {}
+    assert!(is_proposed(&world));
+}

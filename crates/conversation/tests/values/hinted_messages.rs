@@ -1,0 +1,221 @@
+//! Tests the forms in which outer messages travel, and their hints (decision 0055).
+
+use conclave_conversation::binding::{
+    FramingError, Hint, HintedMessage, MESSAGES_PER_ENVELOPE_MAX, TopicContent,
+};
+use conclave_conversation::compact;
+use conclave_conversation::outer_message::{OuterMessage, OuterMessageError, seal_outer_message};
+use conclave_conversation::test_support::{Conversation, SECOND_VERSION, history, wire};
+use conclave_conversation::values::{
+    ActionProposal, ActionProposalKind, DirectPacket, Plaintext, RecordHash, RouterAnchor,
+};
+use conclave_crypto::randomness::SeededRandomness;
+use conclave_crypto::{EncodedSignedMessage, WIRE_VERSION, WireVersion, WireVersions};
+
+const PACKED: u8 = 0x80;
+const SHORT: u8 = 0x81;
+/// The sender of all messages here.
+const SENDER: usize = 1;
+
+fn sign(group: &Conversation, plaintext: &Plaintext, version: WireVersion) -> EncodedSignedMessage {
+    let (agent, randomness) = (group.agent(SENDER), &mut SeededRandomness::new(1));
+    seal_outer_message(
+        &plaintext.encode(),
+        &group.membership,
+        &agent.card,
+        &agent.key,
+        version,
+        randomness,
+    )
+    .unwrap()
+    .into_encoded()
+}
+
+fn hinted(group: &Conversation, plaintext: &Plaintext, version: WireVersion) -> HintedMessage {
+    wire::hinted(
+        &sign(group, plaintext, version),
+        &group.membership,
+        group.agent(SENDER),
+    )
+}
+
+fn open(
+    group: &Conversation,
+    member: usize,
+    message: &HintedMessage,
+) -> Result<OuterMessage, OuterMessageError> {
+    let agent = group.agent(member);
+    message.open(&group.membership, &agent.card, &agent.key, &history())
+}
+
+fn vote(group: &Conversation) -> Plaintext {
+    let vote = group.durability_vote(SENDER, RecordHash::from_bytes([1; 32]));
+    vote.encoded().clone().into()
+}
+
+/// A message of each kind, with its hint and the first byte of its form.
+fn samples(group: &Conversation) -> Vec<(Plaintext, Hint, u8)> {
+    let genesis = group.certified_genesis(0, "first");
+    let first = *genesis.record().hash();
+    let body = group.reanchor(*genesis.record().anchor_hash(), first, 1);
+    let action = group.post(group.intent(SENDER, "second"), first, body.hash());
+    let (action_hash, reanchor_vote) = (*action.hash(), group.reanchor_vote(SENDER, &body));
+    let proposal = ActionProposal {
+        sharness_version: WIRE_VERSION,
+        kind: ActionProposalKind,
+        action: action.core().clone(),
+    };
+    let anchor = RouterAnchor::from(group.completed_reanchor(body).value().clone());
+    let head = group.certified(action, anchor);
+    let record = *head.record().hash();
+    let signature = group.action_signature(SENDER, action_hash);
+    let relayed_vote = group.durability_vote(0, record);
+    let packet = |packet: DirectPacket| Plaintext::Packet(packet);
+    vec![
+        (packet(proposal.into()), Hint::Proposal(action_hash), SHORT),
+        (
+            signature.encoded().clone().into(),
+            Hint::Signature(action_hash),
+            SHORT,
+        ),
+        (
+            packet(head.action_certified().to_value().into()),
+            Hint::Copy(record),
+            SHORT,
+        ),
+        (relayed_vote.encoded().clone().into(), Hint::Vote(record), SHORT),
+        (packet(head.to_value().into()), Hint::Head(record), SHORT),
+        (packet(genesis.to_value().into()), Hint::Head(first), PACKED),
+        (reanchor_vote.encoded().clone().into(), Hint::Other, PACKED),
+        (
+            packet(group.catch_up_request(SENDER, None).into()),
+            Hint::Other,
+            PACKED,
+        ),
+    ]
+}
+
+#[test]
+fn every_member_opens_every_kind_of_message_from_its_form_and_from_the_packed_one() {
+    let group = Conversation::new(4);
+    for (plaintext, hint, form) in samples(&group) {
+        let signed = sign(&group, &plaintext, WIRE_VERSION);
+        let message = hinted(&group, &plaintext, WIRE_VERSION);
+        assert_eq!((message.hint(), message.form()[0]), (hint, form));
+        let expected = Ok(OuterMessage {
+            sender: group.agent(SENDER).id(),
+            message_id: signed.message_id(),
+            plaintext,
+        });
+        for member in 0..4 {
+            assert_eq!(open(&group, member, &message), expected);
+        }
+        assert_eq!(open(&group, 0, &HintedMessage::packed(hint, &signed)), expected);
+    }
+}
+
+#[test]
+fn a_message_opens_under_no_other_hint() {
+    let group = Conversation::new(2);
+    let samples = samples(&group);
+    for (plaintext, own, _) in &samples {
+        let form = hinted(&group, plaintext, WIRE_VERSION).form().to_vec();
+        for (_, hint, _) in samples.iter().filter(|(_, hint, _)| hint != own) {
+            let lie = HintedMessage::new(*hint, form.clone());
+            assert_eq!(open(&group, 0, &lie), Err(OuterMessageError::FalseHint));
+        }
+    }
+}
+
+#[test]
+fn a_message_of_another_version_than_the_membership_travels_packed() {
+    let group = Conversation::new(2);
+    let message = hinted(&group, &vote(&group), SECOND_VERSION);
+    assert_eq!(message.form()[0], PACKED);
+    assert_eq!(open(&group, 0, &message).unwrap().plaintext, vote(&group));
+}
+
+#[test]
+fn a_short_form_is_refused_once_its_version_is_retired() {
+    let group = Conversation::new(2);
+    let (message, agent) = (hinted(&group, &vote(&group), WIRE_VERSION), group.agent(0));
+    let live = WireVersions::of(&[SECOND_VERSION]);
+    assert_eq!(
+        message.open(&group.membership, &agent.card, &agent.key, &live),
+        Err(OuterMessageError::WrongSignature)
+    );
+}
+
+#[test]
+fn a_short_form_with_any_byte_changed_cut_off_or_added_is_refused() {
+    let group = Conversation::new(2);
+    let message = hinted(&group, &vote(&group), WIRE_VERSION);
+    let is_refused = |form: Vec<u8>| open(&group, 0, &HintedMessage::new(message.hint(), form)).is_err();
+    for place in 0..message.form().len() {
+        let mut changed = message.form().to_vec();
+        changed[place] ^= 1;
+        assert!(is_refused(changed), "byte {place}");
+        assert!(is_refused(message.form()[..place].to_vec()), "{place} bytes");
+    }
+    assert!(is_refused([message.form(), &[0]].concat()));
+}
+
+#[test]
+fn a_summary_counts_only_under_the_signature_of_a_member() {
+    let group = Conversation::new(2);
+    let summary = compact::pack(&vote(&group), &group.membership).unwrap();
+    let refusal = |sender, summary: &[u8]| {
+        let form =
+            wire::unsigned_short_form(&group.membership, sender, summary, &mut SeededRandomness::new(1));
+        open(&group, 0, &HintedMessage::new(Hint::of(&vote(&group)), form)).unwrap_err()
+    };
+    assert_eq!(refusal(1, &summary), OuterMessageError::WrongSignature);
+    assert_eq!(refusal(2, &summary), OuterMessageError::NotAMember);
+    let longer = [&summary[..], &[0]].concat();
+    assert!(matches!(refusal(1, &longer), OuterMessageError::Summary(_)));
+}
+
+#[test]
+fn the_secret_of_the_topic_does_not_show_what_a_short_form_says() {
+    let group = Conversation::new(2);
+    let (proposal, ..) = &samples(&group)[0];
+    let shows_text = |bytes: &[u8]| bytes.windows(6).any(|window| window == b"second");
+    assert!(shows_text(&compact::pack(proposal, &group.membership).unwrap()));
+    assert!(!shows_text(hinted(&group, proposal, WIRE_VERSION).form()));
+}
+
+#[test]
+fn the_estimate_of_rebuilt_statements_is_never_too_low() {
+    let group = Conversation::new(4);
+    for ((plaintext, ..), statements) in samples(&group).iter().zip([0, 1, 8, 1, 12]) {
+        let estimate = hinted(&group, plaintext, WIRE_VERSION).rebuilt_statements_max(4);
+        assert!(
+            (statements..=statements + 3).contains(&estimate),
+            "{estimate} for {statements}"
+        );
+    }
+}
+
+#[test]
+fn an_envelope_has_one_to_sixteen_whole_messages() {
+    let message = HintedMessage::new(Hint::Vote(RecordHash::from_bytes([1; 32])), vec![2; 3]);
+    let content = |count| HintedMessage::join(&vec![message.clone(); count]);
+    assert_eq!(
+        content(1),
+        [&[6, 4][..], &[1; 32], &[0, 0, 0, 3, 2, 2, 2]].concat()
+    );
+    for count in [1, MESSAGES_PER_ENVELOPE_MAX] {
+        let expected = TopicContent::Messages(vec![message.clone(); count]);
+        assert_eq!(TopicContent::parse(&content(count)), Ok(expected));
+    }
+    let mut wrong = vec![
+        content(MESSAGES_PER_ENVELOPE_MAX + 1),
+        [content(1), vec![0]].concat(),
+    ];
+    wrong.extend((0..content(1).len()).map(|length| content(1)[..length].to_vec()));
+    wrong.push(vec![6, 0xff, 0, 0, 0, 0]);
+    wrong.push(vec![6, 0, 0xff, 0xff, 0xff, 0xff]);
+    for content in wrong {
+        assert_eq!(TopicContent::parse(&content), Err(FramingError::Content));
+    }
+}

@@ -1,0 +1,40 @@
+//! Fuzzes what a short form says inside its encryption, which a fuzzer of envelopes cannot reach.
+
+use conclave_conversation::{
+    binding::{Hint, HintedMessage},
+    compact,
+    outer_message::seal_outer_message,
+    test_support::{history, wire},
+};
+use conclave_crypto::{WIRE_VERSION, randomness::SeededRandomness};
+
+use super::outer_message::GROUP;
+
+/// Reads the input as a summary. Checks that it never opens without a signature, and that it opens to its plaintext with one.
+pub fn run(summary: &[u8]) {
+    let (membership, sender, reader) = (&GROUP.membership, GROUP.agent(1), GROUP.agent(2));
+    let open = |message: HintedMessage| message.open(membership, &reader.card, &reader.key, &history());
+    let randomness = &mut SeededRandomness::new(0);
+    let plaintext = compact::unpack(summary, membership).ok();
+    let hint = plaintext.as_ref().map_or(Hint::Other, Hint::of);
+    let unsigned = wire::unsigned_short_form(membership, 1, summary, randomness);
+    let length = unsigned.len();
+    assert!(open(HintedMessage::new(hint, unsigned)).is_err());
+
+    let Some(plaintext) = plaintext else { return };
+    let signed = seal_outer_message(
+        &plaintext.encode(),
+        membership,
+        &sender.card,
+        &sender.key,
+        WIRE_VERSION,
+        randomness,
+    );
+    let message = wire::hinted(
+        signed.expect("a compact plaintext fits").encoded(),
+        membership,
+        sender,
+    );
+    assert_eq!((message.hint(), message.form().len()), (hint, length));
+    assert_eq!(open(message).map(|outer| outer.plaintext), Ok(plaintext));
+}

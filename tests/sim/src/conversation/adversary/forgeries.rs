@@ -1,0 +1,140 @@
+//! Publishes false hints and malformed short forms, and checks that no member acts on one.
+//!
+//! The liars see a publish on its way, as they would with the operator's help. So a forgery arrives before the true message.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use conclave_conversation::{
+    binding::{Hint, HintedMessage},
+    compact,
+    engine::{Effect, Input, Step, Transmit},
+    test_support::wire,
+    values::{ConversationId, Plaintext, RecordHash},
+};
+
+use super::Mischief;
+use crate::conversation::world::World;
+
+/// How many honest messages are forged in one run, so that it ends.
+const FORGED_MAX: usize = 60;
+
+/// What the liars have forged.
+#[derive(Default)]
+pub(super) struct Forgeries {
+    envelopes: BTreeSet<Vec<u8>>,
+    /// The hint under which each form was published.
+    hints: BTreeMap<Vec<u8>, Hint>,
+}
+
+impl World {
+    /// Publishes forgeries of some messages of an honest member, just before the Router stores the true ones.
+    pub(in crate::conversation) fn run_ahead(&mut self, member: usize, transmit: &Transmit) {
+        let id = *self.conversations[0].conversation_id();
+        let forges = self.adversary.as_ref().is_some_and(|adversary| {
+            adversary.mischief.contains(&Mischief::Forge)
+                && adversary.speaks()
+                && self.now_us >= adversary.turns_us
+                && adversary.forgeries.envelopes.len() < FORGED_MAX
+        });
+        if !forges || !self.history.honest[member] || transmit.conversation_id != id {
+            return;
+        }
+        let keys = self.true_keys(&id);
+        for envelope in &transmit.envelopes {
+            for message in wire::messages_in(&keys, &envelope.data) {
+                if self.random.chance(400) {
+                    let forgery = if self.random.chance(600) {
+                        self.under_false_hint(&id, &message)
+                    } else {
+                        HintedMessage::new(message.hint(), self.damaged(message.form()))
+                    };
+                    self.publish_forgery(&id, forgery);
+                }
+            }
+        }
+    }
+
+    /// The hints about the head make most members drop the message. The others make them open it.
+    fn under_false_hint(&self, id: &ConversationId, message: &HintedMessage) -> HintedMessage {
+        let unknown = RecordHash::from_bytes([0xee; 32]);
+        let head = self.tips.get(id).map_or(unknown, |(record, _)| *record);
+        let mut hints = vec![
+            Hint::Copy(head),
+            Hint::Head(head),
+            Hint::Vote(unknown),
+            Hint::Other,
+        ];
+        hints.retain(|hint| *hint != message.hint());
+        HintedMessage::new(*self.random.pick(&hints), message.form().to_vec())
+    }
+
+    /// The bytes, cut short, made longer, or with one wrong bit.
+    fn damaged(&self, bytes: &[u8]) -> Vec<u8> {
+        let (mut damaged, place) = (bytes.to_vec(), self.random.below(bytes.len()));
+        match self.random.below(4) {
+            0 => damaged.truncate(place),
+            1 => damaged.push(0),
+            _ => damaged[place] ^= 1 << self.random.below(8),
+        }
+        damaged
+    }
+
+    /// Publishes a short form that every member can decrypt, in any member's name or beyond the membership. Its summary is
+    /// that of a recent message, and may be damaged.
+    pub(super) fn forge_summary(&mut self, liar: usize, id: &ConversationId) {
+        let membership = self.conversations[0].clone();
+        let recent = self
+            .pool()
+            .and_then(|pool| Plaintext::decode(&pool.messages.last()?.2).ok());
+        let Some(plaintext) = recent else { return };
+        let Some(mut summary) = compact::pack(&plaintext, &membership) else {
+            return;
+        };
+        if self.random.chance(600) {
+            summary = self.damaged(&summary);
+        }
+        let sender = self.random.below(membership.len() + 1) as u8;
+        let form =
+            wire::unsigned_short_form(&membership, sender, &summary, &mut self.members[liar].randomness);
+        self.publish_forgery(id, HintedMessage::new(Hint::of(&plaintext), form));
+        if let Some(pool) = self.pool() {
+            pool.said += 1;
+        }
+    }
+
+    fn publish_forgery(&mut self, id: &ConversationId, forgery: HintedMessage) {
+        let envelope = wire::envelope(&self.true_keys(id), std::slice::from_ref(&forgery));
+        if let Some(adversary) = &mut self.adversary {
+            let forgeries = &mut adversary.forgeries;
+            forgeries.envelopes.insert(envelope.data.clone());
+            forgeries.hints.insert(forgery.form().to_vec(), forgery.hint());
+        }
+        self.publish(&envelope);
+    }
+
+    pub(in crate::conversation) fn is_forgery(&self, input: &Input) -> bool {
+        let (Input::Delivered(delivered), Some(adversary)) = (input, &self.adversary) else {
+            return false;
+        };
+        adversary.forgeries.envelopes.contains(&delivered.data)
+    }
+
+    /// Reports a member whose step for a forgery advances a post.
+    pub(in crate::conversation) fn require_refused(&mut self, member: usize, step: &Step) {
+        let advances = |effect: &Effect| matches!(effect, Effect::Progress { .. });
+        // Any envelope may wake a conversation, which then advances by itself.
+        if step.ignored.is_empty() && step.effects.iter().any(advances) {
+            self.broken(
+                member,
+                "forgery",
+                "it acts on a false hint or a damaged form".to_owned(),
+            );
+        }
+    }
+
+    pub(in crate::conversation) fn was_published_under_another_hint(&self, message: &HintedMessage) -> bool {
+        let forgeries = self.adversary.as_ref().map(|adversary| &adversary.forgeries);
+        let hint = forgeries.and_then(|forgeries| forgeries.hints.get(message.form()));
+        hint.is_some_and(|hint| *hint != message.hint())
+    }
+}
