@@ -27,6 +27,7 @@ describe("the present of an endpoint", () => {
       connection: online,
       role: "waiting",
       storage: undefined,
+      push: undefined,
       keyChanges: [],
       limits: [],
       conversations: [unavailable],

@@ -34,6 +34,10 @@ extern "C" {
     #[wasm_bindgen(method)]
     pub(crate) fn delivered(this: &Observer);
 
+    /// Reports that a contact, a block or the set of topics that are read may have changed.
+    #[wasm_bindgen(method, js_name = topicsChanged)]
+    pub(crate) fn topics_changed(this: &Observer);
+
     #[wasm_bindgen(method)]
     fn opening(this: &Observer, progress: JsValue);
 

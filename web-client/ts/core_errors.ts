@@ -10,6 +10,8 @@ import {
   type ListenErrorCode,
   OpenError,
   type OpenErrorCode,
+  PushError,
+  type PushErrorCode,
   SendError,
   type SendErrorCode,
   StoreError,
@@ -69,6 +71,8 @@ export function fromCore(thrown: unknown): unknown {
       return new StoreError(code as StoreErrorCode, message, options);
     case "history":
       return new HistoryError(code as HistoryErrorCode, message, options);
+    case "push":
+      return new PushError(code as PushErrorCode, message, options);
     default:
       return new ConclaveError(code as ErrorCode, message, options);
   }

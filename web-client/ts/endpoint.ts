@@ -10,6 +10,7 @@ import { Messages, type MessagesOptions } from "./api/messages.js";
 import { connectionOf, openEndpoint } from "./api/opening.js";
 import { checkOptions } from "./api/options.js";
 import { type PostProof, type ProofOptions, readProof } from "./api/proof.js";
+import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./api/push.js";
 import { type Contact, type ConversationRequest, requestOf } from "./api/requests.js";
 import { findSent, type KeyedPost, send, sendOnce } from "./api/sending.js";
 import { SelectedStore, type StoreInspection, type StoreOptions } from "./api/store.js";
@@ -444,6 +445,36 @@ export class Endpoint {
    */
   async contacts(): Promise<readonly Contact[]> {
     return this.#client.request("contacts", []);
+  }
+
+  /**
+   * Asks the deployment to wake this agent while it is closed: a person by Web Push, or a program by a webhook. An agent has one
+   * target, and a new one replaces it. Resolves when the subscriptions are current.
+   *
+   * The choice is stored. From then on, the subscriptions follow the contacts and blocks, and every opening renews them. Repeating
+   * the call is cheap, and repairs a browser's subscription that has ended. {@link EndpointState.push} reports later failures.
+   *
+   * @example
+   * ```ts
+   * const registration = await navigator.serviceWorker.ready;
+   * await alice.enablePush({ registration, title: "New message", navigate: "/" });
+   * ```
+   *
+   * @throws {@link PushError} or {@link StoreError}. {@link HistoryError} if the endpoint is closed.
+   */
+  async enablePush(target: BrowserTarget | WebhookTarget, options: PushOptions = {}): Promise<void> {
+    checkOptions.enablePush(options);
+    return enablePush(this.#client, target, options);
+  }
+
+  /**
+   * Ends the pushes. Resolves when the deployment has deleted the target and its subscriptions. If it cannot be reached, the
+   * endpoint goes on trying, also after it is opened again.
+   *
+   * @throws the errors of {@link Endpoint.enablePush}.
+   */
+  async disablePush(): Promise<void> {
+    await this.#client.request("choosePush", ["null"]);
   }
 
   /**

@@ -344,6 +344,43 @@ export type MoveErrorCode =
   /** This file, or a later one, has already arrived in this store. Final: use `Endpoint.open`, and delete the file. */
   | "already-arrived";
 
+/** Why push could not be enabled or disabled, or has stopped. */
+export type PushErrorCode =
+  /** The target or an option has the wrong form. Final: correct the value that the message names. */
+  | "invalid-options"
+  /** The deployment or the browser does not offer this kind of push. Final: ask the operator, or do without push. */
+  | "push-unavailable"
+  /**
+   * The deployment refuses the target: for example, a webhook outside the allowed domains, an unknown push service, or a title that
+   * is too long. Final: enable push with another target, or disable it.
+   */
+  | "invalid-target"
+  /** The user has not allowed notifications. Final: call `Notification.requestPermission` after a click, then enable push. */
+  | "permission-denied"
+  /** The browser's push service gave no subscription. Retryable: `cause` is the browser's error. */
+  | "subscription-failed"
+  /**
+   * The deployment has dropped the target, because it answered 404 or 410, or was not renewed in time. Final: a webhook is registered
+   * again by itself. In a browser, call `enablePush`, which makes a new subscription.
+   */
+  | "target-gone"
+  /**
+   * The deployment has no room for the target, or for all of its topics. Strangers' and old conversations are left out first.
+   * Retryable: ask the operator to raise the limit.
+   */
+  | "limit-reached"
+  /** The deployment is unreachable. Retryable: call again. Once the choice is stored, the endpoint also retries by itself. */
+  | "network-unavailable"
+  /** The deployment rejects the credential, which may have expired. Final: open with a valid credential. */
+  | "unauthenticated"
+  /** The `credential` function failed, or returned no token. Retryable: the message has the function's error. */
+  | "credential-failed"
+  /**
+   * `handlePush` found no agent for its options: the store was reset, moved or evicted. It has ended the browser's subscription.
+   * Final: pass the options that the page opens with, and enable push again.
+   */
+  | "no-agent";
+
 /** Every stable code. */
 export type ErrorCode =
   | BackendErrorCode
@@ -354,6 +391,7 @@ export type ErrorCode =
   | StoreErrorCode
   | HistoryErrorCode
   | MoveErrorCode
+  | PushErrorCode
   | VerifyErrorCode;
 
 /** Options for creating a {@link ConclaveError}. */
@@ -412,6 +450,11 @@ export class HistoryError extends ConclaveError<HistoryErrorCode> {
 /** `Endpoint.move`, `moveFile` or `arrive` was refused. */
 export class MoveError extends ConclaveError<MoveErrorCode> {
   override readonly name = "MoveError";
+}
+
+/** `Endpoint.enablePush`, `disablePush` or `handlePush` failed. */
+export class PushError extends ConclaveError<PushErrorCode> {
+  override readonly name = "PushError";
 }
 
 /** A call to the backend failed. */

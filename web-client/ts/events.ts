@@ -1,4 +1,5 @@
 /** Status events of an open endpoint. They are meant for display; application logic should not depend on them. */
+import type { PushErrorCode } from "./errors.js";
 import type { Address, AgentAddress, ConversationState, Post } from "./types.js";
 
 /**
@@ -10,6 +11,7 @@ export type EndpointEvent =
   | ConversationEvent
   | KeyChangeEvent
   | LimitEvent
+  | PushStateEvent
   | RecoveryEvent
   | RefusalEvent
   | RequestEvent
@@ -62,6 +64,17 @@ export interface LimitEvent {
   readonly category: string;
   /** When the deployment will have room, in milliseconds since the epoch; `null` when no call waits for this limit any more. */
   readonly retryAt: number | null;
+}
+
+/** Whether the deployment wakes this agent while it is closed; see `Endpoint.enablePush`. */
+export interface PushStateEvent {
+  readonly kind: "push";
+  /** `failed` lasts until a retry succeeds. After a code that is final, it lasts until the app enables or disables push. */
+  readonly state: "on" | "off" | "failed";
+  /** Why it has failed; otherwise `null`. */
+  readonly code: PushErrorCode | null;
+  /** The same in words for people. */
+  readonly detail: string | null;
 }
 
 /** The progress of a conversation's recovery, during which it accepts no posts. */
@@ -221,6 +234,8 @@ export interface EndpointState {
   readonly role: RoleEvent["role"];
   /** `undefined` until the browser has answered. */
   readonly storage: StorageUseEvent | undefined;
+  /** `undefined` while push is off. */
+  readonly push: PushStateEvent | undefined;
   /** The names that have shown more than one key. */
   readonly keyChanges: readonly KeyChangeEvent[];
   /** The deployment's limits that calls wait for. */

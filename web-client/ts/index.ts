@@ -21,6 +21,7 @@ export {
   ListenError,
   MoveError,
   OpenError,
+  PushError,
   SendError,
   StoreError,
   VerifyError,
@@ -32,6 +33,7 @@ export type {
   ListenErrorCode,
   MoveErrorCode,
   OpenErrorCode,
+  PushErrorCode,
   SendErrorCode,
   StoreErrorCode,
   VerifyErrorCode,
@@ -48,6 +50,7 @@ export type {
   ProofOptions,
   SignedStatement,
 } from "./api/proof.js";
+export type { BrowserTarget, PushOptions, WebhookTarget } from "./api/push.js";
 export type { Contact, ConversationRequest, RequestOptions, Standing } from "./api/requests.js";
 export { describeError } from "./util/foreign_error.js";
 export type { KeyedPost } from "./api/sending.js";
@@ -75,6 +78,7 @@ export type {
   MemberFullEvent,
   PostEvent,
   PostStage,
+  PushStateEvent,
   RecoveryEvent,
   RecoveryWait,
   RefusalEvent,

@@ -199,6 +199,7 @@ impl Driver {
         }
         if have_requests_changed {
             self.report_requests();
+            self.observer.topics_changed();
         }
         for answer in self.pending.choices.drain(..) {
             let _ = answer.send(Ok(()));

@@ -22,6 +22,7 @@ mod opening;
 mod pending;
 mod progress;
 mod proofs;
+mod push;
 mod refusals;
 mod registry;
 mod requests;

@@ -4,7 +4,7 @@
  * A new option does not compile until it is listed here. A new function without a check fails `tests/clients/mistaken_options.test.mjs`.
  */
 import type { Endpoint } from "../endpoint.js";
-import { HistoryError, ListenError, OpenError, SendError } from "../errors.js";
+import { HistoryError, ListenError, OpenError, PushError, SendError } from "../errors.js";
 import type { OpenOptions, SendOptions } from "../types.js";
 import { type Names, optionCheck } from "../util/options.js";
 import type { AskOptions } from "./ask/ask.js";
@@ -12,6 +12,7 @@ import type { ExportOptions } from "./ending.js";
 import type { HistoryOptions } from "./history.js";
 import type { InboxOptions } from "./inbox.js";
 import type { ProofOptions } from "./proof.js";
+import type { BrowserTarget, PushOptions, WebhookTarget } from "./push.js";
 
 /** The options of a method that declares them in its signature, as its parameter number `Index`. */
 type OptionsOf<Method extends (...args: never[]) => unknown, Index extends number> = NonNullable<
@@ -21,6 +22,7 @@ type OptionsOf<Method extends (...args: never[]) => unknown, Index extends numbe
 const ofOpen = (message: string) => new OpenError("invalid-options", message);
 const ofSend = (message: string) => new SendError("invalid-options", message);
 const ofListen = (message: string) => new ListenError("invalid-options", message);
+const ofPush = (message: string) => new PushError("invalid-options", message);
 const ofHistory = (message: string) => new HistoryError("invalid-options", message);
 
 const OPEN: Names<OpenOptions> = {
@@ -63,6 +65,9 @@ export const checkOptions = {
   events: optionCheck<OptionsOf<Endpoint["events"], 0>>({ signal: true }, ofListen),
   inbox: optionCheck<InboxOptions>({ from: true, follow: true, signal: true }, ofHistory),
   history: optionCheck<HistoryOptions>({ after: true, continuation: true, limit: true, signal: true }, ofHistory),
+  enablePush: optionCheck<PushOptions>({ requests: true }, ofPush),
+  browserTarget: optionCheck<BrowserTarget>({ registration: true, title: true, navigate: true }, ofPush),
+  webhookTarget: optionCheck<WebhookTarget>({ url: true, signingKey: true }, ofPush),
   proof: optionCheck<ProofOptions>({ author: true, signal: true }, ofHistory),
   export: optionCheck<ExportOptions>(
     { confirm: true, timestamp: true, ending: true, within: true, signal: true },

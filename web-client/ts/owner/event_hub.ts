@@ -26,6 +26,8 @@ export class EventHub {
   readonly nextTask = nextTask;
   readonly checkEvidence: Check;
   readonly opening: (progress: OpeningProgress) => void;
+  /** Set by the part that follows the topics with push subscriptions. */
+  topicsChanged: () => void = () => undefined;
   #connection: ConnectionEvent | undefined;
 
   constructor(host: Host, store: string, onOpening: OpenOptions["onOpening"], pool: EvidencePool) {

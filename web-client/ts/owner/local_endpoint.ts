@@ -18,6 +18,8 @@ import { CoreTransport } from "./core_transport.js";
 import { listAgents } from "./directory.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
+import { PushFollower } from "./push/follower.js";
+import type { Target } from "./push/recipient.js";
 import { localCheck } from "./stored_evidence/checker.js";
 import { EvidencePool, type StartThreads } from "./stored_evidence/pool.js";
 import { fetchTimestamp } from "./timestamp.js";
@@ -53,6 +55,7 @@ interface Context {
   readonly handle: Handle;
   readonly events: EventHub;
   readonly connection: Connection;
+  readonly push: PushFollower;
   readonly host: Host;
   readonly store: string;
   /** Aborts when the caller gives up. */
@@ -107,9 +110,13 @@ const OPERATIONS = {
   isRegistered: operation([String], ({ handle }, agent) => handle.is_registered(agent)),
   registryKey: operation([], ({ handle }) => handle.registry_key()),
   checkRegistryKey: operation([String], ({ handle }, keyJson) => handle.check_registry_key(keyJson)),
-  admitAddress: operation([String, flag], ({ handle }, address, isConfirmed) =>
-    handle.admit_address(address, isConfirmed),
-  ),
+  admitAddress: operation([String, flag], async ({ handle, push }, address, isConfirmed) => {
+    await handle.admit_address(address, isConfirmed);
+    // This is the last request of an opening, and `state` must be complete after it.
+    await push.loaded;
+  }),
+  pushServerKey: operation([], ({ push }) => push.serverKey()),
+  choosePush: operation([String], ({ push }, targetJson) => push.choose(JSON.parse(targetJson) as Target | null)),
   safetyNumber: operation([String, String], ({ handle, events }, own, other) =>
     handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),
   ),
@@ -144,7 +151,8 @@ export function tabOptions(
     const handle = await opening
       .finally(() => pool.close())
       .catch((thrown: unknown) => Promise.reject(withStoreNamed(fromCore(thrown), name, host, store)));
-    return new LocalEndpoint({ handle, events, connection: transport.connection, host, store });
+    const push = new PushFollower(handle, transport.connection, events);
+    return new LocalEndpoint({ handle, events, push, connection: transport.connection, host, store });
   };
   return { host, store, agent: { name, registryKey: fingerprint }, isShared, run };
 }
@@ -213,8 +221,8 @@ async function awaitDelivery({ handle, events, signal }: Context, from: number):
   return undefined;
 }
 
-/** Resolves when the outbox is empty, or cannot be sent. */
-async function drain({ handle, events, signal }: Context): Promise<void> {
+/** Resolves when the outbox is empty and the push subscriptions are current, or when nothing can be sent. */
+async function drain({ handle, events, push, signal }: Context): Promise<void> {
   while (
     signal?.aborted !== true &&
     events.live.state().connection.state !== "offline" &&
@@ -222,4 +230,5 @@ async function drain({ handle, events, signal }: Context): Promise<void> {
   ) {
     await new Promise((resolve) => setTimeout(resolve, DRAIN_POLL_MS));
   }
+  if (events.live.state().connection.state !== "offline") await push.flush();
 }

@@ -19,6 +19,7 @@ function isAtRest(event: EndpointEvent): boolean {
     event.kind === "refusal" ||
     (event.kind === "conversation" && event.state === "ready") ||
     (event.kind === "limit" && event.retryAt === null) ||
+    (event.kind === "push" && event.state === "off") ||
     (event.kind === "request" && !event.isWaiting) ||
     (event.kind === "share" && event.usedUpBy === null) ||
     (event.kind === "member-full" && !event.isFull) ||
@@ -69,6 +70,7 @@ export class LiveState {
       connection: this.#of("connection")[0] ?? CONNECTING,
       role: this.#of("role")[0]?.role ?? "waiting",
       storage: this.#of("storage")[0],
+      push: this.#of("push")[0],
       keyChanges: this.#of("key-change"),
       limits: this.#of("limit"),
       conversations: this.#of("conversation"),

@@ -26,7 +26,7 @@
 //! | - | - |
 //! | `startup`, [`history`] | build the parts from the store; read verified pages of history |
 //! | `feeds` | which feeds the shell reads, how far, how fast for strangers, and who pays for the download |
-//! | `contacts` | who is known or blocked, and whose posts may fill the store |
+//! | `contacts` | who is known or blocked, whose posts may fill the store, and who may wake the agent |
 //! | `topics` | each conversation's secret, its invitations and its notices |
 //! | `protocol` | one conversation, as the specification describes it |
 //! | `outbox` | queues messages, joins them into one publish, retries it, and paces a broadcast |
@@ -81,7 +81,7 @@ use self::protocol::{Conversations, OwnPostIds, Shared};
 use self::topics::{Announcer, Topics};
 
 pub use batch::Batch;
-pub use contacts::{ContactView, RequestView, Standing};
+pub use contacts::{ContactView, PushTopic, RequestView, Sleeper, Standing};
 pub use history::SignedHeads;
 pub use io::{
     Accept, AcknowledgeError, AttemptId, Choice, Context, ConversationStatus, Corruption, Delivered,

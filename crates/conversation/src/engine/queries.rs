@@ -3,7 +3,7 @@
 use conclave_crypto::{AgentId, RouterInstanceId};
 
 use super::Engine;
-use super::contacts::{ContactView, RequestView, Standing};
+use super::contacts::{ContactView, PushTopic, RequestView, Sleeper, Standing};
 use super::history::{HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart, SignedHeads};
 use super::io::{Corruption, Delivered, Feed, RecoveryState, SendKey, Stall};
 use super::protocol::{Conversation, ConversationView, LockedPost};
@@ -89,6 +89,12 @@ impl Engine {
         self.topics
             .iter()
             .filter_map(|watched| self.contacts.view(watched))
+    }
+
+    /// Returns the topics whose pushes should wake the agent, the most important first.
+    pub fn push_topics(&self, sleeper: Sleeper) -> Vec<PushTopic> {
+        self.contacts
+            .push_topics(sleeper, &self.topics, &self.shared.local().key)
     }
 
     /// The agent because of whose share a conversation is not read; see [`Effect::Share`](super::Effect::Share).

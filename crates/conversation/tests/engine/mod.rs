@@ -23,6 +23,7 @@ mod hints;
 mod judging;
 mod pacing;
 mod post_ids;
+mod push_topics;
 mod reading;
 mod reanchoring;
 mod recorded_store;

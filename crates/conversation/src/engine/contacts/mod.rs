@@ -2,6 +2,7 @@
 //! Start at `Contacts::review`.
 
 mod ledger;
+mod push;
 mod shares;
 mod views;
 
@@ -19,6 +20,7 @@ use crate::membership::Membership;
 use crate::values::{ConversationId, PostIntent};
 
 pub use self::ledger::Standing;
+pub use self::push::{PushTopic, Sleeper};
 pub(crate) use self::shares::full_member;
 pub use self::views::{ContactView, RequestView};
 

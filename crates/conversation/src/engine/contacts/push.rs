@@ -1,0 +1,57 @@
+//! Decides which topics may wake the local agent with a push (decision 0062).
+//!
+//! The backend cannot check an envelope's push flags, so every member of a subscribed topic can wake the subscriber.
+
+use conclave_crypto::{AgentKey, invitation_topic};
+
+use super::Contacts;
+use crate::binding::PushKey;
+use crate::engine::topics::{Topics, Watched};
+
+/// Whom a push wakes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sleeper {
+    /// Each push shows a notification, so only conversations that the person or a contact chose may send one.
+    Person {
+        /// Whether anybody's invitation wakes the person too.
+        wants_requests: bool,
+    },
+    /// It must sign and vote in every conversation that it reads, and a push disturbs nobody.
+    Program,
+}
+
+/// A topic to subscribe to.
+pub struct PushTopic {
+    /// The topic's bytes.
+    pub topic: Vec<u8>,
+    /// Lets the backend leave out the agent's own posts. `None` for the invitation topic, where only others write.
+    pub key: Option<PushKey>,
+}
+
+impl Contacts {
+    /// Lists the topics that wake `sleeper`. Strangers' conversations come last, so a limit on subscriptions drops them first.
+    pub(crate) fn push_topics(&self, sleeper: Sleeper, topics: &Topics, key: &AgentKey) -> Vec<PushTopic> {
+        let mut list = Vec::new();
+        if let Sleeper::Program | Sleeper::Person { wants_requests: true } = sleeper {
+            list.push(PushTopic {
+                topic: invitation_topic::of(self.local_id).to_vec(),
+                key: None,
+            });
+        }
+        let waking = topics.iter().filter(|watched| self.may_wake(sleeper, watched));
+        for id in topics.by_priority(waking.map(Watched::id).collect()) {
+            if let Some(keys) = topics.get(&id).and_then(Watched::keys) {
+                list.push(PushTopic {
+                    topic: keys.topic().as_bytes().to_vec(),
+                    key: Some(PushKey::derive(key, &keys.topic())),
+                });
+            }
+        }
+        list
+    }
+
+    fn may_wake(&self, sleeper: Sleeper, watched: &Watched) -> bool {
+        let is_welcome = || !watched.is_strangers() && self.blocked_member(watched.membership()).is_none();
+        watched.is_read() && (sleeper == Sleeper::Program || is_welcome())
+    }
+}

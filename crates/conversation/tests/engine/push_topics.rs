@@ -1,0 +1,114 @@
+//! Tests which topics may wake member 0 with a push.
+
+use conclave_conversation::binding::PushKey;
+use conclave_conversation::engine::{Accept, Choice, Sleeper};
+use conclave_conversation::membership::Membership;
+use conclave_crypto::{AgentCard, invitation_topic};
+
+use super::world::World;
+
+const PERSON: Sleeper = Sleeper::Person {
+    wants_requests: false,
+};
+
+fn card(world: &World, member: usize) -> AgentCard {
+    world.members[member].agent.card.clone()
+}
+
+fn subscribed(world: &World, sleeper: Sleeper) -> Vec<Vec<u8>> {
+    let list = world.engine(0).push_topics(sleeper);
+    list.into_iter().map(|push| push.topic).collect()
+}
+
+fn topic(world: &World, membership: &Membership) -> Vec<u8> {
+    world.keys(membership).topic().as_bytes().to_vec()
+}
+
+fn invitations(world: &World) -> Vec<u8> {
+    invitation_topic::of(world.members[0].id()).to_vec()
+}
+
+#[test]
+fn a_stranger_wakes_a_program_at_once_and_a_person_only_once_accepted() {
+    let mut world = World::new(2);
+    let pair = world.everyone();
+    assert!(world.post(1, &pair, "hello"));
+    assert!(subscribed(&world, PERSON).is_empty());
+    assert_eq!(
+        subscribed(&world, Sleeper::Program),
+        [invitations(&world), topic(&world, &pair)]
+    );
+    world.choose(0, Choice::Accept(pair.clone()));
+    assert_eq!(subscribed(&world, PERSON), [topic(&world, &pair)]);
+}
+
+#[test]
+fn a_person_who_wants_requests_gets_the_invitation_topic_but_no_strangers_conversation() {
+    let mut world = World::new(2);
+    assert!(world.post(1, &world.everyone(), "hello"));
+    assert_eq!(
+        subscribed(&world, Sleeper::Person { wants_requests: true }),
+        [invitations(&world)]
+    );
+}
+
+#[test]
+fn a_contact_wakes_before_its_first_post_and_in_the_groups_that_it_begins() {
+    let mut world = World::new(3);
+    let (pair, group) = (world.membership(&[0, 1]), world.everyone());
+    world.choose(0, Choice::Know(card(&world, 1)));
+    assert_eq!(subscribed(&world, PERSON), [topic(&world, &pair)]);
+    assert!(world.post(1, &group, "hello"));
+    assert_eq!(
+        subscribed(&world, PERSON),
+        [topic(&world, &group), topic(&world, &pair)]
+    );
+}
+
+#[test]
+fn a_group_with_a_blocked_member_wakes_a_program_but_no_person() {
+    let mut world = World::new(3);
+    let (friend, group) = (world.membership(&[0, 1]), world.everyone());
+    assert!(world.post(0, &group, "hello"));
+    let before = subscribed(&world, PERSON);
+    assert_eq!(before.len(), 3);
+    world.choose(0, Choice::Block(card(&world, 2)));
+    world.restart(0);
+    assert_eq!(subscribed(&world, PERSON), [topic(&world, &friend)]);
+    assert_eq!(
+        subscribed(&world, Sleeper::Program),
+        [invitations(&world), topic(&world, &friend), topic(&world, &group)]
+    );
+    world.choose(0, Choice::Unblock(card(&world, 2)));
+    assert_eq!(subscribed(&world, PERSON), before);
+}
+
+#[test]
+fn a_conversation_that_is_not_read_wakes_nobody() {
+    let mut world = World::new(3);
+    world.set_policy(0, |policy| {
+        policy.accept = Accept::Nobody;
+        policy.contact_bytes = 1;
+    });
+    let (waiting, used_up) = (world.membership(&[0, 1]), world.membership(&[0, 2]));
+    assert!(!world.post(1, &waiting, "a request"));
+    world.choose(0, Choice::Know(card(&world, 2)));
+    assert_eq!(subscribed(&world, PERSON), [topic(&world, &used_up)]);
+    assert!(world.post(2, &used_up, "more than my share"));
+    assert!(subscribed(&world, PERSON).is_empty());
+    assert_eq!(subscribed(&world, Sleeper::Program), [invitations(&world)]);
+}
+
+#[test]
+fn a_newer_stranger_comes_after_a_contact_and_each_conversation_has_the_agents_own_key() {
+    let mut world = World::new(3);
+    let (friend, stranger) = (world.membership(&[0, 1]), world.membership(&[0, 2]));
+    assert!(world.post(0, &friend, "hello") && world.post(2, &stranger, "hello"));
+    let list = world.engine(0).push_topics(Sleeper::Program);
+    let keys: Vec<_> = list
+        .iter()
+        .map(|push| push.key.as_ref().map(|key| *key.as_bytes()))
+        .collect();
+    let own = |of| Some(*PushKey::derive(&world.members[0].agent.key, &world.keys(of).topic()).as_bytes());
+    assert_eq!(keys, [None, own(&friend), own(&stranger)]);
+}
