@@ -333,12 +333,8 @@ pub(crate) struct FuzzArguments {
 pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
     let workspace = Workspace::here();
     children::end_with_signals()?;
-    match command {
-        Command::Dev(arguments) => {
-            if !dev::run(&workspace, arguments)? {
-                return Ok(ExitCode::FAILURE);
-            }
-        }
+    let has_passed = match command {
+        Command::Dev(arguments) => dev::run(&workspace, arguments)?,
         Command::Build(arguments) => {
             let options = build::Options {
                 test_build: arguments.test_build,
@@ -348,48 +344,31 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
             if arguments.parts.is_empty() {
                 gateway::for_dev(&workspace)?;
             }
+            true
         }
-        Command::Test(arguments) => {
-            if !test::run(&workspace, &arguments)? {
-                return Ok(ExitCode::FAILURE);
-            }
-        }
-        Command::Docs => docs::run(&workspace)?,
+        Command::Test(arguments) => test::run(&workspace, &arguments)?,
+        Command::Docs => docs::run(&workspace).map(|()| true)?,
         Command::Proto => {
             let arguments = ["run", "--quiet", "--package", "conclave-proto-generate"];
             children::run("generating the wire types", workspace.cargo().args(arguments))?;
+            true
         }
-        Command::Release(arguments) => release::run(&workspace, &arguments)?,
+        Command::Release(arguments) => release::run(&workspace, &arguments).map(|()| true)?,
         Command::Requirements(arguments) => {
             let mut node = Tools::ready(&workspace)?.node();
             node.arg("xtask/scripts/requirements.mjs")
                 .args(arguments.missing.then_some("--missing"))
                 .args(&arguments.prefixes);
-            if !children::finish("the list of requirements", &mut node)?.success() {
-                return Ok(ExitCode::FAILURE);
-            }
+            children::finish("the list of requirements", &mut node)?.success()
         }
-        Command::Sim(arguments) => {
-            if !sim::run(&workspace, &arguments)? {
-                return Ok(ExitCode::FAILURE);
-            }
+        Command::Sim(arguments) => sim::run(&workspace, &arguments)?,
+        Command::Bench(arguments) => bench::run(&workspace, &arguments)?,
+        Command::Fuzz(arguments) => fuzz::run(&workspace, &arguments)?,
+        Command::Audit => audit::run(&workspace)?,
+        Command::Doctor => {
+            doctor::run(&workspace);
+            true
         }
-        Command::Bench(arguments) => {
-            if !bench::run(&workspace, &arguments)? {
-                return Ok(ExitCode::FAILURE);
-            }
-        }
-        Command::Fuzz(arguments) => {
-            if !fuzz::run(&workspace, &arguments)? {
-                return Ok(ExitCode::FAILURE);
-            }
-        }
-        Command::Audit => {
-            if !audit::run(&workspace)? {
-                return Ok(ExitCode::FAILURE);
-            }
-        }
-        Command::Doctor => doctor::run(&workspace),
         Command::Operate(arguments) => {
             // Node replaces this process, so that it owns the terminal for its questions and for Ctrl-C.
             let mut node = Tools::ready(&workspace)?.node();
@@ -398,8 +377,12 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
                 .arg("operate");
             return Err(node.args(arguments.words).exec().into());
         }
-    }
-    Ok(ExitCode::SUCCESS)
+    };
+    Ok(if has_passed {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    })
 }
 
 #[cfg(test)]

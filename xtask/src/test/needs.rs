@@ -1,10 +1,6 @@
 //! Builds and installs what the chosen layers need, and nothing else.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    path::PathBuf,
-    process::Command,
-};
+use std::{collections::BTreeSet, process::Command};
 
 use super::{
     plan::{Plan, TestFile},
@@ -21,7 +17,7 @@ use crate::{
 /// Something that a layer needs besides the Worker, the client and the site.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 enum Need {
-    Chromium,
+    Browser(Browser),
     Python,
     XmtpSdk,
     Gateway,
@@ -33,17 +29,21 @@ enum Need {
     Release,
 }
 
+const CHROMIUM: Need = Need::Browser(Browser::Chromium);
+
 /// The needs of a layer's main paths, and the further needs of its other files.
 fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
-    use Need::*;
+    use Need::{
+        Agent, Gateway, HistoryChecker, Python, Release, StoreSuite, TestWorker, TonicClient, XmtpSdk,
+    };
     match layer {
         Layer::Unit => (&[], &[]),
         Layer::Platform => (&[Gateway], &[TestWorker, HistoryChecker]),
         Layer::Clients => (&[Gateway], &[TestWorker, Python, TonicClient]),
-        Layer::Browser => (&[Gateway, Chromium], &[TestWorker, StoreSuite]),
-        Layer::Agents => (&[Gateway, Agent], &[Chromium, Python, StoreSuite]),
+        Layer::Browser => (&[Gateway, CHROMIUM], &[TestWorker, StoreSuite]),
+        Layer::Agents => (&[Gateway, Agent], &[CHROMIUM, Python, StoreSuite]),
         Layer::Xmtp => (&[], &[Gateway, XmtpSdk]),
-        Layer::Release => (&[], &[Gateway, Chromium, Release]),
+        Layer::Release => (&[], &[Gateway, CHROMIUM, Release]),
     }
 }
 
@@ -56,7 +56,9 @@ const BROWSER_OF_FILE: [(&str, Browser); 2] = [
 impl Need {
     fn name(self) -> &'static str {
         match self {
-            Self::Chromium => "finding Chromium",
+            Self::Browser(Browser::Chromium) => "finding Chromium",
+            Self::Browser(Browser::Firefox) => "finding Firefox",
+            Self::Browser(Browser::WebKit) => "finding WebKit",
             Self::Python => "installing Python packages",
             Self::XmtpSdk => "installing XMTP's SDK",
             Self::Gateway => "building the gateway",
@@ -69,29 +71,27 @@ impl Need {
         }
     }
 
-    /// Builds or installs it. Returns a path only for Chromium: the tests know where everything else is.
-    fn meet(self, workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<Option<PathBuf>> {
+    /// Builds or installs it.
+    fn meet(self, workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
         let build = |part, options| build::parts(workspace, tools, &[part], options);
         match self {
-            Self::Chromium => return Browser::Chromium.find_or_install().map(Some),
-            Self::Python => python::install(workspace)?,
-            Self::XmtpSdk => tools.install_apart(workspace, "tests/xmtp")?,
-            Self::Gateway => gateway::for_tests(workspace)?,
-            Self::Agent => build(Part::Agent, options)?,
-            Self::StoreSuite => build(Part::StoreSuite, options)?,
-            Self::TestWorker => build(Part::Worker, options.for_tests())?,
-            Self::HistoryChecker => test_program::build(workspace, "conclave-sim")?,
-            Self::TonicClient => test_program::build(workspace, "conclave-tonic-caller")?,
-            Self::Release => release::for_tests(workspace, tools, options)?,
+            Self::Browser(browser) => browser.find_or_install().map(drop),
+            Self::Python => python::install(workspace),
+            Self::XmtpSdk => tools.install_apart(workspace, "tests/xmtp"),
+            Self::Gateway => gateway::for_tests(workspace),
+            Self::Agent => build(Part::Agent, options),
+            Self::StoreSuite => build(Part::StoreSuite, options),
+            Self::TestWorker => build(Part::Worker, options.for_tests()),
+            Self::HistoryChecker => test_program::build(workspace, "conclave-sim"),
+            Self::TonicClient => test_program::build(workspace, "conclave-tonic-caller"),
+            Self::Release => release::for_tests(workspace, tools, options),
         }
-        Ok(None)
     }
 }
 
 /// The tools and builds that exist for the tests.
 pub(super) struct Ready {
     tools: Tools,
-    browsers: BTreeMap<Browser, PathBuf>,
     layers: Vec<Layer>,
 }
 
@@ -102,16 +102,15 @@ impl Ready {
 
     /// Whether all needs of `file` are met.
     pub(super) fn serves(&self, file: &TestFile) -> bool {
-        let lacks =
-            |(name, browser): &(&str, Browser)| *name == file.name() && !self.browsers.contains_key(browser);
+        let lacks = |(name, browser): &(&str, Browser)| *name == file.name() && browser.find().is_none();
         self.layers.contains(&file.layer()) && !BROWSER_OF_FILE.iter().any(lacks)
     }
 
     /// A command that runs Node, and tells the tests where the browsers are.
     pub(super) fn node(&self) -> Command {
         let mut node = self.tools.node();
-        for (browser, path) in &self.browsers {
-            node.env(browser.variable(), path);
+        for browser in Browser::ALL {
+            node.envs(browser.find().map(|path| (browser.variable(), path)));
         }
         node
     }
@@ -146,24 +145,17 @@ pub(super) fn prepare(workspace: &Workspace, plan: &Plan, summary: &Summary) -> 
         (main, further) if plan.has_thorough_tests() => [main, further].concat(),
         (main, _) => main.to_vec(),
     };
-    let needs: BTreeSet<_> = layers.iter().copied().flat_map(needs_here).collect();
-    let mut browsers = BTreeMap::new();
-    for need in needs {
-        match summary.prepare(need.name(), || need.meet(workspace, &tools, options)) {
-            Some(path) => browsers.extend(path.map(|path| (Browser::Chromium, path))),
-            None => layers.retain(|layer| !needs_here(*layer).contains(&need)),
-        }
-    }
+    let mut needs: BTreeSet<_> = layers.iter().copied().flat_map(needs_here).collect();
     if plan.has_thorough_tests() && layers.contains(&Layer::Browser) {
-        for (_, browser) in BROWSER_OF_FILE {
-            let step = format!("finding {}", browser.name());
-            let path = summary.prepare(&step, || browser.find_or_install());
-            browsers.extend(path.map(|path| (browser, path)));
+        needs.extend(BROWSER_OF_FILE.map(|(_, browser)| Need::Browser(browser)));
+    }
+    for need in needs {
+        if summary
+            .prepare(need.name(), || need.meet(workspace, &tools, options))
+            .is_none()
+        {
+            layers.retain(|layer| !needs_here(*layer).contains(&need));
         }
     }
-    Some(Ready {
-        tools,
-        browsers,
-        layers,
-    })
+    Some(Ready { tools, layers })
 }
