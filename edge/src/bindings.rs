@@ -169,6 +169,16 @@ extern "C" {
         deadline_ms: u32,
     ) -> Result<JsValue, JsValue>;
 
+    #[wasm_bindgen(catch, js_name = postPush)]
+    pub(crate) async fn post_push(
+        env: &JsValue,
+        url: &str,
+        headers: &JsValue,
+        body: &JsValue,
+        is_local: bool,
+        deadline_ms: u32,
+    ) -> Result<JsValue, JsValue>;
+
     pub(crate) type Connecting;
 
     #[wasm_bindgen(constructor)]

@@ -23,12 +23,19 @@ pub(crate) const PATH: &str = "/metrics";
 /// The deadline of each call that reads the deployment's state.
 const STATE_DEADLINE_MS: u32 = 5_000;
 
-/// How long the sizes of the shards are cached, in milliseconds. Reading them wakes every shard, which costs money.
-const SIZES_LIFETIME_MS: u64 = 5 * 60 * 1_000;
+/// How long the reports of the objects are cached, in milliseconds. Reading them wakes every shard, which costs money.
+const REPORTS_LIFETIME_MS: u64 = 5 * 60 * 1_000;
 
 thread_local! {
-    /// When the sizes of the shards were read, and the sizes.
-    static SIZES: RefCell<(u64, Vec<Option<ShardStorage>>)> = RefCell::default();
+    static REPORTS: RefCell<Reports> = RefCell::default();
+}
+
+/// What the shards and the Dispatcher have last reported.
+#[derive(Clone, Default)]
+struct Reports {
+    read_ms: u64,
+    shards: Vec<Option<ShardStorage>>,
+    push: Vec<(String, u64)>,
 }
 
 /// Answers a request for the metrics.
@@ -51,9 +58,11 @@ async fn gauges(platform: &WorkerPlatform, settings: &Settings) -> Gauges {
     let backend = platform.backend(&settings.backend);
     let health = ask::<Check>(&backend).await;
     let status = ask::<GetStatus>(&backend).await;
+    let Reports { shards, push, .. } = reports(&backend).await;
     Gauges {
         version: SERVER_VERSION,
-        shards: shard_sizes(&backend).await,
+        shards,
+        push,
         shard_capacity_bytes: backend.shard_capacity_bytes(),
         archive_capacity_bytes: settings.backend.archive.capacity_bytes(),
         activity: backend.activity(),
@@ -65,12 +74,16 @@ async fn gauges(platform: &WorkerPlatform, settings: &Settings) -> Gauges {
     }
 }
 
-async fn shard_sizes(backend: &Backend<WorkerPlatform>) -> Vec<Option<ShardStorage>> {
+async fn reports(backend: &Backend<WorkerPlatform>) -> Reports {
     let now_ms = time::now_ms();
-    if SIZES.with_borrow(|(read_ms, _)| now_ms.abs_diff(*read_ms) >= SIZES_LIFETIME_MS) {
-        SIZES.set((now_ms, backend.shard_sizes().await));
+    if REPORTS.with_borrow(|reports| now_ms.abs_diff(reports.read_ms) >= REPORTS_LIFETIME_MS) {
+        REPORTS.set(Reports {
+            read_ms: now_ms,
+            shards: backend.shard_sizes().await,
+            push: backend.push_counts().await,
+        });
     }
-    SIZES.with_borrow(|(_, sizes)| sizes.clone())
+    REPORTS.with_borrow(Reports::clone)
 }
 
 /// Calls an RPC with an empty request. Returns `None` if it fails.

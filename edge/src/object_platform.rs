@@ -7,7 +7,7 @@ use std::{
 };
 
 use conclave_limits::Pool;
-use conclave_topiclog::platform::{CallError, ObjectPlatform, SocketId};
+use conclave_topiclog::platform::{CallError, ObjectPlatform, Post, SocketId};
 use js_sys::{Date, Uint8Array};
 use wasm_bindgen::JsCast as _;
 use wasm_bindgen_futures::spawn_local;
@@ -16,6 +16,7 @@ use worker::{ScheduledTime, State, WebSocket, console_error};
 use crate::{
     bindings::AcceptedSocket,
     bucket::Folder,
+    outbound,
     platform::{Runtime, Scope, outcome_unknown},
     sql::Database,
 };
@@ -124,6 +125,10 @@ impl ObjectPlatform for DurableObject {
                 }
             }),
         }
+    }
+
+    async fn post(&self, post: Post, deadline_ms: u32) -> Option<u16> {
+        outbound::post(&self.env, post, deadline_ms).await
     }
 
     fn send(&self, socket: SocketId, message: Vec<u8>) {

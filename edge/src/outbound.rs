@@ -1,4 +1,4 @@
-//! HTTP requests to other servers: token issuers and the nodes of EVM chains.
+//! HTTP requests to other servers: token issuers, the nodes of EVM chains, webhooks and push services.
 
 use std::rc::Rc;
 
@@ -7,10 +7,11 @@ use conclave_topiclog::{
     Configuration,
     chain_routes::RpcUrl,
     chains::{Chains, NoChains},
+    platform::Post,
 };
-use js_sys::Uint8Array;
+use js_sys::{Array, Uint8Array};
 use wasm_bindgen::JsCast as _;
-use worker::console_error;
+use worker::{Env, console_error};
 
 use crate::{bindings, time};
 
@@ -32,6 +33,18 @@ pub(crate) async fn fetch_json(
         None if answer.is_null() => TransportError::TooLong,
         None => TransportError::DeadlineExceeded,
     })
+}
+
+/// Sends a push notification. Returns the status of the answer, if one came in time.
+pub(crate) async fn post(env: &Env, post: Post, deadline_ms: u32) -> Option<u16> {
+    let pairs = post
+        .headers
+        .into_iter()
+        .map(|(name, value)| Array::of2(&name.into(), &value.into()));
+    let (headers, body) = (Array::from_iter(pairs), Uint8Array::from(&post.body[..]));
+    // An error is dropped, because its message may contain the URL (PUSH-254).
+    let status = bindings::post_push(env, &post.url, &headers, &body, post.is_local, deadline_ms).await;
+    Some(status.ok()?.as_f64()? as u16)
 }
 
 /// The chains of a deployment.

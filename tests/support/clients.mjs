@@ -22,6 +22,7 @@ export function connect(url, options = {}) {
     identity: of(wire.IdentityService),
     configuration: of(wire.ConfigurationService),
     notification: of(wire.NotificationService),
+    webPush: of(wire.WebPushService),
     attachment: of(wire.AttachmentService),
     health: of(wire.Health),
     registry: of(wire.RegistryService),

@@ -70,6 +70,7 @@ export const ConfigurationService = service("xmtp.backend.v1.ConfigurationServic
 export const NotificationService = service("xmtp.backend.v1.NotificationService");
 export const AttachmentService = service("xmtp.backend.v1.AttachmentService");
 export const Health = service("grpc.health.v1.Health");
+export const WebPushService = service("conclave.push.v1.WebPushService");
 export const RegistryService = service("conclave.registry.v1.RegistryService");
 export const RouterService = service("conclave.router.v1.RouterService");
 export const OperatorService = service("conclave.operator.v1.OperatorService");

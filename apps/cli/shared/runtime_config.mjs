@@ -71,6 +71,8 @@ function render(config, modules, { variables = {}, secrets = [], site, state }) 
     `name = "state", disk = (path = ${quoted(state)}, writable = true)`,
     // Unlike on Cloudflare, local and private addresses are allowed, because a chain's node may run there.
     `name = "internet", network = (allow = ["public", "private", "local"], tlsOptions = (trustBrowserCas = true))`,
+    // For webhooks and Web Push, whose URLs callers choose. workerd checks each address that a name resolves to.
+    `name = "public", network = (allow = ["public"], tlsOptions = (trustBrowserCas = true))`,
     ...(config.assets ? [`name = "site", disk = (path = ${quoted(site)})`, `name = "assets", worker = .assets`] : []),
   ];
   const embedded = modules.map(
@@ -89,6 +91,7 @@ function render(config, modules, { variables = {}, secrets = [], site, state }) 
         typeof value === "string" ? binding(name, "text", value) : binding(name, "json", JSON.stringify(value)),
       ),
     ...secrets.map((name) => binding(name, "fromEnvironment", name)),
+    binding("PUBLIC_NETWORK", "service", "public"),
     ...(config.assets ? [binding(config.assets.binding, "service", "assets")] : []),
   ];
   return `using Workerd = import "/workerd/workerd.capnp";

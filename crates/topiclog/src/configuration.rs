@@ -5,6 +5,7 @@ use conclave_envelope::{Limits, RetentionSeconds};
 use conclave_identity::HandlePolicy;
 use conclave_limits::{RateSettings, Scale};
 use conclave_proto::xmtp::backend::v1 as wire;
+use conclave_push::PushSettings;
 
 use crate::{
     archive::ArchiveSettings, budgets::Budgets, chain_routes::ChainRoutes, session::output::OUTPUT_BYTES_MAX,
@@ -50,6 +51,8 @@ pub struct Configuration {
     pub budgets: Budgets,
     /// When old bodies leave their shard.
     pub archive: ArchiveSettings,
+    /// Where push notifications may go.
+    pub push: PushSettings,
     /// Idle time before a stream sends a keepalive, in milliseconds.
     pub keepalive_interval_ms: u32,
     /// How long a Ping to a client may go unanswered, in milliseconds (API-257). Longer than the interval above.
@@ -106,6 +109,7 @@ impl Default for Configuration {
             retention: RetentionSeconds::default(),
             budgets: Budgets::default(),
             archive: ArchiveSettings::default(),
+            push: PushSettings::default(),
             keepalive_interval_ms: DEFAULT_KEEPALIVE_INTERVAL_MS,
             max_pong_wait_ms: DEFAULT_MAX_PONG_WAIT_MS,
             socket_calls: DEFAULT_SOCKET_CALLS,

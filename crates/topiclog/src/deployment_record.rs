@@ -141,7 +141,7 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
 }
 
 /// Asks shard 0 for the record.
-async fn fetch(platform: &impl Platform) -> Result<DeploymentRecord, Status> {
+pub(crate) async fn fetch(platform: &impl Platform) -> Result<DeploymentRecord, Status> {
     let answered = platform
         .call(
             ObjectName::Shard(0),

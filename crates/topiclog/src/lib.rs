@@ -16,6 +16,7 @@
 //! - [`shard`]: the object that stores and orders topics;
 //! - [`archive`]: stores old bodies outside their shard;
 //! - [`sequencer`]: the object that allocates sequence ids;
+//! - `dispatcher`: the object that sends push notifications;
 //! - [`host`]: runs an object, and backs up and restores its database; [`command`]: the operator's commands;
 //! - [`activity`]: counts events for the metrics;
 //! - [`routing`]: maps topics to shards; [`moved`]: corrects a Worker that assumes the wrong number of them;
@@ -35,6 +36,7 @@ pub mod chains;
 pub mod command;
 pub mod configuration;
 pub mod deployment_record;
+mod dispatcher;
 pub mod evm;
 pub mod host;
 pub mod isolate;

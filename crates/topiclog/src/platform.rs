@@ -12,6 +12,7 @@ use std::{
 
 use bytes::Bytes;
 use conclave_limits::Pool;
+pub use conclave_push::Post;
 use conclave_sql::Sql;
 
 use crate::answer::{self, Answered};
@@ -23,6 +24,8 @@ pub enum ObjectName {
     Sequencer,
     /// Stores the topics of one shard; the number is below the shard count.
     Shard(u32),
+    /// Stores the subscriptions to push notifications, and sends them.
+    Dispatcher,
     /// Registers agents.
     Registry,
     /// Stores old bodies of one shard, where no bucket is bound.
@@ -47,6 +50,7 @@ impl ObjectName {
         }
         match name {
             "sequencer" => Some(Self::Sequencer),
+            "dispatcher" => Some(Self::Dispatcher),
             "registry" => Some(Self::Registry),
             _ => name.strip_prefix("shard-")?.parse().ok().map(Self::Shard),
         }
@@ -67,6 +71,7 @@ impl fmt::Display for ObjectName {
         match self {
             Self::Sequencer => out.write_str("sequencer"),
             Self::Shard(index) => write!(out, "shard-{index}"),
+            Self::Dispatcher => out.write_str("dispatcher"),
             Self::Registry => out.write_str("registry"),
             Self::Archive { shard, volume } => write!(out, "archive-{shard}-{volume}"),
         }
@@ -238,6 +243,10 @@ pub trait ObjectPlatform: Platform {
     /// is set. The alarm may run late or more than once, but runs at least once.
     fn set_alarm(&self, at_ms: u64);
 
+    /// Sends a request to another server, and returns the status of its answer. `None` if no answer came within
+    /// `deadline_ms`, or the address is not public (PUSH-256).
+    async fn post(&self, post: Post, deadline_ms: u32) -> Option<u16>;
+
     /// Sends a message on one of this object's streams. Does nothing if the stream has ended.
     fn send(&self, socket: SocketId, message: Vec<u8>);
 
@@ -269,6 +278,7 @@ mod tests {
     fn every_object_is_found_again_by_its_name() {
         for object in [
             ObjectName::Sequencer,
+            ObjectName::Dispatcher,
             ObjectName::Registry,
             ObjectName::Shard(0),
             ObjectName::Shard(1023),

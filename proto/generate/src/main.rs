@@ -22,6 +22,7 @@ const FILES: &[&str] = &[
     "google/rpc/status.proto",
     "conclave/registry/v1/registry.proto",
     "conclave/router/v1/router.proto",
+    "conclave/push/v1/push.proto",
     "conclave/operator/v1/operator.proto",
     "conclave/internal/v1/archive.proto",
     "conclave/internal/v1/backup.proto",

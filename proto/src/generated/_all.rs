@@ -10,6 +10,11 @@ pub mod conclave {
             include!("conclave.operator.v1.rs");
         }
     }
+    pub mod push {
+        pub mod v1 {
+            include!("conclave.push.v1.rs");
+        }
+    }
     pub mod registry {
         pub mod v1 {
             include!("conclave.registry.v1.rs");

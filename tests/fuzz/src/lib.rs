@@ -39,6 +39,7 @@ targets![
     node_answers,
     outer_message,
     publish_request,
+    push_requests,
     read_requests,
     short_form,
 ];

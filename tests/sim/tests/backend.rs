@@ -61,6 +61,12 @@ fn everything_holds_where_clients_follow_streams() {
     run(Workload::Streams, 1..=6);
 }
 
+// PUSH-216, PUSH-234, PUSH-257
+#[test]
+fn every_push_is_attempted_and_no_other() {
+    run(Workload::Push, 1..=6);
+}
+
 #[test]
 fn a_seed_replays_exactly() {
     for seed in [3, 11] {
@@ -111,6 +117,12 @@ mod thorough {
         run(Workload::Streams, 7..=40);
     }
 
+    // PUSH-216, PUSH-234, PUSH-257
+    #[test]
+    fn every_push_is_attempted_in_more_seeds() {
+        run(Workload::Push, 7..=40);
+    }
+
     /// A test that a bug is found.
     macro_rules! finds {
         ($($name:ident: $bug:expr, $workload:ident;)*) => {
@@ -140,5 +152,6 @@ mod thorough {
         finds_an_ignored_head: Bug::HeadIgnored, Mixed;
         finds_targets_read_before_registration: Bug::TargetBeforeRegistration, Streams;
         finds_a_restarted_shard_that_is_not_registered_with: Bug::ReintroduceIgnored, Streams;
+        finds_rows_for_push_that_are_deleted_without_a_hand_over: Bug::HandOverAssumed, Push;
     }
 }

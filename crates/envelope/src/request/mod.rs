@@ -7,7 +7,7 @@ pub mod identity;
 pub mod publish;
 pub mod read;
 pub mod stream;
-mod wire;
+pub mod wire;
 
 pub use identity::{decode_lookup, decode_verification};
 pub use publish::{AdmittedPublish, PublishFailure};

@@ -18,13 +18,14 @@ const ACTIONS_FIELD_NUMBER: u32 = 1;
 ///
 /// If the enclosing message is malformed, yields one error and ends.
 #[derive(Debug)]
-pub(super) struct Entries {
+pub struct Entries {
     rest: Bytes,
     field_number: u32,
 }
 
 impl Entries {
-    pub(super) fn new(encoded: Bytes, field_number: u32) -> Entries {
+    /// The entries of the field `field_number` in the message `encoded`.
+    pub fn new(encoded: Bytes, field_number: u32) -> Entries {
         Entries {
             rest: encoded,
             field_number,

@@ -13,6 +13,7 @@ use conclave_identity::{
     handle::{DEFAULT_MIN_NAME_LENGTH, DEFAULT_RESERVED_NAMES, MAX_NAME_LENGTH},
 };
 use conclave_proto::xmtp::backend::v1::{AuthConfiguration, auth_configuration::SigningKey};
+use conclave_push::settings::{ATTEMPTS_MAX, RECIPIENT_TTL_SECONDS_MIN, parse_contact};
 use conclave_registry::{AdmissionToken, NamePolicy, RegistryConfiguration};
 use conclave_topiclog::{
     Configuration,
@@ -214,6 +215,30 @@ const NAMED: &[(&str, Set)] = &[
     }),
     ("BUDGET_WIDE_PUBLISH", |builder, value| {
         set(&mut builder.backend.budgets.wide_publish, parse::from_text(value))
+    }),
+    ("PUSH_WEBHOOK_DOMAINS", |builder, value| {
+        set(&mut builder.backend.push.webhook_domains, value.parse())
+    }),
+    ("PUSH_WEB_ENABLED", |builder, value| {
+        set(&mut builder.backend.push.is_web_enabled, parse::boolean(value))
+    }),
+    ("PUSH_LOCAL_ORIGINS", |builder, value| {
+        set(&mut builder.backend.push.local_origins, value.parse())
+    }),
+    ("PUSH_CONTACT", |builder, value| {
+        set(&mut builder.backend.push.contact, parse_contact(value))
+    }),
+    ("PUSH_MAX_ATTEMPTS", |builder, value| {
+        let attempts = parse::number(value, 1, ATTEMPTS_MAX);
+        set(&mut builder.backend.push.max_attempts, attempts)
+    }),
+    ("PUSH_RECIPIENT_TTL_SECONDS", |builder, value| {
+        let seconds = parse::number(value, RECIPIENT_TTL_SECONDS_MIN, u32::MAX);
+        set(&mut builder.backend.push.recipient_ttl_seconds, seconds)
+    }),
+    ("MAX_PUSH_TOPICS", |builder, value| {
+        let topics = parse::number(value, 1, i32::MAX.unsigned_abs());
+        set(&mut builder.backend.push.max_topics, topics)
     }),
     ("HANDLES_MIN_NAME_LENGTH", |builder, value| {
         let max = u32::try_from(MAX_NAME_LENGTH).unwrap_or(u32::MAX);

@@ -13,6 +13,8 @@ pub enum Warning {
     PublicWithoutCredentials,
     /// The same, but the operator has not declared the deployment open, so those machines are refused.
     NotOpen,
+    /// Push notifications may go to servers on the backend's own machine.
+    LocalPush,
     /// The node of a chain is called without TLS.
     PlainHttpChain {
         /// The EIP-155 number of the chain.
@@ -32,6 +34,10 @@ impl fmt::Display for Warning {
                 "{PREFIX}OPEN: credentials are off on a public address, so nothing is served. \
                  Set {ENABLED}, or set {PREFIX}OPEN to true to let anybody call"
             ),
+            Warning::LocalPush => write!(
+                out,
+                "{PREFIX}PUSH_LOCAL_ORIGINS: every caller can make the backend post to these local servers"
+            ),
             Warning::PlainHttpChain { chain_id } => write!(
                 out,
                 "{PREFIX}CHAIN_{chain_id}_RPC_URL: uses plain http, so anybody on the path to the node \
@@ -44,9 +50,11 @@ impl fmt::Display for Warning {
 impl Settings {
     /// The warnings that follow from the variables alone.
     pub fn warnings(&self) -> impl Iterator<Item = Warning> {
+        let has_local_push = !self.backend.push.local_origins.is_empty();
         self.backend
             .chains
             .plain_http()
             .map(|chain_id| Warning::PlainHttpChain { chain_id })
+            .chain(has_local_push.then_some(Warning::LocalPush))
     }
 }

@@ -44,6 +44,8 @@ pub struct Gauges {
     pub archive_capacity_bytes: u64,
     /// The publishes, streams and wallet verifications of this process.
     pub activity: Vec<Count>,
+    /// The Dispatcher's counters. Each name is a family and its labels.
+    pub push: Vec<(String, u64)>,
 }
 
 /// Formats all metrics as Prometheus text.
@@ -54,6 +56,7 @@ pub fn exposition(counters: &Counters, gauges: &Gauges) -> String {
     gauges_of_deployment(&mut text, gauges);
     shards(&mut text, gauges);
     activity(&mut text, &gauges.activity);
+    super::push::counters(&mut text, &gauges.push);
     routes(&mut text, &counters.routes);
     if !counters.rejections.is_empty() {
         text.family(
@@ -345,16 +348,16 @@ impl Display for Seconds {
     }
 }
 
-struct Text(String);
+pub(super) struct Text(String);
 
 #[allow(clippy::let_underscore_must_use, reason = "writing to a String cannot fail")]
 impl Text {
-    fn family(&mut self, name: &str, kind: &str, help: &str) {
+    pub(super) fn family(&mut self, name: &str, kind: &str, help: &str) {
         let _ = writeln!(self.0, "# HELP {name} {help}\n# TYPE {name} {kind}");
     }
 
     /// Writes one sample. Label values are our own constants, so they need no escaping.
-    fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {
+    pub(super) fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {
         self.0.push_str(name);
         let mut separator = '{';
         for (label, said) in labels {

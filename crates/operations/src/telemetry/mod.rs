@@ -18,7 +18,8 @@
 pub mod completion;
 pub mod counters;
 pub mod exposition;
-pub mod route;
+pub mod push;
+mod route;
 mod text;
 pub mod trace_context;
 

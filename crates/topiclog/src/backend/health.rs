@@ -21,7 +21,7 @@ use super::{Backend, CallContext, decode};
 use crate::platform::{ObjectName, Platform};
 
 /// The known services. The empty name means the whole deployment.
-const SERVICES: [&str; 11] = [
+const SERVICES: [&str; 12] = [
     "",
     "xmtp.backend.v1.PublishService",
     "xmtp.backend.v1.QueryService",
@@ -30,6 +30,7 @@ const SERVICES: [&str; 11] = [
     "xmtp.backend.v1.ConfigurationService",
     "xmtp.backend.v1.NotificationService",
     "xmtp.backend.v1.AttachmentService",
+    "conclave.push.v1.WebPushService",
     "conclave.registry.v1.RegistryService",
     "conclave.router.v1.RouterService",
     "conclave.operator.v1.OperatorService",

@@ -6,8 +6,9 @@
 //! - [`query`]: Query and QueryNewest;
 //! - [`inboxes`]: serves GetInboxIds;
 //! - `wallets`: VerifySmartContractWalletSignatures;
-//! - [`notification`]: push and attachments, which are not supported;
 //! - [`registry`]: adds the caller to requests for the Registry, and caches GetSigner;
+//! - `push`: the RPCs for push notifications;
+//! - [`notification`]: attachments, which are not supported;
 //! - `operator`: the operator's commands;
 //! - [`health`]: the health protocol;
 //! - `shares`: shares memory and chain nodes between callers;
@@ -25,6 +26,7 @@ mod notification;
 mod operator;
 mod publish;
 mod publish_cost;
+mod push;
 mod query;
 mod registry;
 mod rerouting;
@@ -283,12 +285,7 @@ impl<P: Platform> Backend<P> {
                     .into())
             }
             Some(Route::VerifyWalletSignatures) => self.verify_wallet_signatures(message, context).await,
-            Some(Route::RegisterRecipient) => Err(notification::register(message)),
-            Some(Route::UnregisterRecipient) => Err(notification::unregister(message)),
-            Some(Route::UpdateSubscriptions) => Err(notification::update_subscriptions(
-                message,
-                &self.meter(&context.caller),
-            )),
+            Some(Route::Push(rpc)) => self.push(rpc, message, context).await,
             Some(Route::CreateUpload) => {
                 Err(notification::create_upload(message, &self.meter(&context.caller)))
             }

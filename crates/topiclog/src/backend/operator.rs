@@ -104,6 +104,16 @@ impl<P: Platform> Backend<P> {
         self.inspect(&shards).await.iter().map(ShardStorage::of).collect()
     }
 
+    /// The counters of the Dispatcher, which this wakes. Empty if it does not answer.
+    pub async fn push_counts(&self) -> Vec<(String, u64)> {
+        let reports = self.inspect(&[ObjectName::Dispatcher]).await;
+        let counts = reports
+            .iter()
+            .filter_map(|report| report["counts"].as_object())
+            .flatten();
+        Vec::from_iter(counts.filter_map(|(name, value)| Some((name.clone(), value.as_u64()?))))
+    }
+
     /// The most bytes that one shard can store.
     #[must_use]
     pub fn shard_capacity_bytes(&self) -> u64 {
@@ -279,7 +289,7 @@ impl<P: Platform> Backend<P> {
             [self.sequencer()]
                 .into_iter()
                 .chain(shards)
-                .chain([ObjectName::Registry]),
+                .chain([ObjectName::Dispatcher, ObjectName::Registry]),
         );
         objects.dedup();
         objects

@@ -3,13 +3,18 @@
 use conclave_grpc_web::Status;
 use conclave_proto::{
     Rpc, RpcKind,
-    conclave::{operator::v1::operator_service, registry::v1::registry_service, router::v1::router_service},
+    conclave::{
+        operator::v1::operator_service, push::v1::web_push_service, registry::v1::registry_service,
+        router::v1::router_service,
+    },
     grpc::health::v1::health,
     xmtp::backend::v1::{
         attachment_service, configuration_service, identity_service, notification_service, publish_service,
         query_service, subscription_service,
     },
 };
+
+use super::push::PushRpc;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Route {
@@ -21,9 +26,7 @@ pub(super) enum Route {
     SubscribeStatic,
     GetConfiguration,
     VerifyWalletSignatures,
-    RegisterRecipient,
-    UnregisterRecipient,
-    UpdateSubscriptions,
+    Push(PushRpc),
     CreateUpload,
     HealthCheck,
     HealthList,
@@ -49,7 +52,7 @@ const fn served<R: Rpc>(route: Route) -> Served {
     }
 }
 
-const SERVED: [Served; 22] = [
+const SERVED: [Served; 24] = [
     served::<publish_service::Publish>(Route::Publish),
     served::<query_service::Query>(Route::Query),
     served::<query_service::QueryNewest>(Route::QueryNewest),
@@ -58,9 +61,11 @@ const SERVED: [Served; 22] = [
     served::<subscription_service::SubscribeStatic>(Route::SubscribeStatic),
     served::<configuration_service::GetConfiguration>(Route::GetConfiguration),
     served::<identity_service::VerifySmartContractWalletSignatures>(Route::VerifyWalletSignatures),
-    served::<notification_service::Register>(Route::RegisterRecipient),
-    served::<notification_service::Unregister>(Route::UnregisterRecipient),
-    served::<notification_service::UpdateSubscriptions>(Route::UpdateSubscriptions),
+    served::<notification_service::Register>(Route::Push(PushRpc::Register)),
+    served::<notification_service::Unregister>(Route::Push(PushRpc::Unregister)),
+    served::<notification_service::UpdateSubscriptions>(Route::Push(PushRpc::UpdateSubscriptions)),
+    served::<web_push_service::GetKey>(Route::Push(PushRpc::GetKey)),
+    served::<web_push_service::Register>(Route::Push(PushRpc::RegisterWeb)),
     served::<attachment_service::CreateUpload>(Route::CreateUpload),
     served::<health::Check>(Route::HealthCheck),
     served::<health::List>(Route::HealthList),
@@ -98,6 +103,8 @@ pub(super) fn short_request_bytes(path: &str) -> Option<u64> {
         Route::HealthCheck | Route::HealthList | Route::HealthWatch => Some(64),
         Route::GetConfiguration | Route::GetInstance | Route::GetStatus => Some(1_024),
         Route::GetSigner | Route::Registry | Route::Timestamp => Some(4_096),
+        Route::Push(PushRpc::GetKey) => Some(1_024),
+        Route::Push(PushRpc::RegisterWeb) => Some(32_768),
         _ => None,
     }
 }

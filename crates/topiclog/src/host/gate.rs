@@ -15,7 +15,7 @@ use futures_util::future::{Either, FutureExt as _, Shared, select};
 
 use conclave_limits::Pool;
 
-use crate::platform::{CallError, ObjectName, ObjectPlatform, Platform, SocketId};
+use crate::platform::{CallError, ObjectName, ObjectPlatform, Platform, Post, SocketId};
 
 /// The most bytes of requests that wait during one pause.
 const WAITING_BYTES_MAX: usize = 16 << 20;
@@ -201,6 +201,11 @@ impl<P: ObjectPlatform> ObjectPlatform for Gate<P> {
 
     fn set_alarm(&self, at_ms: u64) {
         self.platform.set_alarm(at_ms);
+    }
+
+    async fn post(&self, post: Post, deadline_ms: u32) -> Option<u16> {
+        self.wait_while_paused().await;
+        self.platform.post(post, deadline_ms).await
     }
 
     fn send(&self, socket: SocketId, message: Vec<u8>) {

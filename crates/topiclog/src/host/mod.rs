@@ -1,4 +1,4 @@
-//! Runs one object's *program*: a shard, the Sequencer, the Registry or an archive object. The host backs up and restores
+//! Runs one object's *program*: a shard, the Sequencer, the Dispatcher, the Registry or an archive object. The host backs up and restores
 //! the object's database, so that the programs need no code for that (docs/decisions/0030-backup-and-operator-commands.md).
 //!
 //! - `backup`, `restore`: the steps that the Worker asks for. Start here;
@@ -30,6 +30,7 @@ use crate::{
     answer::{Answered, Encoded},
     archive::{report, store::Store, volume},
     command::{Body, Command, Step},
+    dispatcher::DispatcherObject,
     platform::{ObjectName, ObjectPlatform, SocketId},
     shard,
     status::from_sql_error,
@@ -50,6 +51,7 @@ pub type OpenRegistry<P> = fn(&P) -> Result<RegistryProgram, Status>;
 enum Program<P: ObjectPlatform> {
     Shard(Rc<Shard<P>>),
     Sequencer(Rc<Sequencer<P>>),
+    Dispatcher(Rc<DispatcherObject<P>>),
     Registry(RegistryProgram),
     Archive,
 }
@@ -165,6 +167,10 @@ impl<P: ObjectPlatform> Host<P> {
         if let Program::Shard(shard) = &running.program {
             running.gate.unless_stopped(pin!(Rc::clone(shard).alarm())).await;
         }
+        if let Program::Dispatcher(dispatcher) = &running.program {
+            let alarm = pin!(Rc::clone(dispatcher).alarm());
+            running.gate.unless_stopped(alarm).await.transpose()?;
+        }
         Ok(())
     }
 
@@ -216,6 +222,9 @@ impl<P: ObjectPlatform> Host<P> {
         let work = pin!(async {
             match (&running.program, command) {
                 (Program::Archive, _) => volume::handle(self.platform.sql(), method, request).into(),
+                (Program::Dispatcher(dispatcher), _) => {
+                    Rc::clone(dispatcher).handle(method, request).await.into()
+                }
                 (Program::Registry(registry), _) => registry(method, request)
                     .map(|response| Encoded::of_bytes(&response))
                     .into(),
@@ -245,6 +254,10 @@ impl<P: ObjectPlatform> Host<P> {
             fields["archive"] = report::describe(self.platform.sql(), &self.configuration, self.now_ms())
                 .map_err(from_sql_error)?;
         }
+        if self.name == ObjectName::Dispatcher && error.is_none() {
+            let counts = conclave_push::dispatcher::counts(self.platform.sql()).map_err(from_sql_error)?;
+            fields["counts"] = counts.into_iter().collect();
+        }
         Ok(fields.into())
     }
 
@@ -270,6 +283,9 @@ impl<P: ObjectPlatform> Host<P> {
         let program = match self.name {
             ObjectName::Shard(index) => Program::Shard(Shard::open(gate.clone(), index, configuration)?),
             ObjectName::Sequencer => Program::Sequencer(Sequencer::open(gate.clone(), configuration)?),
+            ObjectName::Dispatcher => {
+                Program::Dispatcher(DispatcherObject::open(gate.clone(), &configuration)?)
+            }
             ObjectName::Registry => Program::Registry((self.open_registry)(&self.platform)?),
             ObjectName::Archive { .. } => {
                 storage::migrate(self.platform.sql(), volume::MIGRATIONS)?;

@@ -8,7 +8,11 @@ const OF_PROGRAM: &str = "name NOT GLOB 'sqlite_*' AND name NOT GLOB '_*' AND na
 
 /// The tables that count what callers have done. Their rows show addresses, and who writes where. So a backup has these
 /// tables without rows, and a restore gives every caller a full budget.
-const OF_CALLERS: [&str; 2] = ["registration_rate", "usage"];
+const OF_CALLERS: [&str; 3] = [
+    "registration_rate",
+    "usage",
+    conclave_push::dispatcher::SALT_TABLE,
+];
 
 pub(super) struct Table {
     pub(super) name: String,

@@ -90,6 +90,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let Batch { fresh, decisions, .. } = state;
         self.times
             .note(self.platform.sql(), &fresh, self.platform.now_ns())?;
+        self.list_for_push(&fresh)?;
         Ok((Committed { outcomes, fresh }, decisions))
     }
 

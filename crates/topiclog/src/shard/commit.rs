@@ -202,6 +202,7 @@ impl<P: ObjectPlatform> Shard<P> {
                     .map(|new| &new.topic[..]);
                 self.subscribers.reintroduce_matching(&self.platform, &mut topics);
                 self.subscribers.announce(&self.platform, &committed.fresh);
+                self.hand_over_soon();
                 committed.outcomes
             }
             Err(status) => batch.iter().map(|item| self.failed(item, &status)).collect(),

@@ -12,6 +12,7 @@
 //! - `lookup`, `associations`: find duplicates, and inboxes by identifier or handle;
 //! - `messages`: answers the messages of streams; `runs`: reads their history;
 //! - `subscribers`, `interests`: the streams and their topics; `sleepers`, `topic_filter`: finds them again after a sleep;
+//! - `push`: lists envelopes for the Dispatcher, and hands them over;
 //! - `schema`: the tables.
 //!
 //! A shard has no timers while it is idle, so that it can hibernate. The platform delays its output (answers, calls, messages) until
@@ -35,6 +36,7 @@ pub(crate) mod operator;
 pub mod participate;
 mod parts;
 mod prepared;
+mod push;
 pub mod queue;
 mod read;
 mod recover;
@@ -90,6 +92,7 @@ pub struct Shard<P: ObjectPlatform> {
     retention: retention::Retention,
     subscribers: subscribers::Subscribers,
     usage: usage::Usage,
+    push: push::PushList,
     archiving: archiving::Archiving<P>,
     /// The memory for publishes and archive reads that wait in this isolate.
     memory: Pool,
@@ -121,6 +124,7 @@ impl<P: ObjectPlatform> Shard<P> {
             retention: restored.retention,
             subscribers: subscribers::Subscribers::default(),
             usage: usage::Usage::default(),
+            push: push::PushList::load(platform.sql())?,
             archiving: archiving::Archiving::open(platform.clone(), index, &configuration.archive)?,
             memory: platform.shared_memory(configuration.budgets.memory(&configuration.limits)),
             spanning: Pool::new(
@@ -176,6 +180,8 @@ impl<P: ObjectPlatform> Shard<P> {
             "abort" => Encoded::of(&self.abort(decode_message(request)?)?),
             "outcome" => Encoded::of(&self.outcome(decode_message(request)?)?),
             "report" => Encoded::of(&self.report(decode_message(request)?)?),
+            "watch" => Encoded::of(&self.watch(&decode_message(request)?)?),
+            "unwatch" => Encoded::of(&self.unwatch(&decode_message(request)?)?),
             "deployment_record" => Encoded::of(&self.deployment_record.answer().await?),
             "instance" => Encoded::of(&self.deployment_record.instance().await?),
             "status" => Encoded::of(&self.status().await?),

@@ -222,6 +222,7 @@ impl<P: ObjectPlatform> Shard<P> {
         self.participant.prepared.borrow_mut().remove(&transaction);
         self.note_expiries(&fresh);
         self.note_bodies(&fresh);
+        self.hand_over_soon();
         if let Err(error) = self.platform.sync().await {
             self.commit.break_off();
             return Err(outcome_unknown(&format!("what was applied may be lost: {error}")));
@@ -265,6 +266,7 @@ impl<P: ObjectPlatform> Shard<P> {
         }
         prepared::delete(sql, transaction)?;
         self.times.note(sql, &fresh, self.platform.now_ns())?;
+        self.list_for_push(&fresh)?;
         Ok(fresh)
     }
 

@@ -1,4 +1,4 @@
-//! Recovers unfinished cross-shard publishes after a restart or failure. Start at `Shard::recover`.
+//! Recovers unfinished cross-shard publishes and hand-overs for push after a restart or failure. Start at `Shard::recover`.
 //!
 //! The alarm is set together with the write that needs it, so both become durable together. The handler sets the alarm
 //! again before it tries anything, so a failure cannot lose it. This repeats until no work is left.
@@ -112,6 +112,7 @@ impl<P: ObjectPlatform> Shard<P> {
         {
             self.subscribers.reintroduce_all(&self.platform);
         }
+        self.hand_over_soon();
         self.sweep_expired();
         self.apply_decisions().await;
         self.ask_outcomes().await;
@@ -132,6 +133,6 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     fn is_finished(&self) -> bool {
-        self.participant.is_idle() && self.coordinator.is_idle()
+        self.participant.is_idle() && self.coordinator.is_idle() && self.push.is_idle()
     }
 }

@@ -49,4 +49,5 @@ pub(super) const MIGRATIONS: &[Migration] = &[
         catalog::FIRST_PROGRESS,
     ],
     &[times::TABLE],
+    super::push::TABLES,
 ];

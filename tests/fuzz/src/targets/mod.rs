@@ -12,5 +12,6 @@ pub mod invitation;
 pub mod node_answers;
 pub mod outer_message;
 pub mod publish_request;
+pub mod push_requests;
 pub mod read_requests;
 pub mod short_form;

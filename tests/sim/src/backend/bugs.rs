@@ -40,4 +40,6 @@ pub enum Bug {
     TargetBeforeRegistration,
     /// A session does not register again with a shard that has restarted.
     ReintroduceIgnored,
+    /// A shard takes a failed hand-over for a successful one, and deletes its rows for push.
+    HandOverAssumed,
 }

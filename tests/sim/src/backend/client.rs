@@ -74,7 +74,7 @@ impl Client {
     }
 
     /// Each client is a caller of its own, so the shards reorder their queues and count budgets.
-    fn context(&self) -> CallContext {
+    pub(super) fn context(&self) -> CallContext {
         let account = CallerId::api_key(&self.index.to_string());
         CallContext::of(Caller::with_account(account, None))
     }
@@ -221,7 +221,7 @@ impl Client {
     }
 
     /// Sends one request. The network may lose it or its response, and the Worker may crash.
-    async fn send(
+    pub(super) async fn send(
         &self,
         edge: usize,
         path: &'static str,

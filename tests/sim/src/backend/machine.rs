@@ -2,14 +2,14 @@
 
 use std::{future::Future, rc::Rc};
 
-use conclave_topiclog::platform::{CallError, ObjectName, ObjectPlatform, Platform, SocketId};
+use conclave_topiclog::platform::{CallError, ObjectName, ObjectPlatform, Platform, Post, SocketId};
 
 use super::{
     bucket::Folder,
     bugs::Bug,
     edge::Connection,
     object::Object,
-    planted,
+    planted, receivers,
     run::{Lost, Run},
     storage::View,
     world::World,
@@ -104,6 +104,11 @@ impl ObjectPlatform for Machine {
 
     fn set_alarm(&self, at_ms: u64) {
         self.run.view.set_alarm(at_ms);
+    }
+
+    async fn post(&self, post: Post, deadline_ms: u32) -> Option<u16> {
+        self.run.pass_gate(&self.world).await.ok()?;
+        receivers::post(&self.world, post, deadline_ms).await
     }
 
     fn send(&self, socket: SocketId, message: Vec<u8>) {

@@ -82,7 +82,7 @@ pub(super) async fn run_call(
 /// The success that the planted bug reports to the caller if this call is lost.
 pub(super) fn false_success(world: &World, method: &str, request: &[u8]) -> Option<Vec<u8>> {
     let response = match (world.bug?, method) {
-        (Bug::DecisionDroppedEarly, "apply") => Vec::new(),
+        (Bug::DecisionDroppedEarly, "apply") | (Bug::HandOverAssumed, "hand_over") => Vec::new(),
         (Bug::DecideBeforeAllPrepared, "prepare") => {
             let request = PrepareRequest::decode(request).expect("a prepare request decodes");
             let found = vec![Found::default(); request.envelopes.len()];

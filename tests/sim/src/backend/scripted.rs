@@ -184,6 +184,11 @@ impl Deployment {
         &self.world.bucket
     }
 
+    /// The webhooks and push services that the deployment can reach.
+    pub fn receivers(&self) -> &super::receivers::Receivers {
+        &self.world.receivers
+    }
+
     /// Describes bodies that have not moved yet, and bytes that the archive lacks or does not need.
     pub fn archive_flaws(&self) -> Vec<String> {
         super::archive::flaws(&self.world)

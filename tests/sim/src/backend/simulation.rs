@@ -38,7 +38,7 @@ const FAULTS_MS_MAX: u64 = 40_000;
 /// Virtual milliseconds after which, without faults, every request must have ended.
 const SETTLE_MS_MAX: u64 = 300_000;
 /// After this many steps, the simulation is assumed to be in an endless loop.
-const STEPS_MAX: u64 = 2_000_000;
+pub(super) const STEPS_MAX: u64 = 2_000_000;
 /// How many times, one virtual second apart, to check whether the boundary and the streams have caught up.
 const LOOKS_MAX: usize = 120;
 /// The virtual time to wait before reading the final state. Longer than any message delay.
@@ -56,11 +56,13 @@ const SHORT_OUTPUT_BYTES: usize = 4_000;
 /// What clients do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 pub enum Workload {
-    /// Everything but Subscribe streams.
+    /// Everything but Subscribe streams and push.
     #[default]
     Mixed,
     /// Clients publish, and read over Subscribe streams.
     Streams,
+    /// Clients publish, and subscribe to push notifications.
+    Push,
 }
 
 /// What to simulate.
@@ -95,7 +97,10 @@ impl Simulation for Options {
     }
 
     fn run(&self, seed: u64) -> Outcome {
-        run(seed, self)
+        match self.workload {
+            Workload::Push => super::pushes::run(seed, self),
+            _ => run(seed, self),
+        }
     }
 }
 
@@ -199,8 +204,8 @@ impl Scenario {
             let operations = 4 + world.random.below(10);
             let (client, plan) = (self.client(index), Rc::clone(&self.plan));
             let work = match self.workload {
-                Workload::Mixed => workload::run(client, plan, operations).boxed_local(),
                 Workload::Streams => workload::run_publisher(client, plan, 4 * operations).boxed_local(),
+                _ => workload::run(client, plan, operations).boxed_local(),
             };
             let running = Rc::clone(&running);
             running.set(running.get() + 1);

@@ -20,6 +20,7 @@ use super::{
     faults::{Fault, Rates},
     object::Object,
     planted::Plants,
+    receivers::Receivers,
     script::{CallFate, Script},
 };
 use crate::{executor::Executor, random::Random};
@@ -35,6 +36,7 @@ pub(super) struct World {
     pub(super) random: Random,
     pub(super) configuration: RefCell<Rc<Configuration>>,
     pub(super) bucket: SimulatedBucket,
+    pub(super) receivers: Receivers,
     pub(super) script: Script,
     pub(super) bug: Option<Bug>,
     pub(super) plants: Plants,
@@ -68,6 +70,7 @@ impl World {
             random,
             configuration: RefCell::new(Rc::new(configuration)),
             bucket: SimulatedBucket::default(),
+            receivers: Receivers::default(),
             script: Script::default(),
             bug,
             plants: Plants::default(),

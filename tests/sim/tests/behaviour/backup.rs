@@ -104,9 +104,10 @@ fn snapshots_that_are_taken_far_apart_still_show_one_moment() {
             ObjectName::Shard(1),
             ObjectName::Shard(2),
             ObjectName::Sequencer,
+            ObjectName::Dispatcher,
             ObjectName::Registry,
         ];
-        objects.rotate_left(seed as usize % 5);
+        objects.rotate_left(seed as usize % 6);
         for object in objects {
             start_step(&world, object, "operator/backup-pause");
             world.settle();

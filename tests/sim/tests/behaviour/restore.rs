@@ -106,7 +106,10 @@ fn every_step_of_a_backup_and_a_restore_may_arrive_twice() {
     say_everywhere(&world, "kept");
     world.on_call(|_, _| CallFate::Repeat);
     let backup = world.back_up();
+    // A publish whose calls are repeated may have to wait for an alarm.
+    world.without_faults();
     say_everywhere(&world, "lost");
+    world.on_call(|_, _| CallFate::Repeat);
     world.restore(&backup).expect("restored");
     assert_eq!(counts(&world), [1, 1]);
 }

@@ -1,0 +1,100 @@
+//! Deletes expired recipients (PUSH-226), and releases the topics that have lost their last subscriber. Start at
+//! `Dispatcher::run_chores`.
+//!
+//! The chores run on the full hour, and only if one may be due. So an idle Dispatcher sleeps until a recipient expires.
+
+use conclave_sql::{Sql, SqlError, Value};
+
+use super::{Dispatcher, recipients::Recipient, subscriptions};
+use crate::calls::Watch;
+
+const HOUR_MS: u64 = 60 * 60 * 1_000;
+/// The most recipients and topics of one step.
+const STEP_RECIPIENTS: u32 = 100;
+const STEP_TOPICS: u32 = 1_000;
+/// The pause before the next step, if work is left, in milliseconds.
+const STEP_PAUSE_MS: u64 = 1_000;
+
+impl Dispatcher {
+    /// Runs one step of the chores if they are due. Returns the topics that their shards should cease to watch.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub fn run_chores(&self, sql: &impl Sql, now_ms: u64) -> Result<Watch, SqlError> {
+        sql.transaction(|| {
+            let now = [Value::integer(now_ms)?];
+            let statement = "UPDATE state SET chores_ms = NULL WHERE chores_ms <= ? RETURNING 1";
+            if sql.query(statement, &now)?.is_empty() {
+                return Ok(Watch::default());
+            }
+            expire(sql, now_ms)?;
+            sql.execute(
+                "UPDATE topic SET is_doubtful = 0 WHERE is_doubtful = 1 \
+                 AND EXISTS (SELECT 1 FROM subscription WHERE subscription.topic = topic.topic)",
+                &[],
+            )?;
+            if has_doubts(sql)? {
+                schedule_after(sql, now_ms)?;
+            }
+            let version = subscriptions::version(sql)?;
+            let rows = sql.query(
+                "SELECT topic FROM topic WHERE is_doubtful = 1 AND version < ? LIMIT ?",
+                &[
+                    Value::integer(self.updates.oldest().unwrap_or(version + 1))?,
+                    STEP_TOPICS.into(),
+                ],
+            )?;
+            let topics = rows.iter().map(|row| row.blob(0)).collect::<Result<_, _>>()?;
+            Ok(Watch { version, topics })
+        })
+    }
+
+    /// Forgets topics that their shard has ceased to watch, unless an update has added them since.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub fn released(&self, sql: &impl Sql, watch: &Watch, now_ms: u64) -> Result<(), SqlError> {
+        sql.transaction(|| {
+            for topic in &watch.topics {
+                let values = [Value::Blob(topic.clone()), Value::integer(watch.version)?];
+                sql.execute("DELETE FROM topic WHERE topic = ? AND version <= ?", &values)?;
+            }
+            match has_doubts(sql)? {
+                true => schedule(sql, now_ms + STEP_PAUSE_MS),
+                false => Ok(()),
+            }
+        })
+    }
+}
+
+fn expire(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
+    let statement = "SELECT id FROM recipient WHERE expires_ms <= ? LIMIT ?";
+    for row in sql.query(statement, &[Value::integer(now_ms)?, STEP_RECIPIENTS.into()])? {
+        if let Some(recipient) = Recipient::load(sql, &row.blob(0)?)? {
+            recipient.delete(sql, "expired", now_ms)?;
+        }
+    }
+    let rows = sql.query("SELECT min(expires_ms) FROM recipient", &[])?;
+    match rows.first().map_or(Ok(None), |row| row.optional_unsigned(0))? {
+        Some(expires_ms) if expires_ms <= now_ms => schedule(sql, now_ms + STEP_PAUSE_MS),
+        Some(expires_ms) => schedule_after(sql, expires_ms),
+        None => Ok(()),
+    }
+}
+
+fn has_doubts(sql: &impl Sql) -> Result<bool, SqlError> {
+    let rows = sql.query("SELECT 1 FROM topic WHERE is_doubtful = 1 LIMIT 1", &[])?;
+    Ok(!rows.is_empty())
+}
+
+/// Makes the chores run at the first full hour after `time_ms`, or earlier.
+pub(super) fn schedule_after(sql: &impl Sql, time_ms: u64) -> Result<(), SqlError> {
+    schedule(sql, (time_ms / HOUR_MS + 1) * HOUR_MS)
+}
+
+fn schedule(sql: &impl Sql, at_ms: u64) -> Result<(), SqlError> {
+    sql.execute(
+        "UPDATE state SET chores_ms = ?1 WHERE chores_ms IS NULL OR chores_ms > ?1",
+        &[Value::integer(at_ms)?],
+    )
+}

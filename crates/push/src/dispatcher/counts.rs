@@ -1,0 +1,40 @@
+//! The counters for the metrics. They are stored, because the Dispatcher loses its memory whenever it is idle.
+
+use conclave_sql::{Sql, SqlError, Value};
+
+use crate::target::Channel;
+
+/// What is counted. The labels are constants, so no caller's data can reach the metrics (PUSH-254).
+pub(super) enum Counted {
+    Recipients(&'static str),
+    Subscriptions(&'static str),
+    Deliveries(Channel, &'static str),
+}
+
+impl Counted {
+    pub(super) fn add(self, sql: &impl Sql, count: usize) -> Result<(), SqlError> {
+        if count == 0 {
+            return Ok(());
+        }
+        let name = match self {
+            Self::Recipients(action) => format!("recipients {action}"),
+            Self::Subscriptions(action) => format!("subscriptions {action}"),
+            Self::Deliveries(channel, outcome) => format!("deliveries {} {outcome}", channel.name()),
+        };
+        sql.execute(
+            "INSERT INTO counter (name, value) VALUES (?1, ?2) ON CONFLICT (name) DO UPDATE SET value = value + ?2",
+            &[name.into(), Value::integer(count as u64)?],
+        )
+    }
+}
+
+/// Every counter that has had an event. A name is a family and its labels, such as `deliveries http delivered`.
+///
+/// # Errors
+/// The database failed.
+pub fn counts(sql: &impl Sql) -> Result<Vec<(String, u64)>, SqlError> {
+    let rows = sql.query("SELECT name, value FROM counter", &[])?;
+    rows.iter()
+        .map(|row| Ok((row.text(0)?.to_owned(), row.unsigned(1)?)))
+        .collect()
+}

@@ -1,0 +1,135 @@
+//! Turns the envelopes that a shard hands over into one delivery for each subscriber (PUSH-257). Start at
+//! `Dispatcher::accept`.
+//!
+//! A push has no content, so one push can stand for many envelopes. A recipient that cannot keep up gets an *open*
+//! delivery for each topic, and later envelopes cause no work for it. No wake-up is lost, and no queue grows for ever.
+//! Browsers get only open deliveries.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use conclave_sql::{Row, Sql, SqlError, Value};
+
+use super::{Dispatcher, counts::Counted};
+use crate::{
+    calls::HandOver,
+    event::{Event, Judge, Subscriber, Verdict, is_welcome},
+    target::Channel,
+};
+
+/// The most deliveries that wait for one webhook, beside the open ones.
+pub const WAITING_MAX: u32 = 256;
+
+/// The `seq` of an open delivery.
+pub(super) const OPEN: u64 = 0;
+
+/// The subscribers of the topic `?1` that have no open delivery for it. `?2` is its kind byte.
+const SUBSCRIBERS: &str = "SELECT id, is_web, start, include_commits, epoch_base, keys, welcome_ms, \
+       (SELECT count(*) FROM (SELECT 1 FROM delivery WHERE delivery.recipient = recipient.id LIMIT ?3)) \
+     FROM subscription CROSS JOIN recipient ON recipient.id = subscription.recipient \
+     WHERE subscription.topic = ?1 AND NOT EXISTS (SELECT 1 FROM delivery WHERE delivery.recipient = recipient.id \
+       AND delivery.topic = CASE is_web WHEN 0 THEN ?1 ELSE ?2 END AND seq = 0)";
+
+impl Dispatcher {
+    /// Stores the deliveries for a shard's envelopes. Those of a repeated hand-over are ignored.
+    ///
+    /// # Errors
+    /// The database failed. The shard must keep the envelopes listed.
+    pub fn accept(&self, sql: &impl Sql, hand_over: &HandOver, now_ms: u64) -> Result<(), SqlError> {
+        let mut topics: BTreeMap<&[u8], Vec<&Event>> = BTreeMap::new();
+        for event in &hand_over.events {
+            topics.entry(&event.topic).or_default().push(event);
+        }
+        sql.transaction(|| {
+            let mut topics = topics.iter();
+            topics.try_for_each(|(topic, events)| accept_topic(sql, topic, events, now_ms))
+        })
+    }
+}
+
+fn accept_topic(sql: &impl Sql, topic: &[u8], events: &[&Event], now_ms: u64) -> Result<(), SqlError> {
+    let rows = sql.query("SELECT newest FROM topic WHERE topic = ?", &[topic.into()])?;
+    let (Some(row), Some(kind)) = (rows.first(), topic.get(..1)) else {
+        return Ok(());
+    };
+    // A topic's ids rise, and a shard always begins with the oldest that it lists. So all ids up to this one were seen.
+    let seen = row.unsigned(0)?;
+    let fresh = events.iter().filter(|event| event.sequence_id > seen);
+    let mut judges = Vec::from_iter(fresh.map(|event| Judge::new(event)));
+    let Some(last) = judges.last() else { return Ok(()) };
+    sql.execute(
+        "UPDATE topic SET newest = ? WHERE topic = ?",
+        &[Value::integer(last.event.sequence_id)?, topic.into()],
+    )?;
+    let mut suppressed = BTreeMap::new();
+    for row in sql.query(SUBSCRIBERS, &[topic.into(), kind.into(), WAITING_MAX.into()])? {
+        let (id, subscriber) = (row.blob(0)?, subscriber_of(&row)?);
+        let (topic, room, due_ms) = match subscriber.channel {
+            Channel::Webhook => (topic, u64::from(WAITING_MAX) - row.unsigned(7)?, now_ms),
+            Channel::WebPush if is_welcome(topic) => (kind, 0, now_ms.max(row.unsigned(6)?)),
+            Channel::WebPush => (kind, 0, now_ms),
+        };
+        let mut added = 0;
+        for judge in &mut judges {
+            match judge.verdict(&subscriber) {
+                Verdict::Skip => {}
+                Verdict::Suppress => *suppressed.entry(subscriber.channel).or_insert(0) += 1,
+                Verdict::Wake => {
+                    let seq = if added < room {
+                        judge.event.sequence_id
+                    } else {
+                        OPEN
+                    };
+                    insert(sql, &id, topic, seq, due_ms)?;
+                    added += 1;
+                    if seq == OPEN {
+                        break;
+                    }
+                }
+            }
+        }
+        if added > 0 {
+            reschedule(sql, &id)?;
+        }
+    }
+    let mut suppressed = suppressed.into_iter();
+    suppressed.try_for_each(|(channel, count)| Counted::Deliveries(channel, "suppressed").add(sql, count))
+}
+
+fn subscriber_of(row: &Row) -> Result<Subscriber, SqlError> {
+    Ok(Subscriber {
+        channel: Channel::of(row.unsigned(1)? != 0),
+        start: row.unsigned(2)?,
+        include_commits: row.unsigned(3)? != 0,
+        epoch_base: row.unsigned(4)?,
+        keys: row.blob(5)?,
+    })
+}
+
+/// Adds a delivery that has had no attempt.
+pub(super) fn insert(
+    sql: &impl Sql,
+    id: &Bytes,
+    topic: &[u8],
+    seq: u64,
+    due_ms: u64,
+) -> Result<(), SqlError> {
+    sql.execute(
+        "INSERT OR REPLACE INTO delivery (recipient, topic, seq, due_ms) VALUES (?, ?, ?, ?)",
+        &[
+            Value::Blob(id.clone()),
+            topic.into(),
+            Value::integer(seq)?,
+            Value::integer(due_ms)?,
+        ],
+    )
+}
+
+/// Computes when the recipient's next attempt is due. Call it after every change to its deliveries.
+pub(super) fn reschedule(sql: &impl Sql, id: &Bytes) -> Result<(), SqlError> {
+    sql.execute(
+        "UPDATE recipient SET due_ms = max(rest_ms, (SELECT min(due_ms) FROM delivery WHERE recipient = ?1)) \
+         WHERE id = ?1",
+        &[Value::Blob(id.clone())],
+    )
+}

@@ -1,0 +1,216 @@
+//! Registers, renews and deletes recipients. Start at `Dispatcher::register`.
+
+use bytes::Bytes;
+use conclave_crypto::Randomness;
+use conclave_grpc_web::Status;
+use conclave_proto::xmtp::backend::v1::{self as wire, RecipientState};
+use conclave_sql::{Sql, SqlError, Value};
+use p256::elliptic_curve::subtle::ConstantTimeEq as _;
+
+use super::{Dispatcher, Failure, chores, counts::Counted, exhausted, fan_out, secrets};
+use crate::{
+    calls::{Owner, Payer, Register},
+    target::Channel,
+};
+
+/// The most recipients of one account.
+pub const ACCOUNT_RECIPIENTS_MAX: u64 = 1_000;
+
+/// A stored recipient.
+pub(super) struct Recipient {
+    pub(super) id: Bytes,
+    pub(super) secret_hash: Bytes,
+    pub(super) account: String,
+    pub(super) channel: Channel,
+    pub(super) target: Bytes,
+    pub(super) topic_count: u64,
+}
+
+impl Recipient {
+    pub(super) fn load(sql: &impl Sql, id: &Bytes) -> Result<Option<Self>, SqlError> {
+        let statement =
+            "SELECT secret_hash, account, is_web, target, topic_count FROM recipient WHERE id = ?";
+        let rows = sql.query(statement, &[Value::Blob(id.clone())])?;
+        let Some(row) = rows.first() else { return Ok(None) };
+        Ok(Some(Self {
+            id: id.clone(),
+            secret_hash: row.blob(0)?,
+            account: row.text(1)?.to_owned(),
+            channel: Channel::of(row.unsigned(2)? != 0),
+            target: row.blob(3)?,
+            topic_count: row.unsigned(4)?,
+        }))
+    }
+
+    /// Loads the recipient, if there is one. Fails if it has another secret.
+    fn find(sql: &impl Sql, owner: &Owner) -> Result<Option<Self>, Failure> {
+        match Self::load(sql, &owner.id)? {
+            Some(found) if !bool::from(found.secret_hash.ct_eq(&owner.secret_hash)) => Err(Failure::Refused(
+                Status::permission_denied("the recipient has another secret"),
+            )),
+            found => Ok(found),
+        }
+    }
+
+    pub(super) fn of(sql: &impl Sql, owner: &Owner) -> Result<Self, Failure> {
+        Self::find(sql, owner)?
+            .ok_or_else(|| Failure::Refused(Status::not_found("there is no such recipient")))
+    }
+
+    pub(super) fn key(&self) -> Value {
+        Value::Blob(self.id.clone())
+    }
+
+    /// Deletes the recipient with all that it has. `action` is the reason, for the metrics.
+    pub(super) fn delete(&self, sql: &impl Sql, action: &'static str, now_ms: u64) -> Result<(), SqlError> {
+        for statement in [
+            "UPDATE topic SET is_doubtful = 1 WHERE topic IN (SELECT topic FROM subscription WHERE recipient = ?)",
+            "DELETE FROM subscription WHERE recipient = ?",
+            "DELETE FROM delivery WHERE recipient = ?",
+            "DELETE FROM recipient WHERE id = ?",
+        ] {
+            sql.execute(statement, &[self.key()])?;
+        }
+        sql.execute(
+            "UPDATE account SET recipients = recipients - 1, subscriptions = subscriptions - ? WHERE id = ?",
+            &[Value::integer(self.topic_count)?, self.account.as_str().into()],
+        )?;
+        sql.execute(
+            "DELETE FROM account WHERE id = ? AND recipients = 0",
+            &[self.account.as_str().into()],
+        )?;
+        chores::schedule_after(sql, now_ms)?;
+        Counted::Recipients(action).add(sql, 1)
+    }
+}
+
+impl Dispatcher {
+    /// Checks only that the caller owns a recipient.
+    ///
+    /// # Errors
+    /// NOT_FOUND or PERMISSION_DENIED (PUSH-253).
+    pub fn check(&self, sql: &impl Sql, owner: &Owner) -> Result<(), Failure> {
+        Recipient::of(sql, owner).map(drop)
+    }
+
+    /// Creates a recipient, or gives it another target. Renews it, and keeps its subscriptions (PUSH-255).
+    ///
+    /// # Errors
+    /// PERMISSION_DENIED for another secret, and RESOURCE_EXHAUSTED if the account or the database is full.
+    pub fn register(
+        &self,
+        sql: &impl Sql,
+        call: &Register,
+        now_ms: u64,
+        randomness: &mut dyn Randomness,
+    ) -> Result<RecipientState, Failure> {
+        let target = call.target.as_ref().and_then(|target| {
+            let route = self.settings.route(target.channel(), target.url()).ok()?;
+            Some((target.channel(), route.host, target.to_bytes()))
+        });
+        // The Worker has checked the target, but it may run with older or newer settings.
+        let (channel, host, target) = target
+            .ok_or_else(|| Failure::Refused(Status::unavailable("the settings for push are changing")))?;
+        let id = Value::Blob(call.owner.id.clone());
+        sql.transaction(|| {
+            let known = Recipient::find(sql, &call.owner)?;
+            let account = match &known {
+                Some(known) => known.account.clone(),
+                None => self.count_recipient(sql, &call.payer, randomness)?,
+            };
+            sql.execute(
+                "INSERT INTO recipient (id, account, secret_hash, is_web, host, target, expires_ms) \
+                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, 0) ON CONFLICT (id) DO UPDATE SET is_web = ?4, host = ?5, target = ?6",
+                &[
+                    id.clone(),
+                    account.into(),
+                    Value::Blob(call.owner.secret_hash.clone()),
+                    (channel == Channel::WebPush).into(),
+                    host.into(),
+                    target[..].into(),
+                ],
+            )?;
+            if let Some(known) = known.as_ref().filter(|known| known.target != target) {
+                // The channels keep their deliveries in different forms.
+                let statement = match known.channel == channel {
+                    true => "UPDATE delivery SET attempts = 0, misses = 0 WHERE recipient = ? AND attempts > 0",
+                    false => "DELETE FROM delivery WHERE recipient = ?",
+                };
+                sql.execute(statement, &[known.key()])?;
+                fan_out::reschedule(sql, &known.id)?;
+            }
+            Counted::Recipients("registered").add(sql, 1)?;
+            let topic_count = known.map_or(0, |known| known.topic_count);
+            Ok(self.renew(sql, id.clone(), topic_count, now_ms)?)
+        })
+    }
+
+    /// Deletes a recipient and its subscriptions (PUSH-207).
+    ///
+    /// # Errors
+    /// As [`Dispatcher::check`].
+    pub fn unregister(&self, sql: &impl Sql, owner: &Owner, now_ms: u64) -> Result<(), Failure> {
+        sql.transaction(|| Ok(Recipient::of(sql, owner)?.delete(sql, "unregistered", now_ms)?))
+    }
+
+    /// Stores the recipient's new expiry and number of topics.
+    pub(super) fn renew(
+        &self,
+        sql: &impl Sql,
+        id: Value,
+        topic_count: u64,
+        now_ms: u64,
+    ) -> Result<RecipientState, SqlError> {
+        let expires_ms = now_ms + u64::from(self.settings.recipient_ttl_seconds) * 1_000;
+        sql.execute(
+            "UPDATE recipient SET expires_ms = ?, topic_count = ? WHERE id = ?",
+            &[Value::integer(expires_ms)?, Value::integer(topic_count)?, id],
+        )?;
+        chores::schedule_after(sql, expires_ms)?;
+        Ok(RecipientState {
+            topic_count,
+            channel: wire::Channel::Http.into(),
+            expires_at_ns: i64::try_from(expires_ms.saturating_mul(1_000_000)).unwrap_or(i64::MAX),
+        })
+    }
+
+    /// The limit that applies to `payer` in place of `count`.
+    pub(super) fn limit(&self, count: u64, payer: &Payer) -> u64 {
+        match payer.is_exempt {
+            true => u64::MAX,
+            false => self.scale.count(count),
+        }
+    }
+
+    pub(super) fn check_capacity(&self, sql: &impl Sql) -> Result<(), Failure> {
+        match sql.size_bytes()? < self.capacity_bytes {
+            true => Ok(()),
+            false => Err(exhausted("the deployment's storage for push is full".to_owned())),
+        }
+    }
+
+    /// Counts a new recipient, and returns its account.
+    fn count_recipient(
+        &self,
+        sql: &impl Sql,
+        payer: &Payer,
+        randomness: &mut dyn Randomness,
+    ) -> Result<String, Failure> {
+        self.check_capacity(sql)?;
+        let account = secrets::account_id(sql, &payer.account, randomness)?;
+        let rows = sql.query(
+            "SELECT recipients FROM account WHERE id = ?",
+            &[account.as_str().into()],
+        )?;
+        let max = self.limit(ACCOUNT_RECIPIENTS_MAX, payer);
+        if rows.first().map_or(Ok(0), |row| row.unsigned(0))? >= max {
+            return Err(exhausted(format!("a caller may have {max} recipients")));
+        }
+        sql.execute(
+            "INSERT INTO account (id, recipients) VALUES (?, 1) \
+             ON CONFLICT (id) DO UPDATE SET recipients = recipients + 1",
+            &[account.as_str().into()],
+        )?;
+        Ok(account)
+    }
+}

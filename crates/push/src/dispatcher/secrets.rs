@@ -1,0 +1,54 @@
+//! The Dispatcher's two secrets. Each is drawn at its first use.
+
+use conclave_crypto::{Randomness, randomness::random_array};
+use conclave_proto::conclave::push::v1::GetKeyResponse;
+use conclave_sql::{Sql, SqlError};
+use hmac::Mac as _;
+use p256::ecdsa::SigningKey;
+
+use super::{Dispatcher, SALT_TABLE};
+use crate::{web_push, webhook::hmac};
+
+impl Dispatcher {
+    /// Answers GetKey.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub fn key(&self, sql: &impl Sql, randomness: &mut dyn Randomness) -> Result<GetKeyResponse, SqlError> {
+        let public_key = web_push::public_key(&vapid_key(sql, randomness)?).into();
+        Ok(GetKeyResponse { public_key })
+    }
+}
+
+/// Browsers bind their subscriptions to this key, so it never changes.
+pub(super) fn vapid_key(sql: &impl Sql, randomness: &mut dyn Randomness) -> Result<SigningKey, SqlError> {
+    let bytes = load_or_draw(sql, "vapid_key", || {
+        web_push::new_key(randomness).to_bytes().into()
+    })?;
+    SigningKey::from_slice(&bytes).map_err(|_| SqlError::Shape {
+        column: 0,
+        expected: "a key of P-256",
+        found: "other bytes",
+    })
+}
+
+/// The name under which a caller's account is stored.
+pub(super) fn account_id(
+    sql: &impl Sql,
+    account: &str,
+    randomness: &mut dyn Randomness,
+) -> Result<String, SqlError> {
+    let salt = load_or_draw(sql, SALT_TABLE, || random_array(randomness))?;
+    Ok(hex::encode(
+        &hmac(&salt, account.as_bytes()).finalize().into_bytes()[..12],
+    ))
+}
+
+fn load_or_draw(sql: &impl Sql, table: &str, draw: impl FnOnce() -> [u8; 32]) -> Result<[u8; 32], SqlError> {
+    if let Some(row) = sql.query(&format!("SELECT value FROM {table}"), &[])?.first() {
+        return row.array(0);
+    }
+    let value = draw();
+    sql.execute(&format!("INSERT INTO {table} VALUES (1, ?)"), &[value[..].into()])?;
+    Ok(value)
+}

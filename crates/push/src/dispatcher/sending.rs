@@ -1,0 +1,312 @@
+//! Chooses the next attempt, and records how it ended (PUSH-259). Start at `Dispatcher::begin_attempt`.
+//!
+//! A delivery stays stored until its last answer is. So a crash can repeat an attempt, and cannot lose one.
+
+use bytes::Bytes;
+use conclave_crypto::{Randomness, randomness::random_array};
+use conclave_sql::{Row, Sql, SqlError, Value};
+
+use super::{
+    Dispatcher,
+    counts::Counted,
+    fan_out::{self, OPEN},
+    recipients::Recipient,
+    secrets,
+    slots::Slot,
+};
+use crate::{
+    event::is_welcome,
+    target::{ATTEMPT_DEADLINE_MS, Answer, Channel, Post, Target},
+    webhook::Notification,
+};
+
+/// The wait before a delivery is tried again, in milliseconds.
+const RETRY_MS: u64 = 1_000;
+/// The least time between two pushes to a browser for Welcomes, in milliseconds. Any stranger can publish one.
+const WELCOME_REST_MS: u64 = 10 * 60 * 1_000;
+/// When the alarm looks for attempts that a crash has cut short, in milliseconds after they began.
+const WATCHDOG_MS: u64 = ATTEMPT_DEADLINE_MS as u64 + 5_000;
+
+/// The due recipient that is not busy, and whose account has waited longest.
+const NEXT_RECIPIENT: &str = "WITH busy AS (SELECT value FROM json_each(?2)) \
+     SELECT recipient.id, host FROM recipient INDEXED BY recipient_by_due \
+     CROSS JOIN account ON account.id = recipient.account \
+     WHERE due_ms <= ?1 AND host NOT IN busy AND recipient.account NOT IN busy \
+       AND recipient.account || ' ' || host NOT IN busy AND hex(recipient.id) NOT IN busy \
+     ORDER BY turn, due_ms LIMIT 1";
+
+const NEXT_DELIVERY: &str = "SELECT topic, seq, attempts, misses, \
+       (SELECT newest FROM topic WHERE topic.topic = delivery.topic) \
+     FROM delivery WHERE recipient = ? ORDER BY due_ms, seq LIMIT 1";
+
+/// An attempt that is under way. Pass it to [`Dispatcher::end_attempt`].
+pub struct Attempt {
+    /// As it was when the attempt began.
+    recipient: Recipient,
+    delivery: Delivery,
+    slot: Slot,
+}
+
+struct Delivery {
+    topic: Bytes,
+    seq: u64,
+    attempts: u64,
+    misses: u64,
+}
+
+impl Delivery {
+    /// Loads the recipient's next delivery. An open one is closed, so that a later envelope gets a push of its own.
+    fn next(sql: &impl Sql, recipient: &Recipient, now_ms: u64) -> Result<Option<Self>, SqlError> {
+        let rows = sql.query(NEXT_DELIVERY, &[recipient.key()])?;
+        let Some(row) = rows.first() else { return Ok(None) };
+        let mut delivery = Self {
+            topic: row.blob(0)?,
+            seq: row.unsigned(1)?,
+            attempts: row.unsigned(2)?,
+            misses: row.unsigned(3)?,
+        };
+        if delivery.seq == OPEN {
+            delivery.delete(sql, recipient)?;
+            // A browser's delivery has no topic. Its number only must not be that of an open one.
+            delivery.seq = row.optional_unsigned(4)?.unwrap_or(OPEN + 1);
+            fan_out::insert(sql, &recipient.id, &delivery.topic, delivery.seq, now_ms)?;
+        }
+        Ok(Some(delivery))
+    }
+
+    fn key(&self, recipient: &Recipient) -> Result<[Value; 3], SqlError> {
+        Ok([
+            recipient.key(),
+            Value::Blob(self.topic.clone()),
+            Value::integer(self.seq)?,
+        ])
+    }
+
+    fn delete(&self, sql: &impl Sql, recipient: &Recipient) -> Result<(), SqlError> {
+        let statement = "DELETE FROM delivery WHERE recipient = ? AND topic = ? AND seq = ?";
+        sql.execute(statement, &self.key(recipient)?)
+    }
+
+    fn retry(&self, sql: &impl Sql, recipient: &Recipient, due_ms: u64) -> Result<(), SqlError> {
+        let state = [
+            Value::integer(self.attempts)?,
+            Value::integer(self.misses)?,
+            Value::integer(due_ms)?,
+        ];
+        sql.execute(
+            "UPDATE delivery SET attempts = ?, misses = ?, due_ms = ? WHERE recipient = ? AND topic = ? AND seq = ?",
+            &[state, self.key(recipient)?].concat(),
+        )
+    }
+
+    /// Counts an answer. Returns how the delivery has ended, or `None` if it gets another attempt.
+    fn count(&mut self, answer: Answer, max_attempts: u32) -> Option<Ending> {
+        self.attempts += 1;
+        self.misses += u64::from(answer == Answer::Missing);
+        Some(match answer {
+            Answer::Delivered => Ending::Delivered,
+            Answer::Rejected => Ending::Rejected,
+            Answer::Mismatch => Ending::Mismatch,
+            Answer::Terminal => Ending::Dead,
+            Answer::Transient | Answer::Missing if self.attempts < max_attempts.into() => return None,
+            Answer::Missing if self.misses == self.attempts => Ending::Dead,
+            Answer::Transient | Answer::Missing => Ending::Failed,
+        })
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Ending {
+    Delivered,
+    Failed,
+    Rejected,
+    Mismatch,
+    Dead,
+}
+
+impl Ending {
+    fn add(self, sql: &impl Sql, channel: Channel, count: usize) -> Result<(), SqlError> {
+        let outcome = match self {
+            Self::Delivered => "delivered",
+            Self::Failed => "failed",
+            Self::Rejected => "rejected",
+            Self::Mismatch => "mismatch",
+            Self::Dead => "dead",
+        };
+        Counted::Deliveries(channel, outcome).add(sql, count)
+    }
+}
+
+impl Dispatcher {
+    /// Begins the next attempt that is due and has a free slot. Call it until it returns `None`.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub fn begin_attempt(
+        &self,
+        sql: &impl Sql,
+        now_ms: u64,
+        randomness: &mut dyn Randomness,
+    ) -> Result<Option<(Attempt, Post)>, SqlError> {
+        let Some(busy) = self.slots.borrow().busy() else {
+            return Ok(None);
+        };
+        let parameters = [
+            Value::integer(now_ms)?,
+            serde_json::Value::from(busy).to_string().into(),
+        ];
+        while let Some(row) = sql.query(NEXT_RECIPIENT, &parameters)?.first() {
+            if let Some(begun) = sql.transaction(|| self.begin_for(sql, row, now_ms, randomness))? {
+                self.slots.borrow_mut().take(begun.0.slot.clone());
+                return Ok(Some(begun));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Records the HTTP status of an attempt, or `None` for a timeout or a failed connection.
+    ///
+    /// # Errors
+    /// The database failed. The attempt will be made again.
+    pub fn end_attempt(
+        &self,
+        sql: &impl Sql,
+        attempt: Attempt,
+        status: Option<u16>,
+        now_ms: u64,
+    ) -> Result<(), SqlError> {
+        let Attempt {
+            recipient: then,
+            mut delivery,
+            slot,
+        } = attempt;
+        self.slots.borrow_mut().free(&slot);
+        let answer = then.channel.answer(status);
+        sql.transaction(|| {
+            let Some(recipient) = Recipient::load(sql, &then.id)? else {
+                return Ok(());
+            };
+            // An old target's failure says nothing about the new one, which gets the delivery next (PUSH-234).
+            let is_same = recipient.target == then.target && recipient.secret_hash == then.secret_hash;
+            if !is_same && answer != Answer::Delivered {
+                return Ok(());
+            }
+            match delivery.count(answer, self.settings.max_attempts) {
+                None => delivery.retry(sql, &recipient, now_ms + RETRY_MS)?,
+                Some(ending) => {
+                    ending.add(sql, then.channel, 1)?;
+                    if ending == Ending::Dead {
+                        return recipient.delete(sql, "dead", now_ms);
+                    }
+                    delivery.delete(sql, &recipient)?;
+                }
+            }
+            rest(sql, &recipient, now_ms)
+        })
+    }
+
+    /// When the alarm must fire next. Call it after [`Dispatcher::begin_attempt`] has returned `None` for `now_ms`.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub fn next_alarm_ms(&self, sql: &impl Sql, now_ms: u64) -> Result<Option<u64>, SqlError> {
+        let statement = "SELECT chores_ms, (SELECT min(due_ms) FROM recipient WHERE due_ms > ?) FROM state";
+        let rows = sql.query(statement, &[Value::integer(now_ms)?])?;
+        let Some(row) = rows.first() else { return Ok(None) };
+        let watchdog_ms = (!self.slots.borrow().is_idle()).then_some(now_ms + WATCHDOG_MS);
+        let times = [row.optional_unsigned(0)?, row.optional_unsigned(1)?, watchdog_ms];
+        Ok(times.into_iter().flatten().min())
+    }
+
+    /// Begins an attempt for a row of `NEXT_RECIPIENT`. If it returns `None`, the recipient is no longer due.
+    fn begin_for(
+        &self,
+        sql: &impl Sql,
+        row: &Row,
+        now_ms: u64,
+        randomness: &mut dyn Randomness,
+    ) -> Result<Option<(Attempt, Post)>, SqlError> {
+        let Some(recipient) = Recipient::load(sql, &row.blob(0)?)? else {
+            return Ok(None);
+        };
+        let Some(delivery) = Delivery::next(sql, &recipient, now_ms)? else {
+            return fan_out::reschedule(sql, &recipient.id).map(|()| None);
+        };
+        let Some(post) = self.post(sql, &recipient, &delivery, now_ms, randomness)? else {
+            let dropped = sql.query(
+                "DELETE FROM delivery WHERE recipient = ? RETURNING 1",
+                &[recipient.key()],
+            )?;
+            Ending::Rejected.add(sql, recipient.channel, dropped.len())?;
+            return fan_out::reschedule(sql, &recipient.id).map(|()| None);
+        };
+        if recipient.channel == Channel::WebPush {
+            // Stored before the push leaves, so that a crash does not shorten the pauses.
+            rest(sql, &recipient, now_ms)?;
+            if is_welcome(&delivery.topic) {
+                let values = [Value::integer(now_ms + WELCOME_REST_MS)?, recipient.key()];
+                sql.execute("UPDATE recipient SET welcome_ms = ? WHERE id = ?", &values)?;
+            }
+        }
+        let turn = self.slots.borrow_mut().next_turn(now_ms);
+        sql.execute(
+            "UPDATE account SET turn = ? WHERE id = ?",
+            &[Value::integer(turn)?, recipient.account.as_str().into()],
+        )?;
+        let slot = Slot {
+            recipient: hex::encode_upper(&recipient.id),
+            account: recipient.account.clone(),
+            host: row.text(1)?.to_owned(),
+        };
+        let attempt = Attempt {
+            recipient,
+            delivery,
+            slot,
+        };
+        Ok(Some((attempt, post)))
+    }
+
+    /// Builds the request. `None` if the settings no longer allow the target (PUSH-256).
+    fn post(
+        &self,
+        sql: &impl Sql,
+        recipient: &Recipient,
+        delivery: &Delivery,
+        now_ms: u64,
+        randomness: &mut dyn Randomness,
+    ) -> Result<Option<Post>, SqlError> {
+        let allowed = Target::from_bytes(&recipient.target)
+            .and_then(|target| Some((self.settings.route(target.channel(), target.url()).ok()?, target)));
+        Ok(match allowed {
+            None => None,
+            Some((route, Target::Webhook(webhook))) => {
+                let notification = Notification {
+                    recipient_id: &recipient.id,
+                    topic: &delivery.topic,
+                    sequence_id: delivery.seq,
+                };
+                let id = hex::encode(random_array::<16>(randomness));
+                Some(webhook.post(&notification, id, now_ms, route.is_local))
+            }
+            Some((route, Target::WebPush(browser))) => {
+                let vapid = secrets::vapid_key(sql, randomness)?;
+                browser.post(
+                    &route,
+                    (&vapid, self.settings.contact.as_deref()),
+                    now_ms,
+                    randomness,
+                )
+            }
+        })
+    }
+}
+
+/// Begins the recipient's pause. Even a pause of 0 puts it behind its account's other recipients.
+fn rest(sql: &impl Sql, recipient: &Recipient, now_ms: u64) -> Result<(), SqlError> {
+    let values = [
+        Value::integer(now_ms + recipient.channel.rest_ms())?,
+        recipient.key(),
+    ];
+    sql.execute("UPDATE recipient SET rest_ms = ? WHERE id = ?", &values)?;
+    fan_out::reschedule(sql, &recipient.id)
+}

@@ -1,0 +1,238 @@
+//! Runs UpdateSubscriptions in two transactions. Between them, the caller asks the shards to watch the added topics.
+//! Start at `Dispatcher::begin_update`.
+//!
+//! The first transaction changes nothing that a client can see. It only lists the topics as doubtful, so that the chores
+//! release them again if the update never ends.
+
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+    rc::Rc,
+};
+
+use bytes::Bytes;
+use conclave_grpc_web::Status;
+use conclave_proto::xmtp::backend::v1::{RecipientState, Subscription};
+use conclave_sql::{INTEGER_MAX, Sql, SqlError, Value};
+
+use super::{Dispatcher, Failure, chores, counts::Counted, exhausted, fan_out, recipients::Recipient};
+use crate::calls::{Update, Watch};
+
+/// The most recipients of one account that subscribe to one topic. It limits the work that one envelope causes.
+pub const ACCOUNT_SUBSCRIBERS_MAX: u64 = 64;
+/// The most subscriptions of one account, unless one recipient may have more.
+const ACCOUNT_SUBSCRIPTIONS_MAX: u32 = 100_000;
+
+/// The versions of the updates that are between their two transactions.
+#[derive(Clone, Debug, Default)]
+pub(super) struct RunningUpdates(Rc<RefCell<BTreeSet<u64>>>);
+
+impl RunningUpdates {
+    pub(super) fn oldest(&self) -> Option<u64> {
+        self.0.borrow().first().copied()
+    }
+}
+
+/// An update that waits for the shards. While it exists, the chores leave its topics alone.
+#[derive(Debug)]
+pub struct RunningUpdate {
+    watch: Watch,
+    all: RunningUpdates,
+}
+
+impl RunningUpdate {
+    /// The topics that their shards must watch before the update can end.
+    #[must_use]
+    pub const fn watch(&self) -> &Watch {
+        &self.watch
+    }
+}
+
+impl Drop for RunningUpdate {
+    fn drop(&mut self) {
+        self.all.0.borrow_mut().remove(&self.watch.version);
+    }
+}
+
+/// What an update would change.
+struct Plan<'a> {
+    recipient: Recipient,
+    added: usize,
+    /// The removes that are stored.
+    removed: Vec<&'a Bytes>,
+}
+
+impl Plan<'_> {
+    fn after(&self, count: u64) -> u64 {
+        (count + self.added as u64).saturating_sub(self.removed.len() as u64)
+    }
+}
+
+impl Dispatcher {
+    /// Checks an update. A topic that is stored already is watched again too, which mends a shard that has lost it.
+    ///
+    /// # Errors
+    /// NOT_FOUND, PERMISSION_DENIED, or RESOURCE_EXHAUSTED at a limit (PUSH-217).
+    pub fn begin_update(
+        &self,
+        sql: &impl Sql,
+        update: &Update,
+        now_ms: u64,
+    ) -> Result<RunningUpdate, Failure> {
+        let topics = Vec::from_iter(update.changes.adds.iter().map(|add| add.topic.clone()));
+        let version = sql.transaction(|| {
+            self.plan(sql, update)?;
+            sql.execute("UPDATE state SET version = version + 1", &[])?;
+            let version = version(sql)?;
+            for topic in &topics {
+                sql.execute(
+                    "INSERT INTO topic (topic, version, is_doubtful) VALUES (?1, ?2, 1) \
+                     ON CONFLICT (topic) DO UPDATE SET version = ?2",
+                    &[Value::Blob(topic.clone()), Value::integer(version)?],
+                )?;
+            }
+            if !topics.is_empty() {
+                chores::schedule_after(sql, now_ms)?;
+            }
+            Ok::<_, Failure>(version)
+        })?;
+        self.updates.0.borrow_mut().insert(version);
+        Ok(RunningUpdate {
+            watch: Watch { version, topics },
+            all: self.updates.clone(),
+        })
+    }
+
+    /// Applies the whole update, and renews the recipient. A new subscription starts at its topic's entry in `heads`; a
+    /// stored one keeps its start (PUSH-216).
+    ///
+    /// # Errors
+    /// As [`Dispatcher::begin_update`], because other requests may have come in between.
+    pub fn end_update(
+        &self,
+        sql: &impl Sql,
+        (update, _running): (&Update, RunningUpdate),
+        heads: &BTreeMap<Bytes, u64>,
+        now_ms: u64,
+    ) -> Result<RecipientState, Failure> {
+        sql.transaction(|| {
+            let plan = self.plan(sql, update)?;
+            let recipient = &plan.recipient;
+            for add in &update.changes.adds {
+                let no_head = || Failure::Refused(Status::internal("a shard gave no head for a topic"));
+                store(sql, recipient, add, *heads.get(&add.topic).ok_or_else(no_head)?)?;
+            }
+            for topic in &plan.removed {
+                let key = [Value::Blob(Bytes::clone(topic)), recipient.key()];
+                sql.execute("DELETE FROM subscription WHERE topic = ? AND recipient = ?", &key)?;
+                sql.execute("DELETE FROM delivery WHERE topic = ? AND recipient = ?", &key)?;
+                sql.execute("UPDATE topic SET is_doubtful = 1 WHERE topic = ?", &key[..1])?;
+            }
+            if !plan.removed.is_empty() {
+                chores::schedule_after(sql, now_ms)?;
+                fan_out::reschedule(sql, &recipient.id)?;
+            }
+            let of_account = plan.after(subscriptions_of(sql, &recipient.account)?);
+            sql.execute(
+                "UPDATE account SET subscriptions = ? WHERE id = ?",
+                &[Value::integer(of_account)?, recipient.account.as_str().into()],
+            )?;
+            Counted::Subscriptions("added").add(sql, plan.added)?;
+            Counted::Subscriptions("removed").add(sql, plan.removed.len())?;
+            Ok(self.renew(sql, recipient.key(), plan.after(recipient.topic_count), now_ms)?)
+        })
+    }
+
+    fn plan<'a>(&self, sql: &impl Sql, update: &'a Update) -> Result<Plan<'a>, Failure> {
+        let recipient = Recipient::of(sql, &update.owner)?;
+        let is_stored = |topic: &Bytes| {
+            let statement = "SELECT 1 FROM subscription WHERE topic = ? AND recipient = ?";
+            let rows = sql.query(statement, &[Value::Blob(topic.clone()), recipient.key()]);
+            rows.map(|rows| !rows.is_empty())
+        };
+        let (mut added, mut removed) = (0, Vec::new());
+        for (index, add) in update.changes.adds.iter().enumerate() {
+            if !is_stored(&add.topic)? {
+                added += 1;
+                let max = self.limit(ACCOUNT_SUBSCRIBERS_MAX, &update.payer);
+                if subscribers_of(sql, &add.topic, &recipient.account)? >= max {
+                    return Err(exhausted(format!(
+                        "adds[{index}]: a caller may have {max} recipients on one topic"
+                    )));
+                }
+            }
+        }
+        for topic in &update.changes.removes {
+            if is_stored(topic)? {
+                removed.push(topic);
+            }
+        }
+        let plan = Plan {
+            recipient,
+            added,
+            removed,
+        };
+        // A recipient above a lowered limit can still renew, and shrink.
+        if plan.added > 0 {
+            self.check_room(sql, &plan, update)?;
+        }
+        Ok(plan)
+    }
+
+    fn check_room(&self, sql: &impl Sql, plan: &Plan, update: &Update) -> Result<(), Failure> {
+        let max = self.settings.max_topics;
+        if plan.after(plan.recipient.topic_count) > max.into() {
+            return Err(exhausted(format!("a recipient may have {max} topics")));
+        }
+        let max = self.limit(ACCOUNT_SUBSCRIPTIONS_MAX.max(max).into(), &update.payer);
+        if plan.after(subscriptions_of(sql, &plan.recipient.account)?) > max {
+            return Err(exhausted(format!("a caller may have {max} subscriptions")));
+        }
+        self.check_capacity(sql)
+    }
+}
+
+fn store(sql: &impl Sql, recipient: &Recipient, add: &Subscription, start: u64) -> Result<(), SqlError> {
+    // No envelope will ever be in an epoch beyond the integers that SQL takes.
+    let base = match add.hmac_keys.is_empty() {
+        true => 0,
+        false => add.hmac_epoch_base.min(INTEGER_MAX),
+    };
+    sql.execute(
+        "INSERT INTO subscription (topic, recipient, start, include_commits, epoch_base, keys) \
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6) \
+         ON CONFLICT (topic, recipient) DO UPDATE SET include_commits = ?4, epoch_base = ?5, keys = ?6",
+        &[
+            Value::Blob(add.topic.clone()),
+            recipient.key(),
+            Value::integer(start)?,
+            add.include_commits.into(),
+            Value::integer(base)?,
+            add.hmac_keys.concat().into(),
+        ],
+    )
+}
+
+/// The version of the latest update.
+pub(super) fn version(sql: &impl Sql) -> Result<u64, SqlError> {
+    number(sql, "SELECT version FROM state", &[])
+}
+
+fn subscriptions_of(sql: &impl Sql, account: &str) -> Result<u64, SqlError> {
+    number(
+        sql,
+        "SELECT subscriptions FROM account WHERE id = ?",
+        &[account.into()],
+    )
+}
+
+fn subscribers_of(sql: &impl Sql, topic: &Bytes, account: &str) -> Result<u64, SqlError> {
+    let statement = "SELECT count(*) FROM subscription CROSS JOIN recipient ON recipient.id = subscription.recipient \
+         WHERE topic = ? AND account = ?";
+    number(sql, statement, &[Value::Blob(topic.clone()), account.into()])
+}
+
+fn number(sql: &impl Sql, statement: &str, parameters: &[Value]) -> Result<u64, SqlError> {
+    let rows = sql.query(statement, parameters)?;
+    rows.first().map_or(Ok(0), |row| row.unsigned(0))
+}

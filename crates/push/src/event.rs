@@ -1,0 +1,198 @@
+//! Decides which envelopes are eligible for a push (PUSH-219), and which subscribers each one wakes (PUSH-230).
+
+use bytes::Bytes;
+use conclave_envelope::TopicKind;
+use conclave_proto::{
+    conclave::internal::v1::{NewEnvelope, store_response::Receipt},
+    xmtp::backend::v1::{ClientEnvelope, GroupMessage, client_envelope::Payload},
+};
+use hmac::Mac as _;
+use prost::Message;
+
+use crate::{target::Channel, webhook::hmac};
+
+pub(crate) const HMAC_KEY_BYTES: usize = 42;
+pub(crate) const HMAC_KEYS_MAX: usize = 3;
+const SENDER_HMAC_BYTES: usize = 32;
+/// A sender changes its key every 30 days.
+const EPOCH_NS: u64 = 2_592_000 * 1_000_000_000;
+/// The most data that is hashed for one envelope. Its other subscribers are woken unchecked.
+const HASHED_BYTES_MAX: usize = 16 << 20;
+
+/// An eligible envelope.
+#[derive(Clone, PartialEq, Message)]
+pub struct Event {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub(crate) topic: Bytes,
+    #[prost(uint64, tag = "2")]
+    pub(crate) sequence_id: u64,
+    #[prost(uint64, tag = "3")]
+    server_ns: u64,
+    #[prost(bool, tag = "4")]
+    is_commit_or_proposal: bool,
+    /// Empty unless the envelope has one of the right length.
+    #[prost(bytes = "bytes", tag = "5")]
+    sender_hmac: Bytes,
+    /// What `sender_hmac` covers. A shard adds it for the hand-over, and does not store it twice.
+    #[prost(bytes = "bytes", tag = "6")]
+    data: Bytes,
+}
+
+impl Event {
+    /// The event of a stored envelope, or `None` if it is not eligible.
+    #[must_use]
+    pub fn of(envelope: &NewEnvelope, receipt: &Receipt) -> Option<Self> {
+        let sender_hmac = match TopicKind::from_byte(*envelope.topic.first()?)? {
+            TopicKind::Welcome => None,
+            TopicKind::GroupMessage => {
+                let message = group_message(envelope.body.clone())?;
+                if !message.should_push && !envelope.is_commit_or_proposal {
+                    return None;
+                }
+                Some(message.sender_hmac).filter(|hmac| hmac.len() == SENDER_HMAC_BYTES)
+            }
+            _ => return None,
+        };
+        Some(Self {
+            topic: envelope.topic.clone(),
+            sequence_id: receipt.sequence_id,
+            server_ns: receipt.server_ns,
+            is_commit_or_proposal: envelope.is_commit_or_proposal,
+            sender_hmac: sender_hmac.unwrap_or_default(),
+            data: Bytes::new(),
+        })
+    }
+
+    /// Whether the Dispatcher needs the envelope's body to recognise its sender.
+    #[must_use]
+    pub fn needs_body(&self) -> bool {
+        !self.sender_hmac.is_empty()
+    }
+
+    /// Adds the stored body. Without it, the sender is woken like everybody else.
+    pub fn add_body(&mut self, body: Bytes) {
+        self.data = group_message(body).unwrap_or_default().data;
+    }
+}
+
+fn group_message(body: Bytes) -> Option<GroupMessage> {
+    match ClientEnvelope::decode(body).ok()?.payload? {
+        Payload::GroupMessage(message) => Some(message),
+        _ => None,
+    }
+}
+
+pub(crate) fn is_welcome(topic: &[u8]) -> bool {
+    topic.first() == Some(&(TopicKind::Welcome as u8))
+}
+
+/// One stored subscription.
+pub(crate) struct Subscriber {
+    pub(crate) channel: Channel,
+    /// Only envelopes above this id count (PUSH-216).
+    pub(crate) start: u64,
+    pub(crate) include_commits: bool,
+    pub(crate) epoch_base: u64,
+    /// The keys of the epochs from `epoch_base` on, joined.
+    pub(crate) keys: Bytes,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    Wake,
+    /// The subscriber has sent the envelope.
+    Suppress,
+    Skip,
+}
+
+/// Judges the subscribers of one event, within its budget for hashing.
+pub(crate) struct Judge<'a> {
+    pub(crate) event: &'a Event,
+    hashed_bytes: usize,
+}
+
+impl<'a> Judge<'a> {
+    pub(crate) const fn new(event: &'a Event) -> Self {
+        Self {
+            event,
+            hashed_bytes: 0,
+        }
+    }
+
+    pub(crate) fn verdict(&mut self, subscriber: &Subscriber) -> Verdict {
+        let event = self.event;
+        // A message without its sender's mark is for programs. A browser would have to show a notification for it.
+        let is_for_programs = !is_welcome(&event.topic) && event.sender_hmac.is_empty();
+        if event.sequence_id <= subscriber.start
+            || (event.is_commit_or_proposal && !subscriber.include_commits)
+            || (is_for_programs && subscriber.channel == Channel::WebPush)
+        {
+            return Verdict::Skip;
+        }
+        match self.is_sender(subscriber) {
+            Some(true) => Verdict::Suppress,
+            _ => Verdict::Wake,
+        }
+    }
+
+    /// `None` if that cannot be checked.
+    fn is_sender(&mut self, subscriber: &Subscriber) -> Option<bool> {
+        let event = Some(self.event).filter(|event| !event.data.is_empty())?;
+        let index = (event.server_ns / EPOCH_NS).checked_sub(subscriber.epoch_base)?;
+        let key = subscriber
+            .keys
+            .chunks(HMAC_KEY_BYTES)
+            .nth(index.try_into().ok()?)?;
+        self.hashed_bytes =
+            Some(self.hashed_bytes + event.data.len()).filter(|sum| *sum <= HASHED_BYTES_MAX)?;
+        Some(hmac(key, &event.data).verify_slice(&event.sender_hmac).is_ok())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const KEY: [u8; HMAC_KEY_BYTES] = [9; HMAC_KEY_BYTES];
+
+    fn sent_in(epoch: u64, data: Vec<u8>) -> Event {
+        Event {
+            topic: vec![0; 17].into(),
+            sequence_id: 1,
+            server_ns: epoch * EPOCH_NS,
+            is_commit_or_proposal: false,
+            sender_hmac: hmac(&KEY, &data).finalize().into_bytes().to_vec().into(),
+            data: data.into(),
+        }
+    }
+
+    fn with_key_of_epoch_6() -> Subscriber {
+        Subscriber {
+            channel: Channel::Webhook,
+            start: 0,
+            include_commits: false,
+            epoch_base: 5,
+            keys: [[1; HMAC_KEY_BYTES], KEY].concat().into(),
+        }
+    }
+
+    // PUSH-230
+    #[test]
+    fn only_the_key_of_the_envelopes_epoch_suppresses() {
+        let verdicts =
+            [4, 5, 6, 7].map(|epoch| Judge::new(&sent_in(epoch, vec![1])).verdict(&with_key_of_epoch_6()));
+        assert_eq!(
+            verdicts,
+            [Verdict::Wake, Verdict::Wake, Verdict::Suppress, Verdict::Wake]
+        );
+    }
+
+    // PUSH-230
+    #[test]
+    fn subscribers_beyond_the_budget_for_hashing_are_woken() {
+        let event = sent_in(6, vec![1; HASHED_BYTES_MAX / 2]);
+        let mut judge = Judge::new(&event);
+        let verdicts = [(); 3].map(|()| judge.verdict(&with_key_of_epoch_6()));
+        assert_eq!(verdicts, [Verdict::Suppress, Verdict::Suppress, Verdict::Wake]);
+    }
+}

@@ -1,0 +1,177 @@
+//! The checks of the notification RPCs that need no storage (PUSH-253). They run in the Worker.
+//!
+//! A request that names an unknown recipient or has the wrong secret must fail for that reason, whatever else is wrong
+//! with it. So each parser returns the [`Owner`] beside the verdict on the rest. No status quotes a request (PUSH-254).
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use conclave_envelope::{Editions, Topic, TopicKind, request::wire::Entries};
+use conclave_grpc_web::Status;
+use conclave_proto::{
+    conclave::push::v1 as web,
+    xmtp::backend::v1::{self as wire, register_request::Delivery},
+};
+use prost::Message;
+use sha2::{Digest as _, Sha256};
+
+use crate::{
+    PushSettings,
+    calls::{Changes, Owner},
+    event::{HMAC_KEY_BYTES, HMAC_KEYS_MAX},
+    target::Target,
+    web_push::{self, WebPush},
+    webhook::Webhook,
+};
+
+/// The length of a recipient's id and of its secret, in bytes.
+const RECIPIENT_BYTES: usize = 32;
+/// The most adds and removes of one update, together (PUSH-264).
+pub const CHANGES_MAX: usize = 1_000;
+
+/// `UpdateSubscriptionsRequest.adds` and `removes`, and `Subscription.hmac_keys`.
+const ADDS_FIELD: u32 = 3;
+const REMOVES_FIELD: u32 = 4;
+const KEYS_FIELD: u32 = 3;
+
+/// A request with a well-formed id and secret.
+#[derive(Debug)]
+pub struct Parsed<T> {
+    /// The recipient.
+    pub owner: Owner,
+    /// The rest of the request, or the status for a caller who owns the recipient.
+    pub content: Result<T, Status>,
+}
+
+/// Parses `NotificationService.Register`. Only the HTTPS channel can be configured (PUSH-210).
+///
+/// # Errors
+/// INVALID_ARGUMENT if the request does not decode, or its id or secret has the wrong length.
+pub fn register(message: Bytes, settings: &PushSettings) -> Result<Parsed<Target>, Status> {
+    let request: wire::RegisterRequest = decode(message)?;
+    let owner = owner(request.recipient_id, &request.recipient_secret)?;
+    let content = match request.delivery {
+        Some(Delivery::Http(delivery)) => Webhook::parse(delivery, settings).map(Target::Webhook),
+        _ => Err(Status::failed_precondition(
+            "this deployment has no channel but HTTPS: it delivers to neither APNs nor FCM",
+        )),
+    };
+    Ok(Parsed { owner, content })
+}
+
+/// Parses `WebPushService.Register`.
+///
+/// # Errors
+/// As [`register`].
+pub fn register_web(message: Bytes, settings: &PushSettings) -> Result<Parsed<Target>, Status> {
+    let request: web::RegisterRequest = decode(message)?;
+    let owner = owner(request.recipient_id.clone(), &request.recipient_secret)?;
+    let content = WebPush::parse(request, settings).map(Target::WebPush);
+    Ok(Parsed { owner, content })
+}
+
+/// Checks `WebPushService.GetKey`.
+///
+/// # Errors
+/// INVALID_ARGUMENT if the request does not decode, and FAILED_PRECONDITION if Web Push is off.
+pub fn get_key(message: Bytes, settings: &PushSettings) -> Result<(), Status> {
+    decode::<web::GetKeyRequest>(message)?;
+    web_push::check_enabled(settings)
+}
+
+/// Parses `Unregister`.
+///
+/// # Errors
+/// As [`register`].
+pub fn unregister(message: Bytes) -> Result<Owner, Status> {
+    let request: wire::UnregisterRequest = decode(message)?;
+    owner(request.recipient_id, &request.recipient_secret)
+}
+
+/// Decodes `UpdateSubscriptions`. Its entries are counted first, because they are far larger once decoded (PUSH-264).
+///
+/// # Errors
+/// INVALID_ARGUMENT if the request does not decode, or has too many changes or keys.
+pub fn decode_update(message: Bytes) -> Result<wire::UpdateSubscriptionsRequest, Status> {
+    let entries = |field| Entries::new(message.clone(), field).flatten();
+    let mut changes = entries(ADDS_FIELD).chain(entries(REMOVES_FIELD));
+    let mut keys = entries(ADDS_FIELD).flat_map(|add| Entries::new(add, KEYS_FIELD));
+    let keys_max = CHANGES_MAX * HMAC_KEYS_MAX;
+    if changes.nth(CHANGES_MAX).is_some() || keys.nth(keys_max).is_some() {
+        return Err(Status::invalid_argument(format!(
+            "an update has at most {CHANGES_MAX} adds and removes together, and {keys_max} keys"
+        )));
+    }
+    decode(message)
+}
+
+/// Parses a decoded `UpdateSubscriptions` (PUSH-215).
+///
+/// # Errors
+/// INVALID_ARGUMENT if the id or secret has the wrong length.
+pub fn update(
+    request: wire::UpdateSubscriptionsRequest,
+    editions: Editions,
+) -> Result<Parsed<Changes>, Status> {
+    let owner = owner(request.recipient_id, &request.recipient_secret)?;
+    let changes = Changes {
+        adds: request.adds,
+        removes: request.removes,
+    };
+    let content = check_changes(&changes, editions).map(|()| changes);
+    Ok(Parsed { owner, content })
+}
+
+fn check_changes(changes: &Changes, editions: Editions) -> Result<(), Status> {
+    let mut seen = BTreeSet::new();
+    let mut check_topic = |topic: &Bytes| {
+        let topic = wire::Topic { topic: topic.clone() };
+        let topic = Topic::from_wire(Some(&topic), editions).map_err(|error| error.to_string())?;
+        if !matches!(topic.kind(), TopicKind::GroupMessage | TopicKind::Welcome) {
+            return Err("only topics of group messages and Welcomes have pushes".to_owned());
+        }
+        match seen.insert(topic) {
+            true => Ok(()),
+            false => Err("the topic is named twice".to_owned()),
+        }
+    };
+    for (index, add) in changes.adds.iter().enumerate() {
+        check_topic(&add.topic)
+            .and_then(|()| check_keys(add))
+            .map_err(|reason| Status::invalid_argument(format!("adds[{index}]: {reason}")))?;
+    }
+    for (index, topic) in changes.removes.iter().enumerate() {
+        check_topic(topic)
+            .map_err(|reason| Status::invalid_argument(format!("removes[{index}]: {reason}")))?;
+    }
+    Ok(())
+}
+
+fn check_keys(add: &wire::Subscription) -> Result<(), String> {
+    if add.hmac_epoch_base < 0 {
+        return Err("hmac_epoch_base is negative".to_owned());
+    }
+    if add.hmac_keys.len() > HMAC_KEYS_MAX || add.hmac_keys.iter().any(|key| key.len() != HMAC_KEY_BYTES) {
+        return Err(format!(
+            "hmac_keys must be at most {HMAC_KEYS_MAX} keys of {HMAC_KEY_BYTES} bytes"
+        ));
+    }
+    Ok(())
+}
+
+fn owner(id: Bytes, secret: &[u8]) -> Result<Owner, Status> {
+    for (name, length) in [("recipient_id", id.len()), ("recipient_secret", secret.len())] {
+        if length != RECIPIENT_BYTES {
+            return Err(Status::invalid_argument(format!(
+                "{name} has {length} bytes, not {RECIPIENT_BYTES}"
+            )));
+        }
+    }
+    let secret_hash = Sha256::digest(secret).to_vec().into();
+    Ok(Owner { id, secret_hash })
+}
+
+fn decode<T: Message + Default>(message: Bytes) -> Result<T, Status> {
+    T::decode(message)
+        .map_err(|error| Status::invalid_argument(format!("the request does not decode: {error}")))
+}

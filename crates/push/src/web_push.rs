@@ -1,0 +1,211 @@
+//! The channel for browsers: Web Push (RFC 8030), its encryption (RFC 8291) and the sender's proof (RFC 8292).
+//!
+//! Every push to a recipient has the same plaintext, a declarative notification. It names no topic.
+
+use aes_gcm::{Aes128Gcm, KeyInit as _, aead::Aead as _};
+use bytes::Bytes;
+use conclave_crypto::{Randomness, base64url, randomness::random_array};
+use conclave_grpc_web::Status;
+use conclave_proto::conclave::push::v1::RegisterRequest;
+use hkdf::Hkdf;
+use p256::{
+    PublicKey,
+    ecdsa::{Signature, SigningKey, signature::Signer as _},
+    elliptic_curve::point::AffineCoordinates as _,
+};
+use serde_json::json;
+use sha2::Sha256;
+
+use crate::{
+    PushSettings,
+    address::Origin,
+    settings::Route,
+    target::{Channel, Post},
+};
+
+/// An uncompressed point of P-256.
+const PUBLIC_KEY_BYTES: usize = 65;
+const AUTH_BYTES: usize = 16;
+const TITLE_BYTES_MAX: usize = 256;
+/// Every push service takes a body of one record of this size (RFC 8291, section 4).
+const RECORD_BYTES: u32 = 4_096;
+const PLAINTEXT_BYTES_MAX: usize = 3_993;
+/// How long the service keeps a push for a browser that is not running, in seconds. Google allows no more.
+const TTL_SECONDS: u32 = 28 * 86_400;
+/// How long the sender's proof is valid, in seconds. RFC 8292 allows a day.
+const PROOF_SECONDS: u64 = 12 * 3_600;
+
+/// A browser's subscription, and the notification that it gets.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct WebPush {
+    #[prost(string, tag = "1")]
+    endpoint: String,
+    #[prost(bytes = "bytes", tag = "2")]
+    p256dh: Bytes,
+    #[prost(bytes = "bytes", tag = "3")]
+    auth: Bytes,
+    #[prost(string, tag = "4")]
+    plaintext: String,
+    /// The origin of the app.
+    #[prost(string, tag = "5")]
+    site: String,
+}
+
+impl WebPush {
+    pub(crate) fn parse(request: RegisterRequest, settings: &PushSettings) -> Result<Self, Status> {
+        let invalid = |text: String| Status::invalid_argument(text);
+        check_enabled(settings)?;
+        settings
+            .route(Channel::WebPush, &request.endpoint)
+            .map_err(|error| invalid(format!("endpoint {error}")))?;
+        if request.p256dh.len() != PUBLIC_KEY_BYTES || PublicKey::from_sec1_bytes(&request.p256dh).is_err() {
+            return Err(invalid("p256dh is not an uncompressed point of P-256".to_owned()));
+        }
+        if request.auth.len() != AUTH_BYTES {
+            return Err(invalid(format!("auth must have {AUTH_BYTES} bytes")));
+        }
+        if !(1..=TITLE_BYTES_MAX).contains(&request.title.len()) {
+            return Err(invalid(format!("title must have 1 to {TITLE_BYTES_MAX} bytes")));
+        }
+        let site = Origin::of(&request.navigate).map_err(|error| invalid(format!("navigate {error}")))?;
+        let notification = json!({ "title": request.title, "navigate": request.navigate });
+        let plaintext =
+            json!({ "web_push": 8030, "mutable": true, "notification": notification }).to_string();
+        if plaintext.len() > PLAINTEXT_BYTES_MAX {
+            return Err(invalid(
+                "title and navigate together do not fit into a push".to_owned(),
+            ));
+        }
+        Ok(Self {
+            endpoint: request.endpoint,
+            p256dh: request.p256dh,
+            auth: request.auth,
+            plaintext,
+            site: site.to_string(),
+        })
+    }
+
+    pub(crate) fn endpoint(&self) -> &str {
+        &self.endpoint
+    }
+
+    /// The request of one attempt. `None` if the stored key is damaged.
+    pub(crate) fn post(
+        &self,
+        route: &Route,
+        (vapid, contact): (&SigningKey, Option<&str>),
+        now_ms: u64,
+        randomness: &mut dyn Randomness,
+    ) -> Option<Post> {
+        let claims = json!({
+            "aud": route.origin.to_string(),
+            "exp": now_ms / 1_000 + PROOF_SECONDS,
+            "sub": contact.unwrap_or(&self.site),
+        });
+        Some(Post {
+            url: self.endpoint.clone(),
+            headers: vec![
+                ("authorization", authorization(vapid, &claims.to_string())),
+                ("content-encoding", "aes128gcm".to_owned()),
+                ("content-type", "application/octet-stream".to_owned()),
+                ("ttl", TTL_SECONDS.to_string()),
+                ("urgency", "high".to_owned()),
+                // A new push replaces one that the service still holds.
+                ("topic", "conclave".to_owned()),
+            ],
+            body: self.encrypt(&new_key(randomness), random_array(randomness))?,
+            is_local: route.is_local,
+        })
+    }
+
+    /// RFC 8291, section 3.4. `own` and `salt` must be used only once.
+    fn encrypt(&self, own: &SigningKey, salt: [u8; 16]) -> Option<Vec<u8>> {
+        let theirs = PublicKey::from_sec1_bytes(&self.p256dh).ok()?;
+        let shared = (theirs.to_projective() * **own.as_nonzero_scalar())
+            .to_affine()
+            .x();
+        let own_public = public_key(own);
+        let info = [&b"WebPush: info\0"[..], &self.p256dh, &own_public].concat();
+        let secret: [u8; 32] = derive(&self.auth, &shared, &info)?;
+        let key: [u8; 16] = derive(&salt, &secret, b"Content-Encoding: aes128gcm\0")?;
+        let nonce: [u8; 12] = derive(&salt, &secret, b"Content-Encoding: nonce\0")?;
+        // The byte 2 ends the last record.
+        let record = [self.plaintext.as_bytes(), &[2]].concat();
+        let ciphertext = Aes128Gcm::new(&key.into())
+            .encrypt(&nonce.into(), &record[..])
+            .ok()?;
+        let (size, key_length) = (RECORD_BYTES.to_be_bytes(), [PUBLIC_KEY_BYTES as u8]);
+        Some([&salt[..], &size, &key_length, &own_public, &ciphertext].concat())
+    }
+}
+
+pub(crate) fn check_enabled(settings: &PushSettings) -> Result<(), Status> {
+    match settings.serves(Channel::WebPush) {
+        true => Ok(()),
+        false => Err(Status::failed_precondition(
+            "this deployment's operator has turned Web Push off",
+        )),
+    }
+}
+
+pub(crate) fn new_key(randomness: &mut dyn Randomness) -> SigningKey {
+    loop {
+        // One draw in four billion is not below the order of the group.
+        if let Ok(key) = SigningKey::from_slice(&random_array::<32>(randomness)) {
+            return key;
+        }
+    }
+}
+
+pub(crate) fn public_key(key: &SigningKey) -> Vec<u8> {
+    key.verifying_key().to_encoded_point(false).as_bytes().to_vec()
+}
+
+fn derive<const N: usize>(salt: &[u8], secret: &[u8], info: &[u8]) -> Option<[u8; N]> {
+    let mut output = [0; N];
+    Hkdf::<Sha256>::new(Some(salt), secret)
+        .expand(info, &mut output)
+        .ok()?;
+    Some(output)
+}
+
+/// RFC 8292, section 3.
+fn authorization(vapid: &SigningKey, claims: &str) -> String {
+    let signed = [r#"{"typ":"JWT","alg":"ES256"}"#, claims]
+        .map(|part| base64url::encode(part.as_bytes()))
+        .join(".");
+    let signature: Signature = vapid.sign(signed.as_bytes());
+    format!(
+        "vapid t={signed}.{}, k={}",
+        base64url::encode(&signature.to_bytes()),
+        base64url::encode(&public_key(vapid))
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn bytes<const N: usize>(text: &str) -> [u8; N] {
+        base64url::decode_array(text).expect("base64url")
+    }
+
+    #[test]
+    fn the_encryption_is_that_of_the_example_in_rfc_8291() {
+        let p256dh =
+            "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4";
+        let browser = WebPush {
+            p256dh: bytes::<65>(p256dh).to_vec().into(),
+            auth: bytes::<16>("BTBZMqHH6r4Tts7J_aSIgg").to_vec().into(),
+            plaintext: "When I grow up, I want to be a watermelon".to_owned(),
+            ..WebPush::default()
+        };
+        let own = SigningKey::from_slice(&bytes::<32>("yfWPiYE-n46HLnH0KqZOF1fJJU3MYrct3AELtAQ-oRw"));
+        let body = browser.encrypt(&own.expect("a key"), bytes("DGv6ra1nlYgDCS1FRnbzlw"));
+        assert_eq!(
+            base64url::encode(&body.expect("a body")),
+            "DGv6ra1nlYgDCS1FRnbzlwAAEABBBP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27mlmlMoZIIgDll6e3vCYLocInmYWAmS6TlzAC8wEqKK6PBru3jl7A_\
+             yl95bQpu6cVPTpK4Mqgkf1CXztLVBSt2Ks3oZwbuwXPXLWyouBWLVWGNWQexSgSxsj_Qulcy4a-fN"
+        );
+    }
+}

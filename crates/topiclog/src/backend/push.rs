@@ -1,0 +1,133 @@
+//! The RPCs of `NotificationService` and `WebPushService`: checks and charges each request, then asks the Dispatcher.
+
+use bytes::Bytes;
+use conclave_envelope::Topic;
+use conclave_grpc_web::{Code, Status};
+use conclave_limits::{Caller, Category};
+use conclave_push::{
+    calls::{Owner, Payer, Register, Update},
+    request::{self, Parsed},
+    target::Target,
+};
+use prost::Message;
+
+use super::{Backend, CallContext};
+use crate::{
+    budgets::payers,
+    platform::{ObjectName, Platform},
+};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum PushRpc {
+    GetKey,
+    Register,
+    RegisterWeb,
+    Unregister,
+    UpdateSubscriptions,
+}
+
+impl<P: Platform> Backend<P> {
+    pub(super) async fn push(
+        &self,
+        rpc: PushRpc,
+        message: Bytes,
+        context: &CallContext,
+    ) -> Result<Vec<u8>, Status> {
+        let settings = &self.configuration.push;
+        match rpc {
+            PushRpc::GetKey => {
+                request::get_key(message, settings)?;
+                self.ask_dispatcher("key", &(), context).await
+            }
+            PushRpc::Register => {
+                self.register_recipient(request::register(message, settings)?, context)
+                    .await
+            }
+            PushRpc::RegisterWeb => {
+                self.register_recipient(request::register_web(message, settings)?, context)
+                    .await
+            }
+            PushRpc::Unregister => {
+                self.ask_dispatcher("unregister", &request::unregister(message)?, context)
+                    .await
+            }
+            PushRpc::UpdateSubscriptions => self.update_subscriptions(message, context).await,
+        }
+    }
+
+    async fn register_recipient(
+        &self,
+        parsed: Parsed<Target>,
+        context: &CallContext,
+    ) -> Result<Vec<u8>, Status> {
+        self.meter(&context.caller).spend(Category::Push, 1)?;
+        let Parsed { owner, content } = parsed;
+        match content {
+            Ok(target) => {
+                let call = Register {
+                    target: Some(target),
+                    owner,
+                    payer: self.push_payer(&context.caller),
+                };
+                self.ask_dispatcher("register", &call, context).await
+            }
+            Err(refusal) => match self.check_owner(&owner, context).await {
+                Err(failure) if failure.code != Code::NotFound => Err(failure),
+                _ => Err(refusal),
+            },
+        }
+    }
+
+    async fn update_subscriptions(&self, message: Bytes, context: &CallContext) -> Result<Vec<u8>, Status> {
+        let (request, meter) = (request::decode_update(message)?, self.meter(&context.caller));
+        // An update without adds renews its recipient, which is a write too.
+        meter.spend(Category::Push, request.adds.len().max(1))?;
+        let added = Vec::from_iter(
+            request
+                .adds
+                .iter()
+                .filter_map(|add| Topic::parse(&add.topic).ok()),
+        );
+        let Parsed { owner, content } = request::update(request, self.configuration.limits.editions)?;
+        // A push tells when an envelope arrives, so a subscriber must be allowed to read the topic.
+        match content.and_then(|changes| meter.check_may_read(&added).map(|()| changes)) {
+            Ok(changes) => {
+                let payer = self.push_payer(&context.caller);
+                let call = Update {
+                    changes,
+                    owner,
+                    payer,
+                };
+                self.ask_dispatcher("update", &call, context).await
+            }
+            Err(refusal) => self.check_owner(&owner, context).await.and(Err(refusal)),
+        }
+    }
+
+    /// An unknown recipient and a wrong secret come before any other fault of a request (PUSH-253).
+    async fn check_owner(&self, owner: &Owner, context: &CallContext) -> Result<(), Status> {
+        self.ask_dispatcher("check", owner, context).await.map(drop)
+    }
+
+    /// The same caller pays as for stored envelopes.
+    fn push_payer(&self, caller: &Caller) -> Payer {
+        let payer = self.configuration.budgets.payer(payers(caller));
+        Payer {
+            is_exempt: payer.is_none(),
+            account: payer
+                .or_else(|| caller.account().cloned())
+                .map_or_else(String::new, |payer| payer.to_string()),
+        }
+    }
+
+    async fn ask_dispatcher(
+        &self,
+        method: &str,
+        call: &impl Message,
+        context: &CallContext,
+    ) -> Result<Vec<u8>, Status> {
+        self.call(ObjectName::Dispatcher, method, call.encode_to_vec(), context)
+            .await
+            .map(Vec::from)
+    }
+}

@@ -1,0 +1,210 @@
+//! The Dispatcher object: connects [`conclave_push::Dispatcher`] to storage, the alarm, the shards and the network.
+//! Start at `send_due`.
+//!
+//! Attempts run in the background, and the end of one begins the next. The alarm only wakes the object for a delivery
+//! that is due later, for the chores, and after a crash.
+
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeMap,
+    rc::Rc,
+};
+
+use bytes::Bytes;
+use conclave_crypto::Randomness;
+use conclave_grpc_web::Status;
+use conclave_proto::xmtp::backend::v1::RecipientState;
+use conclave_push::{
+    calls::{Heads, Update, Watch},
+    dispatcher::{self, Failure},
+    target::ATTEMPT_DEADLINE_MS,
+};
+use conclave_sql::SqlError;
+use futures_util::future::join_all;
+use prost::Message as _;
+
+use crate::{
+    Configuration,
+    answer::{self, Encoded, decode_message},
+    deployment_record,
+    platform::{ObjectName, ObjectPlatform, Platform},
+    routing::Routing,
+    status::from_sql_error,
+    storage::{self, OpenError},
+};
+
+/// How long a shard may take to answer, in milliseconds.
+const CALL_DEADLINE_MS: u32 = 10_000;
+/// How long after a failure of the database the alarm tries again, in milliseconds.
+const RETRY_MS: u64 = 5_000;
+
+pub(crate) struct DispatcherObject<P> {
+    platform: P,
+    rules: conclave_push::Dispatcher,
+    /// Read from shard 0 at its first use.
+    shard_count: Cell<Option<u32>>,
+    randomness: RefCell<PlatformRandomness<P>>,
+}
+
+struct PlatformRandomness<P>(P);
+
+impl<P: Platform> Randomness for PlatformRandomness<P> {
+    fn fill(&mut self, bytes: &mut [u8]) {
+        self.0.random(bytes);
+    }
+}
+
+impl<P: ObjectPlatform> DispatcherObject<P> {
+    pub(crate) fn open(platform: P, configuration: &Configuration) -> Result<Rc<Self>, OpenError> {
+        storage::migrate(platform.sql(), dispatcher::MIGRATIONS)?;
+        Ok(Rc::new(Self {
+            rules: conclave_push::Dispatcher::new(
+                configuration.push.clone(),
+                configuration.limit_scale,
+                configuration.budgets.shard_bytes(),
+            ),
+            shard_count: Cell::new(None),
+            randomness: RefCell::new(PlatformRandomness(platform.clone())),
+            platform,
+        }))
+    }
+
+    /// Runs a method called by [`Platform::call`].
+    pub(crate) async fn handle(self: Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Status> {
+        let result = self.dispatch(method, request).await;
+        self.send_due();
+        result.map_err(|failure| match failure {
+            Failure::Refused(status) => status,
+            Failure::Storage(error) => from_sql_error(error),
+        })
+    }
+
+    /// Handles the alarm.
+    pub(crate) async fn alarm(self: Rc<Self>) -> Result<(), Status> {
+        let unwatched = self.rules.run_chores(self.platform.sql(), self.now_ms());
+        self.send_due();
+        // After a failure, the next chores try again.
+        let answers = self
+            .call_shards("unwatch", &unwatched.map_err(from_sql_error)?)
+            .await;
+        for (part, _) in answers.iter().flatten().filter(|(_, answer)| answer.is_ok()) {
+            let released = self.rules.released(self.platform.sql(), part, self.now_ms());
+            released.map_err(from_sql_error)?;
+            self.send_due();
+        }
+        Ok(())
+    }
+
+    async fn dispatch(self: &Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Failure> {
+        let (rules, sql, now_ms) = (&self.rules, self.platform.sql(), self.now_ms());
+        Ok(match method {
+            "key" => Encoded::of(&rules.key(sql, &mut *self.randomness.borrow_mut())?),
+            "check" => Encoded::of(&rules.check(sql, &decode(request)?)?),
+            "register" => {
+                let randomness = &mut *self.randomness.borrow_mut();
+                Encoded::of(&rules.register(sql, &decode(request)?, now_ms, randomness)?)
+            }
+            "unregister" => Encoded::of(&rules.unregister(sql, &decode(request)?, now_ms)?),
+            "update" => Encoded::of(&self.update(&decode(request)?).await?),
+            "hand_over" => Encoded::of(&rules.accept(sql, &decode(request)?, now_ms)?),
+            _ => {
+                let message = format!("the Dispatcher has no method {method:?}");
+                return Err(Failure::Refused(Status::unimplemented(message)));
+            }
+        })
+    }
+
+    async fn update(self: &Rc<Self>, update: &Update) -> Result<RecipientState, Failure> {
+        let running = self
+            .rules
+            .begin_update(self.platform.sql(), update, self.now_ms())?;
+        // Sets the alarm for the chores, which clean up if this update never ends.
+        self.send_due();
+        let answers = self.call_shards("watch", running.watch()).await;
+        let mut heads = BTreeMap::new();
+        for (part, answer) in answers.map_err(Failure::Refused)? {
+            let Heads { sequence_ids } = decode(answer.map_err(Failure::Refused)?)?;
+            heads.extend(part.topics.into_iter().zip(sequence_ids));
+        }
+        self.rules
+            .end_update(self.platform.sql(), (update, running), &heads, self.now_ms())
+    }
+
+    /// Sends each shard its part of `watch`. Returns the parts with their answers.
+    async fn call_shards(
+        &self,
+        method: &str,
+        watch: &Watch,
+    ) -> Result<Vec<(Watch, Result<Bytes, Status>)>, Status> {
+        if watch.topics.is_empty() {
+            return Ok(Vec::new());
+        }
+        let routing = self.routing().await?;
+        let mut parts: BTreeMap<u32, Vec<Bytes>> = BTreeMap::new();
+        for topic in &watch.topics {
+            parts
+                .entry(routing.shard_of(topic))
+                .or_default()
+                .push(topic.clone());
+        }
+        let calls = parts.into_iter().map(async |(shard, topics)| {
+            let version = watch.version;
+            let part = Watch { version, topics };
+            let call = self.platform.call(
+                ObjectName::Shard(shard),
+                method,
+                part.encode_to_vec(),
+                CALL_DEADLINE_MS,
+            );
+            let answered = call.await.map_err(Status::from);
+            (part, answered.and_then(|bytes| answer::decode(bytes).result))
+        });
+        Ok(join_all(calls).await)
+    }
+
+    async fn routing(&self) -> Result<Routing, Status> {
+        let shard_count = match self.shard_count.get() {
+            Some(count) => count,
+            None => deployment_record::fetch(&self.platform).await?.shard_count,
+        };
+        self.shard_count.set(Some(shard_count));
+        Ok(Routing::initial(shard_count))
+    }
+
+    /// Begins every attempt that can begin now, and sets the alarm for the rest.
+    fn send_due(self: &Rc<Self>) {
+        let now_ms = self.now_ms();
+        if let Some(at_ms) = self.begin_attempts(now_ms).unwrap_or(Some(now_ms + RETRY_MS)) {
+            self.platform.set_alarm(at_ms);
+        }
+    }
+
+    /// Returns the time for the alarm.
+    fn begin_attempts(self: &Rc<Self>, now_ms: u64) -> Result<Option<u64>, SqlError> {
+        let sql = self.platform.sql();
+        let begin = || {
+            self.rules
+                .begin_attempt(sql, now_ms, &mut *self.randomness.borrow_mut())
+        };
+        while let Some((attempt, post)) = begin()? {
+            let object = Rc::clone(self);
+            self.platform.spawn(async move {
+                let status = object.platform.post(post, ATTEMPT_DEADLINE_MS).await;
+                let (sql, now_ms) = (object.platform.sql(), object.now_ms());
+                match object.rules.end_attempt(sql, attempt, status, now_ms) {
+                    Ok(()) => object.send_due(),
+                    Err(_) => object.platform.set_alarm(now_ms + RETRY_MS),
+                }
+            });
+        }
+        self.rules.next_alarm_ms(sql, now_ms)
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.platform.now_ns() / 1_000_000
+    }
+}
+
+fn decode<T: prost::Message + Default>(message: Bytes) -> Result<T, Failure> {
+    decode_message(message).map_err(Failure::Refused)
+}

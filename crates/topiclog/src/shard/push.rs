@@ -1,0 +1,182 @@
+//! A shard's part in push: lists the eligible envelopes of watched topics, and hands them over to the Dispatcher
+//! (PUSH-257). Start at `list_for_push`.
+//!
+//! An envelope is listed in the transaction that stores it, and stays listed until the Dispatcher has stored its
+//! deliveries. An envelope on a topic that nobody subscribes to writes nothing, and wakes nobody.
+
+use std::{cell::Cell, rc::Rc};
+
+use conclave_grpc_web::Status;
+use conclave_push::{
+    calls::{HandOver, Heads, Watch},
+    event::Event,
+};
+use conclave_sql::{Sql, SqlError, Value};
+use prost::Message as _;
+
+use super::{Shard, batch::Fresh, commit::Running, read};
+use crate::{
+    answer,
+    platform::{ObjectName, ObjectPlatform},
+    status::from_sql_error,
+};
+
+pub(super) const TABLES: &[&str] = &[
+    "CREATE TABLE push_topic (topic BLOB PRIMARY KEY, version INTEGER NOT NULL) WITHOUT ROWID",
+    "CREATE TABLE push_event (seq INTEGER PRIMARY KEY, event BLOB NOT NULL)",
+];
+
+/// The most envelopes in one hand-over.
+const HAND_OVER_EVENTS: u32 = 256;
+/// A hand-over ends with the envelope that makes its bodies reach this size, in bytes.
+const HAND_OVER_BYTES: usize = 1 << 20;
+/// How long the Dispatcher may take to answer, in milliseconds.
+const HAND_OVER_DEADLINE_MS: u32 = 10_000;
+
+/// What a shard remembers of its tables for push. The first two may be set although their table is empty.
+#[derive(Debug)]
+pub(super) struct PushList {
+    has_topics: Cell<bool>,
+    has_events: Cell<bool>,
+    is_handing_over: Cell<bool>,
+}
+
+impl PushList {
+    pub(super) fn load(sql: &impl Sql) -> Result<Self, SqlError> {
+        let rows = sql.query(
+            "SELECT EXISTS (SELECT 1 FROM push_topic), EXISTS (SELECT 1 FROM push_event)",
+            &[],
+        )?;
+        let has_rows = |column| {
+            rows.first()
+                .map_or(Ok(0), |row| row.unsigned(column))
+                .map(|found| found != 0)
+        };
+        Ok(Self {
+            has_topics: Cell::new(has_rows(0)?),
+            has_events: Cell::new(has_rows(1)?),
+            is_handing_over: Cell::new(false),
+        })
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        !self.has_events.get()
+    }
+}
+
+impl<P: ObjectPlatform> Shard<P> {
+    /// Handles the "watch" call.
+    pub(super) fn watch(&self, request: &Watch) -> Result<Heads, Status> {
+        self.push.has_topics.set(true);
+        self.change_watched(
+            "INSERT INTO push_topic (topic, version) VALUES (?1, ?2) \
+             ON CONFLICT (topic) DO UPDATE SET version = max(version, ?2)",
+            request,
+        )?;
+        let sequence_ids = read::heads(self.platform.sql(), &request.topics).map_err(from_sql_error)?;
+        Ok(Heads { sequence_ids })
+    }
+
+    /// Handles the "unwatch" call. It may arrive after a later "watch".
+    pub(super) fn unwatch(&self, request: &Watch) -> Result<(), Status> {
+        self.change_watched("DELETE FROM push_topic WHERE topic = ? AND version <= ?", request)
+    }
+
+    fn change_watched(&self, statement: &str, request: &Watch) -> Result<(), Status> {
+        let sql = self.platform.sql();
+        let change = |topic| sql.execute(statement, &[Value::Blob(topic), Value::integer(request.version)?]);
+        sql.transaction(|| request.topics.iter().cloned().try_for_each(change))
+            .map_err(from_sql_error)
+    }
+
+    /// Lists the envelopes that need a push. Call it in their transaction, and `hand_over_soon` after it.
+    pub(super) fn list_for_push(&self, fresh: &[Fresh]) -> Result<(), SqlError> {
+        if !self.push.has_topics.get() {
+            return Ok(());
+        }
+        for stored in fresh {
+            let Some(event) = Event::of(&stored.envelope, &stored.receipt) else {
+                continue;
+            };
+            let listed = self.platform.sql().query(
+                "INSERT INTO push_event (seq, event) SELECT ?, ? FROM push_topic WHERE topic = +? RETURNING 1",
+                &[
+                    Value::integer(stored.receipt.sequence_id)?,
+                    event.encode_to_vec().into(),
+                    Value::Blob(stored.envelope.topic.clone()),
+                ],
+            )?;
+            if !listed.is_empty() {
+                self.push.has_events.set(true);
+                self.arm();
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts the hand-over, unless it is running or nothing is listed. After a failure, the alarm starts it again.
+    pub(super) fn hand_over_soon(self: &Rc<Self>) {
+        if self.push.is_idle() || self.push.is_handing_over.replace(true) {
+            return;
+        }
+        let shard = Rc::clone(self);
+        self.platform.spawn(async move {
+            let running = Running(&shard.push.is_handing_over);
+            while !shard.push.is_idle() && shard.hand_over().await.is_ok() {}
+            drop(running);
+        });
+    }
+
+    async fn hand_over(&self) -> Result<(), Status> {
+        self.commit.check()?;
+        let (ids, events) = oldest_events(self.platform.sql()).map_err(from_sql_error)?;
+        if events.is_empty() {
+            self.push.has_events.set(false);
+            return Ok(());
+        }
+        let request = HandOver { events }.encode_to_vec();
+        let call = self.platform.call(
+            ObjectName::Dispatcher,
+            "hand_over",
+            request,
+            HAND_OVER_DEADLINE_MS,
+        );
+        answer::decode(call.await?).result?;
+        // By id, because a cross-shard publish may have listed lower ids in the meantime.
+        let statement = "DELETE FROM push_event WHERE seq IN (SELECT value FROM json_each(?))";
+        let ids = serde_json::Value::from(ids).to_string();
+        self.platform
+            .sql()
+            .execute(statement, &[ids.into()])
+            .map_err(from_sql_error)
+    }
+}
+
+/// Reads the events of the next hand-over, and their ids.
+fn oldest_events(sql: &impl Sql) -> Result<(Vec<u64>, Vec<Event>), SqlError> {
+    let (mut ids, mut events, mut bytes) = (Vec::new(), Vec::new(), 0);
+    let statement = "SELECT seq, event FROM push_event ORDER BY seq LIMIT ?";
+    for row in sql.query(statement, &[HAND_OVER_EVENTS.into()])? {
+        let sequence_id = row.unsigned(0)?;
+        let mut event = Event::decode(row.blob(1)?).map_err(|_| SqlError::Shape {
+            column: 1,
+            expected: "an event",
+            found: "other bytes",
+        })?;
+        // The body may have moved to the archive, or be deleted.
+        let body = "SELECT body FROM envelope WHERE seq = ?";
+        if event.needs_body()
+            && let Some(stored) = sql.query(body, &[Value::integer(sequence_id)?])?.first()
+        {
+            let body = stored.blob(0)?;
+            bytes += body.len();
+            event.add_body(body);
+        }
+        ids.push(sequence_id);
+        events.push(event);
+        if bytes >= HAND_OVER_BYTES {
+            break;
+        }
+    }
+    Ok((ids, events))
+}

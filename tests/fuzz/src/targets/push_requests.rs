@@ -1,0 +1,26 @@
+//! Fuzzes the requests of the notification RPCs, with the URLs in them, and the operator's lists of hosts.
+
+use bytes::Bytes;
+use conclave_envelope::Editions;
+use conclave_push::{
+    PushSettings,
+    address::{Domains, LocalOrigins},
+    request,
+};
+
+/// Checks that the parsers return a value or an error, and never panic.
+pub fn run(data: &[u8]) {
+    let settings = PushSettings {
+        webhook_domains: "*".parse().expect("a pattern"),
+        local_origins: "http://[::1]:9000".parse().expect("an origin"),
+        ..PushSettings::default()
+    };
+    let encoded = Bytes::copy_from_slice(data);
+    let _ = request::register(encoded.clone(), &settings);
+    let _ = request::register_web(encoded.clone(), &settings);
+    let _ = request::unregister(encoded.clone());
+    let _ = request::decode_update(encoded).map(|update| request::update(update, Editions::Both));
+    if let Ok(text) = str::from_utf8(data) {
+        let _ = (text.parse::<Domains>(), text.parse::<LocalOrigins>());
+    }
+}

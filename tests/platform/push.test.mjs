@@ -1,0 +1,180 @@
+// Tests push in the real runtime: what a webhook and a push service receive, a killed runtime, and the public-only network.
+// The rules themselves are tested in tests/sim.
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { createHmac, randomBytes } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, describe, test } from "node:test";
+import { promisify } from "node:util";
+import { importJWK, jwtVerify } from "jose";
+import { findWorkerd } from "../../apps/cli/shared/programs.mjs";
+import { writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
+import { readWranglerFile } from "../../apps/cli/tools/wrangler_file.mjs";
+import { Code, connect, failure } from "../support/clients.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import * as envelopes from "../support/envelopes.mjs";
+import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
+import { root } from "../support/project.mjs";
+import { PushReceiver } from "../support/push.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const EPOCH_MS = 30 * 24 * 60 * 60 * 1_000;
+const NOTIFICATION = { title: 'A "new" post ✉', navigate: "https://app.example/inbox" };
+
+describe("push", () => {
+  let receiver;
+  let deployment;
+  let client;
+
+  before(async () => {
+    receiver = await PushReceiver.start();
+    deployment = await Deployment.start({ shards: 2, variables: { ...receiver.variables, ...OPERATOR } });
+    client = connect(deployment.url);
+  });
+  after(() => Promise.all([deployment?.stop(), receiver?.stop()]));
+
+  const newOwner = () => ({ recipientId: randomBytes(32), recipientSecret: randomBytes(32) });
+  const toWebhook = ({ url, signingKey }) => ({ delivery: { case: "http", value: { url, signingKey } } });
+
+  /** Registers a webhook or a browser's subscription, and subscribes it to a new group. */
+  async function subscribe(target, subscription = {}) {
+    const [owner, group] = [newOwner(), envelopes.groupId()];
+    const { endpoint, p256dh, auth } = target;
+    if (endpoint) await client.webPush.register({ ...owner, endpoint, p256dh, auth, ...NOTIFICATION });
+    else await client.notification.register({ ...owner, ...toWebhook(target) });
+    const adds = [{ topic: envelopes.groupTopic(group).topic, ...subscription }];
+    await client.notification.updateSubscriptions({ ...owner, adds });
+    return { owner, group };
+  }
+
+  /** Publishes a message that asks for a push, and returns its id. */
+  async function say(group, senderKey = randomBytes(42)) {
+    const envelope = envelopes.groupMessage(group, randomBytes(8).toString("hex"));
+    const message = envelope.payload.value;
+    message.shouldPush = true;
+    message.senderHmac = createHmac("sha256", senderKey).update(message.data).digest();
+    const { envelopeMetas } = await client.publish.publish({ envelopes: [envelope] });
+    return String(envelopeMetas[0].cursor.sequenceId);
+  }
+
+  const requests = (target, count) => until(`${count} requests`, () => target.received.length >= count);
+  const isGone = async (owner) =>
+    (await failure(() => client.notification.updateSubscriptions(owner))).code === Code.NotFound;
+
+  // PUSH-230, PUSH-235, PUSH-259
+  test("a webhook passes the check of Standard Webhooks, and its own messages do not wake it", async () => {
+    const [webhook, key] = [receiver.webhook(), randomBytes(42)];
+    const hmacEpochBase = BigInt(Math.floor(Date.now() / EPOCH_MS) - 1);
+    const { owner, group } = await subscribe(webhook, { hmacEpochBase, hmacKeys: [key, key, key] });
+    await say(group, key);
+    const id = await say(group);
+    await requests(webhook, 1);
+    assert.deepEqual(webhook.payloads[0], {
+      topic: Buffer.from(envelopes.groupTopic(group).topic).toString("base64"),
+      sequence_id: id,
+      recipient_id: owner.recipientId.toString("hex"),
+    });
+  });
+
+  test("a browser decrypts the declarative notification, and the push service accepts the sender's proof", async () => {
+    const browser = receiver.subscription();
+    await say((await subscribe(browser)).group);
+    await requests(browser, 1);
+    assert.deepEqual(browser.payloads[0], { web_push: 8030, mutable: true, notification: NOTIFICATION });
+
+    const { headers } = browser.received[0];
+    assert.deepEqual([headers["content-encoding"], headers.ttl, headers.urgency], ["aes128gcm", "2419200", "high"]);
+    const [, token, key] = /^vapid t=(.+), k=(.+)$/.exec(headers.authorization);
+    const point = Buffer.from((await client.webPush.getKey({})).publicKey);
+    assert.equal(key, point.toString("base64url"));
+    const [x, y] = [point.subarray(1, 33), point.subarray(33)].map((part) => part.toString("base64url"));
+    await jwtVerify(token, await importJWK({ kty: "EC", crv: "P-256", x, y }, "ES256"), {
+      audience: receiver.origin,
+      subject: "https://app.example",
+      requiredClaims: ["exp"],
+    });
+  });
+
+  // PUSH-234
+  test("a webhook that is gone for three attempts is deleted", async () => {
+    const webhook = Object.assign(receiver.webhook(), { answer: () => 410 });
+    const { owner, group } = await subscribe(webhook);
+    await say(group);
+    await requests(webhook, 3);
+    await until("the recipient to be deleted", () => isGone(owner), SOON_MS, 200);
+  });
+
+  // PUSH-256
+  test("a redirect is not followed", async () => {
+    const [webhook, elsewhere] = [receiver.webhook(), receiver.webhook()];
+    Object.assign(webhook, { answer: () => 307, answerHeaders: { location: elsewhere.url } });
+    const { group } = await subscribe(webhook);
+    await say(group);
+    await say(group);
+    // A recipient has one attempt at a time, so the first has ended.
+    await requests(webhook, 2);
+    assert.deepEqual(elsewhere.received, []);
+  });
+
+  // PUSH-254, PUSH-256
+  test("no other local server can be registered, and the log names no URL", async () => {
+    const target = { url: `${deployment.url}/secret-path`, signingKey: randomBytes(32) };
+    const refusal = await failure(() => client.notification.register({ ...newOwner(), ...toWebhook(target) }));
+    assert.equal(refusal.code, Code.InvalidArgument);
+    assert.doesNotMatch(deployment.log + refusal.message, new RegExp(`secret-path|${receiver.origin}/`));
+  });
+
+  test("the metrics count recipients, subscriptions and deliveries", async () => {
+    const webhook = receiver.webhook();
+    const { group } = await subscribe(webhook);
+    await say(group);
+    await say(group);
+    await requests(webhook, 2);
+    const text = await (await fetch(`${deployment.url}/metrics`, AS_OPERATOR)).text();
+    assert.match(text, /^xmtp_push_recipients_total{action="registered"} [1-9]/m);
+    assert.match(text, /^xmtp_push_subscriptions_total{action="added"} [1-9]/m);
+    assert.match(text, /^xmtp_push_deliveries_total{channel="http",outcome="delivered"} [1-9]/m);
+  });
+
+  // PUSH-257
+  test("an attempt that a killed runtime cut short is made again, without another request", async () => {
+    const webhook = Object.assign(receiver.webhook(), { answer: () => new Promise(() => {}) });
+    const id = await say((await subscribe(webhook)).group);
+    await requests(webhook, 1);
+    await deployment.killRuntime();
+    const before = webhook.received.length;
+    await until("another attempt", () => webhook.received.length > before, 2 * SOON_MS);
+    assert.equal(webhook.payloads.at(-1).sequence_id, id);
+  });
+});
+
+// PUSH-256
+test("under our configuration of workerd, a push reaches no local address unless its origin is listed", async (t) => {
+  const [folder, receiver] = [temporaryFolder(), await PushReceiver.start()];
+  t.after(() => receiver.stop().finally(folder.remove));
+  const [listed, other] = [receiver.webhook(), receiver.webhook()];
+  // Registration refuses these URLs. Here they stand for a public name that resolves to a private address.
+  const hosts = ["127.0.0.1", "localhost", "[::ffff:127.0.0.1]", "2130706433", "0.0.0.0"];
+  const posts = [...hosts.map((host) => [other.url.replace("127.0.0.1", host), false]), [listed.url, true]];
+  const file = (name) => path.join(folder.path, name);
+  fs.copyFileSync(path.join(root, "edge/js/platform.js"), file("platform.js"));
+  fs.writeFileSync(
+    file("entry.js"),
+    `import { postPush } from "./platform.js";
+    export default {
+      async test(_, env) {
+        for (const [url, isLocal] of ${JSON.stringify(posts)})
+          await postPush(env, url, [], new Uint8Array(1), isLocal, ${SOON_MS}).catch(() => {});
+      },
+    };`,
+  );
+  const { name, compatibility_date, compatibility_flags } = readWranglerFile(path.join(root, "wrangler.toml"));
+  const config = { name, compatibility_date, compatibility_flags, main: file("entry.js") };
+  const runtime = writeRuntime(file("runtime"), config, { site: folder.path, state: folder.path });
+  // `workerd test` runs the handler above, and needs no port.
+  fs.writeFileSync(runtime, fs.readFileSync(runtime, "utf8").replace(/^ *sockets = .*$/m, ""));
+  await promisify(execFile)(findWorkerd(), ["test", runtime]);
+  assert.deepEqual([listed.received.length, other.received.length], [1, 0]);
+});

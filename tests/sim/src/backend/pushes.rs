@@ -1,0 +1,353 @@
+//! The workload for push, and its checks. Start at `run`.
+//!
+//! Clients publish all the time, while each subscriber follows one of three stories. In the end, every envelope that was
+//! stored after a subscription must have had an attempt, and no other may have had one (PUSH-257).
+//!
+//! A lost or repeated call can arrive late. So a subscriber waits `QUIET_MS` before a request that undoes an earlier one.
+
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeSet,
+    rc::Rc,
+};
+
+use bytes::Bytes;
+use conclave_grpc_web::{Code, Status};
+use conclave_proto::{
+    Rpc,
+    xmtp::backend::v1::{
+        EnvelopeMeta, HttpDelivery, RecipientState, RegisterRequest, Subscription,
+        UpdateSubscriptionsRequest,
+        notification_service::{Register, UpdateSubscriptions},
+        register_request::Delivery,
+    },
+};
+use conclave_topiclog::Configuration;
+use futures_util::future::{join, join_all};
+use prost::Message as _;
+
+use super::{
+    chaos,
+    client::{Client, may_retry},
+    edge::Edge,
+    envelopes::Place,
+    faults::{LIKELY, Rates},
+    history::{History, id_of},
+    receivers::Arrival,
+    simulation::{Options, QUIET_MS, STEPS_MAX, stop_faults},
+    workload::Plan,
+    world::{MILLI_NS, World},
+};
+use crate::{
+    random::Random,
+    report::{Outcome, Violation},
+};
+
+const PLACES: [Place; 3] = [
+    Place::Group([1; 16]),
+    Place::Group([2; 16]),
+    Place::Installation([3; 32]),
+];
+const HOUR_NS: u64 = 3_600_000 * MILLI_NS;
+/// For how long faults are injected, and how long the whole seed may take, in virtual milliseconds.
+const FAULTS_MS: u64 = QUIET_MS + 40_000;
+const SEED_MS_MAX: u64 = 20 * QUIET_MS;
+
+/// One subscription. The ids are the topic's head before it was asked for, and after it was confirmed.
+struct Promise {
+    subscriber: usize,
+    place: Place,
+    include_commits: bool,
+    head_before: u64,
+    /// `None` once the subscription has ended. It is then owed nothing.
+    head_after: Option<u64>,
+}
+
+#[derive(Clone)]
+struct Subscriber {
+    client: Client,
+    promises: Rc<RefCell<Vec<Promise>>>,
+}
+
+fn url_of(subscriber: usize) -> String {
+    // Two subscribers share each host.
+    format!("https://host-{}.example.org/{subscriber}/", subscriber / 2)
+}
+
+impl Subscriber {
+    /// Subscribes to one more topic in each half of the seed.
+    async fn stay(&self) {
+        let first = self.client.world.random.below(PLACES.len());
+        self.register("first").await;
+        self.add(PLACES[first]).await;
+        self.wait(QUIET_MS).await;
+        self.add(PLACES[(first + 1) % PLACES.len()]).await;
+    }
+
+    /// Leaves a topic, which its shard then ceases to watch while others subscribe to it.
+    async fn leave(&self) {
+        let world = &self.client.world;
+        let place = *world.random.pick(&PLACES);
+        self.register("first").await;
+        self.add(place).await;
+        self.wait(QUIET_MS).await;
+        self.set_heads_after(None);
+        self.update(Vec::new(), vec![place.topic()]).await;
+        world.skip_ns(HOUR_NS);
+    }
+
+    /// Registers another URL while the old one is answering that it is gone.
+    async fn move_away(&self) {
+        let world = &self.client.world;
+        let place = *world.random.pick(&PLACES);
+        self.register("old").await;
+        self.add(place).await;
+        self.wait(QUIET_MS).await;
+        self.set_heads_after(None);
+        let old = format!("{}old", url_of(self.client.index));
+        world.receivers.answer(&old, 410, world.random.between(0, 5_000));
+        self.wait(0).await;
+        if self.register("new").await.topic_count > 0 {
+            self.set_heads_after(Some(self.head(place).await));
+        }
+    }
+
+    async fn wait(&self, least_ms: u64) {
+        let world = &self.client.world;
+        world.sleep_ms(least_ms + world.random.between(0, 8_000)).await;
+    }
+
+    async fn register(&self, path: &str) -> RecipientState {
+        let request = RegisterRequest {
+            recipient_id: self.id(),
+            recipient_secret: self.id(),
+            delivery: Some(Delivery::Http(HttpDelivery {
+                url: format!("{}{path}", url_of(self.client.index)),
+                signing_key: self.id(),
+            })),
+        };
+        self.call::<Register>(&request)
+            .await
+            .expect("a registration succeeds")
+    }
+
+    async fn add(&self, place: Place) {
+        let (head_before, include_commits) = (self.head(place).await, self.client.world.random.chance(500));
+        let add = Subscription {
+            topic: place.topic(),
+            include_commits,
+            ..Subscription::default()
+        };
+        self.update(vec![add], Vec::new()).await;
+        let head_after = Some(self.head(place).await);
+        self.promises.borrow_mut().push(Promise {
+            subscriber: self.client.index,
+            place,
+            include_commits,
+            head_before,
+            head_after,
+        });
+    }
+
+    async fn update(&self, adds: Vec<Subscription>, removes: Vec<Bytes>) {
+        let request = UpdateSubscriptionsRequest {
+            recipient_id: self.id(),
+            recipient_secret: self.id(),
+            adds,
+            removes,
+        };
+        let updated = self.call::<UpdateSubscriptions>(&request).await;
+        assert_eq!(
+            updated.err().map(|status| status.code),
+            None::<Code>,
+            "an update succeeds"
+        );
+    }
+
+    fn set_heads_after(&self, head: Option<u64>) {
+        let mut promises = self.promises.borrow_mut();
+        let own = promises
+            .iter_mut()
+            .filter(|promise| promise.subscriber == self.client.index);
+        own.for_each(|promise| promise.head_after = head);
+    }
+
+    async fn head(&self, place: Place) -> u64 {
+        log_of(&self.client, place).await.last().map_or(0, id_of)
+    }
+
+    fn id(&self) -> Bytes {
+        vec![self.client.index as u8; 32].into()
+    }
+
+    async fn call<R: Rpc<Response = RecipientState>>(
+        &self,
+        request: &R::Request,
+    ) -> Result<RecipientState, Status> {
+        let client = &self.client;
+        loop {
+            let (edge, message) = (
+                client.world.random.below(client.edges.len()),
+                request.encode_to_vec().into(),
+            );
+            let answer = client.send(edge, R::PATH, message, client.context()).await;
+            client.world.note(format!(
+                "{} of {}: {:?}",
+                R::PATH,
+                client.index,
+                answer.as_ref().map(drop)
+            ));
+            match answer {
+                Err(status) if may_retry(&status) => client.back_off().await,
+                answer => return Ok(RecipientState::decode(&answer?[..]).expect("a response decodes")),
+            }
+        }
+    }
+}
+
+async fn log_of(client: &Client, place: Place) -> Vec<EnvelopeMeta> {
+    client.read_to_end(vec![(place.topic(), 0)], 100).await
+}
+
+/// Publishes in both halves of the seed. It never retries, so nothing but the alarm wakes a shard that has crashed.
+async fn publish(client: &Client, plan: &Plan) {
+    let world = &client.world;
+    for pause_ms in [0, QUIET_MS - 15_000] {
+        world.sleep_ms(pause_ms).await;
+        for _ in 0..10 {
+            world.sleep_ms(world.random.between(0, 3_000)).await;
+            let envelopes = (0..=world.random.below(2))
+                .map(|_| plan.envelope(*world.random.pick(&PLACES), world.random.chance(200)))
+                .collect();
+            let _ = client.try_publish(&plan.prepare(client, envelopes, None)).await;
+        }
+    }
+}
+
+/// Runs the clients, waits until all is quiet, and checks the attempts.
+async fn scenario(client: impl Fn(usize) -> Client) -> Vec<Violation> {
+    let (publishers, promises) = ([client(10), client(11)], Rc::default());
+    let world = &publishers[0].world;
+    let plan = Plan::draw(&world.random, None);
+    let stories = (0..2 + world.random.below(4)).map(async |index| {
+        let subscriber = Subscriber {
+            client: client(index),
+            promises: Rc::clone(&promises),
+        };
+        // Some hosts are slow or failing. That must not cost anybody an attempt.
+        let (status, after_ms) = *world.random.pick(&[(200, 0), (200, 0), (200, 700), (503, 0)]);
+        world.receivers.answer(&url_of(index), status, after_ms);
+        match world.random.below(3) {
+            0 => subscriber.stay().await,
+            1 => subscriber.leave().await,
+            _ => subscriber.move_away().await,
+        }
+    });
+    join(
+        join_all(stories),
+        join_all(publishers.iter().map(|client| publish(client, &plan))),
+    )
+    .await;
+    while world.are_faults_on() {
+        world.sleep_ms(1_000).await;
+    }
+    // A clock that was ahead may have put work up to twenty minutes into the future.
+    for _ in 0..2 {
+        world.sleep_ms(QUIET_MS).await;
+        world.skip_ns(HOUR_NS);
+    }
+    world.sleep_ms(QUIET_MS).await;
+    let mut violations = Vec::new();
+    for place in PLACES {
+        let log = log_of(&publishers[0], place).await;
+        violations.extend(check(world, place, &log, &promises.borrow()));
+    }
+    violations
+}
+
+fn check(world: &World, place: Place, log: &[EnvelopeMeta], promises: &[Promise]) -> Vec<Violation> {
+    let mut violations = Vec::new();
+    for subscriber in BTreeSet::from_iter(promises.iter().map(|promise| promise.subscriber)) {
+        let arrivals = world.receivers.arrivals(&url_of(subscriber));
+        let attempted = BTreeSet::from_iter(arrivals.iter().filter_map(Arrival::sequence_id));
+        let promise = promises
+            .iter()
+            .find(|promise| (promise.subscriber, promise.place) == (subscriber, place));
+        for meta in log {
+            let id = id_of(meta);
+            let promise = promise.filter(|promise| promise.include_commits || !meta.is_commit_or_proposal);
+            let may = promise.is_some_and(|promise| id > promise.head_before);
+            let must = promise
+                .and_then(|promise| promise.head_after)
+                .is_some_and(|head| id > head);
+            let (checker, text) = match attempted.contains(&id) {
+                false if must => ("every push is attempted", "had no attempt for"),
+                true if !may => ("no other push is sent", "had not subscribed to"),
+                _ => continue,
+            };
+            violations.push(Violation {
+                checker,
+                text: format!("subscriber {subscriber} {text} envelope {id}"),
+                ids: vec![id],
+            });
+        }
+    }
+    violations
+}
+
+pub(super) fn run(seed: u64, options: &Options) -> Outcome {
+    let random = Random::new(seed);
+    let mut configuration = Configuration {
+        shard_count: options.shards.unwrap_or(*random.pick(&[1, 2, 4])),
+        ..Configuration::default()
+    };
+    configuration.push.webhook_domains = "*.example.org".parse().expect("a domain");
+    configuration.push.max_attempts = *random.pick(&[1, 1, 3]);
+    let rates = Rates::draw(&options.faults, LIKELY, &random);
+    let world = World::new(configuration, rates, random, options.bug);
+    let edges: Rc<Vec<Edge>> = Rc::new((0..3).map(|_| Edge::new(&world)).collect());
+    let history = Rc::new(RefCell::new(History::default()));
+    let first = Client {
+        world: Rc::clone(&world),
+        edges: Rc::clone(&edges),
+        history: Rc::clone(&history),
+        index: 0,
+    };
+    let (executor, verdict) = (&world.executor, Rc::new(Cell::new(None)));
+    let (is_over, slot) = (Rc::new(Cell::new(false)), Rc::clone(&verdict));
+    let over = Rc::clone(&is_over);
+    executor.spawn(chaos::run(Rc::clone(&world), Rc::clone(&edges)));
+    executor.spawn(async move {
+        slot.set(Some(
+            scenario(|index| Client {
+                index,
+                ..first.clone()
+            })
+            .await,
+        ));
+        over.set(true);
+    });
+    executor.run(&world.random, FAULTS_MS * MILLI_NS, STEPS_MAX, || false);
+    stop_faults(&world, &edges);
+    executor.run(&world.random, SEED_MS_MAX * MILLI_NS, STEPS_MAX, || is_over.get());
+    world.clear();
+    let mut history = history.take();
+    history.notes = world.take_notes();
+    let unended = Violation {
+        checker: "ends",
+        text: "the clients do not end".to_owned(),
+        ids: Vec::new(),
+    };
+    Outcome {
+        setup: format!("{:>2} shards", world.configuration().shard_count),
+        counts: vec![
+            (
+                "push attempts".to_owned(),
+                world.receivers.arrivals("").len() as u64,
+            ),
+            ("steps".to_owned(), executor.steps()),
+        ],
+        violations: verdict.take().unwrap_or_else(|| vec![unended]),
+        history: Some(Box::new(history)),
+    }
+}

@@ -1,0 +1,406 @@
+//! Tests which envelopes cause a push, what each answer does, and what push costs those who do not use it.
+
+use conclave_proto::{
+    conclave::push::v1::{GetKeyRequest, web_push_service::GetKey},
+    xmtp::backend::v1::{
+        ClientEnvelope, GroupMessage, Subscription, client_envelope::Payload,
+        notification_service::UpdateSubscriptions,
+    },
+};
+use conclave_push::dispatcher::WAITING_MAX;
+use conclave_topiclog::{CallContext, platform::ObjectName};
+use hmac::{Hmac, Mac as _};
+
+use super::{
+    client::*,
+    edition::Edition,
+    recipients::*,
+    world::{CallFate, World},
+};
+
+const SHARD: ObjectName = ObjectName::Shard(0);
+const DISPATCHER: ObjectName = ObjectName::Dispatcher;
+const KEY: [u8; 42] = [9; 42];
+const GROUP: GroupId = [1; 16];
+/// A group whose messages need no signature, so that a test can change their flags.
+const PLAIN_TOPIC: [u8; 17] = [0, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1];
+
+fn plain(content_type: u8, text: &str, change: impl FnOnce(&mut GroupMessage)) -> ClientEnvelope {
+    let mut envelope = Edition::Contract.message(&GROUP, content_type, text.as_bytes());
+    if let Some(Payload::GroupMessage(message)) = &mut envelope.payload {
+        change(message);
+    }
+    envelope
+}
+
+/// A message whose sender has the key `KEY`.
+fn notice(text: &str) -> ClientEnvelope {
+    plain(APPLICATION, text, |message| {
+        let hmac = Hmac::<sha2::Sha256>::new_from_slice(&KEY).expect("a key");
+        message.sender_hmac = hmac
+            .chain_update(&message.data)
+            .finalize()
+            .into_bytes()
+            .to_vec()
+            .into();
+    })
+}
+
+fn counts(world: &World) -> Vec<(String, u64)> {
+    let backend = world.client();
+    world.run(async move { backend.push_counts().await })
+}
+
+fn count(world: &World, name: &str) -> u64 {
+    counts(world)
+        .iter()
+        .find(|(known, _)| known == name)
+        .map_or(0, |(_, count)| *count)
+}
+
+// PUSH-216, PUSH-219, PUSH-230
+#[test]
+fn each_subscriber_gets_the_eligible_envelopes_after_its_start_except_its_own() {
+    for shards in [1, 4] {
+        let world = World::with(with_webhooks(shards));
+        world.publish(vec![notice("before")]).expect("published");
+        let [other, with_commits, sender] = [1, 2, 3].map(|number| world.webhook(number, &PLAIN_TOPIC));
+        let all = Subscription {
+            include_commits: true,
+            ..to(&PLAIN_TOPIC)
+        };
+        with_commits
+            .update(vec![all, to(&[1; 33])], &[])
+            .expect("updated");
+        let with_key = Subscription {
+            hmac_epoch_base: (world.now_ns() / 1_000_000_000 / 2_592_000) as i64,
+            hmac_keys: vec![KEY.to_vec().into()],
+            ..to(&PLAIN_TOPIC)
+        };
+        sender.update(vec![with_key], &[]).expect("updated");
+        let envelopes = vec![
+            notice("notice"),
+            plain(APPLICATION, "nudge", |_| {}),
+            plain(COMMIT, "commit", |message| message.should_push = false),
+            welcome([1; 32], "welcome"),
+            plain(APPLICATION, "vote", |message| message.should_push = false),
+            welcome([2; 32], "another's"),
+        ];
+        let mut published = ids(&world.publish(envelopes.clone()).expect("published"));
+        world.publish(envelopes).expect("duplicates");
+        assert_eq!(other.pushed(), published[..2]);
+        assert_eq!(sender.pushed(), published[1..2]);
+        let mut pushed = with_commits.pushed();
+        pushed.sort_unstable();
+        published[..4].sort_unstable();
+        assert_eq!(pushed, published[..4]);
+        assert_eq!(count(&world, "deliveries http suppressed"), 1);
+    }
+}
+
+// PUSH-234, PUSH-235, PUSH-259
+#[test]
+fn a_webhooks_answer_decides_the_attempts_and_whether_it_stays() {
+    for (status, after_ms, attempts, outcome) in [
+        (204, 0, 1, "delivered"),
+        (302, 0, 1, "rejected"),
+        (429, 0, 1, "rejected"),
+        (503, 0, 3, "failed"),
+        (200, 10_001, 3, "failed"),
+        (404, 0, 3, "dead"),
+        (410, 0, 3, "dead"),
+    ] {
+        let world = World::with(with_webhooks(1));
+        let webhook = world.webhook(1, &group_topic(&GROUP));
+        webhook.answer(status, after_ms);
+        let id = world.say(&GROUP, "one");
+        world.advance_ms(60_000);
+        assert_eq!(webhook.pushed(), vec![id; attempts], "{status}");
+        for pair in webhook.arrivals().windows(2) {
+            assert_eq!(pair[1].at_ms - pair[0].at_ms, after_ms.min(10_000) + 1_000);
+            let ids = [0, 1].map(|at| {
+                pair[at]
+                    .post
+                    .headers
+                    .iter()
+                    .find(|(name, _)| *name == "webhook-id")
+            });
+            assert_ne!(ids[0], ids[1]);
+        }
+        assert_eq!(
+            count(&world, &format!("deliveries http {outcome}")),
+            1,
+            "{status}"
+        );
+        assert_eq!(webhook.exists(), outcome != "dead", "{status}");
+    }
+}
+
+// PUSH-259
+#[test]
+fn a_webhook_stays_unless_every_attempt_finds_it_gone() {
+    let world = World::with(with_webhooks(1));
+    let webhook = world.webhook(1, &group_topic(&GROUP));
+    webhook.answer(500, 0);
+    world.say(&GROUP, "one");
+    webhook.answer(410, 0);
+    world.advance_ms(60_000);
+    assert!(webhook.pushed().len() == 3 && webhook.exists());
+}
+
+// PUSH-234
+#[test]
+fn a_late_410_leaves_a_new_registration_alone_which_gets_the_push() {
+    let world = World::with(with_webhooks(1));
+    let old = world.browser(1, &PLAIN_TOPIC);
+    old.answer(410, 5_000);
+    world.publish(vec![notice("one")]).expect("published");
+    let new = old.at("https://fcm.googleapis.com/new");
+    new.register_web(|_| {}).expect("retargeted");
+    world.advance_ms(60_000);
+    assert_eq!(
+        (old.arrivals().len(), new.arrivals().len(), new.exists()),
+        (1, 1, true)
+    );
+}
+
+// PUSH-256
+#[test]
+fn a_domain_that_is_no_longer_allowed_gets_nothing() {
+    let world = World::with(with_webhooks(1));
+    let webhook = world.webhook(1, &group_topic(&GROUP));
+    world.redeploy(super::world::with_shards(1));
+    world.say(&GROUP, "one");
+    assert_eq!(
+        (webhook.pushed(), count(&world, "deliveries http rejected")),
+        (vec![], 1)
+    );
+}
+
+#[test]
+fn a_browser_gets_one_push_in_ten_seconds_and_always_the_last_and_none_for_programs() {
+    let world = World::with(with_webhooks(1));
+    let browser = world.browser(1, &PLAIN_TOPIC);
+    browser.update(vec![to(&[1; 33])], &[]).expect("updated");
+    world
+        .publish(vec![plain(APPLICATION, "nudge", |_| {})])
+        .expect("published");
+    let publish_thrice = |envelope: fn(&str) -> ClientEnvelope| {
+        for text in ["one", "two", "three"] {
+            world.advance_ms(1_000);
+            world.publish(vec![envelope(text)]).expect("published");
+        }
+        world.crash(DISPATCHER);
+        world.advance_ms(997_000);
+    };
+    publish_thrice(notice);
+    publish_thrice(|text| welcome([1; 32], text));
+    let times = Vec::from_iter(browser.arrivals().iter().map(|arrival| arrival.at_ms));
+    assert_eq!(times, [1_000, 11_000, 1_001_000, 1_601_000]);
+}
+
+#[test]
+fn a_push_services_answer_decides_the_attempts_and_whether_the_browser_stays() {
+    for (status, attempts, outcome) in [(410, 1, "dead"), (403, 1, "mismatch"), (429, 3, "failed")] {
+        let world = World::with(with_webhooks(1));
+        let browser = world.browser(1, &PLAIN_TOPIC);
+        browser.answer(status, 0);
+        world.publish(vec![notice("one")]).expect("published");
+        world.advance_ms(60_000);
+        assert_eq!(
+            (browser.arrivals().len(), browser.exists()),
+            (attempts, outcome != "dead")
+        );
+        assert_eq!(count(&world, &format!("deliveries web_push {outcome}")), 1);
+    }
+}
+
+// PUSH-257
+#[test]
+fn a_push_survives_a_lost_hand_over_and_crashes_of_both_objects() {
+    for fate in [CallFate::LoseRequest, CallFate::LoseAnswer] {
+        let world = World::with(with_webhooks(1));
+        let webhook = world.webhook(1, &group_topic(&GROUP));
+        webhook.answer(200, 8_000);
+        world.on_call(move |_, method| {
+            if method == "hand_over" {
+                fate
+            } else {
+                CallFate::Answer
+            }
+        });
+        let id = world.say(&GROUP, "one");
+        world.without_faults();
+        world.crash(SHARD);
+        world.advance_ms(6_000);
+        assert_eq!(webhook.pushed(), [id], "a repeated hand-over adds no attempt");
+        world.crash(DISPATCHER);
+        world.advance_ms(60_000);
+        assert_eq!(webhook.pushed(), [id, id]);
+    }
+}
+
+#[test]
+fn a_stranger_whose_many_recipients_hang_holds_up_nobody() {
+    let world = World::with(with_webhooks(1));
+    let stranger = world.recipient(0);
+    // Half of them are on the host of the first victim.
+    for number in 10..50 {
+        let host = if number % 2 == 0 { 1 } else { number };
+        let own = world
+            .recipient(number)
+            .at(&format!("https://host-{host}.example.org/{number}/"));
+        own.of_same_caller_as(&stranger)
+            .subscribed(&[1; 33])
+            .answer(200, 60_000);
+    }
+    let victims = [1, 2].map(|number| world.webhook(number, &group_topic(&GROUP)));
+    let mut said = Vec::new();
+    for text in ["one", "two", "three", "four"] {
+        world.publish(vec![welcome([1; 32], text)]).expect("published");
+        world.advance_ms(7_000);
+        said.push(world.say(&GROUP, text));
+        assert!(victims.iter().all(|victim| victim.pushed() == said));
+    }
+}
+
+#[test]
+fn a_host_gets_two_requests_at_once_and_waiting_callers_take_turns() {
+    let world = World::with(with_webhooks(1));
+    let at_host = |number| {
+        world
+            .recipient(number)
+            .at(&format!("https://one.example.org/{number}/"))
+    };
+    world.receivers().answer("https://one.example.org/", 200, 1_000);
+    for number in 10..30 {
+        at_host(number)
+            .of_same_caller_as(&world.recipient(number % 2))
+            .subscribed(&[1; 33]);
+    }
+    let late = at_host(2).subscribed(&group_topic(&GROUP));
+    world.publish(vec![welcome([1; 32], "many")]).expect("published");
+    let id = world.say(&GROUP, "one");
+    assert_eq!(world.receivers().arrivals("").len(), 2);
+    world.advance_ms(1_000);
+    assert_eq!(late.pushed(), [id]);
+}
+
+#[test]
+fn the_queue_of_a_slow_webhook_is_bounded_and_ends_with_the_newest_envelope() {
+    let world = World::with(with_webhooks(1));
+    let webhook = world.webhook(1, &PLAIN_TOPIC);
+    webhook.answer(200, 1_000);
+    let envelopes = (0..2 * WAITING_MAX).map(|number| plain(APPLICATION, &number.to_string(), |_| {}));
+    let mut published = ids(&world.publish(envelopes.collect()).expect("published"));
+    world.advance_ms(HOUR_MS);
+    published.drain(WAITING_MAX as usize..published.len() - 1);
+    let mut pushed = webhook.pushed();
+    pushed.sort_unstable();
+    assert_eq!(pushed, published);
+}
+
+#[test]
+fn a_publish_to_a_topic_without_subscribers_writes_no_more_and_calls_nobody() {
+    let cost = |world: &World, text| {
+        let now = || (world.rows_written(SHARD), world.all_calls(), world.statements());
+        world.say(&GROUP, &format!("{text}, to wake the shard"));
+        let before = now();
+        world.say(&GROUP, text);
+        let after = now();
+        (after.0 - before.0, after.1 - before.1, after.2 - before.2)
+    };
+    let mut configuration = with_webhooks(1);
+    configuration.limit_scale.is_enabled = false;
+    let world = World::with(configuration);
+    let (rows, calls, statements) = cost(&world, "one");
+    world.webhook(1, &[1; 33]);
+    let leaver = world.webhook(2, &group_topic(&GROUP));
+    assert!(cost(&world, "two").0 > rows);
+    leaver.unregister().expect("unregistered");
+    world.advance_ms(HOUR_MS);
+    assert_eq!(cost(&world, "three"), (rows, calls, statements + 1));
+}
+
+#[test]
+fn the_chores_leave_a_topic_watched_while_an_update_waits_for_its_shard() {
+    let world = World::with(with_webhooks(1));
+    let webhook = world.webhook(1, &[1; 33]);
+    world.on_call(|_, method| {
+        if method == "watch" {
+            CallFate::HoldAnswer
+        } else {
+            CallFate::Answer
+        }
+    });
+    let request = webhook.update_request(vec![to(&group_topic(&GROUP))], &[]);
+    let updated = world.start(call::<UpdateSubscriptions>(
+        &world.client(),
+        &request,
+        CallContext::operator(),
+    ));
+    world.settle();
+    world.set_clock_ns(world.now_ns() + HOUR_MS * 1_000_000);
+    world.settle();
+    world.let_answers_go();
+    world.settle();
+    updated.take().expect("answered").expect("updated");
+    let id = world.say(&GROUP, "one");
+    assert_eq!(webhook.pushed(), [id]);
+}
+
+// PUSH-226
+#[test]
+fn an_idle_deployment_with_subscriptions_sleeps_until_a_recipient_expires() {
+    let world = World::with(with_webhooks(4));
+    let [renewed, expired] = [1, 2].map(|number| world.webhook(number, &group_topic(&GROUP)));
+    world.say(&GROUP, "one");
+    world.advance_ms(HOUR_MS + 60_000);
+    assert!(renewed.exists());
+    let objects = [0, 1, 2, 3]
+        .map(ObjectName::Shard)
+        .into_iter()
+        .chain([ObjectName::Sequencer, DISPATCHER]);
+    // The envelope's body moves to the archive after a day.
+    world.advance_ms(3 * 24 * HOUR_MS);
+    objects.clone().for_each(|object| world.hibernate(object));
+    let calls = world.all_calls();
+    world.advance_ms((87 * 24 - 2) * HOUR_MS);
+    assert!(world.all_calls() == calls && !objects.clone().any(|object| world.is_awake(object)));
+    world.advance_ms(2 * HOUR_MS);
+    assert_eq!((renewed.exists(), expired.exists()), (true, false));
+    assert_eq!(count(&world, "recipients expired"), 1);
+}
+
+#[test]
+fn a_backup_has_the_key_the_subscriptions_and_the_waiting_pushes_but_no_callers() {
+    let world = World::with(with_webhooks(2));
+    let key = world.call::<GetKey>(&GetKeyRequest {}).expect("a key");
+    world.webhook(1, &group_topic(&GROUP)).answer(200, 5_000);
+    let waiting = world.say(&GROUP, "one");
+    let restored = World::seeded(with_webhooks(2), 2);
+    restored.restore(&world.back_up()).expect("restored");
+    restored.advance_ms(1_000);
+    assert_eq!(restored.recipient(1).pushed(), [waiting]);
+    let later = restored.say(&GROUP, "two");
+    assert_eq!(restored.recipient(1).pushed(), [waiting, later]);
+    assert_eq!(restored.call::<GetKey>(&GetKeyRequest {}), Ok(key));
+    assert!(
+        restored
+            .run_sql(DISPATCHER, "SELECT * FROM account_salt")
+            .is_empty()
+    );
+}
+
+#[test]
+fn a_backup_from_before_push_restores_with_no_recipients() {
+    let world = World::with(with_webhooks(1));
+    let mut backup = world.back_up();
+    backup.pages.retain(|page| page.fields["object"] != "dispatcher");
+    let webhook = world.webhook(1, &group_topic(&GROUP));
+    world.restore(&backup).expect("restored");
+    assert!(!webhook.exists());
+    let webhook = webhook.subscribed(&group_topic(&GROUP));
+    let id = world.say(&GROUP, "one");
+    assert_eq!(webhook.pushed(), [id]);
+}

@@ -1,0 +1,273 @@
+//! Tests what the notification RPCs accept and refuse, and the limits of one caller.
+
+use conclave_crypto::{AgentId, invitation_topic};
+use conclave_grpc_web::{Code, Status};
+use conclave_proto::{
+    conclave::push::v1::{GetKeyRequest, RegisterRequest, web_push_service::GetKey},
+    xmtp::backend::v1::{
+        ApnsDelivery, Channel, FcmDelivery, HttpDelivery, Subscription, register_request::Delivery,
+    },
+};
+use conclave_push::{
+    dispatcher::{ACCOUNT_RECIPIENTS_MAX, ACCOUNT_SUBSCRIBERS_MAX},
+    request::CHANGES_MAX,
+};
+use conclave_topiclog::platform::ObjectName;
+
+use super::{client::*, recipients::*, world::World};
+
+fn code<T>(result: Result<T, Status>) -> Code {
+    result.map_or_else(|status| status.code, |_| Code::Ok)
+}
+
+// PUSH-207, PUSH-255
+#[test]
+fn registering_again_keeps_the_subscriptions_and_renews_and_unregistering_deletes_them() {
+    let world = World::with(with_webhooks(1));
+    let first = world.webhook(1, &group_topic(&group(1)));
+    world.advance_ms(HOUR_MS);
+    let second = first.at("https://hooks.EXAMPLE.com:8443/a?b#c");
+    let state = second.register().expect("retargeted");
+    assert_eq!((state.topic_count, state.channel()), (1, Channel::Http));
+    assert_eq!(
+        state.expires_at_ns as u64,
+        world.now_ns() + 90 * 24 * HOUR_MS * 1_000_000
+    );
+    let id = world.say(&group(1), "one");
+    assert_eq!((first.pushed(), second.pushed()), (vec![], vec![id]));
+    second.unregister().expect("unregistered");
+    assert_eq!(code(second.unregister()), Code::NotFound);
+    assert_eq!(second.register().expect("new").topic_count, 0);
+    world.say(&group(1), "two");
+    assert_eq!(second.pushed(), [id]);
+}
+
+// PUSH-253, PUSH-264
+#[test]
+fn the_first_fault_in_the_published_order_decides() {
+    let world = World::with(with_webhooks(1));
+    let owner = world.webhook(1, &group_topic(&group(1)));
+    let (unknown, mut thief, mut short) = (world.recipient(2), owner.clone(), owner.clone());
+    thief.secret = vec![6; 32].into();
+    short.secret.truncate(31);
+    let codes = |call: &dyn Fn(&Recipient) -> Code| [&short, &unknown, &thief, &owner].map(call);
+    let (invalid, denied) = (Code::InvalidArgument, Code::PermissionDenied);
+    let too_many = |who: &Recipient| code(who.update(vec![to(&[]); CHANGES_MAX], &[&[]]));
+    assert_eq!(codes(&too_many), [invalid; 4]);
+    let with_keys = Subscription {
+        hmac_keys: vec![Default::default(); 3_001],
+        ..to(&[])
+    };
+    assert_eq!(
+        codes(&|who| code(who.update(vec![with_keys.clone()], &[]))),
+        [invalid; 4]
+    );
+    let bad_topics = |who: &Recipient| code(who.update(vec![to(&[]); CHANGES_MAX], &[]));
+    assert_eq!(codes(&bad_topics), [invalid, Code::NotFound, denied, invalid]);
+    assert_eq!(
+        codes(&|who| code(who.at("").register())),
+        [invalid, invalid, denied, invalid]
+    );
+    assert_eq!(
+        codes(&|who| code(who.unregister())),
+        [invalid, Code::NotFound, denied, Code::Ok]
+    );
+}
+
+// PUSH-210
+#[test]
+fn a_channel_that_is_not_configured_is_a_failed_precondition() {
+    let world = World::with(with_webhooks(1));
+    let token = || "token".to_owned();
+    for delivery in [
+        Delivery::Apns(ApnsDelivery { token: token() }),
+        Delivery::Fcm(FcmDelivery { token: token() }),
+    ] {
+        assert_eq!(
+            code(world.recipient(1).register_with(delivery)),
+            Code::FailedPrecondition
+        );
+    }
+    let mut configuration = super::world::with_shards(1);
+    configuration.push.is_web_enabled = false;
+    let world = World::with(configuration);
+    let recipient = world.recipient(1);
+    assert_eq!(code(recipient.register()), Code::FailedPrecondition);
+    assert_eq!(code(recipient.register_web(|_| {})), Code::FailedPrecondition);
+    assert_eq!(
+        code(world.call::<GetKey>(&GetKeyRequest {})),
+        Code::FailedPrecondition
+    );
+}
+
+// PUSH-254, PUSH-256
+#[test]
+fn a_webhook_needs_https_and_an_allowed_public_domain() {
+    let long = format!("https://a.example.org/{}", "x".repeat(2_027));
+    let unlisted = [
+        "https://example.org/",
+        "https://aexample.org/",
+        "https://a.example.org.evil.test/",
+    ];
+    let unsafe_urls = [
+        "http://a.example.org/",
+        "https://user:word@a.example.org/",
+        "https://a.example.org@evil.test/",
+        "https://evil.test\\.example.org/",
+        "https://evil.test%2f.example.org/",
+        "https://a.example.org/\0",
+        "https://a.example.org:99999/",
+        "https://localhost/",
+        "https://a.localhost/",
+        "https://127.0.0.1/",
+        "https://2130706433/",
+        "https://0x7f.0x1/",
+        "https://127.0.0.1./",
+        "https://[::1]/",
+        "https://[::ffff:127.0.0.1]/",
+        "http://127.0.0.1:9001/",
+        "http://127.0.0.1:9000@evil.test/",
+        &long,
+    ];
+    for (domains, refused) in [("*.example.org", &unlisted[..]), ("*", &unsafe_urls)] {
+        let mut configuration = with_webhooks(1);
+        configuration.push.webhook_domains = domains.parse().expect("domains");
+        configuration.push.local_origins = "http://127.0.0.1:9000".parse().expect("an origin");
+        let world = World::with(configuration);
+        let recipient = world.recipient(1);
+        for url in refused {
+            let status = recipient.at(url).register().expect_err(url);
+            assert_eq!(status.code, Code::InvalidArgument, "{url}");
+            assert!(!status.message.contains("://"), "{status}");
+        }
+        for (url, is_local) in [(&long[..2_048], false), ("http://127.0.0.1:9000/hook", true)] {
+            let recipient = recipient.at(url).subscribed(&group_topic(&group(1)));
+            world.say(&group(1), &is_local.to_string());
+            assert_eq!(recipient.arrivals()[0].post.is_local, is_local);
+        }
+        let with_key = |length| {
+            let (url, signing_key) = (recipient.url.clone(), vec![1; length].into());
+            code(recipient.register_with(Delivery::Http(HttpDelivery { url, signing_key }))) == Code::Ok
+        };
+        assert_eq!([15, 16, 64, 65].map(with_key), [false, true, true, false]);
+    }
+}
+
+#[test]
+fn a_browser_needs_a_known_push_service_and_valid_keys() {
+    let world = World::with(with_webhooks(1));
+    let browser = world.recipient(1).at("https://web.push.apple.com/token");
+    let faults: [fn(&mut RegisterRequest); 9] = [
+        |request| request.endpoint = "https://a.example.org/".to_owned(),
+        |request| request.endpoint = "https://fcm.googleapis.com:8443/".to_owned(),
+        |request| request.endpoint = "http://fcm.googleapis.com/".to_owned(),
+        |request| request.p256dh = vec![4; 65].into(),
+        |request| request.auth.truncate(15),
+        |request| request.title.clear(),
+        |request| request.title = "x".repeat(257),
+        |request| request.navigate = "javascript:alert(1)".to_owned(),
+        |request| request.navigate = format!("https://app.example/{}", "ü".repeat(2_000)),
+    ];
+    for (index, fault) in faults.into_iter().enumerate() {
+        assert_eq!(
+            code(browser.register_web(fault)),
+            Code::InvalidArgument,
+            "{index}"
+        );
+    }
+    assert!(!browser.exists());
+    assert_eq!(code(browser.register_web(|_| {})), Code::Ok);
+}
+
+// PUSH-215, PUSH-217
+#[test]
+fn an_update_is_applied_whole_or_not_at_all() {
+    let mut configuration = with_webhooks(4);
+    configuration.push.max_topics = 2;
+    let world = World::with(configuration);
+    let [one, two, three] = [1, 2, 3].map(|n| group_topic(&group(n)));
+    let recipient = world.webhook(1, &one);
+    let with_keys = |base, lengths: &[usize]| Subscription {
+        hmac_epoch_base: base,
+        hmac_keys: lengths.iter().map(|length| vec![1; *length].into()).collect(),
+        ..to(&three)
+    };
+    for bad in [
+        to(&[2; 33]),
+        to(&[0; 5]),
+        to(&one),
+        to(&two),
+        with_keys(-1, &[]),
+        with_keys(0, &[41]),
+        with_keys(0, &[42; 4]),
+    ] {
+        assert_eq!(
+            code(recipient.update(vec![to(&two), bad], &[&one])),
+            Code::InvalidArgument
+        );
+    }
+    assert_eq!(
+        code(recipient.update(vec![to(&two), to(&three)], &[])),
+        Code::ResourceExhausted
+    );
+    let ids = [1, 2].map(|n| world.say(&group(n), "before"));
+    assert_eq!(recipient.pushed(), ids[..1]);
+    let state = recipient.update(vec![to(&two), with_keys(i64::MAX, &[42; 3])], &[&one, &[1; 33]]);
+    assert_eq!(state.expect("updated").topic_count, 2);
+    let later = [1, 2, 3].map(|n| world.say(&group(n), "after"));
+    assert_eq!(recipient.pushed(), [ids[0], later[1], later[2]]);
+}
+
+#[test]
+fn a_full_dispatcher_still_renews_and_serves_its_recipients() {
+    let mut configuration = with_webhooks(1);
+    let world = World::with(configuration.clone());
+    let known = world.webhook(1, &group_topic(&group(1)));
+    world.run_sql(
+        ObjectName::Dispatcher,
+        "CREATE TABLE ballast AS SELECT zeroblob(1 << 20)",
+    );
+    configuration.budgets.shard_mib = 1;
+    world.redeploy(configuration);
+    assert_eq!(code(world.recipient(2).register()), Code::ResourceExhausted);
+    assert_eq!(
+        code(known.update(vec![to(&[1; 33])], &[])),
+        Code::ResourceExhausted
+    );
+    known.register().expect("renewed");
+    let id = world.say(&group(1), "one");
+    assert_eq!(known.pushed(), [id]);
+}
+
+#[test]
+fn only_its_agent_can_subscribe_to_an_invitation_topic() {
+    let world = World::with(with_webhooks(1));
+    let (mut recipient, agent) = (world.webhook(1, &[1; 33]), AgentId::from_bytes([7; 16]));
+    let add = || vec![to(&invitation_topic::of(agent))];
+    assert_eq!(code(recipient.update(add(), &[])), Code::PermissionDenied);
+    recipient.caller.set_proven_agent(agent);
+    assert_eq!(code(recipient.update(add(), &[])), Code::Ok);
+}
+
+#[test]
+fn a_caller_at_its_limits_of_recipients_leaves_room_for_others() {
+    let world = World::with(with_webhooks(1));
+    let (stranger, topic) = (world.recipient(0), group_topic(&group(1)));
+    let own = |number: u64| world.recipient(number as u16).of_same_caller_as(&stranger);
+    for number in 0..ACCOUNT_RECIPIENTS_MAX {
+        own(number).register().expect("registered");
+    }
+    for number in 0..ACCOUNT_SUBSCRIBERS_MAX {
+        own(number).update(vec![to(&topic)], &[]).expect("subscribed");
+    }
+    let (unregistered, unsubscribed) = (own(ACCOUNT_RECIPIENTS_MAX), own(ACCOUNT_SUBSCRIBERS_MAX));
+    assert_eq!(code(unregistered.register()), Code::ResourceExhausted);
+    assert_eq!(
+        code(unsubscribed.update(vec![to(&topic)], &[])),
+        Code::ResourceExhausted
+    );
+    world.webhook(5_000, &topic);
+    assert_eq!(own(0).register().expect("renewed").topic_count, 1);
+    own(0).unregister().expect("unregistered");
+    unregistered.subscribed(&topic);
+}
