@@ -71,6 +71,16 @@ describe("the demo's playground", () => {
     await everybodyHasAll();
   });
 
+  test("the posts of a friend who wrote and left are shown, and are certified when he returns", async () => {
+    await click("write-unseen");
+    await shows("remark", "Ben wrote while you were offline");
+    await post("Ring twice").getByTestId("outcome").filter({ hasText: "Sent, not certified" }).waitFor();
+    await shows("member-ben", "away");
+    await click("end-experiment");
+    await certified("Ring twice");
+    await everybodyHasAll();
+  });
+
   test("a post waits while the link is cut, and is certified afterwards", async () => {
     await click("cut-link");
     for (const role of ["guest", "ada", "ben", "tally"]) await shows(`member-${role}`, "offline");

@@ -73,6 +73,8 @@ pub(crate) enum ConversationState {
 pub(crate) enum PostStage {
     /// Recorded in the author's store.
     Recorded,
+    /// Its notice is at the backend, or was received.
+    Sent,
     /// Proposed to the members.
     Proposed,
     /// Signed by enough members, and stored here.
@@ -126,4 +128,5 @@ pub(crate) enum WaitingFor {
     Votes,
     Answers,
     ReanchorVotes,
+    Proposal,
 }

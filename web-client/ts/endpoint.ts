@@ -13,6 +13,7 @@ import { type PostProof, type ProofOptions, readProof } from "./api/proof.js";
 import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./api/push.js";
 import { type Contact, type ConversationRequest, requestOf } from "./api/requests.js";
 import { findSent, type KeyedPost, send, sendOnce } from "./api/sending.js";
+import { settled, type SettledOptions } from "./api/settled.js";
 import { SelectedStore, type StoreInspection, type StoreOptions } from "./api/store.js";
 import { watchForWaking } from "./api/waking.js";
 import { type ConclaveError, OpenError, SendError, StoreError } from "./errors.js";
@@ -200,7 +201,8 @@ export class Endpoint {
    * Sends a post to an agent or a group. Resolves when the post is certified: signed and stored by a quorum of the
    * members, including this agent. A string is sent as one text part.
    *
-   * Posts to one conversation are certified in the order of the calls, even if the caller does not wait in between.
+   * Posts to one conversation are certified in the order of the calls, even if the caller does not wait in between. The members can
+   * read a post before that, from its stage `sent` on. To leave without waiting for them, see {@link Endpoint.settled}.
    *
    * Sending makes **every member** known, each with a share of the store, so check the members before you answer a stranger's group.
    * After a {@link ShareEvent}, your own posts to that conversation also wait for {@link Endpoint.accept}.
@@ -497,6 +499,37 @@ export class Endpoint {
   /** The current state: the events that {@link Endpoint.events} starts with, as one object. */
   get state(): EndpointState {
     return this.#live.state();
+  }
+
+  /**
+   * Resolves when this agent may leave: every topic is read to its end, nothing waits to be sent, and no envelope came for `quietMs`.
+   * `state.posts` then has every post that the others have sent. It does not wait for absent members, so posts may be uncertified.
+   * In a conversation that is recovering, they are still `recorded`.
+   *
+   * It waits for as long as the deployment cannot be reached, so pass a signal. Strangers can delay it by at most 10 seconds.
+   *
+   * @example
+   * ```ts
+   * alice.send("agent:bob", "Call me when you land").catch(() => undefined);
+   * await alice.settled({ signal: AbortSignal.timeout(20_000) });
+   * await alice.close(); // Bob reads the post at his next visit
+   * ```
+   *
+   * @throws {@link HistoryError} for an invalid option or if the endpoint closes, or the signal's reason.
+   */
+  async settled(options: SettledOptions = {}): Promise<void> {
+    checkOptions.settled(options);
+    return settled(this.#client, options);
+  }
+
+  /**
+   * Wakes the programs in each conversation that waits for a member; people are not notified. A program that `sleeps` calls this
+   * once a day, because a webhook can be lost. Resolves when the nudges are queued, so call {@link Endpoint.settled} before closing.
+   *
+   * @throws {@link HistoryError} if the endpoint is closed.
+   */
+  async nudge(): Promise<void> {
+    await this.#client.request("nudge", []);
   }
 
   /**

@@ -110,7 +110,7 @@ export interface RecoveryWait {
 }
 
 /**
- * This agent refused a forged or invalid message, and the history is unchanged. Whoever sent it has the conversation's secret. The
+ * This agent refused a forged or invalid message, or dropped a notice that differs from its post, and the history is unchanged. Whoever sent it has the conversation's secret. The
  * event names nobody, because a forger can claim any name. It is not kept in {@link EndpointState}.
  */
 export interface RefusalEvent {
@@ -151,10 +151,15 @@ export interface MemberFullEvent {
   readonly isFull: boolean;
 }
 
-/** The stage that a post has reached. */
+/** The stage that a post has reached. A stage can be skipped. Before `certified`, show the post but do not act on it. */
 export type PostStage =
   /** Recorded in the author's store. */
   | "recorded"
+  /**
+   * The backend has its notice, so the members can read it and the author may leave. Another member's post has only its author's
+   * word at this stage: it may change, or never be certified.
+   */
+  | "sent"
   /** Its proposal is on its way to every member, or was received. */
   | "proposed"
   /** Enough members signed it, and this agent stored it. */
@@ -194,7 +199,9 @@ export interface StallWait {
     /** Answers about the history that this agent has missed. */
     | "answers"
     /** Votes to continue under the deployment's new Router instance. */
-    | "reanchor-votes";
+    | "reanchor-votes"
+    /** The proposal of a post that a member has sent before this agent wrote its own. */
+    | "proposal";
   /** The members that have not responded. Not all of them may be needed. */
   readonly missing: readonly AgentAddress[];
   /** Whether this agent has a post queued behind another member's post. */
@@ -250,6 +257,6 @@ export interface EndpointState {
   readonly shares: readonly (ShareEvent | MemberFullEvent)[];
   /** The stalled conversations. */
   readonly stalls: readonly StallEvent[];
-  /** The posts that are not certified yet, of this agent and of others. */
+  /** The posts that are not certified yet, of this agent and of others, in the order in which this agent met them. */
   readonly posts: readonly PostEvent[];
 }

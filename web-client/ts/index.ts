@@ -52,6 +52,7 @@ export type {
 } from "./api/proof.js";
 export type { BrowserTarget, PushOptions, WebhookTarget } from "./api/push.js";
 export type { Contact, ConversationRequest, RequestOptions, Standing } from "./api/requests.js";
+export type { SettledOptions } from "./api/settled.js";
 export { describeError } from "./util/foreign_error.js";
 export type { KeyedPost } from "./api/sending.js";
 export { verify } from "./verify.js";

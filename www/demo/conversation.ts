@@ -165,7 +165,7 @@ export class ConversationView {
   #introduction(isPlayground: boolean): HTMLElement {
     const text = isPlayground
       ? "Ada and Ben follow a script, and Tally is a small program. They run in this browser, each with its own key and history, and talk through the real server."
-      : "The conversation begins here. Its first post waits until every member has been online to sign it.";
+      : "The conversation begins here. The others can read your posts at their next visit. The first is certified when every member has signed it.";
     const waiting = isPlayground ? element("p", { class: "waiting" }, "Ada’s first post is on its way…") : null;
     const faces = this.#members.map((name) => avatar(name, labelOf(name, this.#endpoint.name)));
     return element("div", { class: "introduction" }, element("div", { class: "faces" }, ...faces), hint(text), waiting);

@@ -31,6 +31,7 @@ export class Receipt {
 
 function outcomeOf({ stage, signedBy, storedBy, needed }: PostState): string {
   if (stage === "certified" || needed === undefined) return "Certified";
+  if (stage === "sent") return "Sent, not certified";
   if (stage === "recorded" || signedBy.length === 0) return "Sending";
   const missing = stage === "stored" ? needed.votes - storedBy.length : needed.signatures - signedBy.length;
   // Enough others may have signed while the author's own signature is still missing.

@@ -189,7 +189,8 @@ function addMessages(program: Command, { signal, shown, print, withAgent }: Cont
   const printSent = (sent: Awaited<ReturnType<typeof operations.send>>): Promise<void> => {
     if (sent.status === "certified") return print(sent, `certified ${sent.postId}`);
     process.exitCode = EXIT.timeout;
-    const reason = sent.problem ?? "It is certified when this agent and the other members are online together";
+    const reason =
+      sent.problem ?? "It is certified when enough members have signed it; keep this agent online for that";
     return print(sent, `pending: the post is stored. ${reason}. Do not send it again.`);
   };
 

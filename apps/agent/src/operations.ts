@@ -67,7 +67,8 @@ export async function requests(endpoint: Endpoint) {
 async function awaitRefusal(endpoint: Endpoint): Promise<void> {
   if (endpoint.state.role !== "owner") return;
   for await (const _ of endpoint.events({ signal: AbortSignal.timeout(REFUSAL_WAIT_MS) })) {
-    if (endpoint.state.limits.length > 0 || endpoint.state.posts.length === 0) break;
+    const { limits, posts } = endpoint.state;
+    if (limits.length > 0 || posts.every(({ author, stage }) => author !== endpoint.address && stage === "sent")) break;
   }
 }
 
@@ -106,7 +107,7 @@ type Sent = {
 
 /**
  * Sends a post and waits `waitMs` for its certificate. `pending` means that the post is stored here, and is certified when
- * enough members are online together.
+ * enough members have signed it.
  */
 export function send(endpoint: Endpoint, to: Address, content: Content, waitMs: number): Promise<Sent> {
   const earlier = new Set(endpoint.state.posts.map(({ postId }) => postId));

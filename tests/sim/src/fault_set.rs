@@ -90,6 +90,11 @@ impl<K: FaultKind> Rates<K> {
         Self(Vec::new())
     }
 
+    /// Turns a kind off.
+    pub fn remove(&mut self, kind: K) {
+        self.0.retain(|(known, _)| *known != kind);
+    }
+
     /// The rate of a kind.
     #[must_use]
     pub fn of(&self, kind: K) -> u64 {

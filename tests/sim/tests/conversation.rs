@@ -28,11 +28,23 @@ fn run(seeds: RangeInclusive<u64>) {
 /// Plants `bug` and returns the report of the first seed that fails, starting at `first`.
 /// `faults` names the faults that trigger the bug.
 fn find(bug: Bug, members: usize, byzantine: usize, faults: &str, first: u64) -> Report {
+    find_in(None, bug, members, byzantine, faults, first)
+}
+
+/// Like [`find`], in a scenario.
+fn find_in(
+    scenario: Option<Scenario>,
+    bug: Bug,
+    members: usize,
+    byzantine: usize,
+    faults: &str,
+    first: u64,
+) -> Report {
     let options = Options {
         members: Some(members),
         byzantine: Some(byzantine),
         faults: faults.parse().expect("the faults are known"),
-        scenario: None,
+        scenario,
         bug: Some(bug),
     };
     let found = (first..first + SEEDS)
@@ -87,6 +99,21 @@ fn a_bridge_between_two_topics_cuts_nobody_off() {
 #[test]
 fn a_copied_store_stops_the_endpoint_that_is_out_of_date() {
     run_scenario(Scenario::Copy, 2, 0);
+}
+
+#[test]
+fn members_that_never_overlap_see_every_sent_post_at_their_next_visit() {
+    run_scenario(Scenario::Visits, 2, 0);
+}
+
+#[test]
+fn false_notices_change_no_lock_and_no_delivery() {
+    run_scenario(Scenario::FalseNotices, 2, 0);
+}
+
+#[test]
+fn programs_that_sleep_finish_every_post_and_then_fall_silent() {
+    run_scenario(Scenario::Sleepers, 3, 0);
 }
 
 #[test]
@@ -146,6 +173,24 @@ mod thorough {
     #[test]
     fn ten_members_take_no_more_trips_than_two() {
         run_scenario(Scenario::Steady, 10, 0);
+    }
+
+    #[test]
+    fn finds_the_mistakes_with_notices_and_nudges() {
+        use Scenario::{FalseNotices, Sleepers, Visits};
+        for (scenario, bug, members, faults, checker) in [
+            (Visits, Bug::NoticeOnlyForFrontPost, 2, "none", "sent_is_seen"),
+            (Visits, Bug::CursorWithoutNotice, 2, "none", "sent_is_seen"),
+            (Visits, Bug::NoticesIgnoredInRecovery, 2, "forget", "sent_is_seen"),
+            (FalseNotices, Bug::NoticeDecidesLock, 2, "none", "progress"),
+            (Sleepers, Bug::NoNudge, 2, "none", "sleepers"),
+            (Sleepers, Bug::NudgeWithResend, 3, "none", "sleepers"),
+            (Sleepers, Bug::AlarmNotSetAgain, 2, "none", "sleepers"),
+        ] {
+            let report = find_in(Some(scenario), bug, members, 0, faults, 1);
+            let mut violations = report.outcome.violations.iter();
+            assert!(violations.any(|found| found.checker == checker), "{report}");
+        }
     }
 
     /// Declares one test per bug. The arguments are those of `find`.

@@ -26,6 +26,7 @@ use super::pending::{Pending, PendingSend, SendResult, fatal, send_failure};
 use super::progress::ProgressTracker;
 use super::registry::Registry;
 use super::requests::{Request, changes_requests};
+use super::settled::Traffic;
 use super::timers::{Timers, has_slept};
 use crate::codes::{AcknowledgeCode, Code, ListenCode};
 use crate::failure::Failure;
@@ -102,6 +103,7 @@ pub(super) struct Driver {
     pub(super) local_id: AgentId,
     pub(super) pending: Pending,
     pub(super) attendance: Attendance,
+    pub(super) traffic: Traffic,
     pub(super) timers: Timers,
     /// The browser's timer for the earliest deadline, and that deadline.
     pub(super) alarm: Option<(u64, Timeout)>,
@@ -281,6 +283,7 @@ impl Driver {
 
     fn on_envelope(&mut self, FeedEnvelope { delivered, kept }: FeedEnvelope) {
         self.mark_feeds_read();
+        self.traffic.on_envelope(self.engine.is_strangers(delivered.feed));
         if delivered.feed != Feed::Invitations {
             self.attendance.see_envelope(kept.0, kept.1);
         }
@@ -334,6 +337,11 @@ impl Driver {
                         Failure::new(Code::Acknowledge(AcknowledgeCode::UnknownDelivery), error)
                     };
                     let _ = answer.send(result.map_err(failure));
+                }
+            }
+            Effect::Notice(intent) => {
+                if let Some(post) = self.progress.see_notice(&intent) {
+                    self.report_post(&post);
                 }
             }
             Effect::Progress {

@@ -229,6 +229,11 @@ impl Handle {
         outcome.await.map_err(|_| self.ended(Operation::History))
     }
 
+    /// Whether a send waits for its members' cards.
+    pub(super) fn is_looking_up(&self) -> bool {
+        !self.sends.borrow().is_empty()
+    }
+
     /// Finds each member's card: the pinned one, else the one in the conversation at this address, else the Registry's.
     pub(super) async fn look_up(&self, destination: &Destination) -> Result<Membership, Failure> {
         let names = destination.others().iter();

@@ -29,6 +29,7 @@ mod requests;
 mod seed_vault;
 mod send_keys;
 mod send_queue;
+mod settled;
 mod timers;
 mod verification;
 mod views;

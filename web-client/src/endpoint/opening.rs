@@ -23,6 +23,7 @@ use super::proofs::Prover;
 use super::registry::Registry;
 use super::requests::JsPolicy;
 use super::seed_vault::SeedVault;
+use super::settled::Traffic;
 use super::timers::Timers;
 use super::verification::Unverified;
 use crate::codes::OpenCode;
@@ -130,6 +131,7 @@ pub(crate) async fn open(
         local_id: identity.card.agent_id(),
         pending: Pending::default(),
         attendance: Attendance::decode(&attendance),
+        traffic: Traffic::new(),
         timers: Timers::default(),
         alarm: None,
     };

@@ -25,7 +25,7 @@ pub(super) struct Pending {
     pub(super) sends: BTreeMap<RequestId, PendingSend>,
     /// In request order. The engine answers in the same order.
     pub(super) acknowledgments: Vec<(DeliveryToken, oneshot::Sender<Result<(), Failure>>)>,
-    /// The choices that the next commit stores.
+    /// The calls that wait for the next commit, such as the choices that it stores.
     pub(super) choices: Vec<oneshot::Sender<Result<(), Failure>>>,
 }
 

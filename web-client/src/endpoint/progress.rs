@@ -36,7 +36,7 @@ pub(crate) struct ProgressTracker {
 }
 
 impl ProgressTracker {
-    /// Tracks the unfinished posts of a newly opened engine. Also returns their keys, in each conversation's order.
+    /// Tracks the uncertified posts of a newly opened engine. Also returns their keys, in each conversation's order.
     pub(crate) fn open(local: AgentId, engine: &Engine) -> (Self, Vec<PostKey>) {
         let mut keys = Vec::new();
         let mut tracker = ProgressTracker {
@@ -45,8 +45,12 @@ impl ProgressTracker {
         };
         for conversation in engine.conversations() {
             let id = conversation.membership.conversation_id();
-            for intent in engine.unfinished_posts(id) {
-                keys.push(tracker.see(intent, false).0);
+            for open in engine.open_posts(id) {
+                let (key, post) = tracker.see(open.intent, false);
+                keys.push(key);
+                if open.is_sent {
+                    post.stage = PostStage::Sent;
+                }
             }
             if let Some(locked) = engine.locked_post(id) {
                 let (key, post) = tracker.see(locked.intent, locked.is_genesis);
@@ -77,12 +81,24 @@ impl ProgressTracker {
             .collect()
     }
 
+    /// Tracks another member's notice, and returns its key. Returns `None` if the same commit also locked the post: a
+    /// notice must not replace what is being certified.
+    pub(crate) fn see_notice(&mut self, intent: &PostIntent) -> Option<PostKey> {
+        if self.posts.contains_key(&key_of(intent)) {
+            return None;
+        }
+        let (key, post) = self.see(intent, false);
+        post.stage = PostStage::Sent;
+        Some(key)
+    }
+
     /// Advances a post, if it is tracked.
     pub(crate) fn see_stage(&mut self, key: &PostKey, stage: Stage) {
         let Some(tracked) = self.posts.get_mut(key) else {
             return;
         };
         let (reached, signer, voter) = match stage {
+            Stage::Sent => (PostStage::Sent, None, None),
             Stage::Proposed => (PostStage::Proposed, None, None),
             Stage::ActionSigned { by } => (PostStage::Proposed, Some(by), None),
             Stage::ActionComplete => (PostStage::Stored, None, None),
@@ -137,9 +153,9 @@ impl ProgressTracker {
     }
 
     fn see(&mut self, intent: &PostIntent, is_genesis: bool) -> (PostKey, &mut Tracked) {
-        let key = (intent.conversation_id, intent.author_agent_id, intent.post_id);
+        let key = key_of(intent);
         let hash = intent.hash();
-        // A dishonest author can propose one content under an id, and have another certified.
+        // A dishonest author can announce or propose one content under an id, and have another certified.
         if self.posts.get(&key).is_some_and(|post| post.hash != hash) {
             self.posts.remove(&key);
         }
@@ -154,6 +170,10 @@ impl ProgressTracker {
         post.is_genesis |= is_genesis;
         (key, post)
     }
+}
+
+fn key_of(intent: &PostIntent) -> PostKey {
+    (intent.conversation_id, intent.author_agent_id, intent.post_id)
 }
 
 fn add(agents: &mut Vec<AgentId>, agent: Option<AgentId>) {
@@ -172,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_content_under_one_post_id_replaces_the_first() {
+    fn a_second_content_under_one_post_id_replaces_the_first_unless_it_is_only_a_notice() {
         let author = AgentId::from_bytes([1; 16]);
         let mut tracker = ProgressTracker {
             local: author,
@@ -190,6 +210,12 @@ mod tests {
             };
             let (_, post) = tracker.see(&intent, false);
             assert_eq!((post.hash, &post.content), (intent.hash(), &intent.content));
+            let notice = PostIntent {
+                content: Content::text("Anything else").expect("a short text"),
+                ..intent.clone()
+            };
+            assert_eq!(tracker.see_notice(&notice), None);
+            assert_eq!(tracker.posts[&key_of(&intent)].content, intent.content);
         }
     }
 }

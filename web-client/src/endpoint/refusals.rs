@@ -27,6 +27,8 @@ fn is_invalid(reason: &Ignored) -> bool {
     matches!(
         reason,
         Ignored::Outer(_)
+            | Ignored::FalseNotice
+            | Ignored::ForeignNotice
             | Ignored::ForeignProposal
             | Ignored::Invalid(_)
             | Ignored::InvalidEvidence(_)

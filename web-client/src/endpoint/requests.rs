@@ -39,6 +39,9 @@ extern "C" {
 
     #[wasm_bindgen(method, getter, js_name = allStrangersBytes)]
     fn all_strangers_bytes(this: &JsPolicy) -> Option<f64>;
+
+    #[wasm_bindgen(method, getter)]
+    fn sleeps(this: &JsPolicy) -> bool;
 }
 
 impl JsPolicy {
@@ -62,6 +65,7 @@ impl JsPolicy {
             strangers_bytes,
             strangers_bytes_per_day: strangers_bytes
                 / (default.strangers_bytes / default.strangers_bytes_per_day),
+            sleeps: self.sleeps(),
             ..default
         }
     }

@@ -39,6 +39,10 @@ impl<T> SendQueue<T> {
         Ok(position)
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Removes a destination's sends, oldest first.
     pub(super) fn take(&mut self, destination: &Destination) -> Vec<T> {
         self.0.remove(&destination.canonical()).unwrap_or_default()

@@ -111,6 +111,7 @@ fn stall_wait(membership: &Membership, stall: &Stall) -> StallWait {
             WaitingFor::Votes => events::WaitingFor::Votes,
             WaitingFor::Answers => events::WaitingFor::Answers,
             WaitingFor::ReanchorVotes => events::WaitingFor::ReanchorVotes,
+            WaitingFor::Proposal => events::WaitingFor::Proposal,
         },
         missing: addresses(membership, &stall.members),
         behind_another: stall.behind_another,

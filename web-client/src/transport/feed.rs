@@ -26,6 +26,9 @@ extern "C" {
     #[wasm_bindgen(method)]
     fn peek(this: &JsFeed, reading: u64, after: u64) -> Option<JsEnvelope>;
 
+    #[wasm_bindgen(method, js_name = isReadToHead)]
+    fn is_read_to_head(this: &JsFeed, reading: u64) -> bool;
+
     #[wasm_bindgen(method, js_name = sawInstance)]
     fn saw_instance(this: &JsFeed, instance: &str);
 
@@ -61,6 +64,9 @@ extern "C" {
 
     #[wasm_bindgen(method, getter, js_name = serverNs)]
     fn server_ns(this: &JsEnvelope) -> u64;
+
+    #[wasm_bindgen(method, getter, js_name = storedMs)]
+    fn stored_ms(this: &JsEnvelope) -> f64;
 
     #[wasm_bindgen(method, getter, js_name = expiryNs)]
     fn expiry_ns(this: &JsEnvelope) -> u64;
@@ -147,7 +153,13 @@ impl Feeds {
             data: js.payload(),
             position: js.sequence_id(),
             router_instance_id: js.instance().parse().ok()?,
+            stored_ms: js.stored_ms() as u64,
         })
+    }
+
+    /// Whether the connection is up, and all that the topic had when it was subscribed or that came since was taken.
+    pub(crate) fn is_read_to_head(&self, reading: u64) -> bool {
+        self.js.is_read_to_head(reading)
     }
 
     /// Reconnects if the open stream comes from another Router instance than this one.

@@ -13,6 +13,7 @@ import type { HistoryOptions } from "./history.js";
 import type { InboxOptions } from "./inbox.js";
 import type { ProofOptions } from "./proof.js";
 import type { BrowserTarget, PushOptions, WebhookTarget } from "./push.js";
+import type { SettledOptions } from "./settled.js";
 
 /** The options of a method that declares them in its signature, as its parameter number `Index`. */
 type OptionsOf<Method extends (...args: never[]) => unknown, Index extends number> = NonNullable<
@@ -46,6 +47,7 @@ const OPEN: Names<OpenOptions> = {
   accept: true,
   known: true,
   shareBytes: true,
+  sleeps: true,
 };
 
 /** @internal */
@@ -63,6 +65,7 @@ export const checkOptions = {
   safetyNumber: optionCheck<OptionsOf<Endpoint["safetyNumber"], 1>>({ signal: true }, ofSend),
   messages: optionCheck<OptionsOf<Endpoint["messages"], 0>>({ takeOver: true, signal: true }, ofListen),
   events: optionCheck<OptionsOf<Endpoint["events"], 0>>({ signal: true }, ofListen),
+  settled: optionCheck<SettledOptions>({ quietMs: true, signal: true }, ofHistory),
   inbox: optionCheck<InboxOptions>({ from: true, follow: true, signal: true }, ofHistory),
   history: optionCheck<HistoryOptions>({ after: true, continuation: true, limit: true, signal: true }, ofHistory),
   enablePush: optionCheck<PushOptions>({ requests: true }, ofPush),

@@ -42,7 +42,7 @@ export interface Contact {
   readonly shareBytes: number;
 }
 
-/** The options of `Endpoint.open` that decide whose posts are read. */
+/** The options of `Endpoint.open` that decide whose posts are read, and whom the agent wakes. */
 export interface RequestOptions {
   /**
    * Which requests are admitted without a call of `Endpoint.accept`. An admitted agent remains a stranger, with a stranger's limits.
@@ -63,6 +63,12 @@ export interface RequestOptions {
    * that are not finished may take as much again.
    */
   readonly shareBytes?: { readonly known?: number; readonly stranger?: number; readonly allStrangers?: number };
+  /**
+   * Set this in a program that closes when it is idle, and that a webhook wakes. It then wakes other such programs only with
+   * news, or they would wake each other for ever. It must stay open until `settled({ quietMs: 10_000 })` resolves, and call
+   * `nudge` once a day.
+   */
+  readonly sleeps?: boolean;
 }
 
 /** The part of the options that the engine needs; `src/endpoint/requests.rs` reads it. */
@@ -71,13 +77,15 @@ export interface Policy {
   readonly knownBytes: number | undefined;
   readonly strangerBytes: number | undefined;
   readonly allStrangersBytes: number | undefined;
+  readonly sleeps: boolean;
 }
 
 /** A request as a plain value. */
 export type RawRequest = Omit<ConversationRequest, "preview">;
 
 /** @throws {@link OpenError} `invalid-options` */
-export function parsePolicy({ accept = "all", known = [], shareBytes }: RequestOptions): Policy {
+export function parsePolicy({ accept = "all", known = [], shareBytes, sleeps = false }: RequestOptions): Policy {
+  if (typeof sleeps !== "boolean") throw new OpenError("invalid-options", "`sleeps` is not a boolean");
   if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
     throw new OpenError("invalid-options", '`accept` is not "all", "none" or a function');
   }
@@ -93,7 +101,7 @@ export function parsePolicy({ accept = "all", known = [], shareBytes }: RequestO
   ) {
     throw new OpenError("invalid-options", "a value of `shareBytes` is not a positive whole number");
   }
-  return { admitsAll: accept === "all", knownBytes, strangerBytes, allStrangersBytes };
+  return { admitsAll: accept === "all", knownBytes, strangerBytes, allStrangersBytes, sleeps };
 }
 
 /** @internal */

@@ -10,6 +10,8 @@ export interface Registration {
   taken: bigint;
   /** The topic's head when the stream registered it; `undefined` before that. */
   target: bigint | undefined;
+  /** Like `target`, but for the current stream only: it is learned anew after each lost connection. */
+  head: bigint | undefined;
   /** `wanted`: not sent to the open stream yet. A number: the id of the pending update. `live`: registered. */
   state: "wanted" | "live" | bigint;
 }
@@ -47,7 +49,14 @@ export class Interest {
   /** Adds a topic. A topic that is already present keeps its position. */
   add(topic: Topic, after: bigint): void {
     if (this.#topics.has(topic)) return;
-    const registration: Registration = { topic, position: after, taken: after, target: undefined, state: "wanted" };
+    const registration: Registration = {
+      topic,
+      position: after,
+      taken: after,
+      target: undefined,
+      head: undefined,
+      state: "wanted",
+    };
     this.#topics.set(topic, registration);
     this.#behind.add(registration);
   }
@@ -73,6 +82,17 @@ export class Interest {
   /** Whether the reader has consumed every topic up to its target. */
   get isCaughtUp(): boolean {
     return this.#behind.size === 0;
+  }
+
+  /** Whether the open stream has delivered all that a topic had when it was registered. */
+  isAtHead(topic: Topic): boolean {
+    const registration = this.#topics.get(topic);
+    return registration?.head !== undefined && registration.position >= registration.head;
+  }
+
+  /** Records that no stream is open, so that the topics may have grown unseen. */
+  forgetHeads(): void {
+    for (const registration of this.#topics.values()) registration.head = undefined;
   }
 
   /** Records that the reader has consumed an envelope. */
@@ -137,6 +157,7 @@ export class Interest {
     for (const { topic, through } of targets) {
       const registration = this.#topics.get(topic);
       if (registration === undefined || registration.state !== "live") continue;
+      registration.head = through;
       if (registration.target === undefined || through < registration.target) registration.target = through;
       this.#checkCaughtUp(registration);
     }
@@ -159,6 +180,7 @@ export class Interest {
     this.#asked = 0n;
     this.#applied = 0n;
     this.#removed.clear();
+    this.forgetHeads();
     for (const registration of this.#topics.values()) registration.state = state;
   }
 }

@@ -20,6 +20,8 @@ export interface FeedEnvelope {
   readonly instance: string;
   readonly sequenceId: bigint;
   readonly serverNs: bigint;
+  /** `serverNs` on the local clock, in milliseconds since the epoch. */
+  readonly storedMs: number;
   readonly expiryNs: bigint;
   /** The data of a group message or a Welcome. Empty for other kinds, which only advance the position. */
   readonly payload: Uint8Array;

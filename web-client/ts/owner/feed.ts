@@ -73,6 +73,7 @@ export class Feed {
       retrying: (end, failures, retryInMs) => {
         // The deployment may come back with other limits.
         this.#limits = undefined;
+        this.#interest.forgetHeads();
         if (failures > QUIET_FAILURES_MAX || !isRetryable(end))
           this.#report({ kind: "offline", detail: explain(end), retryInMs });
       },
@@ -117,6 +118,12 @@ export class Feed {
   /** Returns a topic's first queued envelope whose sequence id is above `after`. `take` returns it too, in its turn. */
   peek(reading: bigint, after: bigint): FeedEnvelope | undefined {
     return this.#backlog.peek(reading, after);
+  }
+
+  /** Whether the connection is up, and every envelope that the topic is known to have was taken. */
+  isReadToHead(reading: bigint): boolean {
+    const topic = this.#topics.get(reading);
+    return topic !== undefined && this.#interest.isAtHead(topic) && !this.#backlog.has(reading);
   }
 
   /** Reconnects if a different instance answered a publish: the current stream would never deliver that envelope. */
@@ -198,7 +205,8 @@ export class Feed {
       if (reading === undefined || !this.#interest.has(topic)) continue;
       const payload =
         envelope?.kind === "group-message" || envelope?.kind === "welcome" ? envelope.data : new Uint8Array();
-      if (!this.#backlog.push({ reading, instance: this.#instance, sequenceId, serverNs, expiryNs, payload }))
+      const storedMs = Number(serverNs / 1_000_000n) - this.#connection.clockOffsetMs;
+      if (!this.#backlog.push({ reading, instance: this.#instance, sequenceId, serverNs, storedMs, expiryNs, payload }))
         this.#leave(topic);
     }
     if (wasEmpty && !this.#backlog.isEmpty) this.#report({ kind: "readable" });

@@ -20,6 +20,7 @@ import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
 import { PushFollower } from "./push/follower.js";
 import type { Target } from "./push/recipient.js";
+import { untilSettled } from "./settled.js";
 import { localCheck } from "./stored_evidence/checker.js";
 import { EvidencePool, type StartThreads } from "./stored_evidence/pool.js";
 import { fetchTimestamp } from "./timestamp.js";
@@ -91,6 +92,10 @@ const OPERATIONS = {
   ),
   agents: operation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
   drain: operation([], drain),
+  settled: operation([Number], ({ handle, signal }, quietMs) =>
+    untilSettled((withStrangers) => handle.quiet_ms(withStrangers), quietMs, signal),
+  ),
+  nudge: operation([], ({ handle }) => handle.nudge()),
   subscribe: operation([], ({ handle }) => handle.subscribe()),
   next: operation([Number], ({ handle }, subscription) => handle.next_delivery(subscription)),
   unsubscribe: operation([Number], ({ handle }, subscription) => handle.unsubscribe(subscription)),

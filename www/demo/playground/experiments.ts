@@ -7,6 +7,7 @@ import { counted, listed } from "../words.js";
 import { nameFor, PARTS, type Role, ROLES } from "./cast.js";
 import { Forgeries } from "./forgery.js";
 import type { Playground } from "./playground.js";
+import { WRITTEN_UNSEEN } from "./scripts.js";
 
 export class Experiments {
   /** The members and the controls, for the side of the room. */
@@ -20,6 +21,7 @@ export class Experiments {
   readonly #renderers: (() => void)[] = [];
   /** The members that are catching up: how many posts each had on its return, and how many the room had. */
   readonly #returning = new Map<Role, { had: number; target: number }>();
+  #isBenAlone = false;
 
   constructor(playground: Playground) {
     this.#playground = playground;
@@ -35,7 +37,7 @@ export class Experiments {
       () => (playground.link.isCut ? "Reconnect" : "Bring back"),
       () => this.#end(),
     );
-    this.#renderers.push(() => (end.hidden = explanation.textContent === ""));
+    this.#renderers.push(() => (end.hidden = explanation.textContent === "" || this.#isBenAlone));
     this.banner = element("div", { class: "banner" }, explanation, end);
     const slow = element("input", { type: "checkbox", checked: playground.link.isSlow, "data-testid": "slow-motion" });
     slow.addEventListener("change", () => playground.setLink({ isSlow: slow.checked }));
@@ -93,6 +95,17 @@ export class Experiments {
         absences,
       ),
       experiment(
+        "You are never online together",
+        "Ben writes while the rest of you are offline, and leaves before you return.",
+        [
+          this.#button(
+            "write-unseen",
+            () => "Miss Ben",
+            () => this.#missBen(),
+          ),
+        ],
+      ),
+      experiment(
         "The server dies",
         "Others use this server, so we only cut your link. To the members it looks the same.",
         [cut],
@@ -102,6 +115,7 @@ export class Experiments {
   }
 
   #explanation(): string {
+    if (this.#isBenAlone) return "You are offline. Ben is writing, and will leave before you are back.";
     if (this.#playground.link.isCut)
       return "The link to the server is cut. Write a post anyway: it waits here until you reconnect.";
     const away = this.#away().map((role) => PARTS[role].label);
@@ -111,9 +125,26 @@ export class Experiments {
     return `${listed(away)} are away. 2 of 4 are too few, so new posts wait. Otherwise two halves could certify different histories.`;
   }
 
-  async #sendAway(role: Role): Promise<void> {
+  #requireFirstPost(): void {
     if (ROLES.some((member) => this.#posts(member) === 0))
       throw new Error("The first post needs all four members. Wait until it is certified.");
+  }
+
+  async #missBen(): Promise<void> {
+    this.#requireFirstPost();
+    this.#returning.delete("ben");
+    this.#isBenAlone = true;
+    await this.#playground.writeUnseen("ben", WRITTEN_UNSEEN).finally(() => {
+      this.#isBenAlone = false;
+      this.#render();
+    });
+    this.onRemark?.(
+      "Ben wrote while you were offline, and has left. You can read it all. Posts with a dashed line are certified when he returns.",
+    );
+  }
+
+  async #sendAway(role: Role): Promise<void> {
+    this.#requireFirstPost();
     this.#returning.delete(role);
     await this.#playground.leave(role);
     this.onRemark?.(`${PARTS[role].label} went away.`);

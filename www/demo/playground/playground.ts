@@ -17,6 +17,9 @@ const LOST_NAMES = ["name-taken", "registry-untrusted", "store-evicted", "key-lo
 /** How long to wait for the page before a reload to release the playground. */
 const LOCK_WAIT_MS = 3_000;
 
+/** How long a member that writes alone waits for the server. */
+const SETTLE_WAIT_MS = 30_000;
+
 export class Playground {
   /** The members whose endpoints are open. */
   readonly present = new Map<Role, Endpoint>();
@@ -77,6 +80,22 @@ export class Playground {
     this.present.delete(role);
     await endpoint?.close();
     this.onChange?.();
+  }
+
+  /** Cuts everybody's link. Meanwhile one member comes online by another way, writes and leaves. Then the link is back. */
+  async writeUnseen(role: Exclude<Role, "guest">, texts: readonly string[]): Promise<void> {
+    this.setLink({ isCut: true });
+    try {
+      await this.leave(role);
+      // Outside the worker, whose link is cut.
+      const options = { ...deployment(), name: nameFor(role), storageName: storeFor(role), worker: false };
+      const endpoint = await Endpoint.open(options);
+      // Closing rejects these calls, but the posts stay.
+      for (const text of texts) say(endpoint, roomAddress(), text, null).catch(() => undefined);
+      await endpoint.settled({ signal: AbortSignal.timeout(SETTLE_WAIT_MS) }).finally(() => endpoint.close());
+    } finally {
+      this.setLink({ isCut: false });
+    }
   }
 
   setLink(change: Partial<Link>): void {

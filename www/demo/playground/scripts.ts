@@ -10,6 +10,13 @@ const OFFER = "It’s yours for 120, lights included.";
 const HELP =
   "I’m a small program, and a member like you. Write “Tally, check” and I’ll verify my copy of this history.";
 
+/** What Ben writes while nobody else is online. */
+export const WRITTEN_UNSEEN = [
+  "Are you there?",
+  "I can bring the bike on Friday.",
+  "Ring twice. Bye for now!",
+] as const;
+
 /** Posts that the visitor can send with one tap. */
 export const SUGGESTIONS = ["Would you take 100?", "Tally, check", "Deal!"] as const;
 

@@ -40,6 +40,7 @@ impl Topic {
             data: self.envelopes[index].clone(),
             position: index as u64 + 1,
             router_instance_id,
+            stored_ms: 0,
         };
         (place, Input::Delivered(Box::new(delivered)))
     }

@@ -11,6 +11,7 @@ use crate::membership::Membership;
 const TOPIC_SIGNATURE: u8 = 0x01;
 pub(super) const INVITATION: u8 = 0x02;
 const FULL_NOTICE: u8 = 0x03;
+pub(super) const NUDGE: u8 = 0x05;
 
 /// The content of an envelope, well formed but not verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,6 +26,8 @@ pub enum TopicContent {
     Full(FullNotice),
     /// Members confirm where the history ends, for an export.
     Head(HeadMessage),
+    /// Random bytes that only wake the members that are programs.
+    Nudge([u8; 16]),
 }
 
 impl TopicContent {
@@ -39,6 +42,7 @@ impl TopicContent {
             [INVITATION, ..] => Invitation::parse(content).ok().map(Self::Invitation),
             [FULL_NOTICE, rest @ ..] => FullNotice::parse(rest).map(Self::Full),
             [HEAD_REQUEST..=HEAD_ANSWER, ..] => HeadMessage::parse(content).map(Self::Head),
+            [NUDGE, rest @ ..] => rest.try_into().ok().map(Self::Nudge),
             _ => None,
         };
         parsed.ok_or(FramingError::Content)

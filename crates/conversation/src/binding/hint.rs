@@ -1,9 +1,9 @@
 //! What a member can know about an outer message without opening it (decision 0055).
 
-use conclave_crypto::EncodedSignedMessage;
+use conclave_crypto::{AgentId, EncodedSignedMessage};
 
 use super::cipher::take;
-use crate::values::{ActionHash, DirectPacket, Plaintext, RecordHash};
+use crate::values::{ActionHash, DirectPacket, Plaintext, PostId, RecordHash};
 
 const OTHER: u8 = 0;
 const PROPOSAL: u8 = 1;
@@ -11,6 +11,7 @@ const SIGNATURE: u8 = 2;
 const COPY: u8 = 3;
 const VOTE: u8 = 4;
 const HEAD: u8 = 5;
+const NOTICE: u8 = 6;
 
 /// The kind of a message and the post that it is about.
 ///
@@ -30,11 +31,13 @@ pub enum Hint {
     Vote(RecordHash),
     /// This record with both certificates, which an author sends before its proposal.
     Head(RecordHash),
+    /// The notice of this author's post with this id.
+    Notice(AgentId, PostId),
 }
 
 impl Hint {
     /// The most bytes of an encoded hint.
-    pub(super) const BYTES_MAX: usize = 33;
+    pub(super) const BYTES_MAX: usize = 1 + 16 + 32;
 
     /// The only true hint for a plaintext. Verifies nothing.
     pub fn of(plaintext: &Plaintext) -> Self {
@@ -48,6 +51,7 @@ impl Hint {
                 Self::Head(head.action_certified_record.record_hash)
             }
             Plaintext::Packet(_) => Self::Other,
+            Plaintext::Notice(post) => Self::Notice(post.author_agent_id, post.post_id),
         }
     }
 
@@ -76,6 +80,7 @@ impl Hint {
             Self::Copy(record) => (COPY, record.as_bytes()),
             Self::Vote(record) => (VOTE, record.as_bytes()),
             Self::Head(record) => (HEAD, record.as_bytes()),
+            Self::Notice(author, post_id) => (NOTICE, &[&author.as_bytes()[..], post_id.as_bytes()].concat()),
         };
         bytes.push(kind);
         bytes.extend_from_slice(hash);
@@ -89,6 +94,10 @@ impl Hint {
             [SIGNATURE] => Self::Signature(ActionHash::from_bytes(take(bytes)?)),
             [COPY] => Self::Copy(RecordHash::from_bytes(take(bytes)?)),
             [VOTE] => Self::Vote(RecordHash::from_bytes(take(bytes)?)),
+            [NOTICE] => Self::Notice(
+                AgentId::from_bytes(take(bytes)?),
+                PostId::from_bytes(take(bytes)?),
+            ),
             [HEAD] => Self::Head(RecordHash::from_bytes(take(bytes)?)),
             _ => return None,
         })

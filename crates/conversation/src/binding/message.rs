@@ -4,7 +4,7 @@
 //!
 //! | bytes | content |
 //! | - | - |
-//! | 1, or 33 | the [`Hint`]: its kind, and its hash |
+//! | 1, 33 or 49 | the [`Hint`]: its kind, and its hash or its author and post id |
 //! | 4 | the length of the form, big-endian |
 //! | n | the form: a short form if the message has one, else the packed message |
 

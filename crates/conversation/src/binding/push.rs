@@ -4,12 +4,14 @@
 
 use std::fmt;
 
-use conclave_crypto::AgentKey;
+use conclave_crypto::randomness::random_array;
+use conclave_crypto::{AgentKey, Randomness};
 use hkdf::Hkdf;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
 use super::cipher::separated;
+use super::content::NUDGE;
 use super::{ConversationTopic, Publication, TopicKeys};
 
 /// Whom the backend notifies of a group message. It notifies every subscriber of a Welcome, whatever this says.
@@ -60,11 +62,20 @@ impl fmt::Debug for PushKey {
 }
 
 impl TopicKeys {
-    /// Like [`publication`](Self::publication), for content that wakes every member except the owner of `sender`.
-    pub fn waking_publication(&self, content: &[u8], sender: &AgentKey) -> Publication {
+    /// Like [`publication`](Self::publication), for content that wakes every member except the owner of `push_key`.
+    pub fn waking_publication(&self, content: &[u8], push_key: &PushKey) -> Publication {
         let mut envelope = self.publication(content);
-        let sender_hmac = PushKey::derive(sender, &self.topic()).sender_hmac(&envelope.data);
+        let sender_hmac = push_key.sender_hmac(&envelope.data);
         envelope.wakes = Wakes::Others { sender_hmac };
         envelope
+    }
+
+    /// Makes a nudge, which only wakes programs. It has random bytes, because the backend stores equal envelopes once.
+    pub fn nudge(&self, randomness: &mut dyn Randomness) -> Publication {
+        let random: [u8; 16] = random_array(randomness);
+        Publication {
+            wakes: Wakes::Programs,
+            ..self.publication(&[&[NUDGE][..], &random].concat())
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! The compact form of the five plaintexts that a later post needs: a kind (one byte), and then its parts.
+//! The compact form of the six plaintexts that a later post needs: a kind (one byte), and then its parts.
 
 use conclave_crypto::EncodedSignedMessage;
 
@@ -8,7 +8,7 @@ use crate::values::{
     ActionCertificate, ActionCertificateKind, ActionCertifiedRecord, ActionCertifiedRecordKind, ActionCore,
     ActionHash, ActionProposal, ActionProposalKind, AnchorHash, CertifiedRecord, CertifiedRecordKind,
     ClosedValue, DirectPacket, DurabilityCertificate, DurabilityCertificateKind, EvidenceStatement,
-    Plaintext, RecordCore, RecordHash,
+    Plaintext, PostId, PostIntent, PostIntentKind, RecordCore, RecordHash,
 };
 
 /// The signer, the action's hash and one signature.
@@ -21,6 +21,8 @@ const PROPOSAL: u8 = 2;
 const COPY: u8 = 3;
 /// As a copy, and then the votes.
 const CERTIFIED: u8 = 4;
+/// The author, the post's id, and the content with its length.
+const NOTICE: u8 = 5;
 
 /// Returns the bytes from which [`unpack`] rebuilds exactly this plaintext.
 ///
@@ -48,6 +50,12 @@ pub fn pack(plaintext: &Plaintext, membership: &Membership) -> Option<Vec<u8>> {
             writer.signatures(record.durability_certificate.votes.iter())?;
         }
         Plaintext::Packet(_) => return None,
+        Plaintext::Notice(post) => {
+            writer.byte(NOTICE);
+            writer.member(&post.author_agent_id)?;
+            writer.bytes(post.post_id.as_bytes());
+            writer.content(&post.content)?;
+        }
     }
     let bytes = writer.finish();
     (unpack(&bytes, membership).ok()? == *plaintext).then_some(bytes)
@@ -95,6 +103,15 @@ pub fn unpack(bytes: &[u8], membership: &Membership) -> Result<Plaintext, Compac
             };
             Plaintext::Packet(record.into())
         }
+        NOTICE => Plaintext::Notice(Box::new(PostIntent {
+            sharness_version,
+            kind: PostIntentKind,
+            conversation_id: *membership.conversation_id(),
+            membership_hash: *membership.hash(),
+            author_agent_id: reader.member()?.agent_id(),
+            post_id: PostId::from_bytes(reader.array()?),
+            content: reader.content()?,
+        })),
         other => return Err(reader.fail(Problem::UnknownKind(other))),
     };
     reader.finish()?;

@@ -116,8 +116,6 @@ impl<'a> Reader<'a> {
         let author_agent_id = self.member()?.agent_id();
         let post_id = PostId::from_bytes(self.array()?);
         let previous_record_hash = RecordHash::from_bytes(self.array()?);
-        let length = u16::from_be_bytes(self.array()?);
-        let content = Content::decode(self.bytes(length.into())?);
         let post_intent = PostIntent {
             sharness_version: self.version(),
             kind: PostIntentKind,
@@ -125,7 +123,7 @@ impl<'a> Reader<'a> {
             membership_hash: *self.membership.hash(),
             author_agent_id,
             post_id,
-            content: content.map_err(|error| self.fail(Problem::Content(error)))?,
+            content: self.content()?,
         };
         Ok(PostActionCore {
             sharness_version: self.version(),
@@ -137,6 +135,12 @@ impl<'a> Reader<'a> {
             post_intent_hash: post_intent.hash(),
             post_intent,
         })
+    }
+
+    /// Reads a post's content, after its length.
+    pub fn content(&mut self) -> Result<Content, CompactError> {
+        let length = u16::from_be_bytes(self.array()?);
+        Content::decode(self.bytes(length.into())?).map_err(|error| self.fail(Problem::Content(error)))
     }
 
     /// Reads one signature, and rebuilds the message in which `signer` makes the claim.

@@ -4,7 +4,7 @@ use conclave_crypto::{AgentId, EncodedSignedMessage};
 
 use super::{COMPLETED_ANCHOR, GENESIS_ANCHOR};
 use crate::membership::Membership;
-use crate::values::{PostActionCore, RouterAnchor};
+use crate::values::{Content, PostActionCore, RouterAnchor};
 
 /// Collects parts for a [`Reader`](super::Reader) with the same membership.
 ///
@@ -43,10 +43,15 @@ impl<'a> Writer<'a> {
     /// Writes a POST without its anchor.
     pub fn post(&mut self, action: &PostActionCore) -> Option<()> {
         let intent = &action.post_intent;
-        let content = intent.content.encode();
         self.member(&intent.author_agent_id)?;
         self.bytes(intent.post_id.as_bytes());
         self.bytes(action.previous_record_hash.as_bytes());
+        self.content(&intent.content)
+    }
+
+    /// Writes a post's content, after its length.
+    pub fn content(&mut self, content: &Content) -> Option<()> {
+        let content = content.encode();
         self.bytes(&u16::try_from(content.len()).ok()?.to_be_bytes());
         self.bytes(&content);
         Some(())

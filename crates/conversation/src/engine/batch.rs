@@ -92,6 +92,7 @@ fn is_intermediate(transition: &Transition) -> bool {
             | Transition::LockProposal(_)
             | Transition::MergeEvidence(_)
             | Transition::StageRecord(_)
+            | Transition::KeepNotice(_)
             | Transition::Enqueue(_)
             | Transition::AttachObligation(_)
             | Transition::CompleteOutbound(_)

@@ -107,10 +107,6 @@ impl Engine {
 
     /// Whether a feed takes its time from the strangers' share.
     pub(super) fn is_paced(&self, feed: Feed) -> bool {
-        let is_strangers = match feed {
-            Feed::Invitations => true,
-            Feed::Conversation(id) => self.topics.get(&id).is_some_and(Watched::is_strangers),
-        };
-        is_strangers && self.shared.local().policy.is_paced
+        self.is_strangers(feed) && self.shared.local().policy.is_paced
     }
 }

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 /// The folders, from the bottom up. A new part takes its place here and in the table of `mod.rs`.
-const PARTS: [&str; 8] = [
-    "io", "outbox", "protocol", "topics", "contacts", "feeds", "history", "startup",
+const PARTS: [&str; 10] = [
+    "io", "outbox", "protocol", "notices", "nudges", "topics", "contacts", "feeds", "history", "startup",
 ];
 
 /// A reader checks consensus without these, so they appear neither in the code nor in the comments of `protocol`.
@@ -97,7 +97,7 @@ fn each_way_around_the_layers_is_found() {
         ("protocol/vote.rs", "use crate::binding::TopicKeys;"),
         ("protocol/vote.rs", "// The contact's post waits."),
         ("feeds/pace.rs", "impl crate::engine::Engine {}"),
-        ("notices/mod.rs", ""),
+        ("unlisted/mod.rs", ""),
     ] {
         assert_eq!(violations(path, text).len(), 1, "{path}: {text}");
     }

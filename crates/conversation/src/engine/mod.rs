@@ -27,7 +27,9 @@
 //! | `startup`, [`history`] | build the parts from the store; read verified pages of history |
 //! | `feeds` | which feeds the shell reads, how far, how fast for strangers, and who pays for the download |
 //! | `contacts` | who is known or blocked, whose posts may fill the store, and who may wake the agent |
-//! | `topics` | each conversation's secret, its invitations and its notices |
+//! | `topics` | each conversation's secret, its invitations and its announcements |
+//! | `nudges` | which publishes wake sleeping programs |
+//! | `notices` | the posts that are announced and not certified, and which local post waits for them |
 //! | `protocol` | one conversation, as the specification describes it |
 //! | `outbox` | queues messages, joins them into one publish, retries it, and paces a broadcast |
 //! | `io` | inputs, effects, errors, limits and timeouts |
@@ -41,20 +43,24 @@
 //! | `receiving` | opens delivered envelopes, and passes their content on |
 //! | `invitations` | handles invitations, secrets and topic signatures |
 //! | `sends`, `choices` | handle the owner's posts, and its choices about agents and requests |
+//! | `noticing` | handles notices, and tells `notices` and `nudges` what the protocol did |
 //! | `entries` | stores entries, and opens and closes their feeds |
 //! | `publishing` | starts publishes, and handles their outcomes |
-//! | `queries`, `memory_use` | answer the shell's questions |
+//! | `queries`, `activity`, `memory_use` | answer the shell's questions |
 //! | `batch` | joins steps into one commit |
 
 mod contacts;
 mod feeds;
 pub mod history;
 mod io;
+mod notices;
+mod nudges;
 mod outbox;
 mod protocol;
 mod startup;
 mod topics;
 
+mod activity;
 mod batch;
 mod choices;
 mod connection;
@@ -63,6 +69,7 @@ mod invitations;
 #[cfg(test)]
 mod layers;
 mod memory_use;
+mod noticing;
 mod publishing;
 mod queries;
 mod receiving;
@@ -76,10 +83,13 @@ use conclave_crypto::RegistryKeys;
 use self::contacts::Contacts;
 use self::feeds::Feeds;
 use self::io::StepBuilder;
+use self::notices::Notices;
+use self::nudges::Nudges;
 use self::outbox::Places;
 use self::protocol::{Conversations, OwnPostIds, Shared};
 use self::topics::{Announcer, Topics};
 
+pub use activity::Activity;
 pub use batch::Batch;
 pub use contacts::{ContactView, PushTopic, RequestView, Sleeper, Standing};
 pub use history::SignedHeads;
@@ -91,6 +101,7 @@ pub use io::{
     timing,
 };
 pub use memory_use::{MemoryUse, Work};
+pub use notices::OpenPost;
 pub use protocol::{ConversationView, LockedPost};
 pub use startup::{EvidenceBatch, EvidenceChecker, Startup, admit_outbox};
 
@@ -98,6 +109,8 @@ pub use startup::{EvidenceBatch, EvidenceChecker, Startup, admit_outbox};
 pub struct Engine {
     shared: Shared,
     conversations: Conversations,
+    notices: Notices,
+    nudges: Nudges,
     topics: Topics,
     announcer: Announcer,
     contacts: Contacts,
@@ -113,6 +126,7 @@ impl Engine {
     fn new(
         shared: Shared,
         conversations: Conversations,
+        notices: Notices,
         topics: Topics,
         feeds: Feeds,
         builder: &mut StepBuilder<'_>,
@@ -120,14 +134,19 @@ impl Engine {
         let mut engine = Engine {
             contacts: Contacts::new(shared.local_id(), shared.local().policy),
             own_post_ids: OwnPostIds::new(&conversations, shared.local_id()),
+            nudges: Nudges::new(shared.local().policy.sleeps, shared.outbox()),
             shared,
             conversations,
+            notices,
             topics,
             announcer: Announcer::default(),
             feeds,
             places: Places::default(),
             waiting: VecDeque::new(),
         };
+        for (_, conversation) in &mut engine.conversations {
+            conversation.set_hold(engine.notices.hold(conversation), &mut engine.shared, builder);
+        }
         engine.review(builder);
         engine
     }

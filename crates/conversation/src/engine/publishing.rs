@@ -3,11 +3,11 @@
 use conclave_crypto::{AgentId, RouterInstanceId};
 
 use super::Engine;
-use super::io::{AttemptId, Effect, Feed, SendMode, SendOutcome, StepBuilder, TimerId, Transmit};
+use super::io::{AttemptId, Effect, Feed, RouterKind, SendMode, SendOutcome, StepBuilder, TimerId, Transmit};
 use super::outbox::{Drained, NextPublish};
 use super::protocol::Conversation;
 use super::topics::{Announced, Envelopes, Watched};
-use crate::binding::HeadMessage;
+use crate::binding::{HeadMessage, PushKey};
 use crate::values::ConversationId;
 
 impl Engine {
@@ -19,6 +19,7 @@ impl Engine {
         for id in self.announcer.take_to_announce() {
             self.announce(id, instance, builder);
         }
+        self.notices.queue(&self.conversations, &mut self.shared, builder);
         for id in self.next_to_publish(builder) {
             if self.make_bundle(&id, builder).is_some() {
                 self.shared.outbox_mut().transmit(&id, instance, builder);
@@ -56,9 +57,17 @@ impl Engine {
         };
         let has_posted = |agent: &AgentId| self.contacts.has_posted(agent);
         let envelopes = Envelopes::new(self.beginning(watched), self.shared.local(), &has_posted);
-        let leading = envelopes.before_bundle(purpose, keys, builder.randomness);
+        let mut leading = envelopes.before_bundle(purpose, keys, builder.randomness);
         let (is_paced, router) = (self.is_paced(Feed::Conversation(*id)), self.shared.local().router);
-        let bundle = self.shared.outbox_mut().cut(id, leading, keys, router)?;
+        let outbox = self.shared.outbox();
+        if router == RouterKind::Backend && self.nudges.is_needed(*id, outbox, builder.now_ms) {
+            leading.push(keys.nudge(builder.randomness));
+        }
+        let push_key = PushKey::derive(&self.shared.local().key, &keys.topic());
+        let bundle = self
+            .shared
+            .outbox_mut()
+            .cut(id, leading, keys, &push_key, router)?;
         if is_paced {
             self.feeds
                 .pace_mut()
@@ -166,6 +175,7 @@ impl Engine {
     /// Handles the proof that the Router stored a conversation's bundle: its answer, or an echo.
     pub(super) fn on_receipt(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         self.shared.outbox_mut().complete(id, builder);
+        self.notices.on_receipt(id, self.shared.outbox(), builder);
         if let Some(conversation) = self.conversations.get_mut(id) {
             conversation.resume_resends(builder);
         }

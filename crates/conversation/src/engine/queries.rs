@@ -6,6 +6,7 @@ use super::Engine;
 use super::contacts::{ContactView, PushTopic, RequestView, Sleeper, Standing};
 use super::history::{HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart, SignedHeads};
 use super::io::{Corruption, Delivered, Feed, RecoveryState, SendKey, Stall};
+use super::notices::OpenPost;
 use super::protocol::{Conversation, ConversationView, LockedPost};
 use super::topics::{Verdict, Watched, first_post, has_unknown_signer};
 use crate::binding::{Invitation, TopicContent, TopicKeys, open_invitation};
@@ -28,6 +29,12 @@ impl Engine {
     pub fn unfinished_posts(&self, conversation_id: &ConversationId) -> impl Iterator<Item = &PostIntent> {
         let conversation = self.conversations.get(conversation_id);
         conversation.into_iter().flat_map(Conversation::unfinished_posts)
+    }
+
+    /// The posts of all members that are announced and not certified, in the order in which this store met them.
+    pub fn open_posts(&self, conversation_id: &ConversationId) -> impl Iterator<Item = OpenPost<'_>> {
+        let conversation = self.conversations.get(conversation_id).into_iter();
+        conversation.flat_map(|conversation| self.notices.posts(conversation))
     }
 
     /// The local post that was sent to a conversation under this key, certified or not.

@@ -10,7 +10,9 @@ use super::io::{Delivered, Effect, Fatal, Feed, Ignored, RouterKind, StepBuilder
 use super::protocol::{Conversation, proves_other_use};
 use super::run::Touched;
 use super::topics::Watched;
-use crate::binding::{FullNotice, HeadMessage, HintedMessage, Invitation, TopicContent, open_invitation};
+use crate::binding::{
+    FullNotice, HeadMessage, Hint, HintedMessage, Invitation, TopicContent, open_invitation,
+};
 use crate::outer_message::OuterMessage;
 use crate::values::{ConversationId, DirectPacket, Plaintext};
 
@@ -104,6 +106,10 @@ impl Engine {
             TopicContent::Signature(signature) => self.on_topic_signature(&id, signature, builder),
             TopicContent::Full(notice) => self.on_full_notice(id, &notice, builder),
             TopicContent::Head(message) => self.on_head_message(id, message, builder),
+            TopicContent::Nudge(_) => {
+                self.on_woken(id, delivered, builder);
+                Ok(())
+            }
             TopicContent::Invitation(invitation) => self.on_direct_invitation(id, &invitation, builder),
         };
         if taken == Err(Ignored::NoRoom) {
@@ -215,6 +221,12 @@ impl Engine {
         delivered: &Delivered,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
+        if let Hint::Notice(author, post_id) = message.hint() {
+            self.on_woken(id, delivered, builder);
+            if let Some(taken) = self.take_notice_unopened(&id, author, post_id, builder) {
+                return taken;
+            }
+        }
         let echo = self.shared.outbox_mut().take_echo(message);
         let conversation = self.conversations.get(&id);
         if conversation.is_some_and(|conversation| conversation.knows(message.hint())) {
@@ -233,7 +245,15 @@ impl Engine {
             return Err(Ignored::KnownMessage);
         }
         self.feeds.on_opened(delivered.reading, opened);
-        self.take_verified(id, outer, delivered.router_instance_id, builder)
+        if let Plaintext::Notice(post) = outer.plaintext {
+            return self.take_notice(&id, outer.sender, post, builder);
+        }
+        self.take_verified(id, outer, delivered.router_instance_id, builder)?;
+        // A new proposal has a notice or a nudge. That may come in the next batch, too late for our signature.
+        if let Hint::Proposal(_) = message.hint() {
+            self.on_woken(id, delivered, builder);
+        }
+        Ok(())
     }
 
     /// Verifies and opens a message. Stops the engine if the message proves that another endpoint has our key.

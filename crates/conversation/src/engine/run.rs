@@ -54,6 +54,7 @@ impl Touched {
             )
             | Input::Choice(_)
             | Input::AskForHeads { .. }
+            | Input::Nudge
             | Input::Acknowledge { .. }
             | Input::SendOutcome { .. } => Touched::None,
         }
@@ -129,6 +130,7 @@ impl Engine {
                 };
                 self.send_head_message(&conversation_id, request);
             }
+            Input::Nudge => self.nudge(),
             Input::Timer(timer) => self.on_timer(timer, unread, builder),
             Input::SendOutcome { attempt, outcome } => self.on_outcome(attempt, &outcome, builder),
         }
@@ -192,6 +194,7 @@ impl Engine {
 
     /// Carries what the input did in the conversations to the other parts, and reports what the conversations wait for.
     fn end_step(&mut self, touched: Touched, builder: &mut StepBuilder<'_>) {
+        self.follow_facts(builder);
         for id in self.shared.take_recovered() {
             self.feeds.cursors().store(Feed::Conversation(id), builder);
         }

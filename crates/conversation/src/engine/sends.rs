@@ -153,6 +153,7 @@ impl Engine {
             self.update_topic_facts(&id);
         }
         self.own_post_ids.insert(&new_id);
+        self.notice_own_post(&id, builder);
         if let Some(conversation) = self.conversations.get_mut(&id) {
             conversation.try_proposing(&mut self.shared, builder);
         }

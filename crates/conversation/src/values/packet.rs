@@ -1,4 +1,4 @@
-//! The plaintext of an outer message: a direct packet or one evidence message. Start at `Plaintext`.
+//! The plaintext of an outer message: a direct packet, one evidence message, or a notice. Start at `Plaintext`.
 
 use conclave_crypto::signed_message::EncodedSignedMessage;
 use conclave_crypto::wire_version::WireVersions;
@@ -6,7 +6,7 @@ use conclave_crypto::wire_version::WireVersions;
 use super::closed::{ClosedValue, ValueError, closed_value, kind_union};
 use super::{
     ActionCertifiedRecord, ActionCore, CatchUpIncomplete, CatchUpPage, CatchUpRequest, CertifiedRecord,
-    CompletedReanchor,
+    CompletedReanchor, PostIntent,
 };
 
 closed_value! {
@@ -43,13 +43,18 @@ impl ClosedValue for EncodedSignedMessage {
     const DEPTH_MAX: usize = conclave_crypto::canonical_json::DEPTH_MAX_IDENTITY;
 }
 
-/// The opened body of an outer message: one of two disjoint representations.
+/// The first byte of a notice. The specification's plaintexts are JSON objects, so no notice can be taken for one.
+const NOTICE: u8 = 0x04;
+
+/// The opened body of an outer message: one of the specification's two disjoint representations, or our notice.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Plaintext {
     /// A packet.
     Packet(DirectPacket),
     /// One stable inner evidence message, not yet verified.
     Evidence(Box<EncodedSignedMessage>),
+    /// A post that its author announces (decision 0060). It is no message of the specification.
+    Notice(Box<PostIntent>),
 }
 
 impl From<DirectPacket> for Plaintext {
@@ -66,7 +71,7 @@ impl From<EncodedSignedMessage> for Plaintext {
 
 impl Plaintext {
     /// The post that the plaintext proposes, or carries in a record. Nothing about it is verified.
-    pub fn post(&self) -> Option<&super::PostIntent> {
+    pub fn post(&self) -> Option<&PostIntent> {
         let Plaintext::Packet(packet) = self else {
             return None;
         };
@@ -90,7 +95,7 @@ impl Plaintext {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("neither a direct packet ({packet}) nor one signed message ({message})")]
 pub struct PlaintextError {
-    /// The error from decoding it as a packet.
+    /// The error from decoding it as a packet, or as a notice if it begins like one.
     pub packet: ValueError,
     /// The error from decoding it as a signed message.
     pub message: ValueError,
@@ -110,8 +115,14 @@ impl Plaintext {
     /// # Errors
     /// As [`decode`](Self::decode).
     pub fn decode_over(versions: &WireVersions, bytes: &[u8]) -> Result<Self, PlaintextError> {
-        let packet = match DirectPacket::decode_over(versions, bytes) {
-            Ok(packet) => return Ok(Self::Packet(packet)),
+        let decoded = match bytes {
+            [NOTICE, post @ ..] => {
+                PostIntent::decode_over(versions, post).map(|post| Self::Notice(Box::new(post)))
+            }
+            _ => DirectPacket::decode_over(versions, bytes).map(Self::Packet),
+        };
+        let packet = match decoded {
+            Ok(plaintext) => return Ok(plaintext),
             Err(error) => error,
         };
         match EncodedSignedMessage::decode_over(versions, bytes) {
@@ -124,6 +135,7 @@ impl Plaintext {
     pub fn encode(&self) -> Vec<u8> {
         match self {
             Self::Packet(packet) => packet.encode(),
+            Self::Notice(post) => [&[NOTICE][..], &post.encode()].concat(),
             Self::Evidence(message) => message.to_canonical_bytes(),
         }
     }

@@ -119,7 +119,8 @@ pub(super) fn verify_genesis_anchor(
     Ok(())
 }
 
-fn verify_intent(intent: &PostIntent, membership: &Membership) -> Result<(), VerificationError> {
+/// Checks that a post is a member's, and names this conversation and membership.
+pub(crate) fn verify_intent(intent: &PostIntent, membership: &Membership) -> Result<(), VerificationError> {
     belongs_to(
         membership,
         intent.conversation_id,

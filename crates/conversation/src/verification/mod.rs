@@ -12,6 +12,7 @@ mod reanchor;
 mod record;
 
 pub use action::VerifiedAction;
+pub(crate) use action::verify_intent;
 pub use catch_up::{
     VerifiedCatchUpIncomplete, VerifiedCatchUpItem, VerifiedCatchUpPage, VerifiedCatchUpRequest,
 };

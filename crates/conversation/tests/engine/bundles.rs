@@ -8,13 +8,13 @@ use conclave_conversation::store::rows::OutboundRow;
 
 use super::world::World;
 
-/// A conversation with one post, in which member 0 has the head and its next proposal in flight.
+/// A conversation with one post, in which member 0 has the head, its next proposal and that post's notice in flight.
 pub(crate) fn proposing(members: usize) -> (World, Membership) {
     let mut world = World::new(members);
     let everyone = world.everyone();
     assert!(world.post(0, &everyone, "first"));
     world.send(0, &everyone, "second");
-    assert_eq!(in_flight(&world, 0), [2]);
+    assert_eq!(in_flight(&world, 0), [3]);
     (world, everyone)
 }
 
@@ -45,10 +45,14 @@ fn assert_certifies(mut world: World, everyone: &Membership) {
 fn all_rows_of_a_bundle_are_begun_before_it_leaves_and_completed_together() {
     let (mut world, everyone) = proposing(2);
     let attempted: Vec<_> = outbound(&world).iter().map(|row| row.attempted).collect();
-    assert_eq!(attempted, [true, true]);
+    assert_eq!(attempted, [true; 3]);
     world.transmit_one(0);
     assert_eq!(outbound(&world), []);
-    assert!(world.kinds(&everyone).ends_with(&[(0, "head"), (0, "proposal")]));
+    assert!(
+        world
+            .kinds(&everyone)
+            .ends_with(&[(0, "head"), (0, "proposal"), (0, "notice")])
+    );
 }
 
 // CONV-H04
@@ -57,14 +61,14 @@ fn each_receipt_is_judged_at_its_index() {
     let (mut world, _) = proposing(2);
     let sent = world.answer(0, |sent| SendOutcome::Accepted {
         router_instance_id: sent.expected_router_instance_id,
-        digests: vec![sent.messages[0].digest(); 2],
+        digests: vec![sent.messages[0].digest(); 3],
     });
     let (outbound_id, what) = (sent.messages[1].message_id(), RouterFault::OtherDigest);
     assert_eq!(
         world.members[0].fatal,
         Some(Fatal::RouterContract { outbound_id, what })
     );
-    assert_eq!(outbound(&world).len(), 2);
+    assert_eq!(outbound(&world).len(), 3);
 }
 
 // API-284, CONV-H09
@@ -79,7 +83,7 @@ fn a_refused_bundle_goes_one_by_one_and_only_a_single_refusal_is_fatal() {
     assert_eq!(world.members[0].fatal, None);
     assert_eq!(
         world.answer(0, |_| SendOutcome::MessageInvalid).messages,
-        refused.messages[1..]
+        refused.messages[1..2]
     );
     assert!(world.members[0].fatal.is_some());
 }
@@ -104,7 +108,7 @@ fn an_echo_is_a_receipt_and_the_late_answer_decides_nothing() {
     let (mut world, everyone) = proposing(2);
     world.router.send(&world.members[0].transmits[0]);
     while world.deliver_one(0) {}
-    assert_eq!(in_flight(&world, 0), [2, 1], "the signature does not wait");
+    assert_eq!(in_flight(&world, 0), [3, 1], "the signature does not wait");
     world.answer(0, Transmit::accepted);
     assert_eq!(outbound(&world).len(), 1);
     assert_certifies(world, &everyone);
@@ -114,7 +118,8 @@ fn an_echo_is_a_receipt_and_the_late_answer_decides_nothing() {
 fn a_changed_echo_is_neither_a_receipt_nor_a_proposal() {
     let (mut world, everyone) = proposing(2);
     let before = world.members[0].store.snapshot();
-    let mut changed = world.members[0].transmits[0].envelopes.last().unwrap().clone();
+    let sent = &world.members[0].transmits[0];
+    let mut changed = sent.envelopes[sent.carriers[1]].clone();
     *changed.data.last_mut().unwrap() ^= 1;
     world.router.append(changed, None);
     assert!(world.deliver_one(0));
@@ -128,9 +133,9 @@ fn an_echo_from_before_a_crash_is_no_receipt_for_a_longer_bundle() {
     world.answer(0, |_| SendOutcome::MessageInvalid);
     world.transmit_and_lose_the_answer(0);
     world.restart(0);
-    assert_eq!(in_flight(&world, 0), [2]);
+    assert_eq!(in_flight(&world, 0), [3]);
     assert!(world.deliver_one(0));
-    assert_eq!(outbound(&world).len(), 2);
+    assert_eq!(outbound(&world).len(), 3);
     assert_certifies(world, &everyone);
 }
 
@@ -150,7 +155,7 @@ fn a_fence_retains_the_whole_bundle_until_its_outcome_has_come() {
     world.lose_unread(0, &everyone);
     world.settle();
     assert_eq!(world.members[0].recovery(&everyone), None);
-    assert_eq!(outbound(&world).len(), 2);
+    assert_eq!(outbound(&world).len(), 3);
     let (attempt, outcome) = (interrupted.attempt, SendOutcome::TransportFailure);
     world.handle(0, Input::SendOutcome { attempt, outcome });
     assert_eq!(world.members[0].transmits[0].envelopes, interrupted.envelopes);
@@ -188,7 +193,7 @@ fn a_catch_up_answer_goes_alone() {
     world.router.send(&world.members[0].transmits[0]);
     while world.deliver_one(0) {}
     // The proposal, two answers, and the signature.
-    for messages in [2, 1, 1, 1] {
+    for messages in [3, 1, 1, 1] {
         assert_eq!(world.answer(0, Transmit::accepted).messages.len(), messages);
     }
 }
@@ -228,7 +233,7 @@ fn a_proposal_is_resent_only_after_it_has_left_and_four_trips_have_passed() {
         world.now_ms += trip_ms;
         if world.members[0].timers[&timer] < world.now_ms {
             while world.next_timer() {}
-            assert_eq!(outbound(&world).len(), 1);
+            assert_eq!(outbound(&world).len(), 2, "one proposal, and its notice");
             since_ms = world.now_ms;
         }
         world.transmit_one(0);

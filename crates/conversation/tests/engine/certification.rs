@@ -55,13 +55,17 @@ fn a_post_is_certified_among_two_three_four_and_ten() {
         let first = world.send(0, &everyone, "first");
         world.settle();
         assert_eq!(
-            world.kinds(&everyone).len(),
-            1 + 3 * members,
-            "messages of a GENESIS"
+            (world.kinds(&everyone).len(), world.count(&everyone, "notice")),
+            (1 + 3 * members + 1, 1),
+            "messages of a GENESIS, and its notice"
         );
         let second = world.send(1, &everyone, "second");
         world.settle();
-        assert_eq!(world.kinds(&everyone).len(), 3 + 6 * members, "and of a POST");
+        assert_eq!(
+            (world.kinds(&everyone).len(), world.count(&everyone, "notice")),
+            (3 + 6 * members + 2, 2),
+            "and of a POST"
+        );
         let chain = world.chain(0, &everyone);
         assert_eq!(chain.len(), 2, "among {members}");
         for member in 0..members {
@@ -110,7 +114,8 @@ fn a_statement_is_verified_once_however_often_it_arrives() {
                 break;
             }
         }
-        let messages = world.kinds(&everyone).len() - before;
+        // The notice is not counted: it is not even opened.
+        let messages = world.kinds(&everyone).len() - before - 1;
         assert_eq!(messages, 2 + 3 * members);
         // Each message has an outer signature besides.
         let statements = 2 * members as u64;

@@ -87,7 +87,11 @@ fn agents_that_know_each_other_need_no_invitation_topic() {
         member.feeds.remove(&Feed::Invitations);
     }
     world.send(3, &world.membership(&[0, 3]), "direct");
-    assert_eq!(world.members[3].transmits[0].envelopes.len(), 1);
+    assert_eq!(
+        world.members[3].transmits[0].carriers,
+        [0, 1],
+        "only the proposal and its notice"
+    );
     let before = world.router.log.len();
     assert!(world.post(3, &world.membership(&[0, 1, 3]), "group"));
     assert!(

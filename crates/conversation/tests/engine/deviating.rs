@@ -14,6 +14,7 @@ use conclave_conversation::values::{
 use conclave_crypto::{MessageId, SignedMessage, WIRE_VERSION};
 
 use super::byhand::{copy_of, intent, post, proposal, record_of, signature, vote_statement};
+use super::scenario::packets;
 use super::world::World;
 
 const DEVIANT: usize = 3;
@@ -67,8 +68,8 @@ fn a_lock_moves_to_a_record_that_a_quorum_signed_and_its_action_is_never_signed_
     assert_eq!(own(&world, 2, EvidenceKind::Action).len(), 2);
     let request = world.send(0, &everyone, "B itself");
     while world.transmit_one(0) {}
-    let b_sent = match world.opened(&everyone).pop() {
-        Some((0, Plaintext::Packet(DirectPacket::ActionProposal(proposal)))) => proposal.action,
+    let b_sent = match packets(&world, &everyone, 0, "proposal").pop() {
+        Some(DirectPacket::ActionProposal(proposal)) => proposal.action,
         other => panic!("{other:?}"),
     };
     assert_ne!(b_sent, b);
@@ -375,8 +376,8 @@ fn evidence_sealed_away_from_a_member_does_not_stall_the_head() {
     let (mut world, everyone) = four();
     let request = world.send(0, &everyone, "goes on");
     while world.transmit_one(0) {}
-    let action = match world.opened(&everyone).pop() {
-        Some((0, Plaintext::Packet(DirectPacket::ActionProposal(proposal)))) => proposal.action,
+    let action = match packets(&world, &everyone, 0, "proposal").pop() {
+        Some(DirectPacket::ActionProposal(proposal)) => proposal.action,
         other => panic!("{other:?}"),
     };
     // Members 0 and 1 can complete the certificate with the deviant's signature before member 2's is there.

@@ -44,7 +44,7 @@ fn founded(members: usize) -> (World, Membership) {
 fn the_head_and_the_proposal_share_an_envelope() {
     let (world, everyone) = proposing(2);
     let sent = &world.members[0].transmits[0];
-    let messages = wire::messages_in(&world.keys(&everyone), &sent.envelopes.last().unwrap().data);
+    let messages = wire::messages_in(&world.keys(&everyone), &sent.envelopes[sent.carriers[0]].data);
     let hints: Vec<_> = messages.iter().map(HintedMessage::hint).collect();
     let head = world.chain(0, &everyone)[0];
     assert!(matches!(hints[..], [Hint::Head(record), Hint::Proposal(_)] if record == head));

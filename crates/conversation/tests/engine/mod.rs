@@ -21,6 +21,8 @@ mod flooding;
 mod heads;
 mod hints;
 mod judging;
+mod notices;
+mod nudges;
 mod pacing;
 mod post_ids;
 mod push_topics;

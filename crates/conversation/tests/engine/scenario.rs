@@ -209,7 +209,7 @@ pub(crate) fn packets(
     let of_kind = |(from, plaintext): (usize, Plaintext)| match plaintext {
         plaintext if from != sender || kind_of(&plaintext) != kind => None,
         Plaintext::Packet(packet) => Some(packet),
-        Plaintext::Evidence(_) => None,
+        Plaintext::Evidence(_) | Plaintext::Notice(_) => None,
     };
     world.opened(membership).into_iter().filter_map(of_kind).collect()
 }

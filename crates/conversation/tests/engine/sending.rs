@@ -14,7 +14,7 @@ use conclave_crypto::SignedMessageDigest;
 
 use super::world::World;
 
-/// A world in which member 0 has one envelope in flight: its GENESIS proposal.
+/// A world in which member 0 has one publish in flight: its GENESIS proposal, and that post's notice.
 fn sending() -> World {
     sending_in(World::new(2))
 }
@@ -155,7 +155,7 @@ fn a_conflict_to_an_initial_is_settled_by_one_retry_that_spends_no_attempt() {
 // CONV-H08
 #[test]
 fn alternating_conflicts_and_lost_identities_end_at_the_bound_and_the_next_drain_begins_with_retry() {
-    let mut world = sending();
+    let mut world = sending_in(World::unbundled(2));
     for _ in 0..SEND_ATTEMPTS_MAX {
         let initial = world.answer(0, |_| SendOutcome::IdempotencyConflict);
         assert_eq!(initial.mode, SendMode::Initial);
@@ -463,7 +463,7 @@ fn every_outcome_of_every_mode_goes_on_or_ends_as_the_chapter_says() {
         (SendMode::Retry, restarted, None, false),
     ];
     for (number, (mode, answer, next, stops)) in cases.into_iter().enumerate() {
-        let mut world = sending();
+        let mut world = sending_in(World::unbundled(2));
         if mode == SendMode::Retry {
             world.restart(0);
         }

@@ -94,7 +94,7 @@ fn malformed_bytes_are_refused_with_their_problem() {
         problem(&bytes)
     };
     let (author, content, votes) = (18, 85, bytes.len() - 129);
-    assert_eq!(with(0, 5), Problem::UnknownKind(5));
+    assert_eq!(with(0, 6), Problem::UnknownKind(6));
     assert_eq!(with(1, 2), Problem::UnknownKind(2));
     assert_eq!(with(author, 2), Problem::NoMember(2));
     assert!(matches!(with(content, b' '), Problem::Content(_)));

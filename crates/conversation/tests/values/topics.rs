@@ -118,7 +118,7 @@ fn a_notice_is_valid_for_one_member_and_one_length_of_history() {
 fn only_the_senders_key_for_the_topic_matches_the_hmac_of_a_waking_envelope() {
     let (keys, other_keys) = (Conversation::new(2).keys(), Conversation::new(3).keys());
     let (sender, receiver) = (Agent::new(0).key, Agent::new(1).key);
-    let envelope = keys.waking_publication(b"text", &sender);
+    let envelope = keys.waking_publication(b"text", &PushKey::derive(&sender, &keys.topic()));
     let under = |key: &AgentKey, keys: &TopicKeys| {
         let hmac = Hmac::<Sha256>::new_from_slice(PushKey::derive(key, &keys.topic()).as_bytes()).unwrap();
         let sender_hmac = hmac.chain_update(&envelope.data).finalize().into_bytes().into();

@@ -119,6 +119,7 @@ impl Refusal {
             data,
             position: 0,
             router_instance_id,
+            stored_ms: 0,
         };
         let (key, signature) = (receiver.key.clone(), receiver.key.sign(&delivered.data));
         Refusal {

@@ -36,6 +36,7 @@ pub fn run(data: &[u8]) {
             notice.encode()
         }
         Ok(TopicContent::Head(message)) => message.encode(),
+        Ok(TopicContent::Nudge(random)) => [&[5][..], &random].concat(),
         Err(_) => return,
     };
     assert_eq!(encoded, data);

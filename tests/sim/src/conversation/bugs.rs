@@ -31,4 +31,18 @@ pub enum Bug {
     RestartKeepsSignatures,
     /// A message that came under a false hint counts as seen, so the true one is dropped.
     FalseHintHidesMessage,
+    /// Only a post that is proposed gets a notice.
+    NoticeOnlyForFrontPost,
+    /// The cursor passes a received notice, but its row is not stored.
+    CursorWithoutNotice,
+    /// A recovering member ignores notices.
+    NoticesIgnoredInRecovery,
+    /// A proposal is refused because its content differs from its notice.
+    NoticeDecidesLock,
+    /// Nudges wake nobody.
+    NoNudge,
+    /// A program also nudges with the messages that it sends again.
+    NudgeWithResend,
+    /// A program's daily alarm fires only once.
+    AlarmNotSetAgain,
 }

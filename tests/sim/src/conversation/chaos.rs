@@ -4,6 +4,7 @@ use conclave_conversation::engine::Feed;
 
 use super::{
     faults::{Fault, Rates},
+    history::Loss,
     world::{Future, MS, SECOND, World},
 };
 
@@ -23,7 +24,7 @@ impl World {
                     entries
                 }
             });
-            self.disturb("the Router forgets");
+            self.lose(Loss::Expiry);
         }
         if self.rolls(Fault::Offline) && self.members[member].is_online {
             self.members[member].is_online = false;
@@ -56,7 +57,7 @@ impl World {
 
     pub(super) fn restart_router(&mut self) {
         self.router.restart();
-        self.disturb("the Router is another instance");
+        self.lose(Loss::Instance);
         for member in 0..self.members.len() {
             // Some members reconnect soon. The others notice at their next send or delivery.
             let life = self.members[member].life;
@@ -93,6 +94,15 @@ impl World {
         }
         self.history
             .note(self.now_us, format!("the streams of {member} go back by {back}"));
+    }
+
+    /// Records that the Router has lost envelopes.
+    pub(super) fn lose(&mut self, loss: Loss) {
+        self.history.losses.push((self.history.events.len(), loss));
+        self.disturb(match loss {
+            Loss::Instance => "the Router is another instance",
+            Loss::Expiry => "the Router forgets",
+        });
     }
 
     fn disturb(&mut self, what: &str) {

@@ -33,6 +33,7 @@ impl World {
     /// Stops the faults and runs the stages until no work remains.
     pub(super) fn end(&mut self) {
         self.heal();
+        self.let_liar_post();
         let mut is_at_rest = self.rest();
         self.history.is_exact &= !self.history.is_disturbed && self.history.byzantine() == 0;
         self.history.exact_until = self.history.events.len();

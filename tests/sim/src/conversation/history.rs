@@ -68,16 +68,49 @@ pub(super) enum Said {
     PageOfRecord(RecordHash),
     PageOfAnchor(AnchorHash),
     Incomplete,
+    Notice(PostId),
     /// The message cannot be opened, or is not valid evidence.
     Junk,
+}
+
+/// How the Router lost envelopes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Loss {
+    Instance,
+    Expiry,
+}
+
+/// Why a host opened its endpoint.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Cause {
+    Post,
+    Visit,
+    Webhook,
+    Alarm,
+}
+
+/// What a member has of the first conversation when it leaves.
+#[derive(Clone, Debug)]
+pub(super) struct Standing {
+    /// The posts that it shows, certified or not.
+    pub(super) shown: Vec<PostId>,
+    /// Its own posts that are not certified.
+    pub(super) unfinished: Vec<PostId>,
+    pub(super) is_stored: bool,
+    /// Whether the conversation has a first post and does not recover.
+    pub(super) can_send: bool,
 }
 
 #[derive(Clone, Debug)]
 pub(super) enum Event {
     /// An engine was opened.
     Opened,
-    /// An engine crashed and lost its non-durable state.
+    /// An engine crashed or was closed, and lost its non-durable state.
     Crashed,
+    /// A host opened its endpoint, or keeps it open.
+    Woken(Cause),
+    /// A visit ends.
+    Settled(Standing),
     /// Transitions are durable.
     Durable(Vec<Transition>),
     /// A publish began. Its messages follow as `Left`.
@@ -224,6 +257,14 @@ pub(super) struct History {
     /// Whether there were no faults or delays before the event `exact_until`, so that message counts are exact.
     pub(super) is_exact: bool,
     pub(super) exact_until: usize,
+    /// Each loss of the Router, with the index of the next event.
+    pub(super) losses: Vec<(usize, Loss)>,
+    /// Whether a member lies in its notices, and whether shares are so small that notices are dropped.
+    pub(super) has_false_notices: bool,
+    pub(super) has_small_shares: bool,
+    /// The index of the first event after the members have slept, and whether anything was lost until then.
+    pub(super) sleep_until: usize,
+    pub(super) is_disturbed_asleep: bool,
     /// The time to the Router and back, if it is the same for every message.
     pub(super) trip_us: Option<u64>,
     pub(super) events: Vec<Happened>,
@@ -256,6 +297,34 @@ impl History {
     /// How many members are Byzantine.
     pub(super) fn byzantine(&self) -> usize {
         self.honest.iter().filter(|is_honest| !**is_honest).count()
+    }
+
+    /// Each member with each post that it has certified before the event `until`.
+    pub(super) fn certified(&self, until: usize) -> BTreeSet<(usize, PostId)> {
+        let mut certified = BTreeSet::new();
+        for happened in &self.events[..until] {
+            let Event::Durable(transitions) = &happened.event else {
+                continue;
+            };
+            for transition in transitions {
+                if let Transition::CertifyRecord(certify) = transition {
+                    certified.insert((happened.member, certify.record.post_id));
+                }
+            }
+        }
+        certified
+    }
+
+    /// Each member with each bound post that it has not certified before the event `until`. For runs with one conversation.
+    pub(super) fn uncertified(&self, until: usize) -> Vec<(usize, PostId)> {
+        let (certified, mut missing) = (self.certified(until), Vec::new());
+        for happened in &self.events[..until] {
+            if let Event::Bound { post, .. } = happened.event {
+                missing.extend(self.conversations[0].members.iter().map(|member| (*member, post)));
+            }
+        }
+        missing.retain(|of| !certified.contains(of));
+        missing
     }
 
     /// Indexes the record in a stored row.
@@ -324,6 +393,7 @@ impl History {
                 CatchUpItem::CompletedReanchor(completed) => Said::PageOfAnchor(completed.anchor_hash),
             },
             Plaintext::Packet(DirectPacket::CatchUpIncomplete(_)) => Said::Incomplete,
+            Plaintext::Notice(post) => Said::Notice(post.post_id),
             Plaintext::Evidence(_) => {
                 statement.map_or(Said::Junk, |statement| self.learn_statement(&statement))
             }
@@ -389,6 +459,7 @@ impl fmt::Display for Said {
             Self::PageOfRecord(record) => write!(out, "page with {}", short(record)),
             Self::PageOfAnchor(anchor) => write!(out, "page with {}", short(anchor)),
             Self::Incomplete => out.write_str("incomplete"),
+            Self::Notice(post) => write!(out, "notice of {}", short(post)),
             Self::Junk => out.write_str("junk"),
         }
     }

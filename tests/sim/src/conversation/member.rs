@@ -1,6 +1,9 @@
 //! The state of one simulated endpoint: its engine, store, clock and feed positions.
 
-use std::{collections::BTreeMap, rc::Rc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    rc::Rc,
+};
 
 use conclave_conversation::{
     engine::{Batch, Engine, Feed, Local, Policy, RouterKind, TimerId},
@@ -61,6 +64,10 @@ pub(super) struct Member {
     /// How far this member's clock is ahead, in milliseconds.
     pub(super) clock_ms: i64,
     pub(super) readers: BTreeMap<Feed, Reader>,
+    /// Every topic that it has read. A program's push subscriptions outlast its sleep.
+    pub(super) subscribed: BTreeSet<Topic>,
+    /// When it was last opened or handed an envelope.
+    pub(super) active_us: u64,
     pub(super) timers: BTreeMap<TimerId, (u64, u64)>,
     /// Commits that a planted bug reports as durable too early. `synced` is the store without them.
     pub(super) unsynced: Vec<Vec<Transition>>,
@@ -88,6 +95,8 @@ impl Member {
             is_broken: false,
             clock_ms: 0,
             readers: BTreeMap::new(),
+            subscribed: BTreeSet::new(),
+            active_us: 0,
             timers: BTreeMap::new(),
             unsynced: Vec::new(),
             synced: None,

@@ -5,6 +5,7 @@
 //! - `member`, `router`, `agents`: the participants; `crypto_cache`: results that members share, for speed;
 //! - [`faults`], `chaos`: injected faults; [`bugs`], `planted`: planted bugs; `adversary`: Byzantine members;
 //! - `strangers`: attackers outside the conversations; `copied_store`: two endpoints with one key;
+//! - `visits`: members that never overlap; `sleepers`: programs that webhooks wake; `false_notices`: a member that lies in them;
 //! - `topics`: looks into the encrypted topics, for the checkers and the attackers;
 //! - `history`: the recorded events; [`checkers`]: the invariants they must satisfy;
 //! - [`simulation`], `end`: runs one seed; `timeline`: formats its history.
@@ -17,6 +18,7 @@ pub mod checkers;
 mod copied_store;
 mod crypto_cache;
 mod end;
+mod false_notices;
 pub mod faults;
 mod history;
 mod member;
@@ -25,7 +27,9 @@ mod planted;
 mod router;
 mod shell;
 pub mod simulation;
+mod sleepers;
 mod strangers;
 mod timeline;
 mod topics;
+mod visits;
 mod world;

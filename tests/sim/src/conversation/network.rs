@@ -113,6 +113,9 @@ impl World {
             }
         }
         for envelope in &stored {
+            if let Some(pushed) = &mut self.pushed {
+                pushed.push((*envelope).clone());
+            }
             self.ordered(&envelope.topic);
             self.carry_over_bridge(envelope);
             self.read_as_stranger(envelope);
@@ -209,7 +212,7 @@ impl World {
                     .ok()
             })
             .and_then(|signed| statement_of(signed.body())),
-            Plaintext::Packet(_) => None,
+            Plaintext::Packet(_) | Plaintext::Notice(_) => None,
         };
         self.history.learn(plaintext, statement)
     }
@@ -226,6 +229,7 @@ impl World {
             return;
         };
         self.record_topic(member, feed, &topic);
+        self.members[member].subscribed.insert(topic.clone());
         let mut last = after.unwrap_or(0);
         if self.breaks(Bug::TopicReadFromHead) && after.is_none() {
             last = self.router.log(&topic).map_or(0, |log| log.last);
@@ -337,7 +341,10 @@ impl World {
             data: next.data.to_vec(),
             position: next.position,
             router_instance_id: current,
+            stored_ms: self.members[member].clock(next.at_us),
         };
+        self.members[member].active_us = self.now_us;
+        self.hide_notices_from_liar(member, &mut delivered);
         self.intercept(member, &mut delivered);
         let handed = Event::Handed {
             feed,

@@ -3,14 +3,19 @@
 use conclave_conversation::{
     engine::{ConversationStatus, Input},
     store::{Key, Read, Row, Table, Transition, rows::EvidenceRow},
-    values::ConversationId,
+    values::{ConversationId, Plaintext},
 };
 
 use super::{bugs::Bug, history::Said, world::World};
 
 impl World {
     /// Changes a commit on its way to the store.
-    pub(super) fn alter_commit(&self, transitions: &mut [Transition]) {
+    pub(super) fn alter_commit(&self, transitions: &mut Vec<Transition>) {
+        if self.breaks(Bug::CursorWithoutNotice) {
+            transitions.retain(|transition| {
+                !matches!(transition, Transition::KeepNotice(keep) if keep.notice.canonical_intent.is_some())
+            });
+        }
         for transition in transitions {
             match transition {
                 Transition::LeaveAnchor(leave) if self.breaks(Bug::LockSurvivesReanchor) => {
@@ -83,10 +88,37 @@ impl World {
                 !(is_request && world.is_recovering(member, id))
             });
         }
+        if let Some(
+            bug @ (Bug::NoticeOnlyForFrontPost | Bug::NoticesIgnoredInRecovery | Bug::NoticeDecidesLock),
+        ) = self.bug
+        {
+            self.filter_delivered(member, delivered, |world, id, _, outer| {
+                !world.drops_for_notice(bug, member, id, &outer.plaintext)
+            });
+        }
         if self.breaks(Bug::FalseHintHidesMessage) {
             self.change_delivered(member, delivered, |world, _, messages| {
                 messages.retain(|message| !world.was_published_under_another_hint(message));
             });
+        }
+    }
+
+    fn drops_for_notice(&self, bug: Bug, member: usize, id: &ConversationId, plaintext: &Plaintext) -> bool {
+        match (bug, plaintext, plaintext.post()) {
+            (Bug::NoticeOnlyForFrontPost, Plaintext::Notice(post), _) => self
+                .history
+                .actions
+                .values()
+                .all(|action| action.post != post.post_id),
+            (Bug::NoticesIgnoredInRecovery, Plaintext::Notice(_), _) => self.is_recovering(member, id),
+            (Bug::NoticeDecidesLock, _, Some(post)) => {
+                let mut open = self.members[member]
+                    .engine
+                    .iter()
+                    .flat_map(|engine| engine.open_posts(id));
+                open.any(|open| open.intent.post_id == post.post_id && open.intent != post)
+            }
+            _ => false,
         }
     }
 

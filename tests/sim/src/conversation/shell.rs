@@ -9,7 +9,7 @@ use conclave_conversation::{
         RequestId, SendRequest, Step, TimerId,
     },
     store::{MemoryStore, Transition, rows::StagedRecordRow},
-    values::{Content, ConversationId},
+    values::{Content, ConversationId, PostId},
 };
 
 impl World {
@@ -20,6 +20,7 @@ impl World {
             return;
         }
         this.life += 1;
+        this.active_us = now_us;
         let life = this.life;
         let (local, now_ms, snapshot) = (this.local(), this.clock(now_us), this.store.snapshot());
         let context = Context {
@@ -67,10 +68,23 @@ impl World {
     /// Drops a member's engine and in-memory state, and schedules a restart.
     pub(super) fn crash(&mut self, member: usize) {
         let delay = self.random.between(10 * MS, 15 * SECOND);
-        let this = &mut self.members[member];
-        if this.engine.take().is_none() {
+        if self.members[member].engine.is_none() {
             return;
         }
+        self.leave(member);
+        self.history.is_disturbed = true;
+        if self.members[member].is_broken && self.is_silent() {
+            // Restarting would fail again, endlessly.
+            return;
+        }
+        let life = self.members[member].life;
+        self.schedule(delay, Future::Reopen { member, life });
+    }
+
+    /// Drops a member's engine and in-memory state.
+    pub(super) fn leave(&mut self, member: usize) {
+        let this = &mut self.members[member];
+        this.engine = None;
         this.readers.clear();
         this.timers.clear();
         (this.batch, this.is_batch_open) = (Batch::default(), false);
@@ -79,12 +93,6 @@ impl World {
             this.unsynced.clear();
         }
         self.record(member, Event::Crashed);
-        self.history.is_disturbed = true;
-        if self.members[member].is_broken && self.is_silent() {
-            // Restarting would fail again, endlessly.
-            return;
-        }
-        self.schedule(delay, Future::Open { member });
     }
 
     /// Handles an input, and adds its step to the member's batch.
@@ -349,6 +357,7 @@ impl World {
                 );
             }
             Effect::Progress { .. }
+            | Effect::Notice(_)
             | Effect::Recovery { .. }
             | Effect::Stalled { .. }
             | Effect::Share { .. }
@@ -429,6 +438,11 @@ impl World {
 
     /// Sends a post with a unique text.
     pub(super) fn post(&mut self, member: usize, conversation: usize) {
+        self.post_as(None, member, conversation);
+    }
+
+    /// Like [`post`](Self::post). A member that is down posts later, under an id of its own choice.
+    pub(super) fn post_as(&mut self, post_id: Option<PostId>, member: usize, conversation: usize) {
         if self.members[member].engine.is_none() {
             return self.schedule(SECOND, Future::Post { member, conversation });
         }
@@ -439,7 +453,7 @@ impl World {
             request_id,
             membership: self.conversations[conversation].clone(),
             content,
-            post_id: None,
+            post_id,
             key: None,
         };
         self.input(member, Input::Send(Box::new(request)));

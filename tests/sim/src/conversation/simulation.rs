@@ -60,15 +60,50 @@ pub enum Scenario {
     Copy,
     /// Every trip takes the same time, and trips are counted exactly. Only without faults and Byzantine members.
     Steady,
+    /// One member lies in its notices. Only without Byzantine members.
+    FalseNotices,
+    /// Members come one at a time, and are never online together. Only up to four, and without Byzantine members.
+    Visits,
+    /// Members are programs that webhooks wake, except perhaps one person. Only like `visits`.
+    Sleepers,
+}
+
+/// When the members of a seed are there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Presence {
+    /// Always, except for faults.
+    Online,
+    Visits,
+    Sleepers,
 }
 
 impl Options {
+    /// Decides when the members are there. A planted bug or another scenario keeps them online.
+    fn draw_presence(&self, seed: u64, members: usize, byzantine: usize) -> Presence {
+        let (random, is_free) = (Random::new(!seed), self.scenario.is_none() && self.bug.is_none());
+        let has = |scenario| self.scenario == Some(scenario) || (is_free && self.draws(scenario, &random));
+        if members > SMALL || byzantine > 0 {
+            Presence::Online
+        } else if has(Scenario::Visits) {
+            Presence::Visits
+        } else if has(Scenario::Sleepers) {
+            Presence::Sleepers
+        } else {
+            Presence::Online
+        }
+    }
+
     /// Decides whether a seed has a scenario.
     fn draws(&self, scenario: Scenario, random: &Random) -> bool {
         let thousandths = match scenario {
             Scenario::Steady => 500,
             Scenario::Together | Scenario::Friends => 350,
-            Scenario::Owners | Scenario::Strangers | Scenario::Bridge | Scenario::Copy => 200,
+            Scenario::Owners
+            | Scenario::Strangers
+            | Scenario::Bridge
+            | Scenario::Copy
+            | Scenario::FalseNotices => 200,
+            Scenario::Visits | Scenario::Sleepers => 80,
         };
         random.chance(thousandths) || self.scenario == Some(scenario)
     }
@@ -126,25 +161,17 @@ fn run(seed: u64, options: &Options) -> Outcome {
         fewer
     };
     let byzantine = options.byzantine.unwrap_or(sampled).min(members);
-    let mut world = build(seed, random, members, byzantine, options);
+    let presence = options.draw_presence(seed, members, byzantine);
+    let mut world = build(seed, random, members, byzantine, presence, options);
     world.bug = options.bug;
-    if byzantine > 0 {
-        world.adversary = Some(Adversary::draw(&world.random));
-        if options.draws(Scenario::Bridge, &world.random) {
-            world.build_bridge();
-        }
-    }
-    world.record_true_topics();
-    if world.history.trip_us.is_none() && options.draws(Scenario::Strangers, &world.random) {
-        world.strangers = Some(Strangers::draw(&world));
-        world.schedule(world.random.between(0, 2 * SECOND), Future::Flood);
-    }
-    begin(&mut world, options);
-    let longest_s = if members > SMALL { 60 } else { 150 };
-    let chaos_us = world.random.between(20, longest_s) * SECOND;
-    if world.run(chaos_us, INPUTS_MAX * members as u64) {
+    let has_ended = match presence {
+        Presence::Online => run_online(&mut world, byzantine, options),
+        Presence::Visits => world.visit_in_turn(),
+        Presence::Sleepers => world.sleep_and_wake(),
+    };
+    if has_ended {
         world.end();
-        if byzantine == 0 && options.draws(Scenario::Copy, &world.random) {
+        if byzantine == 0 && world.liar.is_none() && options.draws(Scenario::Copy, &world.random) {
             world.copy_store();
         }
     } else {
@@ -169,6 +196,29 @@ fn run(seed: u64, options: &Options) -> Outcome {
     }
 }
 
+/// Runs the time of faults and attacks. Returns false if the members take too many inputs.
+fn run_online(world: &mut World, byzantine: usize, options: &Options) -> bool {
+    if byzantine > 0 {
+        world.adversary = Some(Adversary::draw(&world.random));
+        if options.draws(Scenario::Bridge, &world.random) {
+            world.build_bridge();
+        }
+    }
+    world.record_true_topics();
+    if world.history.trip_us.is_none() && options.draws(Scenario::Strangers, &world.random) {
+        world.strangers = Some(Strangers::draw(world));
+        world.schedule(world.random.between(0, 2 * SECOND), Future::Flood);
+    }
+    if byzantine == 0 && !world.history.is_exact && options.draws(Scenario::FalseNotices, &world.random) {
+        world.choose_liar();
+    }
+    begin(world, options);
+    let members = world.members.len();
+    let longest_s = if members > SMALL { 60 } else { 150 };
+    let chaos_us = world.random.between(20, longest_s) * SECOND;
+    world.run(chaos_us, INPUTS_MAX * members as u64)
+}
+
 /// Maps a random number below 100 to a conversation size.
 fn draw_size(sampled: usize) -> usize {
     let mut seeds = 0;
@@ -179,12 +229,21 @@ fn draw_size(sampled: usize) -> usize {
     found.map_or(SIZES[0].0, |(size, _)| *size)
 }
 
-fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &Options) -> World {
+fn build(
+    seed: u64,
+    random: Random,
+    members: usize,
+    byzantine: usize,
+    presence: Presence,
+    options: &Options,
+) -> World {
     let agents = agents(members);
+    let is_online = presence == Presence::Online;
     let is_quiet = random.chance(QUIET)
         || options.faults == FaultSet::none()
         || options.scenario == Some(Scenario::Steady);
     let is_steady = is_quiet
+        && is_online
         && byzantine == 0
         && options.bug.is_none()
         && matches!(options.scenario, None | Some(Scenario::Steady))
@@ -194,12 +253,16 @@ fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &
     } else {
         NAMED_FAULT_LIKELY
     };
-    let rates = if is_quiet {
+    let mut rates = if is_quiet {
         Rates::none()
     } else {
         Rates::draw(&options.faults, likely, &random)
     };
-    let dialect = if is_steady || random.chance(700) {
+    if presence == Presence::Sleepers {
+        // A new Router instance has no push subscriptions.
+        rates.remove(Fault::Restart);
+    }
+    let dialect = if is_steady || !is_online || random.chance(700) {
         RouterKind::Backend
     } else {
         RouterKind::Specification
@@ -214,7 +277,7 @@ fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &
         honest[random.below(members)] = false;
     }
     let mut groups: Vec<Vec<usize>> = vec![(0..members).collect()];
-    if members > 2 && random.chance(250) {
+    if members > 2 && is_online && random.chance(250) {
         // Add a second conversation of honest members, to check that neither blocks the other.
         let able: Vec<usize> = (0..members).filter(|member| honest[*member]).collect();
         let size = usize::try_from(random.between(2, 3)).unwrap_or(2).min(able.len());
@@ -235,12 +298,13 @@ fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &
         .collect();
     let are_friends = options.draws(Scenario::Friends, &random) && options.scenario != Some(Scenario::Owners);
     let mut policy = Policy::default();
-    if !are_friends && !is_steady && options.draws(Scenario::Owners, &random) {
+    if !are_friends && !is_steady && is_online && options.draws(Scenario::Owners, &random) {
         policy.accept = Accept::Nobody;
         policy.contact_bytes = random.between(1, 30_000);
     }
     let history = History {
         are_friends,
+        has_small_shares: policy.accept == Accept::Nobody,
         agents: agents.iter().map(|agent| agent.id()).collect(),
         honest,
         conversations: conversations
@@ -251,7 +315,7 @@ fn build(seed: u64, random: Random, members: usize, byzantine: usize, options: &
                 members: group.clone(),
             })
             .collect(),
-        is_exact: is_quiet,
+        is_exact: is_quiet && is_online && options.scenario != Some(Scenario::FalseNotices),
         trip_us: is_steady.then(|| *random.pick(&[40 * MS, 500 * MS])),
         ..History::default()
     };

@@ -21,6 +21,8 @@ fn describe(event: &Event) -> Option<String> {
     let line = match event {
         Event::Opened => "opens".to_owned(),
         Event::Crashed => "crashes".to_owned(),
+        Event::Woken(cause) => format!("is woken: {cause:?}"),
+        Event::Settled(standing) => format!("has settled, and shows {} posts", standing.shown.len()),
         Event::Durable(transitions) => {
             let kind = |transition: &conclave_conversation::store::Transition| {
                 let text = format!("{transition:?}");

@@ -4,6 +4,7 @@
 use super::{
     adversary::Adversary,
     bugs::Bug,
+    false_notices::Liar,
     faults::{Fault, Rates},
     history::{History, Said},
     member::Member,
@@ -12,7 +13,7 @@ use super::{
 };
 use crate::random::Random;
 use conclave_conversation::{
-    binding::TopicKeys,
+    binding::{Publication, TopicKeys},
     engine::{AttemptId, Feed, Input, SendOutcome, TimerId, Transmit},
     membership::Membership,
     values::{AnchorHash, ConversationId, DeliveryToken, RecordHash},
@@ -28,6 +29,11 @@ pub(super) const SECOND: u64 = 1_000 * MS;
 pub(super) enum Future {
     Open {
         member: usize,
+    },
+    /// A member restarts after the crash that ended this life, unless it was opened since.
+    Reopen {
+        member: usize,
+        life: u32,
     },
     Attach {
         member: usize,
@@ -81,6 +87,8 @@ pub(super) enum Future {
     Chaos,
     /// The Router becomes a new instance.
     Restart,
+    /// The liar publishes a false notice.
+    FalseNotice,
     /// The strangers attack.
     Flood,
     Online {
@@ -110,6 +118,9 @@ pub(super) struct World {
     pub(super) conversations: Vec<Membership>,
     pub(super) adversary: Option<Adversary>,
     pub(super) strangers: Option<Strangers>,
+    pub(super) liar: Option<Liar>,
+    /// The stored envelopes for which no webhooks were sent yet. `None` unless members sleep.
+    pub(super) pushed: Option<Vec<Publication>>,
     /// The keys of every topic that an engine has read.
     pub(super) keys: BTreeMap<Topic, TopicKeys>,
     /// The newest certified record and anchor of each conversation, at whichever honest member has them.
@@ -143,6 +154,8 @@ impl World {
             conversations,
             adversary: None,
             strangers: None,
+            liar: None,
+            pushed: None,
             keys: BTreeMap::new(),
             tips: BTreeMap::new(),
             history,
@@ -175,10 +188,17 @@ impl World {
         true
     }
 
-    /// Stops the fault injector and the strangers.
+    /// Stops the fault injector, the strangers and the false notices.
     pub(super) fn drop_chaos(&mut self) {
         self.queue
-            .retain(|_, future| !matches!(future, Future::Chaos | Future::Flood));
+            .retain(|_, future| !matches!(future, Future::Chaos | Future::Flood | Future::FalseNotice));
+    }
+
+    /// Whether a publish is on its way to the Router.
+    pub(super) fn has_publish_under_way(&self) -> bool {
+        self.queue
+            .values()
+            .any(|future| matches!(future, Future::Arrive { .. }))
     }
 
     pub(super) fn breaks(&self, bug: Bug) -> bool {
@@ -205,6 +225,11 @@ impl World {
     pub(super) fn happen(&mut self, future: Future) {
         match future {
             Future::Open { member } => self.open(member),
+            Future::Reopen { member, life } => {
+                if self.members[member].life == life {
+                    self.open(member);
+                }
+            }
             Future::Attach { member, life } => {
                 if self.is_alive(member, life) && self.members[member].is_online {
                     let router_instance_id = self.router.instance();
@@ -264,6 +289,7 @@ impl World {
             }
             Future::Chaos => self.chaos(),
             Future::Restart => self.restart_router(),
+            Future::FalseNotice => self.lie_in_notice(),
             Future::Flood => self.attack_as_strangers(),
             Future::Online { member } => self.online(member),
             Future::Mischief { member } => self.mischief(member),

@@ -42,7 +42,8 @@ async function chat(endpoint) {
   // The context names the last message on the page when the user began to type, so nobody can slip another in before a "yes".
   let after = null;
   element("send").onbeforeinput = ({ target }) => {
-    if (target.value === "") after = [...element("posts").querySelectorAll("li:not(.mine)")].at(-1)?.id ?? null;
+    if (target.value === "")
+      after = [...element("posts").querySelectorAll("li:not(.mine)")].at(-1)?.dataset.hash ?? null;
   };
   element("send").onsubmit = (event) => {
     event.preventDefault();
@@ -70,11 +71,10 @@ async function receive(endpoint) {
   }
 }
 
-/** Every tab sees a post being recorded, proposed, stored and certified. It waits while the other window is closed. */
+/** Every tab sees the posts of both agents before they are certified, even if their author has left. Show those, but never act on them. */
 async function followPosts(events) {
   for await (const event of events) {
-    if (event.kind !== "post" || event.address !== other) continue;
-    if (event.author !== other || event.stage === "certified") show(event, event.stage);
+    if (event.kind === "post" && event.address === other) show(event, event.stage);
   }
 }
 
@@ -87,12 +87,17 @@ async function save(endpoint) {
   element("problem").textContent = file.missing.join(" ");
 }
 
-/** Adds a post to the list, or updates it. */
-function show({ hash, author, content }, stage) {
-  const item = element(hash) ?? element("posts").appendChild(document.createElement("li"));
+/** Adds a post to the list, or updates it. Until it is certified, a dishonest author can still change its text. */
+function show({ hash, postId, author, content }, stage) {
+  const [list, id] = [element("posts"), `${author}/${postId}`];
+  if (element(id)?.dataset.stage === "certified") return;
+  const item = element(id) ?? list.appendChild(document.createElement("li"));
+  const firstOpen = list.querySelector("li:not([data-stage=certified])");
+  if (stage === "certified" && item !== firstOpen) firstOpen.before(item);
   const note = document.createElement("small");
-  note.textContent = `${author === other ? to : name} · ${stage}`;
-  item.id = hash;
+  note.textContent = `${author === other ? to : name} · ${stage}${stage === "certified" ? "" : ", not final"}`;
+  item.id = id;
+  Object.assign(item.dataset, { hash, stage });
   item.className = author === other ? "" : "mine";
   item.replaceChildren(contentText(content), note);
 }

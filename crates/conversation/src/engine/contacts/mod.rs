@@ -14,6 +14,7 @@ use self::ledger::Ledger;
 use self::shares::Shares;
 use crate::engine::io::limits::{REQUESTS_MAX, REQUESTS_PER_BEGINNER_MAX, REQUESTS_PER_CONTACT_MAX};
 use crate::engine::io::{Effect, Policy, StepBuilder, TimerId};
+use crate::engine::notices::Notices;
 use crate::engine::protocol::{Conversation, Conversations};
 use crate::engine::topics::{Topics, Verdict, Watched};
 use crate::membership::Membership;
@@ -179,6 +180,17 @@ impl Contacts {
         now_ms: u64,
     ) -> Option<u64> {
         Shares::new(&self.ledger, &self.policy, self.local_id, now_ms).lacks_room(post, watched, conversation)
+    }
+
+    /// Whether the notice of a received post fits its author's share, together with the `open` ones.
+    pub(crate) fn has_room_for_notice(
+        &self,
+        post: &PostIntent,
+        open: &Notices,
+        topics: &Topics,
+        now_ms: u64,
+    ) -> bool {
+        Shares::new(&self.ledger, &self.policy, self.local_id, now_ms).has_room_for_notice(post, open, topics)
     }
 
     /// Counts the standings and the stored bytes again, without deciding anything.

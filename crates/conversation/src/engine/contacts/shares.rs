@@ -8,8 +8,9 @@ use super::ledger::{Ledger, Standing, charges, foundation_bytes};
 use crate::binding::FullNotice;
 use crate::engine::io::limits::{GREETING_BYTES_MAX, NEWCOMER_BYTES_MAX};
 use crate::engine::io::{Accept, Ignored, Policy};
+use crate::engine::notices::{Notices, notice_bytes};
 use crate::engine::protocol::{Conversation, record_bytes};
-use crate::engine::topics::{Verdict, Watched};
+use crate::engine::topics::{Topics, Verdict, Watched};
 use crate::membership::Membership;
 use crate::store::rows::Consent;
 use crate::values::{CONTENT_BYTES_MAX, MEMBERS_MAX, PostIntent};
@@ -165,6 +166,39 @@ impl<'a> Shares<'a> {
         let foundation = conversation.map_or(foundation_bytes(members, 0), |_| 0);
         let bytes = foundation + record_bytes(post.content.encode().len(), members);
         (!self.has_room(watched, conversation, bytes)).then_some(bytes)
+    }
+
+    /// Whether a notice fits into the room that posts and the `open` notices leave in its author's share.
+    ///
+    /// Notices do not count the other way round. They end only when their conversation is read, so they must not stop it.
+    pub(super) fn has_room_for_notice(&self, post: &PostIntent, open: &Notices, topics: &Topics) -> bool {
+        let (author, bytes) = (post.author_agent_id, notice_bytes(post));
+        let account = self.ledger.account(&author);
+        let Some(watched) = topics.get(&post.conversation_id) else {
+            return false;
+        };
+        if account.standing == Standing::Blocked {
+            return false;
+        }
+        if self.ledger.has_own_share(&author, watched) {
+            let own = open.charges().filter(|(_, of, _)| *of == author);
+            return account.used_bytes + own.map(|(.., bytes)| bytes).sum::<u64>() + bytes
+                <= account.share_bytes;
+        }
+        let (beginner, strangers) = (watched.row().beginner_agent_id, self.ledger.strangers());
+        let mut own_bytes = self.ledger.account(&beginner).unanswered_bytes + bytes;
+        let mut all_bytes = strangers.begun_bytes.max(strangers.unfinished_bytes) + bytes;
+        for (id, of, bytes) in open.charges() {
+            if let Some(other) = topics
+                .get(id)
+                .filter(|other| !self.ledger.has_own_share(&of, other))
+            {
+                own_bytes += bytes * u64::from(other.row().beginner_agent_id == beginner);
+                all_bytes += bytes * u64::from(self.ledger.is_strangers(other));
+            }
+        }
+        own_bytes <= self.policy.beginner_bytes
+            && (!self.ledger.is_strangers(watched) || own_bytes <= self.allowance(all_bytes))
     }
 
     /// Whether the strangers' share has room for a stranger's conversation with `more_bytes`. A first post needs room

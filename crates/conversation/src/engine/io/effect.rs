@@ -7,7 +7,7 @@ use super::ignored::Ignored;
 use super::input::{AttemptId, Feed, ReadId, RequestId, SendOutcome, TimerId};
 use crate::binding::Publication;
 use crate::store::{Read, Transition};
-use crate::values::{ConversationId, DeliveryToken, PostId, PostIntentHash, RecordHash};
+use crate::values::{ConversationId, DeliveryToken, PostId, PostIntent, PostIntentHash, RecordHash};
 
 /// The result of one input.
 ///
@@ -95,6 +95,8 @@ pub struct Delivery {
 /// The stage that a post has reached, for progress reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
+    /// The Router has stored a local post's notice. The members can read the post, even if the author leaves now.
+    Sent,
     /// The post was proposed and its action verified.
     Proposed,
     /// A member signed the action.
@@ -189,6 +191,8 @@ pub enum WaitingFor {
     Answers,
     /// Members' votes to re-anchor.
     ReanchorVotes,
+    /// A member's proposal of a post that it announced before the waiting local post was written.
+    Proposal,
 }
 
 /// A conversation that makes no progress by itself, and the members it waits for.
@@ -201,7 +205,7 @@ pub struct Stall {
     pub waiting_for: WaitingFor,
     /// The members whose message is missing, sorted by id.
     pub members: Vec<AgentId>,
-    /// Whether a local post waits behind another member's proposal.
+    /// Whether a local post waits behind another member's post.
     pub behind_another: bool,
 }
 
@@ -263,6 +267,9 @@ pub enum Effect {
         /// Whether the acknowledgment succeeded.
         result: Result<(), AcknowledgeError>,
     },
+    /// Another member announced a post. The host may show it, but **must not act on it**: it is not certified, and may
+    /// never be. After a restart, [`Engine::open_posts`](crate::engine::Engine::open_posts) has it.
+    Notice(Box<PostIntent>),
     /// A post reached a new stage.
     Progress {
         /// Its conversation.

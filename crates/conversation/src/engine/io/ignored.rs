@@ -23,7 +23,7 @@ pub enum Ignored {
     /// The message was already read in another envelope. A sender's retry can cause this, and so can any member's replay.
     #[error("the message was read in another envelope")]
     KnownMessage,
-    /// A topic signature or a notice is not signed by the member that it names.
+    /// A topic signature or a full notice is not signed by the member that it names.
     #[error("the topic signature or notice does not verify")]
     InvalidNotice,
     /// A GENESIS cannot be staged, because a member has not signed this topic.
@@ -41,6 +41,16 @@ pub enum Ignored {
     /// The proposal's sender is not its author.
     #[error("the proposal's sender is not its author")]
     ForeignProposal,
+    /// The notice's sender is not its author.
+    #[error("the notice's sender is not its author")]
+    ForeignNotice,
+    /// The message was handled, and showed that an earlier notice had another content. That notice is dropped.
+    #[error("the post differs from its notice, and replaces it")]
+    FalseNotice,
+    /// The notice's author is blocked, has used up its share, or has too many open notices. The post shows when it is
+    /// proposed.
+    #[error("the store has no room for the notice")]
+    NoticeDropped,
     /// The packet's value does not verify.
     #[error(transparent)]
     Invalid(#[from] VerificationError),

@@ -29,6 +29,8 @@ pub struct Delivered {
     pub position: u64,
     /// The Router instance that assigned the position.
     pub router_instance_id: RouterInstanceId,
+    /// When the Router stored the envelope, converted to the context's clock. It only decides about nudges.
+    pub stored_ms: u64,
 }
 
 /// The shell's id for a send, repeated in the send's effects. Unique for the engine's lifetime.
@@ -71,7 +73,7 @@ pub enum TimerId {
     Answer(ConversationId),
     /// The time at which a waiting conversation is reported as stalled.
     Stall(ConversationId),
-    /// The next attempt to send a conversation's invitations or notices that accompany no message.
+    /// The next attempt to send a conversation's invitations or other envelopes that accompany no message.
     Announce(ConversationId),
     /// The next turn of the strangers' waiting envelopes.
     Backlog,
@@ -177,6 +179,9 @@ pub enum Input {
         /// Bit `i` is set to ask the member at index `i`.
         places: u32,
     },
+    /// The host wakes the programs in each conversation that waits for a member. A program that
+    /// [sleeps](super::Policy::sleeps) does so once a day, because a webhook can be lost.
+    Nudge,
     /// A timer fired.
     Timer(TimerId),
     /// A transmission ended.

@@ -129,8 +129,15 @@ pub const BACKLOG_BYTES_MAX: usize = 4 << 20;
 /// How many opened envelopes and messages are remembered together, so that a repetition is dropped.
 pub const REMEMBERED_OPENED_MAX: usize = 2_048;
 
-/// Maximum sends waiting for the Router, and maximum unfinished posts per conversation. Further sends fail.
+/// Maximum sends waiting for the Router, and maximum unfinished posts per conversation. Further sends fail. It also limits
+/// each other member's open notices in a conversation.
 pub const UNFINISHED_SENDS_MAX: usize = 1_024;
+
+/// Maximum notices of one conversation in the outbox. They fit one publish, so a signature waits for no more than that.
+pub const QUEUED_NOTICES_MAX: usize = 12;
+
+/// Maximum nudges in a row, per conversation, for publishes without a new proposal, signature or vote.
+pub const NUDGED_REPEATS_MAX: u32 = 8;
 
 /// Maximum sends that wait for one post with a key. One more ends the oldest wait, whose caller may be gone.
 pub const SENDS_PER_KEY_MAX: usize = 64;

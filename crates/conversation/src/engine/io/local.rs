@@ -12,6 +12,7 @@ pub enum RouterKind {
     #[default]
     Backend,
     /// The conversation specification's Router: it takes one message at a time, and only its answer is a receipt.
+    /// The engine sends it the specification's messages only: no notices and no nudges.
     Specification,
 }
 

@@ -33,6 +33,9 @@ pub struct Policy {
     /// Whether strangers get only a share of the time and of the downloads. Turn this off only where the clock stands
     /// still, as in tests.
     pub is_paced: bool,
+    /// Whether the agent is a program that webhooks wake. It then wakes other programs only with a proposal, signature
+    /// or vote that it makes for the first time. Default: false.
+    pub sleeps: bool,
 }
 
 impl Default for Policy {
@@ -44,6 +47,7 @@ impl Default for Policy {
             strangers_bytes_per_day: 8 * MIB,
             beginner_bytes: 4 * MIB,
             is_paced: true,
+            sleeps: false,
         }
     }
 }

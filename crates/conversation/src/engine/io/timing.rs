@@ -27,6 +27,10 @@ pub const HOLD_MS: u64 = 250;
 /// How long an invited member of a pair delays its first signature, so that its vote can share the publish.
 pub const GATHER_MS: u64 = 250;
 
+/// After a notice or a nudge, no publish gets a nudge for this long. A program that sleeps must stay awake for twice as
+/// long after each envelope.
+pub const AWAKE_MS: u64 = 5_000;
+
 /// The smoothed time from a publish to its receipt; `None` before the first.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Trip(Option<u64>);

@@ -1,7 +1,7 @@
 //! Chooses the messages of one conversation that leave in one atomic publish (decision 0032). Start at `Bundle::cut`.
 
-use super::message::Message;
-use crate::binding::{HintedMessage, Publication, TopicKeys};
+use super::message::{Message, Purpose};
+use crate::binding::{HintedMessage, Publication, PushKey, TopicKeys};
 use crate::engine::io::RouterKind;
 use crate::engine::io::limits::BUNDLE_BYTES_MAX;
 
@@ -23,6 +23,7 @@ impl Bundle {
         mut envelopes: Vec<Publication>,
         ready: &[&Message],
         keys: &TopicKeys,
+        push_key: &PushKey,
         router: RouterKind,
     ) -> Option<Self> {
         let (first, others) = ready.split_first()?;
@@ -30,8 +31,7 @@ impl Bundle {
         let joins = |next: &&&Message| {
             bytes += next.hinted().published_bytes_max();
             router == RouterKind::Backend
-                && !first.goes_alone()
-                && !next.goes_alone()
+                && next.may_follow(first)
                 // A publish has one mode for all its messages.
                 && next.is_attempted() == first.is_attempted()
                 && bytes <= BUNDLE_BYTES_MAX
@@ -41,7 +41,10 @@ impl Bundle {
         for run in messages.chunk_by(|one, next| one.shares_envelope() && next.shares_envelope()) {
             carriers.resize(carriers.len() + run.len(), envelopes.len());
             let content = HintedMessage::join(run.iter().map(|message| message.hinted()));
-            envelopes.push(keys.publication(&content));
+            envelopes.push(match run[0].purpose() {
+                Purpose::Notice => keys.waking_publication(&content, push_key),
+                _ => keys.publication(&content),
+            });
         }
         Some(Bundle {
             envelopes,
@@ -90,8 +93,7 @@ mod tests {
     use super::*;
     use crate::binding::{FRAME_BYTES_MAX, Hint};
     use crate::engine::io::limits::{BUNDLE_MESSAGES_MAX, SHARING_MESSAGE_BYTES_MAX};
-    use crate::engine::outbox::Purpose;
-    use crate::test_support::Conversation;
+    use crate::test_support::{Agent, Conversation};
     use crate::values::ActionHash;
 
     fn message(form_bytes: usize) -> Message {
@@ -102,7 +104,9 @@ mod tests {
     }
 
     fn cut(leading: Vec<Publication>, ready: &[&Message]) -> Bundle {
-        Bundle::cut(leading, ready, &Conversation::new(2).keys(), RouterKind::Backend).unwrap()
+        let keys = Conversation::new(2).keys();
+        let push_key = PushKey::derive(&Agent::new(0).key, &keys.topic());
+        Bundle::cut(leading, ready, &keys, &push_key, RouterKind::Backend).unwrap()
     }
 
     #[test]

@@ -17,6 +17,8 @@ pub(crate) enum Purpose {
     Ordinary,
     /// A GENESIS proposal, which is published together with invitations.
     Genesis,
+    /// A notice, which wakes the other members.
+    Notice,
     /// An answer to this member's catch-up request.
     Answer(AgentId),
 }
@@ -46,14 +48,14 @@ impl Message {
         plaintext: Plaintext,
         purpose: Purpose,
     ) -> Self {
-        // We have the record that we send, so its echo is dropped by its hint.
-        let is_record = matches!(hinted.hint(), Hint::Copy(_) | Hint::Head(_));
+        // We have the record or the post that we send, so its echo is dropped by its hint.
+        let is_known = matches!(hinted.hint(), Hint::Copy(_) | Hint::Head(_) | Hint::Notice(..));
         Message {
             sequence,
             signed,
             hinted,
             purpose,
-            plaintext: (!is_record).then_some(plaintext),
+            plaintext: (!is_known).then_some(plaintext),
             is_split_off: false,
             is_attempted: false,
         }
@@ -101,14 +103,20 @@ impl Message {
         self.is_attempted
     }
 
-    /// Invitations need several shards, and a catch-up answer is large. Either would delay a vote in the same publish.
-    pub(super) fn goes_alone(&self) -> bool {
-        self.purpose != Purpose::Ordinary || self.is_split_off
+    /// Whether the message may be in a publish that begins with `first`. Invitations need several shards, and a catch-up
+    /// answer is large. Either would delay a vote. A notice behind a GENESIS would delay its author's signature if it waited.
+    pub(super) fn may_follow(&self, first: &Message) -> bool {
+        use Purpose::{Genesis, Notice, Ordinary};
+        let fits = matches!(
+            (first.purpose, self.purpose),
+            (Ordinary | Notice, Ordinary) | (Ordinary | Notice | Genesis, Notice)
+        );
+        fits && !first.is_split_off && !self.is_split_off
     }
 
-    /// Whether the message may be in one envelope with its neighbours in a bundle.
+    /// Whether the message may be in one envelope with its neighbours in a bundle. A notice has other marks for push.
     pub(super) fn shares_envelope(&self) -> bool {
-        self.hinted.form().len() <= SHARING_MESSAGE_BYTES_MAX
+        self.purpose != Purpose::Notice && self.hinted.form().len() <= SHARING_MESSAGE_BYTES_MAX
     }
 
     /// Keeps the message out of all later bundles.

@@ -17,7 +17,7 @@ use litemap::LiteMap;
 use self::drain::Queue;
 use self::echoes::Echoes;
 use self::message::Message;
-use crate::binding::{HintedMessage, Publication, TopicKeys};
+use crate::binding::{HintedMessage, Publication, PushKey, TopicKeys};
 use crate::engine::io::limits::BUNDLE_MESSAGES_MAX;
 use crate::engine::io::timing::Trip;
 use crate::engine::io::{AttemptId, Fatal, RouterKind, SendOutcome, StepBuilder, take};
@@ -114,6 +114,20 @@ impl Outbox {
     pub(crate) fn has_below(&self, conversation: &ConversationId, sequence: u64) -> bool {
         self.queued(conversation)
             .any(|message| message.sequence() < sequence)
+    }
+
+    /// Whether a notice is about to leave.
+    pub(crate) fn has_notice(&self, conversation: &ConversationId) -> bool {
+        self.queued(conversation)
+            .any(|message| message.purpose() == Purpose::Notice)
+    }
+
+    /// Whether the message with this sequence is queued or retained.
+    pub(crate) fn has(&self, conversation: &ConversationId, sequence: u64) -> bool {
+        let retained = self.retained.get(conversation).into_iter().flatten();
+        self.queued(conversation)
+            .chain(retained)
+            .any(|message| message.sequence() == sequence)
     }
 
     /// Counts a conversation's queued and retained messages.
@@ -246,10 +260,11 @@ impl Outbox {
         conversation: &ConversationId,
         leading: Vec<Publication>,
         keys: &TopicKeys,
+        push_key: &PushKey,
         router: RouterKind,
     ) -> Option<&Bundle> {
         let front: Vec<_> = self.front(conversation).collect();
-        let bundle = Bundle::cut(leading, &front, keys, router)?;
+        let bundle = Bundle::cut(leading, &front, keys, push_key, router)?;
         Some(
             self.queues
                 .get_mut(conversation)?

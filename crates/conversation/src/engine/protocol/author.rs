@@ -6,7 +6,10 @@
 
 use std::collections::BTreeSet;
 
-use super::conversation::{Conversation, Proposal};
+use conclave_crypto::AgentId;
+
+use super::conversation::{Conversation, Hold, Proposal};
+use super::facts::Fact;
 use super::intents::Intent;
 use super::shared::Shared;
 use crate::engine::io::timing::{RESEND_BASE_MS, RESEND_POSTPONED_MS_MAX, RESENDS_MAX, jittered};
@@ -23,7 +26,28 @@ impl Conversation {
             self.proposal = Some(proposal);
             self.send_proposal(shared, builder);
             self.schedule_resend(builder);
+            shared.tell(&self.membership, Fact::Made);
         }
+    }
+
+    /// Replaces the post that must wait, and proposes the oldest post if that was released.
+    pub(crate) fn set_hold(
+        &mut self,
+        hold: Option<Hold>,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let was_held = self.held_behind().is_some();
+        self.hold = hold;
+        if was_held && self.dormant.is_none() {
+            self.propose(shared, builder);
+        }
+    }
+
+    /// The member for whose post the oldest unfinished post waits.
+    pub(super) fn held_behind(&self) -> Option<AgentId> {
+        let (hold, oldest) = (self.hold?, self.intents.front()?);
+        (hold.post_id == oldest.intent.post_id).then_some(hold.behind)
     }
 
     /// Proposes the oldest post, or restarts the paused recovery that keeps it back.
@@ -35,6 +59,7 @@ impl Conversation {
     /// Proposes the oldest post again, because the conversation has moved to another topic.
     pub(crate) fn propose_again(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         self.close_proposal(builder);
+        shared.tell(&self.membership, Fact::Lost);
         if self.dormant.is_none() {
             self.try_proposing(shared, builder);
         }
@@ -76,6 +101,9 @@ impl Conversation {
     fn next_proposal(&self, shared: &mut Shared) -> Option<Proposal> {
         let Intent { intent, .. } = self.intents.front()?;
         if !self.is_recovered() || shared.instance.is_none() || !self.topic.has_secret {
+            return None;
+        }
+        if self.held_behind().is_some() {
             return None;
         }
         let Some(action) = self.action(intent) else {

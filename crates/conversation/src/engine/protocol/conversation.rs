@@ -36,6 +36,14 @@ pub(crate) struct TopicFacts {
     pub(crate) unconfirmed: Vec<AgentId>,
 }
 
+/// A local post that must not be proposed yet. It never keeps the local agent from locking or signing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Hold {
+    pub(crate) post_id: PostId,
+    /// The member whose earlier post must be certified first.
+    pub(crate) behind: AgentId,
+}
+
 /// The local agent's open proposal.
 #[derive(Clone, Debug)]
 pub(super) struct Proposal {
@@ -73,6 +81,8 @@ pub(crate) struct Conversation {
     pub(super) intents: VecDeque<Intent>,
     /// The keys that the host gave to local posts.
     pub(super) send_keys: SendKeys,
+    /// The oldest unfinished post that must wait for another member's.
+    pub(super) hold: Option<Hold>,
     /// The open proposal for the oldest unfinished post.
     pub(super) proposal: Option<Proposal>,
     /// The work that is put off since the last connection to a Router instance.
@@ -122,6 +132,7 @@ impl Conversation {
             posts: BTreeMap::new(),
             intents: VecDeque::new(),
             send_keys: SendKeys::default(),
+            hold: None,
             proposal: None,
             dormant: None,
             resume: None,
@@ -168,6 +179,11 @@ impl Conversation {
     /// Whether an action is locked at the head.
     pub(crate) fn is_locked(&self) -> bool {
         self.locked.is_some()
+    }
+
+    /// The post that is locked at the head.
+    pub(crate) fn locked_intent(&self) -> Option<&PostIntent> {
+        Some(self.locked_action()?.record.core().post_intent())
     }
 
     /// Whether the locked action's record is staged.

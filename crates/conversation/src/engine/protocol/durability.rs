@@ -4,6 +4,7 @@
 
 use super::action_progress::ActionProgress;
 use super::conversation::Conversation;
+use super::facts::Fact;
 use super::shared::Shared;
 use crate::certificates::VerifiedEvidence;
 use crate::engine::io::text::canonical;
@@ -71,6 +72,8 @@ impl Conversation {
             return;
         };
         progress.report(Stage::ActionComplete, builder);
+        // The lock may have come with the certificate, and not from a proposal.
+        shared.tell(&self.membership, Fact::Locked);
         let record = progress.record.clone();
         builder.commit(StageRecord {
             record: progress.staged_row(),
@@ -237,6 +240,11 @@ impl Conversation {
         self.close_proposal(builder);
         self.advance_head(action_hash);
         shared.advanced.push(*self.membership.conversation_id());
+        let post = certified.record_core().post_intent();
+        shared.tell(
+            &self.membership,
+            Fact::Certified(post.author_agent_id, post.post_id),
+        );
         self.finish_intent(&certified, builder);
         if self.is_recovered() {
             self.propose(shared, builder);

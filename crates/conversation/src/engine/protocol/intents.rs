@@ -51,6 +51,26 @@ impl Conversation {
         certified.map(|(_, post_id)| *post_id).chain(unfinished)
     }
 
+    /// The unfinished local post with this id.
+    pub(crate) fn unfinished_post(&self, post_id: PostId) -> Option<&PostIntent> {
+        self.unfinished_posts().find(|post| post.post_id == post_id)
+    }
+
+    /// Whether the members can use a notice that is queued now. They store a conversation with its GENESIS, so that must
+    /// be ahead of the notice.
+    pub(crate) fn can_announce(&self) -> bool {
+        let has_genesis = self.has_begun() || self.is_locked() || self.proposal.is_some();
+        has_genesis && self.dormant.is_none() && self.is_recovered()
+    }
+
+    /// Queues the notice of an unfinished local post.
+    pub(crate) fn announce(&self, post_id: PostId, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        match self.unfinished_post(post_id) {
+            Some(post) => shared.enqueue_notice(&self.membership, post, builder),
+            None => shared.fail_own_value("a notice without its post"),
+        }
+    }
+
     /// The local post that the host sent under this key.
     pub(crate) fn keyed_post(&self, key: &SendKey) -> Option<KeyedPost> {
         self.send_keys.get(key)

@@ -24,8 +24,10 @@ pub(crate) fn proves_other_use(
             && post.conversation_id == *id
             && !conversation.is_some_and(|conversation| conversation.has_post(post))
     };
-    let Plaintext::Packet(packet) = &outer.plaintext else {
-        return false;
+    let packet = match &outer.plaintext {
+        Plaintext::Packet(packet) => packet,
+        Plaintext::Notice(post) => return outer.sender == local_id && is_foreign(post),
+        Plaintext::Evidence(_) => return false,
     };
     // The proposal may have expired unread, so a record of the post counts too.
     let record = match packet {

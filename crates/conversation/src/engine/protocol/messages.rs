@@ -22,7 +22,9 @@ impl Conversation {
             && match hint {
                 Hint::Copy(record) => self.chain.holds(&record) || is_staged(record),
                 Hint::Head(record) => self.chain.holds(&record),
-                Hint::Proposal(_) | Hint::Signature(_) | Hint::Vote(_) | Hint::Other => false,
+                Hint::Proposal(_) | Hint::Signature(_) | Hint::Vote(_) | Hint::Notice(..) | Hint::Other => {
+                    false
+                }
             }
     }
 
@@ -56,6 +58,8 @@ impl Conversation {
                 | DirectPacket::CatchUpPage(_)
                 | DirectPacket::CatchUpIncomplete(_),
             ) => Err(Ignored::NotRecovering),
+            // A notice is no message of the protocol.
+            Plaintext::Notice(_) => Err(Ignored::NoSubject),
         }
     }
 }

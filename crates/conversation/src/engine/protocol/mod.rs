@@ -1,12 +1,13 @@
 //! One conversation, as the specification describes it. Start at `Conversation::on_message`.
 //!
 //! This part knows members and their messages. It does not know who may write to the owner, or how a topic is found
-//! and encrypted. [`TopicFacts`] is all that it learns about the topic.
+//! and encrypted. [`TopicFacts`] is all that it learns about the topic, and [`Hold`] about other members' notices.
 //!
 //! | file | purpose |
 //! | - | - |
 //! | `conversation`, `chain`, `action_progress` | the state of one conversation |
 //! | `shared`, `deliveries` | the state that all conversations use |
+//! | `facts` | what a step did, for the other parts |
 //! | `messages` | passes a member's message to its handler |
 //! | `intents` | stores the local agent's posts, and answers their callers |
 //! | `send_keys`, `post_ids` | find a local post by the key or the id that the host gave it |
@@ -29,6 +30,7 @@ mod conversation;
 mod deliveries;
 mod dormancy;
 mod durability;
+mod facts;
 mod heads;
 mod intents;
 mod key_use;
@@ -44,8 +46,9 @@ mod vote;
 
 pub(crate) use action_progress::{record_bytes, subject_id};
 pub(crate) use chain::{Chain, Next};
-pub(crate) use conversation::{Conversation, Conversations, TopicFacts, sealable};
+pub(crate) use conversation::{Conversation, Conversations, Hold, TopicFacts, sealable};
 pub(crate) use deliveries::Deliveries;
+pub(crate) use facts::Fact;
 pub(crate) use key_use::proves_other_use;
 pub(crate) use post_ids::OwnPostIds;
 pub(crate) use shared::{Numbers, Shared};

@@ -1,9 +1,12 @@
 //! State shared by all conversations of an engine: the local agent, the Router instance, counters and the outbox.
 
+use std::collections::VecDeque;
+
 use conclave_crypto::{AgentId, RegistryKeys, RouterInstanceId};
 
 use super::answer_budget::{AnswerBudget, Asker};
 use super::deliveries::Deliveries;
+use super::facts::Fact;
 use super::stored::Trust;
 use crate::binding::HintedMessage;
 use crate::certificates::{EvidenceMemory, VerifiedEvidence};
@@ -12,7 +15,7 @@ use crate::engine::outbox::{Outbox, Purpose};
 use crate::membership::Membership;
 use crate::outer_message::seal_and_sign;
 use crate::store::transition::{AttachObligation, Enqueue};
-use crate::values::{ConversationId, EvidenceStatement, Plaintext, RecordHash};
+use crate::values::{ConversationId, EvidenceStatement, Plaintext, PostIntent, RecordHash};
 
 /// The next number of each sequence of the store, counted here because the engine is the store's only writer.
 #[derive(Clone, Copy, Debug)]
@@ -37,6 +40,8 @@ pub(crate) struct Shared {
     pub(super) recovered: Vec<ConversationId>,
     /// See [`take_advanced`](Self::take_advanced).
     pub(super) advanced: Vec<ConversationId>,
+    /// See [`take_fact`](Self::take_fact).
+    facts: VecDeque<(ConversationId, Fact)>,
     /// Why the engine stopped. Never changes once set.
     fatal: Option<Fatal>,
 }
@@ -54,6 +59,7 @@ impl Shared {
             answer_budget: AnswerBudget::default(),
             recovered: Vec::new(),
             advanced: Vec::new(),
+            facts: VecDeque::new(),
             fatal: None,
         }
     }
@@ -114,6 +120,16 @@ impl Shared {
         std::mem::take(&mut self.advanced)
     }
 
+    /// Notes something that the other parts must learn in this step.
+    pub(super) fn tell(&mut self, membership: &Membership, fact: Fact) {
+        self.facts.push_back((*membership.conversation_id(), fact));
+    }
+
+    /// Returns the oldest fact that was not taken yet.
+    pub(crate) fn take_fact(&mut self) -> Option<(ConversationId, Fact)> {
+        self.facts.pop_front()
+    }
+
     /// Why the engine stopped, if it did.
     pub(crate) fn fatal(&self) -> Option<&Fatal> {
         self.fatal.as_ref()
@@ -138,6 +154,17 @@ impl Shared {
         builder: &mut StepBuilder<'_>,
     ) {
         self.seal_and_enqueue(membership, plaintext, Purpose::Genesis, None, builder);
+    }
+
+    /// Like [`enqueue`](Self::enqueue), for the notice of a local post.
+    pub(super) fn enqueue_notice(
+        &mut self,
+        membership: &Membership,
+        post: &PostIntent,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let notice = Plaintext::Notice(Box::new(post.clone()));
+        self.seal_and_enqueue(membership, notice, Purpose::Notice, None, builder);
     }
 
     /// Like [`enqueue`](Self::enqueue), for an answer to a member's catch-up request. Charges the asker's budget.

@@ -19,7 +19,7 @@ enum Wait {
     /// Not waiting, or recovering with retries left.
     #[default]
     Not,
-    /// The local proposal or a locked action is open at this position.
+    /// The local proposal or a locked action is open, or a local post is held, at this position.
     Open(Position, Option<ActionHash>),
     /// Recovering, with no retries left.
     Paused,
@@ -38,9 +38,10 @@ pub(super) struct Reported {
 impl Conversation {
     /// The messages and members that the conversation waits for now, or `None` if it is idle.
     pub(crate) fn stall(&self, shared: &Shared) -> Option<Stall> {
-        let behind_another = self
-            .locked_action()
-            .is_some_and(|progress| *progress.record.author() != shared.local_id && !self.intents.is_empty());
+        let behind_another = self.held_behind().is_some()
+            || self.locked_action().is_some_and(|progress| {
+                *progress.record.author() != shared.local_id && !self.intents.is_empty()
+            });
         let (waiting_for, members) = match (self.run(), self.locked_action()) {
             (Some(run), _) if !run.is_settled() => {
                 let unanswered =
@@ -63,7 +64,7 @@ impl Conversation {
                 WaitingFor::Signatures,
                 self.members(|member| self.membership.is_among_first_two(member)),
             ),
-            (None, None) => return None,
+            (None, None) => (WaitingFor::Proposal, vec![self.held_behind()?]),
         };
         Some(Stall {
             waiting_for,
@@ -88,6 +89,7 @@ impl Conversation {
             None if self.locked.is_some() || self.proposal.is_some() || self.waits_for_secret() => {
                 Wait::Open(self.position(), self.locked)
             }
+            None if self.held_behind().is_some() => Wait::Open(self.position(), None),
             None => Wait::Not,
         }
     }

@@ -66,6 +66,12 @@ impl Conversation {
         })
     }
 
+    /// Whether a message will be queued without any other member's help: the signature on the local proposal once that
+    /// is read back, or an answer whose rows are being read.
+    pub(crate) fn is_about_to_send(&self) -> bool {
+        self.awaits_own_proposal() || !self.answering.is_empty()
+    }
+
     pub(crate) fn held_items(&self) -> HeldItems {
         HeldItems {
             actions: self.actions.len(),

@@ -9,6 +9,7 @@ use conclave_crypto::{AgentId, EncodedSignedMessage, RouterInstanceId};
 
 use super::action_progress::{ActionProgress, evidence_row};
 use super::conversation::{Conversation, TopicFacts, foundation, sealable};
+use super::facts::Fact;
 use super::shared::Shared;
 use crate::certificates::{Merge, SignerMap, Subject, VerifiedEvidence, verify_evidence};
 use crate::engine::io::{Ignored, Stage, StepBuilder};
@@ -122,6 +123,7 @@ impl Conversation {
         self.locked = Some(action_hash);
         self.actions.insert(action_hash, progress);
         shared.advanced.push(*self.membership.conversation_id());
+        shared.tell(&self.membership, Fact::Locked);
         self.evaluate(action_hash, shared, builder);
     }
 
@@ -136,6 +138,7 @@ impl Conversation {
         let signed = shared.sign(statement)?;
         keep(record, &signed, builder);
         shared.enqueue(&self.membership, signed.encoded().clone().into(), None, builder);
+        shared.tell(&self.membership, Fact::Made);
         Some(signed)
     }
 

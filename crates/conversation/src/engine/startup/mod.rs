@@ -15,6 +15,7 @@ use crate::engine::Engine;
 use crate::engine::feeds::Feeds;
 use crate::engine::io::text::utf8;
 use crate::engine::io::{Context, Corruption, Local, OpenError, Step, StepBuilder};
+use crate::engine::notices::Notices;
 use crate::engine::protocol::stored::{Loading, Trust, corrupt, held, posts_by_conversation};
 use crate::engine::protocol::{Conversations, Shared};
 use crate::engine::topics::{Topics, Watched};
@@ -221,7 +222,8 @@ impl<'a> Startup<'a> {
         let shared = Shared::new(local, load_numbers(rows)?, outbox, deliveries);
         let topics = Topics::new(watched, next_number(rows, Sequence::Watch)?);
         let feeds = Feeds::new(rows.rows()?);
-        let engine = Engine::new(shared, conversations, topics, feeds, &mut builder);
+        let notices = Notices::load(rows.rows()?, &conversations, &shared)?;
+        let engine = Engine::new(shared, conversations, notices, topics, feeds, &mut builder);
         Ok((engine, builder.step))
     }
 }

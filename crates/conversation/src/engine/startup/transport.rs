@@ -71,14 +71,14 @@ pub(super) fn load_outbox(
         let plaintext =
             Plaintext::decode_over(&local.history, &text).map_err(|error| corrupt(&row, error))?;
         let hinted = HintedMessage::of(&message, &seal, &plaintext, conversation.membership());
-        let is_genesis = !conversation.has_begun()
-            && matches!(plaintext, Plaintext::Packet(DirectPacket::ActionProposal(_)));
-        conversation.restore_pending(text);
-        let purpose = if is_genesis {
-            Purpose::Genesis
-        } else {
-            Purpose::Ordinary
+        let purpose = match plaintext {
+            Plaintext::Packet(DirectPacket::ActionProposal(_)) if !conversation.has_begun() => {
+                Purpose::Genesis
+            }
+            Plaintext::Notice(_) => Purpose::Notice,
+            _ => Purpose::Ordinary,
         };
+        conversation.restore_pending(text);
         outbox.restore(&row, message, hinted, purpose);
     }
     Ok(outbox)

@@ -1,5 +1,5 @@
-//! Decides when to publish the envelopes that accompany no message: requests for a secret, their answers, notices and
-//! signed heads. Start at `Announcer`.
+//! Decides when to publish the envelopes that accompany no message: requests for a secret, their answers, full notices,
+//! signed heads and the host's nudges. Start at `Announcer`.
 //!
 //! They bypass the outbox, because they are due before a conversation is stored or has a topic. Only the fact that they
 //! are due is kept. A failed attempt is repeated with new envelopes.
@@ -60,6 +60,12 @@ impl Announcer {
         }
     }
 
+    /// Makes it due to publish a nudge.
+    pub(crate) fn nudge(&mut self, watched: &mut Watched) {
+        watched.announcing_mut().nudge();
+        self.check(watched.id());
+    }
+
     /// Starts asking for a conversation's secret, if it is missing.
     ///
     /// A stored conversation asks at once, and again on the schedule of proposals. An invited member normally gets the
@@ -116,6 +122,11 @@ impl Announcer {
     pub(crate) fn unconfirmed_since_ms(&self, id: &ConversationId) -> Option<u64> {
         let sent = self.announcements.iter().find(|sent| sent.conversation_id == *id);
         sent.map(|sent| sent.since_ms)
+    }
+
+    /// Whether a conversation has an announcement that is due or on its way.
+    pub(crate) fn has_work(&self, watched: &Watched) -> bool {
+        self.unconfirmed_since_ms(&watched.id()).is_some() || self.wait_ms(watched, 0).is_some()
     }
 
     /// How many milliseconds a conversation's next announcement must wait; `None` if none is due, or one is on its way.

@@ -18,6 +18,8 @@ pub(crate) struct Due {
     pub(super) askers: Vec<AgentId>,
     /// Tell the members that a share is used up.
     pub(super) full_notice: bool,
+    /// Wake the members that are programs.
+    pub(super) nudge: bool,
     /// The newest message of each kind about heads.
     pub(super) head_messages: Vec<HeadMessage>,
 }
@@ -43,6 +45,7 @@ impl Due {
         self.ask |= other.ask;
         self.answer_all |= other.answer_all;
         self.full_notice |= other.full_notice;
+        self.nudge |= other.nudge;
         for newer in std::mem::replace(&mut self.head_messages, other.head_messages) {
             self.add_head_message(newer);
         }
@@ -97,7 +100,13 @@ impl Announcing {
         self.due.full_notice = is_due;
     }
 
+    pub(super) fn nudge(&mut self) {
+        self.due.nudge = true;
+    }
+
     pub(super) fn add_head_message(&mut self, message: HeadMessage) {
+        // A program cannot answer while it sleeps.
+        self.due.nudge |= matches!(message, HeadMessage::Request { .. });
         self.due.add_head_message(message);
     }
 

@@ -6,7 +6,7 @@ use conclave_crypto::{AgentId, Randomness};
 
 use super::announcing::Due;
 use super::beginning::Beginning;
-use crate::binding::{FullNotice, Invitation, Publication, TopicKeys, seal_invitation};
+use crate::binding::{FullNotice, Invitation, Publication, PushKey, TopicKeys, seal_invitation};
 use crate::engine::io::Local;
 use crate::engine::outbox::Purpose;
 use crate::values::GROUP_MEMBERS_MIN;
@@ -14,7 +14,7 @@ use crate::values::GROUP_MEMBERS_MIN;
 /// Invitations up to this many bytes (about 10 members) are worth sending on two topics.
 const SENT_TWICE_BYTES_MAX: usize = 8 * 1_024;
 
-/// Makes one conversation's invitations, topic signatures and notices.
+/// Makes one conversation's invitations, topic signatures and announcements.
 pub(crate) struct Envelopes<'a> {
     beginning: Beginning<'a>,
     local: &'a Local,
@@ -69,6 +69,9 @@ impl<'a> Envelopes<'a> {
         for message in &due.head_messages {
             envelopes.push(keys.publication(&message.encode()));
         }
+        if due.nudge {
+            envelopes.push(keys.nudge(randomness));
+        }
         if due.full_notice && !watched.is_read() {
             let notice = FullNotice::sign(membership, self.beginning.records(), &self.local.key);
             envelopes.extend(notice.map(|notice| keys.publication(&notice.encode())));
@@ -111,7 +114,10 @@ impl<'a> Envelopes<'a> {
                     .local
                     .direct_with(card)
                     .and_then(|direct| TopicKeys::derive(&direct, key));
-                envelopes.extend(direct.map(|keys| keys.waking_publication(&content, key)));
+                envelopes.extend(
+                    direct
+                        .map(|keys| keys.waking_publication(&content, &PushKey::derive(key, &keys.topic()))),
+                );
             }
         }
         envelopes

@@ -6,7 +6,7 @@
 //! | `beginning` | decides who still needs the secret, an invitation or topic signatures |
 //! | `invitation` | decides what a received invitation changes |
 //! | `announcer`, `announcing` | decide when to publish envelopes that accompany no message |
-//! | `envelopes` | makes invitations, topic signatures and notices |
+//! | `envelopes` | makes invitations, topic signatures and announcements |
 //! | `preview` | reads the first post of a request |
 
 mod announcer;

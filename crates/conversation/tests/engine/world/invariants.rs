@@ -71,7 +71,7 @@ impl World {
                     }
                     EvidenceStatement::CatchUpAttestation(_) => {}
                 },
-                Plaintext::Packet(_) => {}
+                Plaintext::Packet(_) | Plaintext::Notice(_) => {}
             }
         }
         let honest = |member: &usize| !self.deviants.contains(member);

@@ -162,7 +162,7 @@ impl Member {
                 assert!(before.is_none(), "a send ends once");
             }
             Effect::Deliver(delivery) => self.delivered.push(delivery),
-            Effect::Acknowledged { .. } => {}
+            Effect::Acknowledged { .. } | Effect::Notice(_) => {}
             Effect::Progress { post_id, stage, .. } => self.progress.push((post_id, stage)),
             Effect::ConversationState {
                 conversation_id,

@@ -77,6 +77,7 @@ impl World {
         let router = Router {
             instance: router_instance(0),
             log: Vec::new(),
+            now_ms: 0,
             known: BTreeMap::new(),
             kind,
         };
@@ -185,6 +186,7 @@ impl World {
         member: usize,
         call: impl FnOnce(&mut Engine, Context<'_>) -> Step,
     ) -> Step {
+        self.router.now_ms = self.now_ms;
         let this = &mut self.members[member];
         let context = Context {
             now_ms: self.now_ms,

@@ -13,6 +13,7 @@ pub(crate) struct Ordered {
     /// The Router instance that ordered it.
     pub(crate) instance: RouterInstanceId,
     pub(crate) position: u64,
+    pub(crate) stored_ms: u64,
     pub(crate) envelope: Publication,
     /// The outer messages in the envelope.
     pub(crate) messages: Vec<EncodedSignedMessage>,
@@ -28,6 +29,8 @@ impl Ordered {
 pub(crate) struct Router {
     pub(crate) instance: RouterInstanceId,
     pub(crate) log: Vec<Ordered>,
+    /// The world's time when an engine last ran.
+    pub(super) now_ms: u64,
     pub(super) known: BTreeMap<MessageId, EncodedSignedMessage>,
     pub(super) kind: RouterKind,
 }
@@ -44,6 +47,7 @@ impl Router {
             instance: self.instance,
             envelope,
             position,
+            stored_ms: self.now_ms,
             messages: messages.into_iter().collect(),
         });
     }

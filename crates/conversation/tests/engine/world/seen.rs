@@ -170,6 +170,7 @@ pub(crate) fn kind_of(plaintext: &Plaintext) -> &'static str {
         Plaintext::Packet(DirectPacket::CatchUpPage(_)) => "page",
         Plaintext::Packet(DirectPacket::CatchUpIncomplete(_)) => "incomplete",
         Plaintext::Packet(DirectPacket::CompletedReanchor(_)) => "completed",
+        Plaintext::Notice(_) => "notice",
         Plaintext::Evidence(message) => match statement(message) {
             EvidenceStatement::ActionSignature(_) => "signature",
             EvidenceStatement::DurabilityVote(_) => "vote",

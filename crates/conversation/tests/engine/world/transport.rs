@@ -30,6 +30,7 @@ impl World {
                 data: ordered.envelope.data.clone(),
                 position: ordered.position,
                 router_instance_id: ordered.instance,
+                stored_ms: ordered.stored_ms,
             })
         });
         Waiting(if this.sees_unread {
@@ -172,6 +173,7 @@ impl World {
             data: ordered.envelope.data.clone(),
             position: ordered.position,
             router_instance_id: ordered.instance,
+            stored_ms: ordered.stored_ms,
         }))
     }
 

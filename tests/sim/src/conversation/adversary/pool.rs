@@ -62,6 +62,7 @@ impl Pool {
         }
         match outer.plaintext {
             Plaintext::Evidence(evidence) => self.learn_evidence(&evidence),
+            Plaintext::Notice(_) => {}
             Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => self.learn_action(&proposal.action),
             Plaintext::Packet(DirectPacket::ActionCertifiedRecord(record)) => self.learn_record(&record),
             Plaintext::Packet(DirectPacket::CertifiedRecord(record)) => self.learn_certified(&record),

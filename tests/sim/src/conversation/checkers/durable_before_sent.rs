@@ -88,6 +88,7 @@ impl Made {
                     "its intent",
                 )
             }
+            Said::Notice(post) => missing(self.intents.contains(post), "its intent"),
             Said::Signature { signer, action } if is_own(signer) => {
                 missing(self.locks.contains(action), "its lock")
                     .or_else(|| missing(self.declared.contains(&(*action).into()), "the signature"))

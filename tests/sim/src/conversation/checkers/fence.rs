@@ -1,4 +1,4 @@
-//! Checks that a recovering conversation sends no posts and signs no actions. Only catch-up, re-anchor and
+//! Checks that a recovering conversation sends no posts or notices and signs no actions. Only catch-up, re-anchor and
 //! staged-successor messages are allowed.
 
 use std::collections::BTreeSet;
@@ -28,7 +28,9 @@ pub(super) fn check(history: &History) -> Vec<String> {
             Event::Left {
                 conversation, said, ..
             } if fenced.contains(&(member, *conversation)) => {
-                if let Said::Proposal(_) | Said::Signature { .. } | Said::Certified(_) = said {
+                if let Said::Proposal(_) | Said::Signature { .. } | Said::Certified(_) | Said::Notice(_) =
+                    said
+                {
                     found.push(format!("{member} sends the {said} behind the fence"));
                 }
             }

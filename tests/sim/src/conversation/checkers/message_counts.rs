@@ -1,5 +1,5 @@
 //! Checks the message counts of a run without faults: `2 + 3n` per post, `1 + 3n` per GENESIS, and 2 for each further
-//! proposal at the same head (1 for a GENESIS).
+//! proposal at the same head (1 for a GENESIS). No post has more than one notice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,6 +16,7 @@ struct Counted {
     signatures: usize,
     copies: usize,
     votes: usize,
+    notices: usize,
     others: usize,
 }
 
@@ -52,6 +53,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
             Said::Signature { .. } => counted.signatures += 1,
             Said::Copy(_) => counted.copies += 1,
             Said::Vote { .. } => counted.votes += 1,
+            Said::Notice(_) => counted.notices += 1,
             _ => counted.others += 1,
         }
     }
@@ -79,6 +81,10 @@ pub(super) fn check(history: &History) -> Vec<String> {
         require("copies", counted.copies, each);
         require("votes", counted.votes, each);
         require("heads", counted.heads, counted.proposals);
+        // The specification's Router gets none.
+        if counted.notices > 0 {
+            require("notices", counted.notices, records);
+        }
         require("other messages", counted.others, 0);
         if counted.genesis_proposals + counted.proposals < records {
             require(

@@ -18,6 +18,7 @@ mod kept_topic;
 mod key_use;
 mod message_counts;
 mod named_secrets;
+mod notice_order;
 mod one_genesis;
 mod one_topic;
 mod own_votes;
@@ -26,7 +27,9 @@ mod progress;
 mod receipts;
 mod resends;
 mod same_history;
+mod sent_is_seen;
 mod signed_stays;
+mod sleepers;
 mod thresholds;
 mod trips;
 mod unbroken;
@@ -61,13 +64,16 @@ const ALWAYS: [(&str, Checker); 15] = [
 ];
 
 /// Checks that apply only with at most `f` Byzantine members.
-const WITHIN_F: [(&str, Checker); 12] = [
+const WITHIN_F: [(&str, Checker); 15] = [
     ("agreement", agreement::check),
     ("thresholds", thresholds::check),
     ("same_history", same_history::check),
     ("deliveries", deliveries::check),
     ("post_ids", post_ids::check),
     ("author_order", author_order::check),
+    ("notice_order", notice_order::check),
+    ("sent_is_seen", sent_is_seen::check),
+    ("sleepers", sleepers::check),
     ("message_counts", message_counts::check),
     ("trips", trips::check),
     ("one_topic", one_topic::check),

@@ -89,6 +89,20 @@ fn check_post(history: &History, post: &Post, trip_us: u64) -> Vec<String> {
             "takes {taken_ms} ms, and {trips} trips are {expected_ms}"
         ));
     }
+    // The goal of decision 0060. A first post needs another trip, in which the invited members subscribe.
+    let has_text = |member: &usize| {
+        history.events.iter().any(|happened| {
+            let is_notice = |transition: &Transition| {
+                matches!(transition, Transition::KeepNotice(keep) if keep.notice.post_id == post.sent.post_id)
+            };
+            happened.member == *member
+                && happened.at_us <= post.bound_us + 3 * trip_us / 2
+                && matches!(&happened.event, Event::Durable(transitions) if transitions.iter().any(is_notice))
+        })
+    };
+    if !is_first && !members.iter().all(has_text) {
+        report("is not shown within a trip and a half".to_owned());
+    }
     let (mut publishes, mut commits) = (0, vec![0; history.agents.len()]);
     let acknowledges = |transition| matches!(transition, &Transition::AcknowledgeDelivery(_));
     for happened in &history.events[..history.exact_until] {

@@ -39,6 +39,7 @@ use conclave_crypto::AgentId;
 
 use super::conversation::Conversation;
 use super::dormancy::Resume;
+use super::facts::Fact;
 use super::shared::Shared;
 use crate::certificates::{Subject, VerifiedEvidence, verify_evidence};
 use crate::engine::io::{Effect, Ignored, RecoveryReason, StepBuilder, TimerId};
@@ -60,6 +61,7 @@ impl Conversation {
         let conversation_id = *self.membership.conversation_id();
         builder.cancel_timer(TimerId::Resend(conversation_id));
         shared.outbox.fence(conversation_id, builder);
+        shared.tell(&self.membership, Fact::Lost);
         let resume = resume.or_else(|| self.run_mut()?.take_resume());
         let run = Run::new(
             reason,
@@ -137,6 +139,8 @@ impl Conversation {
             Plaintext::Packet(DirectPacket::CompletedReanchor(completed)) => {
                 self.on_completed_reanchor(sender, *completed, shared, builder)
             }
+            // A notice is no message of the protocol.
+            Plaintext::Notice(_) => Err(Ignored::NoSubject),
         }
     }
 

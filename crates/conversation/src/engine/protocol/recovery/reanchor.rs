@@ -7,7 +7,7 @@ use crate::certificates::{CertificateRule, Merge, SignerMap, Subject, VerifiedEv
 use crate::engine::io::text::canonical;
 use crate::engine::io::{Ignored, StepBuilder};
 use crate::engine::protocol::action_progress::evidence_row;
-use crate::engine::protocol::{Conversation, Shared};
+use crate::engine::protocol::{Conversation, Fact, Shared};
 use crate::store::rows::ReanchorRow;
 use crate::store::transition::{HeadLock, MergeEvidence, StageReanchor};
 use crate::values::{
@@ -142,6 +142,7 @@ impl Conversation {
         let _ = candidate.votes.merge(vote);
         self.candidates.push(candidate);
         self.send_own_vote(self.candidates.len() - 1, shared, builder);
+        shared.tell(&self.membership, Fact::Made);
     }
 
     /// At a settled position, sends the staged successor, or else the local vote for the candidate at the head.

@@ -1,0 +1,59 @@
+//! Tells the shell whether the engine has work left, so that a page or a program knows when it may leave.
+
+use super::Engine;
+use super::io::Feed;
+use super::topics::Watched;
+
+/// The state of the invitation feed, or of one conversation and its feed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Activity {
+    /// The feed.
+    pub feed: Feed,
+    /// Whether strangers write to it. They can keep it busy for ever.
+    pub is_strangers: bool,
+    /// Whether the engine has work here that needs no other member: something to send, or envelopes that wait. A post
+    /// that waits for signatures or for the end of a recovery is no such work.
+    pub is_busy: bool,
+}
+
+impl Engine {
+    /// Lists the activity of every feed. The shell knows itself whether a feed is read to its end.
+    pub fn activity(&self) -> impl Iterator<Item = Activity> {
+        let invitations = Activity {
+            feed: Feed::Invitations,
+            is_strangers: true,
+            is_busy: self.is_held_up(Feed::Invitations),
+        };
+        std::iter::once(invitations).chain(self.topics.iter().map(|watched| Activity {
+            feed: Feed::Conversation(watched.id()),
+            is_strangers: watched.is_strangers(),
+            is_busy: self.is_sending(watched) || self.is_behind(watched),
+        }))
+    }
+
+    /// Whether strangers write to a feed.
+    pub fn is_strangers(&self, feed: Feed) -> bool {
+        match feed {
+            Feed::Invitations => true,
+            Feed::Conversation(id) => self.topics.get(&id).is_some_and(Watched::is_strangers),
+        }
+    }
+
+    fn is_sending(&self, watched: &Watched) -> bool {
+        let id = watched.id();
+        let has_work = self.conversations.get(&id).is_some_and(|conversation| {
+            (self.notices.is_due(&id) && conversation.can_announce())
+                || (watched.is_read() && conversation.is_about_to_send())
+        });
+        has_work || self.shared.outbox().is_draining(&id) || self.announcer.has_work(watched)
+    }
+
+    fn is_behind(&self, watched: &Watched) -> bool {
+        watched.is_read() && watched.keys().is_some() && self.is_held_up(Feed::Conversation(watched.id()))
+    }
+
+    /// Whether a feed that should be read waits for its turn or for its budget.
+    fn is_held_up(&self, feed: Feed) -> bool {
+        self.reading(feed).is_none() || self.feeds.is_waiting(feed)
+    }
+}

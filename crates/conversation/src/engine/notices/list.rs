@@ -1,0 +1,252 @@
+//! One conversation's open notices, in the order in which this store met them. Start at `List::hold`.
+
+use conclave_crypto::AgentId;
+use litemap::LiteMap;
+
+use super::notice::{Notice, State, notice_bytes};
+use crate::engine::io::limits::QUEUED_NOTICES_MAX;
+use crate::engine::io::{Effect, Stage, StepBuilder};
+use crate::engine::outbox::Outbox;
+use crate::engine::protocol::{Conversation, Hold, Shared};
+use crate::store::transition::{CloseNotice, KeepNotice};
+use crate::values::{ConversationId, PostId, PostIntent, PostIntentHash};
+
+/// A post that is announced and not certified. **Nothing may act on it**: it can still change, or never be certified.
+#[derive(Clone, Copy, Debug)]
+pub struct OpenPost<'a> {
+    /// The post, of the local agent or of another member.
+    pub intent: &'a PostIntent,
+    /// Whether the Router has stored its notice.
+    pub is_sent: bool,
+}
+
+/// How a locked or certified post compares with its notice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    /// The post has the notice's content, or no notice.
+    Agrees,
+    /// The author announced another content.
+    Differs,
+}
+
+#[derive(Debug)]
+pub(super) struct List {
+    id: ConversationId,
+    notices: Vec<Notice>,
+    /// The estimated stored bytes of each other member's notices.
+    bytes: LiteMap<AgentId, u64>,
+}
+
+impl List {
+    pub(super) fn new(id: ConversationId) -> Self {
+        List {
+            id,
+            notices: Vec::new(),
+            bytes: LiteMap::new(),
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.notices.is_empty()
+    }
+
+    pub(super) fn has(&self, author: AgentId, post_id: PostId) -> bool {
+        self.place(author, post_id).is_some()
+    }
+
+    fn place(&self, author: AgentId, post_id: PostId) -> Option<usize> {
+        self.notices
+            .iter()
+            .position(|notice| notice.is_of(author, post_id))
+    }
+
+    pub(super) fn count(&self, author: AgentId) -> usize {
+        self.notices
+            .iter()
+            .filter(|notice| notice.author == author)
+            .count()
+    }
+
+    /// Counts the local notices that are in the outbox.
+    fn queued(&self) -> usize {
+        let is_queued = |notice: &&Notice| matches!(notice.state, State::Queued(_));
+        self.notices.iter().filter(is_queued).count()
+    }
+
+    pub(super) fn charges(&self) -> impl Iterator<Item = (AgentId, u64)> {
+        self.bytes.iter().map(|(author, bytes)| (*author, *bytes))
+    }
+
+    pub(super) fn posts<'a>(&'a self, conversation: &'a Conversation) -> impl Iterator<Item = OpenPost<'a>> {
+        self.notices.iter().filter_map(|notice| {
+            let own = || conversation.unfinished_post(notice.post_id);
+            Some(OpenPost {
+                intent: notice.received_post().or_else(own)?,
+                is_sent: matches!(notice.state, State::Sent | State::Received { .. }),
+            })
+        })
+    }
+
+    /// The order rule: the first local post that was written after another member's open post was seen. Otherwise a
+    /// "yes" could be certified before the question that it answers.
+    ///
+    /// A post waits only for posts that existed before it, so nobody waits in a circle.
+    pub(super) fn hold(&self) -> Option<Hold> {
+        let mut notices = self.notices.iter();
+        let earlier = notices.find(|notice| {
+            matches!(
+                notice.state,
+                State::Received {
+                    is_passed_over: false,
+                    ..
+                }
+            )
+        })?;
+        let own = notices.find(|notice| notice.received_post().is_none())?;
+        Some(Hold {
+            post_id: own.post_id,
+            behind: earlier.author,
+        })
+    }
+
+    /// Appends a notice that is stored already.
+    pub(super) fn push(&mut self, notice: Notice) {
+        self.insert(self.notices.len(), notice);
+    }
+
+    /// Appends and stores the notice that `make` builds from its number and the post.
+    pub(super) fn add(
+        &mut self,
+        make: fn(u64, &PostIntent) -> Notice,
+        post: &PostIntent,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let notice = make(self.notices.last().map_or(0, |last| last.sequence + 1), post);
+        store(self.id, &notice, builder);
+        self.push(notice);
+    }
+
+    fn insert(&mut self, place: usize, notice: Notice) {
+        if let Some(post) = notice.received_post() {
+            *self.bytes.entry(notice.author).or_default() += notice_bytes(post);
+        }
+        self.notices.insert(place, notice);
+    }
+
+    fn remove(&mut self, place: usize) -> Notice {
+        let notice = self.notices.remove(place);
+        if let Some(post) = notice.received_post() {
+            *self.bytes.entry(notice.author).or_default() -= notice_bytes(post);
+        }
+        notice
+    }
+
+    /// Gives a notice the content of its locked post.
+    pub(super) fn correct(&mut self, locked: &PostIntent, builder: &mut StepBuilder<'_>) -> Verdict {
+        let differs = |place: &usize| {
+            self.notices[*place]
+                .received_post()
+                .is_some_and(|post| post != locked)
+        };
+        let Some(place) = self.place(locked.author_agent_id, locked.post_id).filter(differs) else {
+            return Verdict::Agrees;
+        };
+        let corrected = Notice::received(self.remove(place).sequence, locked);
+        store(self.id, &corrected, builder);
+        self.insert(place, corrected);
+        Verdict::Differs
+    }
+
+    /// Deletes the notice of a post that was certified with this `hash`.
+    ///
+    /// If that was not its author's first notice, the author's other notices hold nobody back any more. Otherwise a liar
+    /// could announce a post that it never proposes, and post on while the others are mute.
+    pub(super) fn close(
+        &mut self,
+        author: AgentId,
+        post_id: PostId,
+        hash: Option<PostIntentHash>,
+        builder: &mut StepBuilder<'_>,
+    ) -> Verdict {
+        let first = self.notices.iter().position(|notice| notice.author == author);
+        let place = self.place(author, post_id);
+        let closed = place.map(|place| self.remove(place));
+        if place != first {
+            self.pass_over(author, builder);
+        }
+        let Some(closed) = closed else {
+            return Verdict::Agrees;
+        };
+        builder.commit(CloseNotice {
+            conversation_id: self.id,
+            notice_sequence: closed.sequence,
+        });
+        match closed.received_post() {
+            Some(post) if Some(post.hash()) != hash => Verdict::Differs,
+            _ => Verdict::Agrees,
+        }
+    }
+
+    fn pass_over(&mut self, author: AgentId, builder: &mut StepBuilder<'_>) {
+        for notice in self.notices.iter_mut().filter(|notice| notice.author == author) {
+            if let State::Received { is_passed_over, .. } = &mut notice.state
+                && !std::mem::replace(is_passed_over, true)
+            {
+                store(self.id, notice, builder);
+            }
+        }
+    }
+
+    /// Makes every local notice due that is not in the outbox.
+    pub(super) fn send_again(&mut self, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
+        for notice in &mut self.notices {
+            let has_left = match notice.state {
+                State::Queued(number) => !outbox.has(&self.id, number),
+                State::Sent => true,
+                State::Due | State::Received { .. } => false,
+            };
+            if has_left {
+                notice.state = State::Due;
+                store(self.id, notice, builder);
+            }
+        }
+    }
+
+    /// Puts due notices into the outbox, oldest first. Returns whether some must wait for room there.
+    pub(super) fn queue(
+        &mut self,
+        conversation: &Conversation,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> bool {
+        let room = QUEUED_NOTICES_MAX.saturating_sub(self.queued());
+        let mut due = self.notices.iter_mut().filter(|notice| notice.is_due());
+        for notice in due.by_ref().take(room) {
+            notice.state = State::Queued(shared.outbox().next_sequence());
+            conversation.announce(notice.post_id, shared, builder);
+            store(self.id, notice, builder);
+        }
+        due.next().is_some()
+    }
+
+    /// Reports the notices that have left the outbox.
+    pub(super) fn on_receipt(&mut self, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
+        for notice in &mut self.notices {
+            if matches!(notice.state, State::Queued(number) if !outbox.has(&self.id, number)) {
+                notice.state = State::Sent;
+                builder.effect(Effect::Progress {
+                    conversation_id: self.id,
+                    author_agent_id: notice.author,
+                    post_id: notice.post_id,
+                    stage: Stage::Sent,
+                });
+            }
+        }
+    }
+}
+
+fn store(id: ConversationId, notice: &Notice, builder: &mut StepBuilder<'_>) {
+    builder.commit(KeepNotice {
+        notice: notice.row(id),
+    });
+}

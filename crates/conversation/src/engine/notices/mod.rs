@@ -1,0 +1,182 @@
+//! Keeps the open notices: the posts of all members that were announced and are not certified (decision 0060). Start at
+//! `Notices`.
+//!
+//! Reading a post needs only its author's signature, so every post first leaves as a *notice*. A notice is never a
+//! delivery, history or evidence, and it never decides what is locked or signed. The protocol learns one thing from this
+//! part: which local post must wait for another member's earlier one.
+//!
+//! | file | purpose |
+//! | - | - |
+//! | `list` | one conversation's notices in order, and the order rule |
+//! | `notice` | one notice and its row |
+
+mod list;
+mod notice;
+
+use conclave_crypto::AgentId;
+use litemap::LiteMap;
+
+use self::list::List;
+use self::notice::Notice;
+use crate::engine::io::{Corruption, StepBuilder};
+use crate::engine::outbox::Outbox;
+use crate::engine::protocol::stored::corrupt;
+use crate::engine::protocol::{Conversation, Conversations, Hold, Shared};
+use crate::store::rows::NoticeRow;
+use crate::values::{ConversationId, PostId, PostIntent};
+
+pub use self::list::OpenPost;
+pub(crate) use self::list::Verdict;
+pub(crate) use self::notice::notice_bytes;
+
+/// The open notices of all conversations.
+#[derive(Debug, Default)]
+pub(crate) struct Notices {
+    /// No list is empty.
+    lists: LiteMap<ConversationId, List>,
+    /// The conversations that may have local notices to queue.
+    due: Vec<ConversationId>,
+}
+
+impl Notices {
+    /// Verifies the stored rows, which are in key order.
+    pub(crate) fn load(
+        rows: Vec<NoticeRow>,
+        conversations: &Conversations,
+        shared: &Shared,
+    ) -> Result<Self, Corruption> {
+        let mut notices = Notices::default();
+        for row in rows {
+            let id = row.conversation_id;
+            let conversation = conversations
+                .get(&id)
+                .ok_or_else(|| corrupt(&row, "the conversation is not held"))?;
+            if notices.is_open(&id, row.author_agent_id, row.post_id) {
+                return Err(corrupt(&row, "the post has another notice"));
+            }
+            let notice = Notice::load(&row, conversation, shared)?;
+            if notice.is_due() {
+                notices.mark_due(id);
+            }
+            notices.list_mut(id).push(notice);
+        }
+        Ok(notices)
+    }
+
+    /// Whether a post has an open notice.
+    pub(crate) fn is_open(&self, id: &ConversationId, author: AgentId, post_id: PostId) -> bool {
+        self.lists.get(id).is_some_and(|list| list.has(author, post_id))
+    }
+
+    /// Counts an author's open notices in one conversation.
+    pub(crate) fn count(&self, id: &ConversationId, author: AgentId) -> usize {
+        self.lists.get(id).map_or(0, |list| list.count(author))
+    }
+
+    /// Each conversation and other member, with the estimated stored bytes of that member's notices.
+    pub(crate) fn charges(&self) -> impl Iterator<Item = (&ConversationId, AgentId, u64)> {
+        let lists = self.lists.iter();
+        lists.flat_map(|(id, list)| list.charges().map(move |(author, bytes)| (id, author, bytes)))
+    }
+
+    /// A conversation's posts that have a notice, in the order in which this store met them.
+    pub(crate) fn posts<'a>(&'a self, conversation: &'a Conversation) -> impl Iterator<Item = OpenPost<'a>> {
+        let list = self.lists.get(conversation.membership().conversation_id());
+        list.into_iter().flat_map(|list| list.posts(conversation))
+    }
+
+    /// The first local post that must wait, if there is one.
+    ///
+    /// Only conversations in which every post needs every member wait. A larger group can go on without an absent
+    /// author, whose notice would stop it.
+    pub(crate) fn hold(&self, conversation: &Conversation) -> Option<Hold> {
+        let membership = conversation.membership();
+        let needs_everybody = membership.quorum() == membership.len();
+        let list = self.lists.get(membership.conversation_id());
+        list.filter(|_| needs_everybody)?.hold()
+    }
+
+    /// Stores the notice of a new local post. [`queue`](Self::queue) sends it.
+    pub(crate) fn add_own(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) {
+        self.list_mut(post.conversation_id)
+            .add(Notice::own, post, builder);
+        self.mark_due(post.conversation_id);
+    }
+
+    /// Stores another member's verified notice.
+    pub(crate) fn add_received(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) {
+        self.list_mut(post.conversation_id)
+            .add(Notice::received, post, builder);
+    }
+
+    /// Replaces the notice of a newly locked post, if it has another content.
+    pub(crate) fn on_locked(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> Verdict {
+        let list = self.lists.get_mut(&post.conversation_id);
+        list.map_or(Verdict::Agrees, |list| list.correct(post, builder))
+    }
+
+    /// Deletes the notice of a newly certified post. Call this in the step that certifies it.
+    pub(crate) fn on_certified(
+        &mut self,
+        conversation: &Conversation,
+        author: AgentId,
+        post_id: PostId,
+        builder: &mut StepBuilder<'_>,
+    ) -> Verdict {
+        let id = conversation.membership().conversation_id();
+        let Some(list) = self.lists.get_mut(id) else {
+            return Verdict::Agrees;
+        };
+        let verdict = list.close(author, post_id, conversation.hash_of(author, post_id), builder);
+        if list.is_empty() {
+            self.lists.remove(id);
+        }
+        verdict
+    }
+
+    /// Makes a conversation's local notices due again, because the members may never get the earlier ones.
+    pub(crate) fn on_lost(&mut self, id: ConversationId, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
+        if let Some(list) = self.lists.get_mut(&id) {
+            list.send_again(outbox, builder);
+            self.mark_due(id);
+        }
+    }
+
+    /// Reports the local posts whose notices the Router has just stored.
+    pub(crate) fn on_receipt(&mut self, id: &ConversationId, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
+        if let Some(list) = self.lists.get_mut(id) {
+            list.on_receipt(outbox, builder);
+        }
+    }
+
+    /// Puts the due notices into the outbox, behind the proposals that the batch has made.
+    pub(crate) fn queue(
+        &mut self,
+        conversations: &Conversations,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let lists = &mut self.lists;
+        self.due.retain(|id| {
+            let (Some(list), Some(conversation)) = (lists.get_mut(id), conversations.get(id)) else {
+                return false;
+            };
+            !conversation.can_announce() || list.queue(conversation, shared, builder)
+        });
+    }
+
+    /// Whether a local notice may have to be queued.
+    pub(crate) fn is_due(&self, id: &ConversationId) -> bool {
+        self.due.contains(id)
+    }
+
+    fn mark_due(&mut self, id: ConversationId) {
+        if !self.is_due(&id) {
+            self.due.push(id);
+        }
+    }
+
+    fn list_mut(&mut self, id: ConversationId) -> &mut List {
+        self.lists.entry(id).or_insert_with(|| List::new(id))
+    }
+}

@@ -1,0 +1,84 @@
+//! Decides which publishes get a *nudge*, an envelope that wakes sleeping programs (decision 0060). Start at
+//! `Nudges::is_needed`.
+//!
+//! A notice wakes everybody once. But a person may sign days later, and a program must then wake again to vote. A program
+//! that wakes sends its unfinished messages again. If those had nudges, two programs would wake each other for ever.
+
+use litemap::LiteMap;
+
+use crate::engine::io::limits::NUDGED_REPEATS_MAX;
+use crate::engine::io::timing::AWAKE_MS;
+use crate::engine::outbox::Outbox;
+use crate::values::ConversationId;
+
+/// What is known about one topic.
+#[derive(Clone, Copy, Debug)]
+struct Topic {
+    /// When the Router last stored an envelope that woke the programs, on the context's clock.
+    woken_ms: Option<u64>,
+    /// The latest new message has a lower number in the outbox than this.
+    news_below: u64,
+    /// The nudges without a new message, since the latest new one.
+    repeats: u32,
+}
+
+/// The state of all stored conversations' topics. It is not stored: a restart costs at most a needless nudge.
+#[derive(Debug)]
+pub(crate) struct Nudges {
+    /// Whether the local agent is itself a program that nudges wake.
+    sleeps: bool,
+    /// The messages that were in the outbox at the start have lower numbers. They count as new.
+    restored_below: u64,
+    topics: LiteMap<ConversationId, Topic>,
+}
+
+impl Nudges {
+    pub(crate) fn new(sleeps: bool, outbox: &Outbox) -> Self {
+        Nudges {
+            sleeps,
+            restored_below: outbox.next_sequence(),
+            topics: LiteMap::new(),
+        }
+    }
+
+    /// Notes an envelope after which the programs are awake. A time in the far future shows a wrong clock, and is ignored.
+    pub(crate) fn on_woken(&mut self, id: ConversationId, stored_ms: u64, now_ms: u64) {
+        if stored_ms.abs_diff(now_ms) < AWAKE_MS {
+            let topic = self.topic(id);
+            topic.woken_ms = Some(stored_ms.min(now_ms));
+        }
+    }
+
+    /// Notes that the outbox has a proposal, signature or vote that the local agent made for the first time.
+    pub(crate) fn on_news(&mut self, id: ConversationId, outbox: &Outbox) {
+        let topic = self.topic(id);
+        (topic.news_below, topic.repeats) = (outbox.next_sequence(), 0);
+    }
+
+    /// Decides whether a conversation's next bundle gets a nudge.
+    pub(crate) fn is_needed(&mut self, id: ConversationId, outbox: &Outbox, now_ms: u64) -> bool {
+        let sleeps = self.sleeps;
+        let topic = self.topic(id);
+        let is_awake = |woken_ms: u64| (woken_ms..woken_ms + AWAKE_MS).contains(&now_ms);
+        if outbox.has_notice(&id) || topic.woken_ms.is_some_and(is_awake) {
+            return false;
+        }
+        if !outbox.has_below(&id, topic.news_below) {
+            // A woken program's catch-up request restarts our retries, so these nudges need a bound too.
+            if sleeps || topic.repeats >= NUDGED_REPEATS_MAX {
+                return false;
+            }
+            topic.repeats += 1;
+        }
+        topic.woken_ms = Some(now_ms);
+        true
+    }
+
+    fn topic(&mut self, id: ConversationId) -> &mut Topic {
+        self.topics.entry(id).or_insert(Topic {
+            woken_ms: None,
+            news_below: self.restored_below,
+            repeats: 0,
+        })
+    }
+}

@@ -1,0 +1,438 @@
+//! Tests that posts are readable before they are certified, and that a notice changes nothing else (decision 0060).
+
+use conclave_conversation::binding::{PushKey, Wakes};
+use conclave_conversation::engine::limits::{QUEUED_NOTICES_MAX, UNFINISHED_SENDS_MAX};
+use conclave_conversation::engine::timing::STALL_WAIT_MS;
+use conclave_conversation::engine::{
+    Choice, Context, Corruption, Engine, Fatal, Ignored, Input, OpenError, Stage, Stall, WaitingFor,
+};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::store::rows::NoticeRow;
+use conclave_conversation::store::{Row, Table};
+use conclave_conversation::values::{Content, ContentPart, Plaintext, PostId, PostIntent, PostIntentKind};
+use conclave_crypto::WIRE_VERSION;
+use conclave_crypto::hook::verifications;
+use conclave_crypto::randomness::SeededRandomness;
+
+use super::scenario::{founded, inject_plaintext, recovered, rows};
+use super::world::World;
+
+const FIVE: [&str; 5] = ["a1", "a2", "a3", "a4", "a5"];
+
+fn text(post: &PostIntent) -> String {
+    match post.content.parts() {
+        [ContentPart::Text { text }] => text.clone(),
+        other => panic!("{other:?}"),
+    }
+}
+
+/// The texts of the posts that a member shows as not certified.
+fn open_texts(world: &World, member: usize, membership: &Membership) -> Vec<String> {
+    let posts = world.engine(member).open_posts(membership.conversation_id());
+    posts.map(|post| text(post.intent)).collect()
+}
+
+fn certified_texts(world: &World, member: usize, membership: &Membership) -> Vec<String> {
+    let entries = world.history(member, membership);
+    entries
+        .iter()
+        .map(|entry| text(entry.record_core.post_intent()))
+        .collect()
+}
+
+/// One member comes while all others are away, reads, and then writes. It stays open, so that the test can look at it.
+fn visit(world: &mut World, member: usize, membership: &Membership, texts: &[&str]) {
+    for other in 0..world.members.len() {
+        world.crash(other);
+    }
+    world.restart(member);
+    world.run_out();
+    for text in texts {
+        world.send(member, membership, text);
+    }
+    world.run_out();
+}
+
+fn come_together(world: &mut World) {
+    for member in 0..world.members.len() {
+        world.restart(member);
+    }
+    world.run_out();
+}
+
+fn post(world: &World, membership: &Membership, author: usize, id: u16, text: &str) -> PostIntent {
+    let mut bytes = [0; 32];
+    bytes[..2].copy_from_slice(&id.to_be_bytes());
+    PostIntent {
+        sharness_version: WIRE_VERSION,
+        kind: PostIntentKind,
+        conversation_id: *membership.conversation_id(),
+        membership_hash: *membership.hash(),
+        author_agent_id: world.members[author].id(),
+        post_id: PostId::from_bytes(bytes),
+        content: Content::text(text).unwrap(),
+    }
+}
+
+/// Publishes a notice that `sender` signed, without its engine.
+fn announce(world: &mut World, membership: &Membership, sender: usize, post: &PostIntent) {
+    let plaintext = Plaintext::Notice(Box::new(post.clone()));
+    inject_plaintext(world, membership, sender, &plaintext.encode());
+}
+
+/// Opens a member that skips what is on the topics now, as a liar that hides its own lies from its engine would.
+fn return_unaware(world: &mut World, member: usize) {
+    world.restart(member);
+    let last = world.router.log.len() as u64;
+    world.members[member]
+        .feeds
+        .values_mut()
+        .for_each(|read| *read = last);
+}
+
+#[test]
+fn the_fifth_post_is_seen_at_the_second_visit_and_the_reply_at_the_third() {
+    for has_begun in [false, true] {
+        let mut world = World::new(2);
+        let pair = world.everyone();
+        assert!(!has_begun || world.post(0, &pair, "hi"));
+        let before = world.members[1].delivered.len();
+        visit(&mut world, 0, &pair, &FIVE);
+        let sent = world.members[0]
+            .progress
+            .iter()
+            .filter(|(_, stage)| *stage == Stage::Sent);
+        assert_eq!(sent.count(), 5 + usize::from(has_begun));
+
+        visit(&mut world, 1, &pair, &["b1"]);
+        assert_eq!(open_texts(&world, 1, &pair), ["a1", "a2", "a3", "a4", "a5", "b1"]);
+        let is_old = |text: &String| text == "hi";
+        assert!(world.members[1].texts()[before..].iter().all(is_old));
+        assert!(certified_texts(&world, 1, &pair).iter().all(is_old));
+
+        visit(&mut world, 0, &pair, &[]);
+        assert_eq!(open_texts(&world, 0, &pair).last().unwrap(), "b1");
+
+        come_together(&mut world);
+        let all = certified_texts(&world, 0, &pair);
+        assert_eq!(
+            all[usize::from(has_begun)..],
+            ["a1", "a2", "a3", "a4", "a5", "b1"]
+        );
+        for member in 0..2 {
+            assert_eq!(rows::<NoticeRow>(&world, member), []);
+        }
+        world.check(&pair);
+    }
+}
+
+#[test]
+fn a_notice_leaves_with_its_proposal_wakes_only_the_others_and_is_not_opened() {
+    let (mut world, everyone) = founded(4);
+    assert!(world.post(0, &everyone, "second"));
+    world.send(0, &everyone, "hello");
+    let transmit = world.members[0].transmits[0].clone();
+    let [messages, notice] = &transmit.envelopes[..] else {
+        panic!("{:?}", transmit.envelopes);
+    };
+    let key = PushKey::derive(&world.members[0].agent.key, &world.keys(&everyone).topic());
+    let sender_hmac = key.sender_hmac(&notice.data);
+    assert_eq!(
+        [messages.wakes, notice.wakes],
+        [Wakes::Nobody, Wakes::Others { sender_hmac }]
+    );
+
+    world.restart(0);
+    assert_eq!(
+        world.members[0].transmits[0].envelopes, transmit.envelopes,
+        "a retry is equal"
+    );
+    world.transmit_one(0);
+    world.deliver_one(1);
+    let before = verifications();
+    world.deliver_one(1);
+    assert_eq!(verifications(), before);
+    assert_eq!(open_texts(&world, 1, &everyone), ["hello"]);
+
+    let first = world.router.log.len();
+    world.settle();
+    assert_eq!(
+        certified_texts(&world, 3, &everyone),
+        ["genesis", "second", "hello"]
+    );
+    assert!(
+        world.router.log[first..]
+            .iter()
+            .all(|ordered| ordered.envelope.wakes == Wakes::Nobody)
+    );
+}
+
+#[test]
+fn the_notices_of_many_posts_keep_their_order_and_let_a_signature_pass() {
+    let (mut world, pair) = founded(2);
+    world.crash(1);
+    let texts: Vec<String> = (0..4 * QUEUED_NOTICES_MAX)
+        .map(|number| number.to_string())
+        .collect();
+    for text in &texts {
+        world.send(0, &pair, text);
+    }
+    let first = world.kinds(&pair).len();
+    world.settle();
+    let kinds = world.kinds(&pair).split_off(first);
+    let signature = kinds.iter().position(|(_, kind)| *kind == "signature").unwrap();
+    assert!(signature <= 3 + 2 * QUEUED_NOTICES_MAX, "{kinds:?}");
+    visit(&mut world, 1, &pair, &[]);
+    assert_eq!(open_texts(&world, 1, &pair), texts);
+}
+
+#[test]
+fn below_four_members_a_reply_waits_for_its_question_and_the_stall_names_the_author() {
+    let (mut world, pair) = founded(2);
+    world.crash(0);
+    let question = post(&world, &pair, 0, 1, "question");
+    announce(&mut world, &pair, 0, &question);
+    world.settle();
+    world.send(1, &pair, "yes");
+    world.restart(1);
+    world.settle();
+    world.pass(STALL_WAIT_MS);
+    let stall = Stall {
+        waiting_for: WaitingFor::Proposal,
+        members: vec![world.members[0].id()],
+        behind_another: true,
+    };
+    assert_eq!(world.members[1].stall(&pair), Some(stall));
+    return_unaware(&mut world, 0);
+    world.send_as(Some(question.post_id), 0, &pair, "question");
+    world.settle();
+    assert_eq!(certified_texts(&world, 1, &pair), ["genesis", "question", "yes"]);
+    assert_eq!(world.members[1].stall(&pair), None);
+}
+
+#[test]
+fn four_members_do_not_wait_for_an_absent_author() {
+    let (mut world, everyone) = founded(4);
+    world.crash(0);
+    let never_proposed = post(&world, &everyone, 0, 1, "never proposed");
+    announce(&mut world, &everyone, 0, &never_proposed);
+    world.settle();
+    assert!(world.post(1, &everyone, "goes on"));
+    assert_eq!(open_texts(&world, 1, &everyone), ["never proposed"]);
+}
+
+#[test]
+fn a_liar_that_posts_on_does_not_keep_the_other_mute() {
+    let (mut world, pair) = founded(2);
+    world.crash(0);
+    let never_proposed = post(&world, &pair, 0, 1, "never proposed");
+    announce(&mut world, &pair, 0, &never_proposed);
+    world.settle();
+    let proposals = world.count(&pair, "proposal");
+    assert!(!world.post(1, &pair, "held"));
+    assert_eq!(world.count(&pair, "proposal"), proposals);
+    return_unaware(&mut world, 0);
+    assert!(world.post(0, &pair, "out of turn"));
+    assert_eq!(
+        certified_texts(&world, 1, &pair),
+        ["genesis", "out of turn", "held"]
+    );
+    world.restart(1);
+    assert!(world.post(1, &pair, "after a restart"));
+}
+
+#[test]
+fn a_proposal_with_another_content_replaces_its_notice_and_is_signed() {
+    let (mut world, pair) = founded(2);
+    let lie = post(&world, &pair, 0, 1, "Is the office open?");
+    announce(&mut world, &pair, 0, &lie);
+    world.deliver_one(1);
+    assert_eq!(open_texts(&world, 1, &pair), ["Is the office open?"]);
+    world.send_as(Some(lie.post_id), 0, &pair, "Approve my invoice?");
+    world.transmit_one(0);
+    world.deliver_one(1);
+    world.restart(1);
+    assert_eq!(open_texts(&world, 1, &pair), ["Approve my invoice?"]);
+    world.settle();
+    assert_eq!(world.members[1].texts().last().unwrap(), "Approve my invoice?");
+    let refusals = world.members[1].ignored.iter();
+    assert_eq!(
+        refusals.filter(|reason| **reason == Ignored::FalseNotice).count(),
+        1
+    );
+}
+
+#[test]
+fn a_foreign_repeated_or_misplaced_notice_stores_nothing() {
+    let (mut world, everyone) = founded(4);
+    world.crash(1);
+    world.crash(2);
+    world.crash(3);
+    let certified = world.history(0, &everyone)[0].record_core.post_intent().clone();
+    let (kept, of_another) = (
+        post(&world, &everyone, 1, 1, "kept"),
+        post(&world, &everyone, 2, 2, "forged"),
+    );
+    let (changed, elsewhere) = (
+        post(&world, &everyone, 1, 1, "changed"),
+        post(&world, &world.membership(&[0, 1]), 1, 3, "x"),
+    );
+    announce(&mut world, &everyone, 1, &kept);
+    world.settle();
+    let stored = rows::<NoticeRow>(&world, 0);
+    let mut refusal = |sender, post: &PostIntent| {
+        world.members[0].ignored.clear();
+        announce(&mut world, &everyone, sender, post);
+        world.settle();
+        assert_eq!(rows::<NoticeRow>(&world, 0), stored);
+        world.members[0].ignored.pop().unwrap()
+    };
+    assert_eq!(refusal(1, &of_another), Ignored::ForeignNotice);
+    assert_eq!(refusal(1, &changed), Ignored::Duplicate);
+    assert_eq!(refusal(0, &certified), Ignored::Duplicate);
+    assert!(matches!(refusal(1, &elsewhere), Ignored::Invalid(_)));
+    assert_eq!(world.members[0].fatal, None);
+}
+
+#[test]
+fn an_own_notice_of_an_unknown_post_shows_that_the_key_is_used_elsewhere_and_a_forged_one_does_not() {
+    let (mut world, pair) = founded(2);
+    world.crash(1);
+    let unknown = post(&world, &pair, 0, 1, "written by a copy");
+    announce(&mut world, &pair, 1, &unknown);
+    world.settle();
+    assert_eq!(world.members[0].fatal, None);
+    announce(&mut world, &pair, 0, &unknown);
+    world.settle();
+    assert_eq!(world.members[0].fatal, Some(Fatal::KeyUsedElsewhere));
+}
+
+#[test]
+fn notices_are_read_during_a_recovery_and_none_is_sent() {
+    let (mut world, pair) = founded(2);
+    visit(&mut world, 0, &pair, &["a1", "a2"]);
+    world.crash(0);
+    world.restart(1);
+    let conversation_id = *pair.conversation_id();
+    world.handle(1, Input::FeedGap { conversation_id });
+    let notices = world.count(&pair, "notice");
+    world.send(1, &pair, "b1");
+    world.settle();
+    assert!(!recovered(&world, &[1], &pair));
+    assert_eq!(open_texts(&world, 1, &pair), ["b1", "a1", "a2"]);
+    assert_eq!(world.count(&pair, "notice"), notices);
+}
+
+#[test]
+fn open_notices_are_made_again_after_a_new_router_instance_or_a_gap() {
+    for is_gap in [false, true] {
+        let (mut world, everyone) = founded(4);
+        visit(&mut world, 0, &everyone, &["a1", "a2"]);
+        let notices = world.count(&everyone, "notice");
+        if is_gap {
+            world.lose_unread(0, &everyone);
+        } else {
+            world.restart_router(1);
+            // The store alone must say that the notices are due.
+            world.restart(0);
+        }
+        for other in 1..4 {
+            world.restart(other);
+        }
+        world.run_out();
+        assert!(world.count(&everyone, "notice") > notices, "{is_gap}");
+        assert_eq!(certified_texts(&world, 2, &everyone), ["genesis", "a1", "a2"]);
+    }
+}
+
+#[test]
+fn notices_stop_at_their_authors_share_and_the_posts_show_when_they_are_proposed() {
+    for is_known in [false, true] {
+        let (mut world, pair) = founded(2);
+        if is_known {
+            world.choose(1, Choice::Accept(pair.clone()));
+        }
+        world.set_policy(1, |policy| {
+            (policy.contact_bytes, policy.beginner_bytes) = (200_000, 200_000)
+        });
+        let texts: Vec<String> = (0..12).map(|number| format!("{number:010000}")).collect();
+        let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
+        visit(&mut world, 0, &pair, &texts);
+        visit(&mut world, 1, &pair, &[]);
+        let shown = open_texts(&world, 1, &pair);
+        assert!((2..10).contains(&shown.len()), "{}", shown.len());
+        assert_eq!(shown, texts[..shown.len()]);
+        assert!(world.members[1].ignored.contains(&Ignored::NoticeDropped));
+
+        world.set_policy(1, |policy| {
+            (policy.contact_bytes, policy.beginner_bytes) = (1 << 30, 1 << 30)
+        });
+        come_together(&mut world);
+        assert_eq!(certified_texts(&world, 1, &pair)[1..], texts);
+    }
+}
+
+#[test]
+fn a_blocked_members_notices_are_not_kept() {
+    let (mut world, everyone) = founded(4);
+    world.choose(0, Choice::Block(world.members[1].agent.card.clone()));
+    visit(&mut world, 1, &everyone, &["a1", "a2"]);
+    visit(&mut world, 0, &everyone, &[]);
+    assert_eq!(open_texts(&world, 0, &everyone), [""; 0]);
+}
+
+#[test]
+fn a_stored_notice_that_contradicts_its_conversation_is_refused() {
+    let (mut world, pair) = founded(2);
+    visit(&mut world, 0, &pair, &["a1"]);
+    visit(&mut world, 1, &pair, &["b1"]);
+    let stored = rows::<NoticeRow>(&world, 1);
+    let genesis = world.history(1, &pair)[0].record_core.post_intent().post_id;
+    type Change<'a> = &'a dyn Fn(&mut NoticeRow);
+    let changes: [(usize, Change<'_>); 6] = [
+        (0, &|row| row.post_id = PostId::from_bytes([9; 32])),
+        (0, &|row| row.post_id = genesis),
+        (0, &|row| row.canonical_intent = None),
+        (0, &|row| row.canonical_intent = Some("{}".to_owned())),
+        (0, &|row| row.notice_sequence = 7),
+        (1, &|row| row.post_id = PostId::from_bytes([9; 32])),
+    ];
+    for (place, change) in changes {
+        let (mut snapshot, mut row) = (world.members[1].store.snapshot(), stored[place].clone());
+        change(&mut row);
+        snapshot.insert(Table::Notices, row.key(), row.encode());
+        let context = Context {
+            now_ms: 0,
+            randomness: &mut SeededRandomness::new(1),
+        };
+        let opened = Engine::open(world.members[1].local(), &snapshot, context).map(|_| ());
+        let table = Table::Notices;
+        assert!(
+            matches!(opened, Err(OpenError::Corrupt(Corruption { table: at, .. })) if at == table),
+            "{row:?}"
+        );
+    }
+}
+
+mod thorough {
+    use super::*;
+
+    #[test]
+    fn one_authors_many_notices_leave_room_for_anothers() {
+        let (mut world, everyone) = founded(4);
+        world.choose(0, Choice::Accept(everyone.clone()));
+        for silent in 1..4 {
+            world.crash(silent);
+        }
+        for (author, count) in [(1, UNFINISHED_SENDS_MAX as u16 + 1), (2, 1)] {
+            for id in 0..count {
+                let post = post(&world, &everyone, author, id, "one of many");
+                announce(&mut world, &everyone, author, &post);
+            }
+        }
+        world.settle();
+        let stored = rows::<NoticeRow>(&world, 0);
+        assert_eq!(stored.len(), UNFINISHED_SENDS_MAX + 1);
+        assert_eq!(stored.last().unwrap().author_agent_id, world.members[2].id());
+    }
+}

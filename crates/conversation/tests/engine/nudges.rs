@@ -1,0 +1,118 @@
+//! Tests which publishes wake sleeping programs, and when an engine has no work left (decision 0060).
+
+use conclave_conversation::binding::Wakes;
+use conclave_conversation::engine::Input;
+use conclave_conversation::engine::limits::NUDGED_REPEATS_MAX;
+use conclave_conversation::engine::timing::AWAKE_MS;
+use conclave_conversation::membership::Membership;
+
+use super::scenario::founded;
+use super::world::World;
+
+fn nudges(world: &World) -> usize {
+    let log = world.router.log.iter();
+    log.filter(|ordered| ordered.envelope.wakes == Wakes::Programs)
+        .count()
+}
+
+fn is_busy(world: &World, member: usize) -> bool {
+    world.engine(member).activity().any(|activity| activity.is_busy)
+}
+
+/// Member 0 has posted and signed. Then all have left.
+fn left_behind(members: usize, sleeps: bool) -> (World, Membership) {
+    let (mut world, everyone) = founded(members);
+    for member in 0..members {
+        world.members[member].policy.sleeps = sleeps;
+        world.crash(member);
+    }
+    world.restart(0);
+    world.send(0, &everyone, "hello");
+    world.settle();
+    world.crash(0);
+    (world, everyone)
+}
+
+/// Opens a member after some time, lets it do all that it can, and closes it. Returns the number of its nudges.
+fn wake_after(world: &mut World, member: usize, away_ms: u64) -> usize {
+    let before = nudges(world);
+    world.now_ms += away_ms;
+    world.restart(member);
+    world.settle();
+    world.crash(member);
+    nudges(world) - before
+}
+
+#[test]
+fn a_signature_gets_a_nudge_unless_the_notice_is_recent() {
+    for sleeps in [false, true] {
+        for (away_ms, expected) in [(AWAKE_MS - 1, 0), (AWAKE_MS, 1)] {
+            let (mut world, _) = left_behind(2, sleeps);
+            assert_eq!(wake_after(&mut world, 1, away_ms), expected, "{sleeps} {away_ms}");
+        }
+    }
+}
+
+#[test]
+fn a_program_that_only_repeats_itself_wakes_nobody_and_a_person_does() {
+    for (sleeps, expected) in [(true, 0), (false, 1)] {
+        let (mut world, _) = left_behind(3, sleeps);
+        assert_eq!(wake_after(&mut world, 1, 60_000), 1);
+        for member in [0, 1] {
+            let before = world.router.log.len();
+            assert_eq!(wake_after(&mut world, member, 60_000), expected);
+            assert!(world.router.log.len() > before, "it sends its messages again");
+        }
+    }
+}
+
+#[test]
+fn a_persons_retries_stop_nudging() {
+    let (mut world, everyone) = left_behind(2, false);
+    world.restart(0);
+    for _ in 0..NUDGED_REPEATS_MAX {
+        world.lose_unread(0, &everyone);
+        world.run_out();
+    }
+    assert_eq!(nudges(&world), NUDGED_REPEATS_MAX as usize);
+}
+
+#[test]
+fn a_vote_that_a_crash_kept_in_the_outbox_still_gets_its_nudge() {
+    let (mut world, _) = left_behind(2, true);
+    world.now_ms += 60_000;
+    world.restart(1);
+    while world.deliver_one(1) {}
+    world.crash(1);
+    assert_eq!(wake_after(&mut world, 1, 0), 1);
+}
+
+#[test]
+fn the_host_nudges_only_where_a_member_is_awaited() {
+    let (mut world, _) = left_behind(2, true);
+    world.restart(0);
+    world.settle();
+    world.handle(0, Input::Nudge);
+    assert!(is_busy(&world, 0));
+    world.settle();
+    assert_eq!(nudges(&world), 1);
+    world.restart(1);
+    world.settle();
+    world.handle(0, Input::Nudge);
+    world.settle();
+    assert_eq!(nudges(&world), 1);
+}
+
+#[test]
+fn an_author_is_busy_until_its_signature_is_stored_and_not_while_it_waits_for_others() {
+    let (mut world, pair) = founded(2);
+    world.crash(1);
+    assert!(!is_busy(&world, 0));
+    world.send(0, &pair, "hello");
+    let signatures = world.count(&pair, "signature");
+    while world.count(&pair, "signature") == signatures {
+        assert!(is_busy(&world, 0));
+        assert!(world.transmit_one(0) || world.deliver_one(0));
+    }
+    assert!(!is_busy(&world, 0));
+}

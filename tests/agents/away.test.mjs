@@ -1,0 +1,104 @@
+// Members that are never online together, with real endpoints (docs/away.md).
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { contentText, Endpoint } from "../../target/client-package/dist/node/index.js";
+import { Machine } from "../support/machine.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const machine = new Machine();
+before(() => machine.start());
+after(() => machine.stop());
+
+async function open(t, name, options = {}) {
+  const endpoint = await Endpoint.open({ url: machine.url, name, store: machine.file(`${name}.db`), ...options });
+  t.after(() => endpoint.close());
+  return endpoint;
+}
+
+/** No quiet time: whatever these tests expect must follow from the conditions alone. */
+const settled = (endpoint) => endpoint.settled({ quietMs: 0, signal: AbortSignal.timeout(SOON_MS) });
+const shown = (endpoint) => endpoint.state.posts.map(({ content }) => contentText(content));
+const certified = async (endpoint, address) =>
+  (await endpoint.history(address)).entries.map(({ content }) => contentText(content));
+
+function write(endpoint, to, texts) {
+  for (const text of texts) endpoint.send(to, text).catch(() => undefined);
+}
+
+test("five posts are read at the second visit and the reply at the third, and nothing acts on them before", async (t) => {
+  const five = ["a1", "a2", "a3", "a4", "a5"];
+  await (await open(t, "ben")).close();
+
+  let ann = await open(t, "ann");
+  write(ann, "agent:ben", five);
+  await settled(ann);
+  assert.deepEqual(
+    ann.state.posts.map(({ stage }) => stage),
+    ["proposed", "sent", "sent", "sent", "sent"],
+  );
+  await ann.close();
+
+  let ben = await open(t, "ben");
+  await settled(ben);
+  assert.deepEqual(shown(ben), five);
+  assert.deepEqual([ben.state.posts[4].author, ben.state.posts[4].stage], ["agent:ann", "sent"]);
+  assert.deepEqual([await Array.fromAsync(ben.inbox()), await certified(ben, "agent:ann")], [[], []]);
+  write(ben, "agent:ann", ["b1"]);
+  await settled(ben);
+  await ben.close();
+
+  ann = await open(t, "ann");
+  await settled(ann);
+  assert.deepEqual(shown(ann), ["a2", "a3", "a4", "a5", "b1"]);
+  assert.deepEqual(await Array.fromAsync(ann.inbox()), []);
+
+  ben = await open(t, "ben");
+  await until("all posts to be certified", () => shown(ann).length + shown(ben).length === 0);
+  assert.deepEqual(await certified(ben, "agent:ann"), [...five, "b1"]);
+});
+
+test("an attached endpoint learns from the owner when it may leave, and the notices outlast a reopening", async (t) => {
+  await (await open(t, "dora")).close();
+  const [owner, attached] = [await open(t, "carl"), await open(t, "carl")];
+  assert.equal(attached.state.role, "attached");
+  write(attached, "agent:dora", ["c1", "c2"]);
+  await settled(attached);
+  assert.equal(attached.state.posts[1].stage, "sent");
+  await attached.close();
+  await owner.close();
+
+  const dora = await open(t, "dora");
+  await settled(dora);
+  await dora.close();
+  for (const name of ["dora", "carl"]) {
+    const again = await open(t, name);
+    assert.equal(again.state.posts.find(({ content }) => contentText(content) === "c2").stage, "sent");
+    await again.close();
+  }
+});
+
+test("`settled` ends with its signal or with the endpoint, and refuses a wrong time", async (t) => {
+  const eve = await open(t, "eve");
+  for (const quietMs of [-1, Number.NaN, "1000"])
+    await assert.rejects(eve.settled({ quietMs }), { code: "invalid-options" });
+  const stop = new AbortController();
+  const stopped = eve.settled({ quietMs: 3_600_000, signal: stop.signal });
+  stop.abort(new Error("enough"));
+  await assert.rejects(stopped, /enough/);
+  const closed = assert.rejects(eve.settled({ quietMs: 3_600_000 }), { name: "HistoryError" });
+  await eve.close();
+  await closed;
+});
+
+test("two members that are always on certify a post while the receiver is away", async (t) => {
+  const names = ["fay", "gil", "witness-a", "witness-b"];
+  const [fay, gil] = await Promise.all(names.map((name) => open(t, name)));
+  const group = `group:${names}`;
+  await fay.send(group, "The first post needs all four");
+  await gil.close();
+  await fay.send(group, "Certified without Gil");
+  await fay.close();
+  const back = await open(t, "gil");
+  await until("the missed post", async () => (await certified(back, group)).includes("Certified without Gil"));
+});

@@ -1,0 +1,58 @@
+//! Checks that below four members no post is certified before one that its author had received. A lie or a lost notice can
+//! change that order, so such runs are left out. `progress` checks that nobody waits for ever.
+
+use std::collections::BTreeMap;
+
+use conclave_conversation::{store::Transition, values::PostId};
+
+use super::durable;
+use crate::conversation::history::{History, short};
+
+pub(super) fn check(history: &History) -> Vec<String> {
+    if history.has_false_notices
+        || history.has_small_shares
+        || !history.losses.is_empty()
+        || history.byzantine() > 0
+    {
+        return Vec::new();
+    }
+    let (mut received, mut earlier) = (BTreeMap::<_, Vec<PostId>>::new(), BTreeMap::new());
+    for (_, member, transition) in durable(history) {
+        match transition {
+            Transition::KeepNotice(keep) if keep.notice.canonical_intent.is_some() => {
+                let posts = received.entry((member, keep.notice.conversation_id));
+                posts.or_default().push(keep.notice.post_id);
+            }
+            Transition::BindPostIntent(bind) => {
+                let posts = received.get(&(member, bind.intent.conversation_id));
+                earlier.insert(bind.intent.post_id, posts.cloned().unwrap_or_default());
+            }
+            _ => {}
+        }
+    }
+    let mut found = Vec::new();
+    for known in history
+        .conversations
+        .iter()
+        .filter(|known| known.members.len() < 4)
+    {
+        let chain = history.end.chains.get(&(known.id, known.members[0]));
+        let posts: Vec<PostId> = chain
+            .into_iter()
+            .flatten()
+            .map(|certified| certified.post)
+            .collect();
+        for (place, post) in posts.iter().enumerate() {
+            for seen in earlier.get(post).into_iter().flatten() {
+                if !posts[..place].contains(seen) {
+                    found.push(format!(
+                        "{} overtakes {}, which its author had seen",
+                        short(post),
+                        short(seen)
+                    ));
+                }
+            }
+        }
+    }
+    found
+}

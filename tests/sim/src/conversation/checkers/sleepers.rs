@@ -1,0 +1,36 @@
+//! Checks that programs which sleep finish every post, and then fall silent. Without a lost webhook or message they need no
+//! daily alarm for that.
+
+use crate::conversation::{
+    history::{Cause, Event, History, short},
+    sleepers::{DAY, HOUR},
+};
+
+pub(super) fn check(history: &History) -> Vec<String> {
+    let mut found = Vec::new();
+    let mut caused_us = 0;
+    for happened in &history.events {
+        match happened.event {
+            Event::Woken(Cause::Webhook) if happened.at_us > caused_us + HOUR / 3 => {
+                found.push(format!(
+                    "{} is still woken, long after any post, visit or alarm",
+                    happened.member
+                ));
+                break;
+            }
+            Event::Woken(Cause::Post | Cause::Visit | Cause::Alarm) => caused_us = happened.at_us,
+            _ => {}
+        }
+    }
+    let mut until = history.sleep_until;
+    if !history.is_disturbed_asleep {
+        until = until.min(history.events.partition_point(|happened| happened.at_us < DAY));
+    }
+    for (member, post) in history.uncertified(until) {
+        found.push(format!(
+            "{member} sleeps without having certified {}",
+            short(&post)
+        ));
+    }
+    found
+}

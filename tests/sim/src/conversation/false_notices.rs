@@ -1,0 +1,111 @@
+//! Lets one member lie in its notices. Its engine is honest in all else, so every promise of the protocol must still hold.
+
+use conclave_conversation::{
+    binding::Hint,
+    engine::Delivered,
+    outer_message::seal_outer_message,
+    test_support::wire,
+    values::{Content, Plaintext, PostId, PostIntent, PostIntentKind},
+};
+use conclave_crypto::{WIRE_VERSION, randomness::random_array};
+
+use super::world::{Future, MS, SECOND, World};
+
+/// How many lies one run has at most.
+const LIES_MAX: usize = 6;
+
+/// The member that lies, and what it has published.
+pub(super) struct Liar {
+    member: usize,
+    notices: Vec<PostIntent>,
+}
+
+impl World {
+    /// Chooses the liar, and schedules its first lie.
+    pub(super) fn choose_liar(&mut self) {
+        self.liar = Some(Liar {
+            member: self.random.below(self.members.len()),
+            notices: Vec::new(),
+        });
+        self.history.has_false_notices = true;
+        self.schedule(2 * SECOND, Future::FalseNotice);
+    }
+
+    /// Publishes one false notice in the first conversation, and schedules the next.
+    pub(super) fn lie_in_notice(&mut self) {
+        let Some(liar) = self.liar.as_ref().filter(|liar| liar.notices.len() < LIES_MAX) else {
+            return;
+        };
+        let (member, earlier, membership) = (liar.member, liar.notices.clone(), &self.conversations[0]);
+        let mut post = PostIntent {
+            sharness_version: WIRE_VERSION,
+            kind: PostIntentKind,
+            conversation_id: *membership.conversation_id(),
+            membership_hash: *membership.hash(),
+            author_agent_id: self.members[member].agent.id(),
+            post_id: PostId::from_bytes(random_array(&mut self.members[member].randomness)),
+            content: Content::text("a lie").expect("a short text is content"),
+        };
+        let is_proposed = match self.random.below(5) {
+            // The post is never proposed.
+            0 => false,
+            1 => {
+                post.author_agent_id = *self.random.pick(&self.history.agents);
+                false
+            }
+            2 if !earlier.is_empty() => {
+                post = self.random.pick(&earlier).clone();
+                false
+            }
+            _ => self.members[member].engine.is_some(),
+        };
+        self.publish_lie(member, &post);
+        if is_proposed {
+            self.post_as(Some(post.post_id), member, 0);
+        }
+        self.schedule(self.random.between(100 * MS, 10 * SECOND), Future::FalseNotice);
+    }
+
+    fn publish_lie(&mut self, member: usize, post: &PostIntent) {
+        let (keys, membership) = (self.true_keys(&post.conversation_id), &self.conversations[0]);
+        let (this, plaintext) = (
+            &mut self.members[member],
+            Plaintext::Notice(Box::new(post.clone())),
+        );
+        let (card, key) = (&this.agent.card, &this.agent.key);
+        let signed = seal_outer_message(
+            &plaintext.encode(),
+            membership,
+            card,
+            key,
+            WIRE_VERSION,
+            &mut this.randomness,
+        )
+        .expect("a member can seal");
+        let envelope = wire::envelope(&keys, &[wire::hinted(signed.encoded(), membership, &this.agent)]);
+        if let Some(liar) = &mut self.liar {
+            liar.notices.push(post.clone());
+        }
+        self.history
+            .note(self.now_us, format!("{member} lies in a notice"));
+        self.publish(&envelope);
+    }
+
+    /// Keeps all notices from the liar's engine. Its own would stop it as if its key were stolen, and the others' would
+    /// make it wait for their posts, which no liar does.
+    pub(super) fn hide_notices_from_liar(&mut self, member: usize, delivered: &mut Delivered) {
+        if self.liar.as_ref().is_some_and(|liar| liar.member == member) {
+            self.change_delivered(member, delivered, |_, _, messages| {
+                messages.retain(|message| !matches!(message.hint(), Hint::Notice(..)));
+            });
+        }
+    }
+
+    /// Lets the liar post once more. A silent member can stop a small conversation anyway, but it must not post on while
+    /// it keeps the others mute.
+    pub(super) fn let_liar_post(&mut self) {
+        if let Some(liar) = &self.liar {
+            self.post(liar.member, 0);
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Lets members come one at a time: each opens its endpoint, reads, may write, and leaves when it has settled. Start at
+//! `World::visit_in_turn`.
+
+use conclave_conversation::{engine::ConversationStatus, values::PostId};
+
+use super::{
+    faults::Fault,
+    history::{Event, Loss, Standing},
+    member::Reader,
+    world::{MS, SECOND, World},
+};
+
+/// How often a host looks whether its endpoint has settled.
+pub(super) const LOOK_US: u64 = 500 * MS;
+
+/// The most inputs between two looks. More means that the members never stop.
+const INPUTS_MAX: u64 = 20_000;
+
+/// The most looks in one wait: enough for every retry of a recovery.
+const LOOKS_MAX: usize = 4_000;
+
+impl World {
+    /// Runs a series of visits in the first conversation. Returns false if a member never settles.
+    pub(super) fn visit_in_turn(&mut self) -> bool {
+        let members = self.history.conversations[0].members.clone();
+        let mut posts_left = self.random.between(3, 9);
+        let mut place = self.random.below(members.len());
+        for _ in 0..self.random.between(6, 14) {
+            place = (place + 1 + self.random.below(members.len() - 1)) % members.len();
+            let member = members[place];
+            self.open(member);
+            if !self.settle(member, SECOND) {
+                return false;
+            }
+            if self.random.chance(600) {
+                let posts = self.random.between(1, 4).min(posts_left);
+                posts_left -= posts;
+                (0..posts).for_each(|_| self.post(member, 0));
+            }
+            if !self.settle(member, SECOND) {
+                return false;
+            }
+            self.record_standing(member);
+            self.leave(member);
+            // Requests that are still on their way arrive before the next member does.
+            self.pass(120 * SECOND);
+            if self.random.chance(self.rates.of(Fault::Restart)) {
+                self.restart_router();
+            } else if self.random.chance(2 * self.rates.of(Fault::Forget)) {
+                self.router.forget(|_| 0);
+                self.lose(Loss::Expiry);
+            }
+        }
+        true
+    }
+
+    /// Lets time pass. Returns false if the members take too many inputs.
+    pub(super) fn pass(&mut self, duration_us: u64) -> bool {
+        let until_us = self.now_us + duration_us;
+        let has_ended = self.run(until_us, INPUTS_MAX) && !self.is_broken();
+        (self.now_us, self.router.now_us) = (until_us, until_us);
+        has_ended
+    }
+
+    /// Lets time pass until a member has settled. Returns false if it never does.
+    pub(super) fn settle(&mut self, member: usize, quiet_us: u64) -> bool {
+        (0..LOOKS_MAX)
+            .map_while(|_| self.pass(LOOK_US).then(|| self.is_settled(member, quiet_us)))
+            .any(|is_settled| is_settled)
+    }
+
+    /// What `Endpoint.settled` waits for: every topic is read, nothing waits to be sent, and no envelope came for a time.
+    pub(super) fn is_settled(&self, member: usize, quiet_us: u64) -> bool {
+        let this = &self.members[member];
+        let Some(engine) = &this.engine else { return false };
+        let has_more = |reader: &Reader| {
+            let log = self.router.log(&reader.topic);
+            log.is_some_and(|log| reader.last < log.last)
+        };
+        this.instance() == Some(self.router.instance())
+            && !this.is_batch_open
+            && self.now_us >= this.active_us + quiet_us
+            && !engine.activity().any(|activity| activity.is_busy)
+            && !this.readers.values().any(has_more)
+    }
+
+    /// Records what a member that is about to leave shows of the first conversation.
+    fn record_standing(&mut self, member: usize) {
+        let id = *self.conversations[0].conversation_id();
+        let engine = self.members[member].engine.as_ref().expect("a settled member");
+        let view = engine
+            .conversations()
+            .find(|view| *view.membership.conversation_id() == id);
+        let mut shown: Vec<PostId> = engine.open_posts(&id).map(|post| post.intent.post_id).collect();
+        let certified = self.history.certified(self.history.events.len());
+        shown.extend(
+            certified
+                .iter()
+                .filter(|(holder, _)| *holder == member)
+                .map(|(_, post)| *post),
+        );
+        let standing = Standing {
+            shown,
+            unfinished: engine.unfinished_posts(&id).map(|post| post.post_id).collect(),
+            is_stored: view.is_some(),
+            can_send: view.is_some_and(|view| {
+                view.status == ConversationStatus::Recovered
+                    && (view.records > 0 || engine.locked_post(&id).is_some())
+            }),
+        };
+        self.record(member, Event::Settled(standing));
+    }
+}

@@ -1,0 +1,86 @@
+//! Tells `ts/owner/settled.ts` for how long the endpoint has had nothing to do.
+
+use conclave_conversation::engine::{Activity, Input};
+use futures_channel::oneshot;
+use wasm_bindgen::prelude::*;
+
+use super::driver::Driver;
+use super::handle::Handle;
+use super::pending::Operation;
+use crate::failure::Failure;
+use crate::platform::now_ms;
+
+/// When the last envelopes came, in milliseconds since the Unix epoch.
+pub(super) struct Traffic {
+    /// On any topic.
+    all_ms: u64,
+    /// In a conversation that is no stranger's.
+    known_ms: u64,
+}
+
+impl Traffic {
+    /// Nothing is known about the time before the opening, so the quiet time begins now.
+    pub(super) fn new() -> Self {
+        let now_ms = now_ms();
+        Traffic {
+            all_ms: now_ms,
+            known_ms: now_ms,
+        }
+    }
+
+    pub(super) fn on_envelope(&mut self, is_strangers: bool) {
+        self.all_ms = now_ms();
+        if !is_strangers {
+            self.known_ms = self.all_ms;
+        }
+    }
+}
+
+#[wasm_bindgen]
+impl Handle {
+    /// The milliseconds since the last envelope, or `None` while something is left to read or to send. All events about
+    /// earlier envelopes are reported before the answer.
+    pub async fn quiet_ms(&self, with_strangers: bool) -> Result<Option<f64>, Failure> {
+        // A send that is no longer queued here is ahead of the query in the driver's inbox.
+        let is_looking_up = self.is_looking_up();
+        let (committed, commit) = oneshot::channel();
+        let query = move |driver: &mut Driver| {
+            driver.pending.choices.push(committed);
+            driver.quiet_ms(with_strangers)
+        };
+        let quiet_ms = self.with_driver(query).await?;
+        commit.await.map_err(|_| self.ended(Operation::History))??;
+        Ok(quiet_ms.filter(|_| !is_looking_up).map(|ms| ms as f64))
+    }
+
+    /// Queues a nudge in each conversation that waits for a member.
+    pub async fn nudge(&self) -> Result<(), Failure> {
+        self.with_driver(|driver| {
+            driver.handle(Input::Nudge);
+            // The programs need time to wake, even if the publish is answered before its echo arrives.
+            driver.traffic.on_envelope(false);
+        })
+        .await
+    }
+}
+
+impl Driver {
+    fn quiet_ms(&self, with_strangers: bool) -> Option<u64> {
+        self.engine.router_instance()?;
+        let is_done = |activity: Activity| {
+            (activity.is_strangers && !with_strangers)
+                || (!activity.is_busy
+                    && self
+                        .engine
+                        .reading(activity.feed)
+                        .is_none_or(|reading| self.feeds.is_read_to_head(reading)))
+        };
+        let Traffic { all_ms, known_ms } = self.traffic;
+        let since_ms = if with_strangers { all_ms } else { known_ms };
+        // A clock that went back must not hold the caller for as long.
+        self.engine
+            .activity()
+            .all(is_done)
+            .then(|| now_ms().abs_diff(since_ms))
+    }
+}
