@@ -30,7 +30,7 @@ function recordedFile(name, change = () => undefined) {
   const { version, stores } = recordedStore();
   change(stores);
   const rows = Object.entries(stores).flatMap(([table, all]) =>
-    all.map(([key, value]) => [table, key, Buffer.from(value)]),
+    all.map(([key, value]) => [table, key, Buffer.from(value, table === "certified_records" ? "base64url" : "utf8")]),
   );
   SqliteDatabase.upgrade(inFile(machine.file(name)), version, Object.keys(stores), rows).close();
   return machine.file(name);

@@ -175,9 +175,7 @@ describe("live state", () => {
       // Nothing is resent while a copy is in the outbox. A read makes the endpoint commit the receipt.
       await until("an empty outbox", async () => {
         await alice.call(alice.name, "conversations");
-        return (
-          (await alice.evaluate((name) => window.stores.dump(name), alice.name)).stores.outbound_messages.length === 0
-        );
+        return (await alice.evaluate((name) => window.stores.rows(name, "outbound_messages"), alice.name)).length === 0;
       });
       const said = alice.framesSent;
       await alice.page.clock.fastForward(HOUR_MS);

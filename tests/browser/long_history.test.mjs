@@ -3,9 +3,11 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import { writeLongHistory } from "../support/long_history.mjs";
+import { storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 
-const POSTS = 1_000;
+/** More than one page of the store. */
+const POSTS = 700;
 
 /** Runs in the endpoint's worker. Claims three cores, and tells the page of each verdict of another worker. */
 function watchCheckers(afterVerdict) {
@@ -57,7 +59,7 @@ describe("a long history", () => {
   }
 
   // CONV-G09
-  test("other workers verify its evidence", async () => {
+  test("other workers verify its records", async () => {
     assert.deepEqual(await open({}), { posts: POSTS, isShared: true });
   });
 
@@ -71,26 +73,12 @@ describe("a long history", () => {
 
   // CONV-G11
   test("one wrong signature refuses the store, and its row is named", async () => {
-    const key = await page.evaluate(
-      () =>
-        new Promise((resolve) => {
-          indexedDB.open("reader").onsuccess = ({ target: { result: database } }) => {
-            const transaction = database.transaction("protocol_evidence", "readwrite");
-            transaction.objectStore("protocol_evidence").openCursor(null, "prev").onsuccess = ({
-              target: { result: cursor },
-            }) => {
-              // A character in the first half of the signature.
-              const [bytes, at] = [cursor.value, cursor.value.length - 80];
-              bytes[at] = bytes[at] === 65 ? 66 : 65;
-              cursor.update(bytes);
-              transaction.oncomplete = () => resolve(cursor.key.join("/"));
-              database.close();
-            };
-          };
-        }),
-    );
-    const { code, message } = await open({});
-    assert.equal(code, "corrupt");
-    assert.ok(message.includes(`${key} of protocol_evidence is corrupt: the signature does not verify`), message);
+    await page.evaluate(storesInPage);
+    const key = await page.evaluate((ordinal) => window.stores.spoilVote("reader", ordinal), POSTS - 100);
+    for (const options of [{}, { worker: false }]) {
+      const { code, message } = await open(options);
+      assert.equal(code, "corrupt");
+      assert.ok(message.includes(`${key} of certified_records is corrupt: the signature does not verify`), message);
+    }
   });
 });

@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import path from "node:path";
 import { before, describe, test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
@@ -247,31 +248,10 @@ describe("owner reads", () => {
 
   // CONV-G11, CONV-G12
   test("a read that reaches a bad row fails and names it; one that does not is not disturbed", async () => {
+    await pages[0].evaluate(storesInPage);
     const seen = await pages[0].evaluate(async () => {
       const { endpoint } = window;
-      const database = await new Promise((resolve, reject) => {
-        const opening = indexedDB.open("store of reader");
-        opening.onsuccess = () => resolve(opening.result);
-        opening.onerror = () => reject(opening.error);
-      });
-      const ended = (request) =>
-        new Promise((resolve, reject) => {
-          request.onsuccess = () => resolve(request.result);
-          request.onerror = () => reject(request.error);
-        });
-      const [, { recordHash }] = (await endpoint.history("agent:writer")).entries;
-      const table = () => database.transaction("protocol_evidence", "readwrite").objectStore("protocol_evidence");
-      const keys = await ended(table().getAllKeys());
-      const key = keys.find((parts) => parts.includes("durability") && parts.includes(recordHash));
-      const kept = await ended(table().get(key));
-      const row = JSON.parse(new TextDecoder().decode(kept));
-      const filed = {
-        ...row,
-        canonical_evidence: row.canonical_evidence.replace(/(?<="signature":")./, (first) =>
-          first === "_" ? "A" : "_",
-        ),
-      };
-      await ended(table().put(new TextEncoder().encode(JSON.stringify(filed)), key));
+      const key = await window.stores.spoilVote("store of reader", 1);
       const failure = async (attempt) => {
         try {
           await attempt;
@@ -287,14 +267,13 @@ describe("owner reads", () => {
         before: await failure(endpoint.history("agent:writer", { limit: 1 })),
         after: await failure(endpoint.proof("agent:writer", postId)),
       };
-      await ended(table().put(kept, key));
+      await window.stores.spoilVote("store of reader", 1);
       outcomes.mended = await failure(endpoint.history("agent:writer"));
-      database.close();
-      return { outcomes, key: key.join() };
+      return { outcomes, key };
     });
     for (const failed of [seen.outcomes.whole, seen.outcomes.exported]) {
-      assert.match(failed, /^corrupt: .*protocol_evidence/);
-      assert.ok(failed.includes(seen.key.split(",").at(-1)), `${failed} names ${seen.key}`);
+      assert.match(failed, /^corrupt: .*certified_records/);
+      assert.ok(failed.includes(seen.key), `${failed} names ${seen.key}`);
     }
     assert.deepEqual([seen.outcomes.before, seen.outcomes.after, seen.outcomes.mended], ["read", "read", "read"]);
   });

@@ -42,7 +42,9 @@ describe("the store in a browser", () => {
     newer.stores.schema_meta = meta({ singleton: 1, version: 99, baseline: 7, more: true });
     newer.stores.a_table_of_the_future = [[["a"], "b"]];
     const older = browserStore();
-    older.stores.schema_meta = meta({ singleton: 1, version: 3, baseline: 3, store_id: "an id", migrated_from: null });
+    older.stores.schema_meta = meta({ singleton: 1, version: 4, baseline: 4, store_id: "an id", migrated_from: null });
+    older.stores.pending_deliveries = [];
+    delete older.stores.recent_changes;
     const foreign = { version: 3, stores: { shopping: [[[1], "milk"]] } };
     for (const [content, code] of [
       [newer, "newer-schema"],
@@ -61,83 +63,12 @@ describe("the store in a browser", () => {
   test("a corrupt row refuses the start and an owner's read, and is named", async () => {
     const opened = await withStore(suite, browserStore());
     assert.equal((await open(opened)).code, undefined);
-    const key = await opened.evaluate(async (name) => {
-      let changed;
-      await window.stores.change(name, ["protocol_evidence"], async (store, { answered, bytes, text }) => {
-        const [first] = await answered(store("protocol_evidence").getAllKeys());
-        const row = JSON.parse(text(await answered(store("protocol_evidence").get(first))));
-        row.canonical_evidence = row.canonical_evidence.replace(/"signature":"./, '"signature":"_');
-        store("protocol_evidence").put(bytes(JSON.stringify(row)), first);
-        changed = first;
-      });
-      return changed;
-    }, STORE);
-    await assert.rejects(texts(opened), /protocol_evidence/);
+    const key = await opened.evaluate((name) => window.stores.spoilVote(name, 1), STORE);
+    await assert.rejects(texts(opened), /certified_records/);
     await close(opened);
     const refused = await open(opened);
     assert.equal(refused.code, "corrupt");
-    assert.ok(refused.message.includes(key.join("/")), refused.message);
-    assert.ok(refused.message.includes("protocol_evidence"), refused.message);
-  });
-
-  test("the platform verifies signatures where it can, and its word is not needed", async () => {
-    const platforms = {
-      "it verifies": () => undefined,
-      "it refuses everything": () => {
-        SubtleCrypto.prototype.verify = () => Promise.resolve(false);
-      },
-      "it knows no Ed25519": () => {
-        const { importKey } = SubtleCrypto.prototype;
-        SubtleCrypto.prototype.importKey = async function (...call) {
-          if (call.includes("Ed25519")) throw new DOMException("no", "NotSupportedError");
-          return importKey.apply(this, call);
-        };
-      },
-      // Without Web Crypto the seed could not be decrypted, so only the function is missing.
-      "it cannot verify at all": () => {
-        delete SubtleCrypto.prototype.verify;
-      },
-    };
-    const count = () => {
-      window.vouched = [];
-      const { verify } = SubtleCrypto.prototype;
-      if (!verify) return;
-      SubtleCrypto.prototype.verify = async function (...call) {
-        const holds = await verify.apply(this, call);
-        window.vouched.push(holds);
-        return holds;
-      };
-    };
-    for (const [platform, prepare] of Object.entries(platforms)) {
-      const opened = await withStore(suite, browserStore(), prepare);
-      await opened.evaluate(count);
-      assert.equal((await open(opened)).code, undefined, platform);
-      const vouched = await opened.evaluate(() => window.vouched);
-      if (platform === "it verifies") assert.ok(vouched.length >= 8 && vouched.every(Boolean), vouched.join());
-      else assert.ok(!vouched.some(Boolean), platform);
-      await close(opened);
-      // Corrupt a signature of the last record, which is checked in a look-ahead batch.
-      const head = await opened.evaluate(async (name) => {
-        let voted;
-        await window.stores.change(
-          name,
-          ["protocol_evidence", "conversation_state"],
-          async (store, { answered, bytes, text }) => {
-            const [state] = await answered(store("conversation_state").getAll());
-            const { head_record_hash } = JSON.parse(text(state));
-            const keys = await answered(store("protocol_evidence").getAllKeys());
-            voted = keys.find((parts) => parts.includes(head_record_hash));
-            const row = JSON.parse(text(await answered(store("protocol_evidence").get(voted))));
-            row.canonical_evidence = row.canonical_evidence.replace(/"signature":"./, '"signature":"_');
-            store("protocol_evidence").put(bytes(JSON.stringify(row)), voted);
-          },
-        );
-        return voted;
-      }, STORE);
-      const refused = await open(opened);
-      assert.equal(refused.code, "corrupt", platform);
-      assert.ok(refused.message.includes(head.join("/")), refused.message);
-    }
+    assert.ok(refused.message.includes(`${key} of certified_records`), refused.message);
   });
 
   test("a long verification lets the page go on between its slices, and can be given up", async () => {
@@ -205,7 +136,7 @@ describe("the store in a browser", () => {
         }),
       "the tables are another store's": (names) =>
         window.stores.change(names.store, ["schema_meta"], (store, { bytes }) => {
-          const row = { singleton: 1, version: 4, baseline: 4, store_id: "another", migrated_from: null };
+          const row = { singleton: 1, version: 5, baseline: 5, store_id: "another", migrated_from: null };
           store("schema_meta").put(bytes(JSON.stringify(row)), [1]);
         }),
       "all but the version is emptied": (names) =>

@@ -13,7 +13,7 @@ function faultyDisk() {
   const { put } = IDBObjectStore.prototype;
   IDBObjectStore.prototype.put = function (...row) {
     disk.puts += 1;
-    if (disk.puts === disk.failAt) {
+    if (disk.puts === disk.failAt || this.name === disk.failAt) {
       disk.failure = this.name;
       throw new DOMException("the disk is full", "QuotaExceededError");
     }
@@ -94,7 +94,8 @@ describe("the store of an open endpoint", () => {
     } = await pair();
     const stores = new Set();
     let recorded = 0;
-    for (const failAt of [1, 5, 7, 11, 16]) {
+    // A commit writes two rows, and a post takes at least three commits.
+    for (const failAt of [1, 2, 3, 6, "certified_records"]) {
       const before = await texts(opened, `agent:${other}`);
       const seen = await opened.evaluate(
         async ([at, to]) => {
@@ -158,6 +159,29 @@ describe("the store of an open endpoint", () => {
       await window.sending;
     });
     assert.deepEqual(await texts(opened, `agent:${other}`), ["begin", "slowly"]);
+  });
+
+  // CONV-N05
+  test("an endpoint whose store another writer has committed to ends, and stores nothing more", async () => {
+    const {
+      pages: [opened],
+      author,
+      other,
+    } = await pair();
+    const ended = await opened.evaluate(
+      async ([name, to]) => {
+        await window.stores.change(name, ["recent_changes"], (store, { bytes }) => {
+          store("recent_changes").put(bytes("1000000"), ["commits"]);
+        });
+        await window.endpoint.send(`agent:${to}`, "never").catch(() => undefined);
+        return window.ended;
+      },
+      [author, other],
+    );
+    assert.deepEqual(ended, ["StoreError", "closed", true]);
+    await open(opened, author);
+    assert.deepEqual(await opened.evaluate(() => window.endpoint.state.posts), []);
+    assert.deepEqual(await texts(opened, `agent:${other}`), ["begin"]);
   });
 
   // CONV-N05

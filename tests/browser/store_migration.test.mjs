@@ -65,14 +65,14 @@ describe("a store's migration in a browser", () => {
 
     assert.equal(await restore(opened), "store-rolled-back");
     const backup = await dump(opened, `${STORE} backup`);
-    assert.deepEqual(Object.values(backup.stores).flat(), [[["backup"], "superseded by layout 5"]]);
+    assert.deepEqual(Object.values(backup.stores).flat(), [[["backup"], "superseded by layout 6"]]);
     // Restore the old rows manually.
     await opened.evaluate(
       async ([name, rows]) => {
-        await window.stores.change(name, Object.keys(rows.stores), (store, { bytes }) => {
+        await window.stores.change(name, Object.keys(rows.stores), (store, { stored }) => {
           for (const [of, content] of Object.entries(rows.stores)) {
             store(of).clear();
-            for (const [key, value] of content) store(of).put(bytes(value), key);
+            for (const [key, value] of content) store(of).put(stored(of, value), key);
           }
         });
       },
@@ -85,18 +85,30 @@ describe("a store's migration in a browser", () => {
   });
 
   // CONV-G14
+  test("a migration includes the changes that had not reached their tables", async () => {
+    const before = browserStore();
+    const lines = ["post_intents", "transport_cursors"].flatMap((table) =>
+      before.stores[table].splice(0).map(([key, row]) => `${JSON.stringify([table, ...key])}\t${row}\n`),
+    );
+    before.stores.recent_changes[0] = [["changes"], lines.join("")];
+    const opened = await inNextRelease(before);
+    assert.equal((await open(opened)).code, undefined);
+    await close(opened);
+    const { stores } = await dump(opened);
+    assert.deepEqual([stores.post_intents.length, stores.transport_cursors], [1, []]);
+  });
+
+  // CONV-G14
   test("a migrated store that does not verify is put back row for row", async () => {
     const before = browserStore();
-    const evidence = before.stores.protocol_evidence[3];
-    evidence[1] = evidence[1].replace(/"evidence_key":"agt_./, (text) => `${text.slice(0, -1)}0`);
-    evidence[0][3] = JSON.parse(evidence[1]).evidence_key;
+    before.stores.certified_records[3][1] = before.stores.certified_records[2][1];
     const opened = await inNextRelease(before);
     const { stores } = await dump(opened);
     const refused = await open(opened);
     assert.equal(refused.code, "migration-failed");
     assert.match(refused.message, /Endpoint\.restore/);
     assert.equal(refused.cause.code, "corrupt");
-    assert.match(refused.cause.message, /protocol_evidence/);
+    assert.match(refused.cause.message, /certified_records/);
     assert.equal((await open(opened)).code, "migration-failed");
     assert.equal(await restore(opened), "restored");
     assert.deepEqual((await dump(opened)).stores, stores);

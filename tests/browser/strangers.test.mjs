@@ -83,8 +83,11 @@ describe("private conversations", () => {
     const lookups = countLookups(page);
     await page.evaluate(storesInPage);
     const counts = async () => {
-      const { stores } = await page.evaluate(() => window.stores.dump("forged"));
-      return [Object.values(stores).flat().length, await commitsOf(page, "forged")];
+      const rows = await page.evaluate(async () => {
+        const tables = Object.keys((await window.stores.dump("forged")).stores);
+        return (await Promise.all(tables.map((table) => window.stores.rows("forged", table)))).flat();
+      });
+      return [rows.length, await commitsOf(page, "forged")];
     };
     const costOf = async (work) => {
       const before = await counts();

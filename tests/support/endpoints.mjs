@@ -4,6 +4,7 @@
 /** @import { Address, EndpointEvent, EndpointOptions } from "/client/index.js" */
 /** @import { RecordedAgent } from "./globals.js" */
 import { watch } from "./browser.mjs";
+import { storesInPage } from "./stores.mjs";
 import { SOON_MS, until } from "./until.mjs";
 
 /**
@@ -178,24 +179,10 @@ export class EndpointPage {
    * Counts the agent's own posts in its store. The store must not be open.
    * @param {string} name @returns {Promise<number>}
    */
-  recorded(name) {
-    return this.page.evaluate(
-      (of) =>
-        new Promise((resolve, reject) => {
-          const opening = indexedDB.open(of);
-          opening.onerror = () => reject(opening.error);
-          opening.onsuccess = () => {
-            const database = opening.result;
-            const counting = database.transaction("post_intents").objectStore("post_intents").count();
-            counting.onerror = () => reject(counting.error);
-            counting.onsuccess = () => {
-              database.close();
-              resolve(counting.result);
-            };
-          };
-        }),
-      name,
-    );
+  async recorded(name) {
+    await this.page.evaluate(storesInPage);
+    const sequences = await this.page.evaluate((of) => window.stores.rows(of, "sequences"), name);
+    return sequences.map((row) => JSON.parse(row)).find((row) => row.name === "intent")?.next ?? 0;
   }
 
   /**

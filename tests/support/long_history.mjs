@@ -2,18 +2,19 @@
 
 /** @import { Page } from "playwright-core" */
 
-/** @typedef {[table: string, key: IDBValidKey, value: object]} Row */
-/** @typedef {Record<"evidence_kind" | "evidence_key" | "subject_id" | "canonical_evidence", string>} Evidence */
+/** @typedef {{ payload: string, signatures: { protected: string }[] }} SignedMessage */
 
 /**
  * Runs in a page. Appends `posts` posts to the store `reader`, as copies of its last post with new ids and real signatures.
  *
  * Both stores must be closed. `reader` must hold one conversation, with the agent of `writer`, who sent the last of at least two
  * posts. The writer's store is not changed, so that agent must not be opened again.
- * @param {{ reader: string, writer: string, posts: number }} options
+ * `last` is the exported line of that post.
+ * @param {{ reader: string, writer: string, posts: number, last: string }} options
  */
-async function lengthenHistory({ reader, writer, posts }) {
+async function lengthenHistory({ reader, writer, posts, last }) {
   const POSTS_A_TRANSACTION = 200;
+  const [TOKEN_AT, POST_ID_AT, SIGNATURES_FROM_END] = [65, 111, [260, 195, 129, 64]];
   const { hostOf } = await import("/client/host/select.js");
   /** @param {string} text */
   const utf8 = (text) => new TextEncoder().encode(text);
@@ -25,8 +26,9 @@ async function lengthenHistory({ reader, writer, posts }) {
   const decode = (text) => Uint8Array.fromBase64(text, { alphabet: "base64url" });
   /** @param {unknown} value */
   const json = (value) => utf8(JSON.stringify(value));
-  /** @param {string} prefix */
-  const randomId = (prefix) => prefix + encode(crypto.getRandomValues(new Uint8Array(32)));
+  const random = () => crypto.getRandomValues(new Uint8Array(32));
+  /** @param {string} id */
+  const bytesOf = (id) => decode(id.slice(4));
   /** @param {string} artifact @param {...Uint8Array} parts */
   const digest = async (artifact, ...parts) =>
     new Uint8Array(
@@ -60,109 +62,55 @@ async function lengthenHistory({ reader, writer, posts }) {
     );
   }
 
-  // The last post's rows are the templates. Spreading keeps the order of members, so the JSON stays canonical.
+  // The last post is the template. Spreading keeps the order of members, so the JSON stays canonical.
   const [store] = databases;
   const state = await read(store, "conversation_state", IDBKeyRange.lowerBound([]));
+  const deliveries = await read(store, "sequences", ["delivery"]);
   const id = state.conversation_id;
-  const [staged, delivery, obligation] = await Promise.all(
-    ["staged_records", "pending_deliveries", "dissemination_obligations"].map((table) =>
-      read(store, table, [id, state.head_record_hash]),
-    ),
+  const { actionCertifiedRecord: template, durabilityCertificate } = JSON.parse(last);
+  const lastRow = await done(
+    store.transaction("certified_records").objectStore("certified_records").get([id, state.head_ordinal]),
   );
-  const [deliveries, obligations] = await Promise.all(
-    ["delivery", "obligation"].map((name) => read(store, "sequences", [name])),
-  );
-  const lastCore = JSON.parse(staged.canonical_record_core);
-  const evidence = (await done(store.transaction("protocol_evidence").objectStore("protocol_evidence").getAll()))
-    .map(parse)
-    .filter((row) => [staged.action_hash, staged.record_hash].includes(row.subject_id));
 
-  /** @param {Evidence} row @param {string} subject @returns {Promise<Row>} */
-  async function signAgain(row, subject) {
-    const {
-      payload,
-      signatures: [header],
-    } = JSON.parse(row.canonical_evidence);
+  /** Signs a member's statement again, about `subject`. @param {SignedMessage} message @param {string} subject */
+  async function signAgain({ payload, signatures: [header] }, subject) {
     const claims = parse(decode(payload));
-    const body = utf8(JSON.stringify(parse(decode(claims.body))).replace(row.subject_id, subject));
-    const messageId = `msg_${encode((await digest("evidence-message-id", decode(row.evidence_key.slice(4)), body)).slice(0, 16))}`;
-    const signed = encode(json({ ...claims, body: encode(body), messageId }));
-    const signature = encode(
-      new Uint8Array(
-        await crypto.subtle.sign("Ed25519", keys.get(row.evidence_key), utf8(`${header.protected}.${signed}`)),
-      ),
-    );
-    const canonical_evidence = JSON.stringify({ payload: signed, signatures: [{ ...header, signature }] });
-    return [
-      "protocol_evidence",
-      [id, row.evidence_kind, subject, row.evidence_key],
-      { ...row, subject_id: subject, canonical_evidence },
-    ];
+    const field = subject.startsWith("ach_") ? "actionHash" : "recordHash";
+    const body = json({ ...parse(decode(claims.body)), [field]: subject });
+    const messageId = `msg_${encode((await digest("evidence-message-id", bytesOf(claims.senderAgentId), body)).slice(0, 16))}`;
+    const signed = utf8(`${header.protected}.${encode(json({ ...claims, body: encode(body), messageId }))}`);
+    return new Uint8Array(await crypto.subtle.sign("Ed25519", keys.get(claims.senderAgentId), signed));
   }
 
-  /** @returns {Promise<Row[]>} */
-  async function nextPost() {
-    const [postId, previous] = [randomId("pst_"), state.head_record_hash];
-    const postIntent = { ...lastCore.action.postIntent, postId };
-    const action = {
-      ...lastCore.action,
-      postIntent,
-      postIntentHash: await hash("pit_", "post-intent", postIntent),
-      previousRecordHash: previous,
-    };
-    const core = { ...lastCore, action, actionHash: await hash("ach_", "action", action) };
-    const record_hash = await hash("rch_", "record", core);
-    Object.assign(state, { head_record_hash: record_hash, head_ordinal: state.head_ordinal + 1 });
-    const place = { conversation_id: id, previous_record_hash: previous, action_hash: core.actionHash };
-    return [
-      [
-        "certified_records",
-        [id, state.head_ordinal],
-        { conversation_id: id, ordinal: state.head_ordinal, record_hash },
-      ],
-      [
-        "staged_records",
-        [id, record_hash],
-        { ...staged, ...place, record_hash, post_id: postId, canonical_record_core: JSON.stringify(core) },
-      ],
-      [
-        "proposal_locks",
-        [id, previous],
-        { ...place, predecessor_key: previous, canonical_action_core: JSON.stringify(action) },
-      ],
-      [
-        "dissemination_obligations",
-        [id, record_hash],
-        { ...obligation, record_hash, obligation_sequence: obligations.next++ },
-      ],
-      [
-        "pending_deliveries",
-        [id, record_hash],
-        {
-          ...delivery,
-          record_hash,
-          delivery_sequence: deliveries.next++,
-          delivery_token: randomId("dlv_"),
-          acknowledged: true,
-          canonical_message: delivery.canonical_message.replace(staged.post_id, postId),
-        },
-      ],
-      ...(await Promise.all(
-        evidence.map((row) => signAgain(row, row.subject_id === staged.action_hash ? core.actionHash : record_hash)),
-      )),
-    ];
+  /** Returns the next row: the last one with new ids and signatures. `store/rows/certified.rs` has its layout. */
+  async function nextRow() {
+    const [postId, previousRecordHash] = [random(), state.head_record_hash];
+    const postIntent = { ...template.recordCore.action.postIntent, postId: `pst_${encode(postId)}` };
+    const postIntentHash = await hash("pit_", "post-intent", postIntent);
+    const action = { ...template.recordCore.action, postIntent, postIntentHash, previousRecordHash };
+    const actionHash = await hash("ach_", "action", action);
+    const recordHash = await hash("rch_", "record", { ...template.recordCore, action, actionHash });
+    Object.assign(state, { head_record_hash: recordHash, head_ordinal: state.head_ordinal + 1 });
+    const row = lastRow.slice();
+    row.set(bytesOf(recordHash));
+    row.set(random(), TOKEN_AT);
+    new DataView(row.buffer).setBigUint64(TOKEN_AT + 32, BigInt(deliveries.next++));
+    row.set([...postId, ...bytesOf(previousRecordHash)], POST_ID_AT);
+    const signatures = await Promise.all([
+      ...template.actionCertificate.signatures.map((/** @type {SignedMessage} */ one) => signAgain(one, actionHash)),
+      ...durabilityCertificate.votes.map((/** @type {SignedMessage} */ one) => signAgain(one, recordHash)),
+    ]);
+    for (const [index, signature] of signatures.entries()) row.set(signature, row.length - SIGNATURES_FROM_END[index]);
+    return row;
   }
 
   for (let left = posts; left > 0; left -= POSTS_A_TRANSACTION) {
-    /** @type {Row[]} */
-    const rows = [
-      ["conversation_state", [id], state],
-      ["sequences", ["delivery"], deliveries],
-      ["sequences", ["obligation"], obligations],
-    ];
-    for (let post = 0; post < Math.min(left, POSTS_A_TRANSACTION); post += 1) rows.push(...(await nextPost()));
+    const rows = new Map();
+    while (rows.size < Math.min(left, POSTS_A_TRANSACTION)) rows.set(state.head_ordinal + 1, await nextRow());
     const transaction = store.transaction(store.objectStoreNames, "readwrite");
-    for (const [table, key, row] of rows) transaction.objectStore(table).put(json(row), key);
+    for (const [ordinal, row] of rows) transaction.objectStore("certified_records").put(row, [id, ordinal]);
+    transaction.objectStore("conversation_state").put(json(state), [id]);
+    transaction.objectStore("sequences").put(json(deliveries), ["delivery"]);
     await new Promise((resolve, reject) => {
       transaction.oncomplete = resolve;
       transaction.onabort = () => reject(transaction.error);
@@ -177,7 +125,7 @@ async function lengthenHistory({ reader, writer, posts }) {
  */
 export async function writeLongHistory(page, reader, posts) {
   const writer = `${reader}-writer`;
-  await page.evaluate(
+  const last = await page.evaluate(
     async (names) => {
       const { Endpoint } = await import("/client/index.js");
       const endpoints = await Promise.all(
@@ -188,9 +136,11 @@ export async function writeLongHistory(page, reader, posts) {
         await endpoints[1].send(`agent:${names[0]}`, text);
         await (await messages.next()).value?.acknowledge();
       }
+      const exported = await (await endpoints[0].export(`agent:${names[1]}`, { ending: false })).text();
       for (const endpoint of endpoints) await endpoint.close();
+      return String(exported.split("\n").findLast((line) => line.startsWith('{"actionCertifiedRecord"')));
     },
     [reader, writer],
   );
-  await page.evaluate(lengthenHistory, { reader, writer, posts: posts - 2 });
+  await page.evaluate(lengthenHistory, { reader, writer, posts: posts - 2, last });
 }

@@ -2,14 +2,17 @@
 
 import fs from "node:fs";
 
-/** @typedef {{ version: number, stores: Record<string, [key: (string | number)[], json: string][]> }} Content A whole database. */
+/**
+ * @typedef {{ version: number, stores: Record<string, [key: (string | number)[], text: string][]> }} Content
+ * A whole database. The text of a certified record is its base64url.
+ */
 
 /**
  * Alice's store: four certified posts with bob, and one post that was still on its way. Its seed is not encrypted.
  * @returns {Content}
  */
 export const recordedStore = () =>
-  JSON.parse(fs.readFileSync(new URL("../fixtures/store_v4.json", import.meta.url), "utf8"));
+  JSON.parse(fs.readFileSync(new URL("../fixtures/store_v5.json", import.meta.url), "utf8"));
 
 /** Runs in every page of a context before its own scripts: `window.stores`. */
 export function storesInPage() {
@@ -29,6 +32,12 @@ export function storesInPage() {
   const bytes = (text) => new TextEncoder().encode(text);
   /** @param {Uint8Array} value */
   const text = (value) => new TextDecoder().decode(value);
+  /** @param {string} table @param {string} value */
+  const stored = (table, value) =>
+    table === "certified_records" ? Uint8Array.fromBase64(value, { alphabet: "base64url" }) : bytes(value);
+  /** @param {string} table @param {Uint8Array} value */
+  const shown = (table, value) =>
+    table === "certified_records" ? value.toBase64({ alphabet: "base64url", omitPadding: true }) : text(value);
   const helpers = {
     /**
      * Opens a database, calling `upgrade` if its version is raised.
@@ -49,7 +58,7 @@ export function storesInPage() {
       });
       const transaction = database.transaction(Object.keys(stores), "readwrite");
       for (const [store, rows] of Object.entries(stores)) {
-        for (const [key, value] of rows) transaction.objectStore(store).put(bytes(value), key);
+        for (const [key, value] of rows) transaction.objectStore(store).put(stored(store, value), key);
       }
       await ended(transaction);
       database.close();
@@ -66,11 +75,48 @@ export function storesInPage() {
       for (const store of database.objectStoreNames) {
         const of = database.transaction(store).objectStore(store);
         const [keys, values] = await Promise.all([answered(of.getAllKeys()), answered(of.getAll())]);
-        stores[store] = keys.map((key, at) => [/** @type {(string | number)[]} */ (key), text(values[at])]);
+        stores[store] = keys.map((key, at) => [/** @type {(string | number)[]} */ (key), shown(store, values[at])]);
       }
       const { version } = database;
       database.close();
       return { version, stores };
+    },
+    /**
+     * Returns the texts in one table of an agent's store, with the recent changes that have not reached the table yet.
+     * @param {string} name @param {string} table @returns {Promise<string[]>}
+     */
+    async rows(name, table) {
+      const database = await this.open(name);
+      const transaction = database.transaction([table, "recent_changes"]);
+      const [keys, values, changes] = await Promise.all([
+        answered(transaction.objectStore(table).getAllKeys()),
+        answered(transaction.objectStore(table).getAll()),
+        answered(transaction.objectStore("recent_changes").get(["changes"])),
+      ]);
+      database.close();
+      const rows = new Map(keys.map((key, at) => [JSON.stringify([table, key].flat()), shown(table, values[at])]));
+      for (const [place, row] of text(changes)
+        .split("\n")
+        .map((line) => line.split("\t"))) {
+        if (place.startsWith(`["${table}",`)) rows.set(place, row);
+      }
+      return [...rows.values()].filter((row) => row !== undefined);
+    },
+    /**
+     * Changes one bit of a certified record's last vote, or changes it back. Returns the row's key as errors name it.
+     * @param {string} name @param {number} ordinal
+     */
+    async spoilVote(name, ordinal) {
+      const database = await this.open(name);
+      const transaction = database.transaction("certified_records", "readwrite");
+      const records = transaction.objectStore("certified_records");
+      const key = /** @type {IDBValidKey[]} */ ((await answered(records.getAllKeys()))[ordinal]);
+      const row = await answered(records.get(key));
+      row[row.length - 64] ^= 1;
+      records.put(row, key);
+      await ended(transaction);
+      database.close();
+      return key.join("/");
     },
     /**
      * Changes a database's rows in one transaction.
@@ -80,7 +126,7 @@ export function storesInPage() {
     async change(name, stores, change) {
       const database = await this.open(name);
       const transaction = database.transaction(stores, "readwrite");
-      await change((store) => transaction.objectStore(store), { answered, bytes, text });
+      await change((store) => transaction.objectStore(store), { answered, bytes, text, stored });
       await ended(transaction);
       database.close();
     },

@@ -4,7 +4,7 @@
 //! | - | - |
 //! | `exports` | the functions that JavaScript calls; `ts/` builds the public API on them |
 //! | `verifier` | verifies an exported history without an endpoint |
-//! | `evidence_checker` | verifies stored signatures and votes, on any thread |
+//! | `record_checker` | verifies stored records, on any thread |
 //! | `endpoint` | the loop between the engine, the store and the deployment |
 //! | `store` | one IndexedDB database per agent |
 //! | `transport` | typed calls, the feed, publishing |
@@ -17,22 +17,22 @@
 mod codes;
 mod endpoint;
 mod events;
-mod evidence_checker;
 mod exports;
 mod failure;
 mod observer;
 mod platform;
 #[cfg(test)]
 mod public_types_tests;
+mod record_checker;
 mod store;
 mod transport;
 mod verifier;
 
 pub use endpoint::{Handle, OpenOptions};
-pub use evidence_checker::EvidenceChecker;
 pub use exports::{inspect, open, restore};
 pub use failure::Failure;
 pub use observer::Observer;
+pub use record_checker::RecordChecker;
 #[cfg(feature = "store-suite")]
 pub use store::suite::{act_as_next_release, run_store_suite_case, store_suite_cases};
 pub use transport::Transport;

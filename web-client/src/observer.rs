@@ -45,9 +45,13 @@ extern "C" {
     #[wasm_bindgen(method, js_name = nextTask)]
     pub(crate) async fn next_task(this: &Observer);
 
-    /// Verifies an `EvidenceBatch`. Resolves to `true` if it is valid.
-    #[wasm_bindgen(method, js_name = checkEvidence)]
-    pub(crate) fn check_evidence(this: &Observer, batch: &[u8]) -> Promise;
+    /// Starts threads that verify stored records. Resolves to `true` when one is ready, or to `false` if none will be.
+    #[wasm_bindgen(method, js_name = startCheckers)]
+    pub(crate) async fn start_checkers(this: &Observer) -> JsValue;
+
+    /// Gives a `RecordBatch` to such a thread. Resolves to `true` if the thread has found it valid.
+    #[wasm_bindgen(method, js_name = checkRecords)]
+    pub(crate) fn check_records(this: &Observer, batch: &[u8]) -> Promise;
 
     /// Reports the end of the endpoint, with the failure that ended it if there was one. Called once.
     #[wasm_bindgen(method)]

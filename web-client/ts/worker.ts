@@ -8,7 +8,7 @@ import { toCore } from "./core_errors.js";
 import { browser } from "./host/browser.js";
 import { requireKeyStorage } from "./host/keys/seed_vault.js";
 import { tabOptions } from "./owner/local_endpoint.js";
-import { CHECKER_NAME, serveChecks, startCheckers } from "./owner/stored_evidence/workers.js";
+import { CHECKER_NAME, serveChecks, startCheckers } from "./owner/stored_records/workers.js";
 import { hold, onReleased, workerLockName } from "./tabs/lock.js";
 import { TabClient } from "./tabs/tab_client.js";
 import type { TokenAnswer, WorkerRequest, WorkerMessage } from "./tabs/worker_host.js";

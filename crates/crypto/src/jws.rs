@@ -131,12 +131,12 @@ impl EncodedJws {
     }
 
     /// Whether the header names `key`.
-    pub(crate) fn names(&self, key: &PublicKey) -> bool {
+    fn names(&self, key: &PublicKey) -> bool {
         self.key_id == key.thumbprint_uri()
     }
 
     /// Returns the JWS signing input.
-    pub(crate) fn signed_text(&self) -> String {
+    fn signed_text(&self) -> String {
         format!("{}.{}", self.protected, self.payload)
     }
 

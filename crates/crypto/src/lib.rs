@@ -62,7 +62,6 @@ pub use randomness::Randomness;
 pub use registry_keys::{RegistryKeys, TrustedKeys};
 pub use signed_message::{
     EncodedSignedMessage, SignedMessage, SignedMessageSigningError, SignedMessageVerificationError,
-    UnverifiedSignature,
 };
 pub use wire_version::{HISTORY_WIRE_VERSIONS, LIVE_WIRE_VERSIONS, WIRE_VERSION, WireVersion, WireVersions};
 

@@ -42,4 +42,5 @@ targets![
     push_requests,
     read_requests,
     short_form,
+    stored_rows,
 ];

@@ -144,7 +144,9 @@ impl Driver {
                 };
                 self.check_deployment(&message).await?;
                 if self.on_message(message)?.is_break() {
-                    return self.commit().await;
+                    self.commit().await?;
+                    self.store.flush().await;
+                    return Ok(());
                 }
                 if now_ms().abs_diff(started_ms) >= SLICE_MS {
                     break;

@@ -7,6 +7,7 @@ use conclave_conversation::address::Destination;
 use conclave_conversation::engine::history::{
     HistoryError, HistoryPage, HistoryPlace, HistoryPlan, HistorySnapshot, HistoryStart,
 };
+use conclave_conversation::store::{Read, Snapshot};
 use conclave_conversation::values::{ClosedValue, RecordHash};
 use conclave_crypto::AgentName;
 use serde::Deserialize;
@@ -59,13 +60,22 @@ impl Handle {
                 Failure::history(HistoryCode::NotFound, error)
             }
         })?;
-        let rows = self.store.read(plan.reads().to_vec()).await;
-        let rows = rows.map_err(|cause| {
-            Failure::history(HistoryCode::PersistenceFailed, &cause).because(cause.into())
-        })?;
+        lines(&self.read_page(plan).await?)
+    }
+}
+
+impl Handle {
+    /// Reads and verifies the rows of a page.
+    pub(super) async fn read_page(&self, plan: HistoryPlan) -> Result<HistoryPage, Failure> {
+        let rows = self.read_rows(plan.reads().to_vec()).await?;
         let page = self.with_driver(move |driver| driver.engine.read_history(plan, &rows));
-        let page = page.await?;
-        lines(&page.map_err(|error| Failure::history(HistoryCode::Corrupt, error))?)
+        page.await?
+            .map_err(|error| Failure::history(HistoryCode::Corrupt, error))
+    }
+
+    pub(super) async fn read_rows(&self, reads: Vec<Read>) -> Result<Snapshot, Failure> {
+        let rows = self.store.read(reads).await;
+        rows.map_err(|cause| Failure::history(HistoryCode::PersistenceFailed, &cause).because(cause.into()))
     }
 }
 

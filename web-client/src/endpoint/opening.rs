@@ -25,7 +25,7 @@ use super::requests::JsPolicy;
 use super::seed_vault::SeedVault;
 use super::settled::Traffic;
 use super::timers::Timers;
-use super::verification::Unverified;
+use super::verification::{Unverified, verify_store};
 use crate::codes::OpenCode;
 use crate::failure::Failure;
 use crate::observer::{Observer, Phase};
@@ -101,11 +101,12 @@ pub(crate) async fn open(
     let prover = Prover::start(&transport, &identity.card, &identity.key);
     let mut local = Local::new(identity.card.clone(), identity.key, registry.keys().clone());
     local.policy = options.policy().parse();
-    let (engine, step) = Unverified::read(&store, &local, &observer)
-        .await?
-        .verify(local, &observer)
+    let (engine, step) = verify_store(&store, local, &observer)
         .await
-        .map_err(|error| engine_failure(&error, store.unverified_since()))?;
+        .map_err(|error| match error {
+            Unverified::Unreadable(failure) => failure.into(),
+            Unverified::Refused(error) => engine_failure(&error, store.unverified_since()),
+        })?;
     let (progress, unfinished_posts) = ProgressTracker::open(identity.card.agent_id(), &engine);
 
     let attendance = store.local(ATTENDANCE).await?.unwrap_or_default();

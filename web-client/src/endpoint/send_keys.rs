@@ -2,9 +2,12 @@
 
 use conclave_conversation::address::Destination;
 use conclave_conversation::engine::SendKey;
+use conclave_conversation::engine::history::HistoryStart;
 use conclave_conversation::store::rows::PostIntentRow;
 use conclave_conversation::store::{Read, Row as _};
-use conclave_conversation::values::{ClosedValue as _, PostIntent};
+use conclave_conversation::values::{
+    CatchUpItem, ClosedValue as _, Content, ConversationId, PostId, PostIntent,
+};
 use serde_json::json;
 use wasm_bindgen::prelude::*;
 
@@ -22,32 +25,65 @@ impl Handle {
             Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
         let (address, key) = (destination.canonical(), parse_key(key)?);
         let found = self.with_driver(move |driver| {
-            let id = driver.locate(&address)?.conversation_id();
-            driver.engine.post_with_key(id, &key)
+            let id = *driver.locate(&address)?.conversation_id();
+            Some((id, driver.engine.post_with_key(&id, &key)?))
         });
-        let Some(post_id) = found.await? else {
+        let Some((conversation_id, post_id)) = found.await? else {
             return Ok(JsValue::UNDEFINED);
         };
-        let row_key = PostIntentRow::key_of(self.card.agent_id(), post_id);
+        // In this order, because the post may be certified in between.
+        let (content, is_certified) = match self.unfinished_content(post_id).await? {
+            Some(content) => (Some(content), false),
+            None => (self.certified_content(conversation_id, post_id).await?, true),
+        };
+        // The post is in neither place if its commit has just failed.
+        let found = |content| {
+            to_js(&json!({
+                "postId": post_id.to_string(),
+                "content": content,
+                "isCertified": is_certified,
+            }))
+        };
+        Ok(content.map_or(JsValue::UNDEFINED, found))
+    }
+}
+
+impl Handle {
+    async fn unfinished_content(&self, post_id: PostId) -> Result<Option<Content>, Failure> {
+        let key = PostIntentRow::key_of(self.card.agent_id(), post_id);
         let rows = self
-            .store
-            .read(vec![Read::Row(PostIntentRow::TABLE, row_key.clone())])
-            .await;
-        let rows = rows.map_err(|cause| {
-            Failure::history(HistoryCode::PersistenceFailed, &cause).because(cause.into())
-        })?;
-        let row = rows.row::<PostIntentRow>(&row_key);
-        // The row is missing if its commit has just failed.
+            .read_rows(vec![Read::Row(PostIntentRow::TABLE, key.clone())])
+            .await?;
+        let row = rows.row::<PostIntentRow>(&key);
         let Some(row) = row.map_err(|error| Failure::history(HistoryCode::Corrupt, error))? else {
-            return Ok(JsValue::UNDEFINED);
+            return Ok(None);
         };
         let intent = PostIntent::decode(row.canonical_intent.as_bytes())
             .map_err(|error| Failure::history(HistoryCode::Corrupt, error))?;
-        Ok(to_js(&json!({
-            "postId": post_id.to_string(),
-            "content": intent.content,
-            "isCertified": row.completed_record_hash.is_some(),
-        })))
+        Ok(Some(intent.content))
+    }
+
+    async fn certified_content(
+        &self,
+        id: ConversationId,
+        post_id: PostId,
+    ) -> Result<Option<Content>, Failure> {
+        let start = HistoryStart::Post(post_id, Some(self.card.agent_id()));
+        let plan = self.with_driver(move |driver| driver.engine.plan_history(&id, None, start, 1));
+        let Ok(plan) = plan.await? else {
+            return Ok(None);
+        };
+        Ok(match self.read_page(plan).await?.items.first() {
+            Some(CatchUpItem::CertifiedRecord(record)) => Some(
+                record
+                    .action_certified_record
+                    .record_core
+                    .post_intent()
+                    .content
+                    .clone(),
+            ),
+            _ => None,
+        })
     }
 }
 

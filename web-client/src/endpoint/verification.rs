@@ -1,11 +1,16 @@
-//! Reads and verifies a store before its endpoint starts, in short time slices (decision 0019).
+//! Reads and verifies a store before its endpoint starts, in short time slices (decision 0019). Start at `verify_store`.
 //!
-//! Signatures and votes take most of the time. `ts/owner/stored_evidence` verifies them, on other threads where it can, while this
-//! code reads more rows and verifies the chain.
+//! The certified records are read a page at a time, and each page is dropped when it is verified. For a long history, other
+//! threads verify the records where the platform has them (`ts/owner/stored_records`), and this code checks only their chain.
 
-use conclave_conversation::engine::{Context, Engine, EvidenceBatch, Local, OpenError, Startup, Step};
-use conclave_conversation::store::Snapshot;
-use js_sys::Promise;
+use std::collections::VecDeque;
+
+use conclave_conversation::engine::{
+    Context, Engine, Local, OpenError, RecordBatch, RecordChecker, Startup, Step,
+};
+use conclave_conversation::store::Key;
+use conclave_crypto::WireVersions;
+use futures_util::future::join;
 use wasm_bindgen_futures::JsFuture;
 
 use crate::observer::{Observer, Phase};
@@ -15,75 +20,115 @@ use crate::store::{HostStore, StoreFailure};
 /// How long verification runs before it yields to the page. A frame is 16 ms.
 const SLICE_MS: u64 = 6;
 
-/// A batch of evidence that is being verified.
-struct Delegated {
-    rows: usize,
-    is_valid: Promise,
+/// A history of fewer bytes is verified before other threads would be ready. These are about 470 short posts of two members.
+const BYTES_BEFORE_THREADS: u64 = 256 * 1024;
+
+/// The most batches that wait for another thread's verdict: six for each of eight threads.
+const DELEGATED_MAX: usize = 48;
+
+/// Why a store gives no engine.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Unverified {
+    #[error(transparent)]
+    Unreadable(#[from] StoreFailure),
+    #[error(transparent)]
+    Refused(#[from] OpenError),
 }
 
-/// A store's rows, not verified yet.
-pub(super) struct Unverified {
-    rows: Snapshot,
-    batches: Vec<Delegated>,
+/// Verifies every row of the store, and returns the engine with its first step.
+pub(super) async fn verify_store(
+    store: &HostStore,
+    local: Local,
+    observer: &Observer,
+) -> Result<(Engine, Step), Unverified> {
+    let (rows, page) = join(store.load(), store.records_after(None)).await;
+    let (rows, mut page) = (rows?, page?);
+    let mut verification = Verification {
+        startup: Startup::begin(local, &rows)?,
+        observer,
+        slice_ends_ms: 0,
+        delegated: VecDeque::new(),
+        checker: RecordChecker::default(),
+    };
+    let has_threads = verification.is_long(&page) && observer.start_checkers().await == true;
+    while let Some((last, _)) = page.last() {
+        // The database reads the next page meanwhile.
+        let next = store.records_after(Some(last.clone()));
+        let (next, taken) = join(next, verification.take_page(&page, has_threads)).await;
+        taken?;
+        page = next?;
+    }
+    Ok(verification.finish().await?)
 }
 
-impl Unverified {
-    /// Reads all rows, and begins to verify the evidence among them.
-    pub(super) async fn read(
-        store: &HostStore,
-        local: &Local,
-        observer: &Observer,
-    ) -> Result<Self, StoreFailure> {
-        let mut batches = Vec::new();
-        let rows = store
-            .load(|page, memberships| {
-                for EvidenceBatch { rows, bytes } in EvidenceBatch::split(page, memberships, &local.registry)
-                {
-                    let is_valid = observer.check_evidence(&bytes);
-                    batches.push(Delegated { rows, is_valid });
-                }
-            })
-            .await?;
-        Ok(Self { rows, batches })
+/// A startup in progress.
+struct Verification<'a> {
+    startup: Startup<'a>,
+    observer: &'a Observer,
+    slice_ends_ms: u64,
+    /// The batches that other threads have, oldest first, each with its verdict.
+    delegated: VecDeque<(RecordBatch, JsFuture)>,
+    checker: RecordChecker,
+}
+
+impl Verification<'_> {
+    /// Estimates from the first page whether other threads are worth their start.
+    fn is_long(&self, page: &[(Key, Vec<u8>)]) -> bool {
+        let (_, total) = self.startup.progress();
+        let bytes: usize = page.iter().map(|(_, row)| row.len()).sum();
+        total.saturating_mul((bytes / page.len().max(1)) as u64) >= BYTES_BEFORE_THREADS
     }
 
-    /// Verifies the rows in slices, so that a page that opens a long history keeps painting.
-    pub(super) async fn verify(self, local: Local, observer: &Observer) -> Result<(Engine, Step), OpenError> {
-        let mut startup = Startup::begin_delegating(local.clone(), &self.rows)?;
-        let batch_count = self.batches.len() as u64;
-        let mut batches = self.batches;
-        batches.reverse();
-        let mut slice_ends_ms = 0;
+    async fn take_page(&mut self, mut page: &[(Key, Vec<u8>)], has_threads: bool) -> Result<(), OpenError> {
+        while let Some(((key, bytes), rest)) = page.split_first() {
+            self.pause_if_due().await;
+            if !has_threads {
+                self.startup.verify_record(key, bytes)?;
+                page = rest;
+            } else if let Some(batch) = self.startup.delegate(&mut page)? {
+                let verdict = self.observer.check_records(batch.bytes());
+                self.delegated.push_back((batch, verdict.into()));
+                self.confirm_down_to(DELEGATED_MAX - 1).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits for verdicts until at most `left` batches have none.
+    async fn confirm_down_to(&mut self, left: usize) -> Result<(), OpenError> {
+        while self.delegated.len() > left
+            && let Some((batch, verdict)) = self.delegated.pop_front()
+        {
+            if !verdict.await.is_ok_and(|verdict| verdict == true) {
+                // The thread has failed, or a row is wrong. Only a check here can tell, and name the row.
+                self.checker.check(batch.bytes(), &WireVersions::history())?;
+            }
+            self.startup.confirm(batch);
+            self.pause_if_due().await;
+        }
+        Ok(())
+    }
+
+    async fn finish(mut self) -> Result<(Engine, Step), OpenError> {
+        self.confirm_down_to(0).await?;
         loop {
-            let (done, total) = startup.progress();
-            // The chain does not run ahead of the evidence, so that the reported progress is true for both.
-            let allowed = batch_count * (total - done) / total.max(1);
-            if batches.len() as u64 > allowed
-                && let Some(batch) = batches.pop()
-            {
-                if JsFuture::from(batch.is_valid)
-                    .await
-                    .is_ok_and(|verdict| verdict == true)
-                {
-                    startup.confirm_evidence(batch.rows);
-                } else {
-                    // A batch does not say which row is wrong. Verifying everything here finds it.
-                    batches.clear();
-                    startup = Startup::begin(local.clone(), &self.rows)?;
-                }
-                continue;
-            }
-            if now_ms() >= slice_ends_ms {
-                observer.report_opening(Phase::Verifying { done, total });
-                observer.next_task().await;
-                slice_ends_ms = now_ms() + SLICE_MS;
-            }
-            if startup.advance()? {
-                return startup.finish(Context {
+            self.pause_if_due().await;
+            if self.startup.advance()? {
+                return self.startup.finish(Context {
                     now_ms: now_ms(),
                     randomness: &mut BrowserRandomness,
                 });
             }
+        }
+    }
+
+    /// Reports the progress and yields at the end of a slice, so that a page that opens a long history keeps painting.
+    async fn pause_if_due(&mut self) {
+        if now_ms() >= self.slice_ends_ms {
+            let (done, total) = self.startup.progress();
+            self.observer.report_opening(Phase::Verifying { done, total });
+            self.observer.next_task().await;
+            self.slice_ends_ms = now_ms() + SLICE_MS;
         }
     }
 }

@@ -1,8 +1,8 @@
 //! The store's error types. They contain no browser objects.
 
 use conclave_conversation::engine::OpenError;
-use conclave_conversation::store::Refusal;
 use conclave_conversation::store::opening::{OpeningRefusal, RestoreRefusal};
+use conclave_conversation::store::{Corruption, Refusal};
 
 use crate::codes::codes;
 
@@ -105,7 +105,7 @@ impl StoreFailure {
         )
     }
 
-    /// Returns the fault. A rejected transition counts as a conflict or as corruption.
+    /// Returns the fault. A rejected transition counts as a conflict, as corruption, or as a lost store.
     pub(crate) fn fault(&self) -> StoreFault {
         match self {
             StoreFailure::Fault { fault, .. } => *fault,
@@ -113,6 +113,10 @@ impl StoreFailure {
                 refusal: Refusal::Corrupt(_),
                 ..
             } => StoreFault::Corrupt,
+            StoreFailure::Refused {
+                refusal: Refusal::Overtaken,
+                ..
+            } => StoreFault::Closed,
             StoreFailure::Refused { .. } => StoreFault::Conflict,
         }
     }
@@ -138,6 +142,12 @@ impl From<RestoreRefusal> for StoreFailure {
             RestoreRefusal::NoBackup | RestoreRefusal::NothingChanged => StoreFault::NoBackup,
         };
         StoreFailure::new(fault, refusal.to_string())
+    }
+}
+
+impl From<Corruption> for StoreFailure {
+    fn from(corruption: Corruption) -> Self {
+        StoreFailure::new(StoreFault::Corrupt, corruption.to_string())
     }
 }
 

@@ -1,7 +1,7 @@
 //! An endpoint's store: one database of the host, with the engine's tables and one more for local values.
 //!
 //! Start at `HostStore::apply`. Each batch of transitions is one transaction with strict durability, so the engine
-//! only sends messages about data that is on disk. The rules are in the engine (`Transition::reads` and `decide`). The
+//! only sends messages about data that is on disk. The rules are in the engine (`LiveRows::decide`). The
 //! caller must have exclusive access until the store is closed; `ts/tabs` holds a lock for that.
 //!
 //! A missing feature of the host causes a typed failure. There is no in-memory fallback, because an endpoint that forgets
@@ -15,18 +15,16 @@ mod requests;
 #[cfg(feature = "store-suite")]
 pub(crate) mod suite;
 
-use std::cell::Cell;
-use std::collections::BTreeSet;
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
 
-use conclave_conversation::store::transition::decide_batch;
-use conclave_conversation::store::{Key, Outcome, Read, ReadSet, Snapshot, Table, Transition, Write};
+use conclave_conversation::store::{Flush, Key, LiveRows, Outcome, Read, Snapshot, Table, Transition, Write};
 use futures_channel::mpsc::UnboundedReceiver;
-use futures_util::future::try_join;
 
 pub(crate) use connection::host_failure;
 use connection::{Connection, Mode};
 pub(crate) use failure::{StoreFailure, StoreFault};
-use opening::{MOVED, Opened, STARTED, read_table, read_tables, snapshot_of};
+use opening::{MOVED, Opened, STARTED, read_page, read_tables, snapshot_of};
 pub(crate) use opening::{inspect, restore};
 use requests::{Change, Lookup, Rows};
 
@@ -42,6 +40,8 @@ pub(crate) const AGENT: &str = "agent";
 pub(crate) struct HostStore {
     name: String,
     connection: Connection,
+    /// Empty until [`load`](Self::load). Shared with the transaction that decides a batch.
+    live: Rc<RefCell<LiveRows>>,
     unverified_since: Option<u32>,
     was_started: Cell<bool>,
 }
@@ -61,6 +61,7 @@ impl HostStore {
         let store = HostStore {
             name: name.to_owned(),
             connection,
+            live: Rc::default(),
             unverified_since,
             was_started: Cell::new(was_started),
         };
@@ -89,62 +90,62 @@ impl HostStore {
         self.put_local(Key::new([MOVED]), url.into_bytes()).await
     }
 
-    /// Reads all of the engine's rows. Call it before the first batch, because it uses several transactions.
-    ///
-    /// `on_evidence` gets each page of the evidence table as soon as it is read, and the rows of the memberships table.
-    pub(crate) async fn load(
-        &self,
-        mut on_evidence: impl FnMut(&Rows, &Snapshot),
-    ) -> Result<Snapshot, StoreFailure> {
-        let first = [Table::Memberships, Table::ProtocolEvidence].map(Table::name);
-        let [memberships, evidence] = first;
-        let memberships = read_tables(&self.connection, vec![memberships]).await?;
-        let known = snapshot_of(memberships.clone());
-        let mut others = Table::ALL.map(Table::name).to_vec();
-        others.retain(|table| !first.contains(table));
-        let (evidence, mut tables) = try_join(
-            read_table(&self.connection, evidence, &mut |page| on_evidence(page, &known)),
-            read_tables(&self.connection, others),
-        )
-        .await?;
-        tables.extend(memberships);
-        tables.push(evidence);
-        Ok(snapshot_of(tables))
+    /// Reads the engine's rows except the certified records, and keeps a copy. Call it before the first batch.
+    pub(crate) async fn load(&self) -> Result<Snapshot, StoreFailure> {
+        let mut tables = Table::ALL.map(Table::name).to_vec();
+        tables.retain(|table| *table != Table::CertifiedRecords.name());
+        let live = LiveRows::new(snapshot_of(read_tables(&self.connection, tables).await?))?;
+        let rows = live.rows().clone();
+        self.live.replace(live);
+        Ok(rows)
+    }
+
+    /// Reads the next page of certified records in key order, or the first. It is empty after the last record.
+    pub(crate) async fn records_after(&self, key: Option<Key>) -> Result<Rows, StoreFailure> {
+        read_page(&self.connection, Table::CertifiedRecords.name(), key).await
     }
 
     /// Commits a batch: every transition in order, or nothing. Durable when it returns.
     pub(crate) async fn apply(&self, transitions: Vec<Transition>) -> Result<Vec<Outcome>, StoreFailure> {
-        // `collect` would add another copy of the standard sort to the download.
-        let mut reads = BTreeSet::new();
-        reads.extend(transitions.iter().flat_map(Transition::reads));
+        self.commit(transitions, Flush::WhenDue).await
+    }
+
+    /// Moves the recent changes into their tables, so that a closed store can be read table by table.
+    pub(crate) async fn flush(&self) {
+        if self.live.borrow().has_recent_changes() {
+            // They are durable already, so a failure loses nothing.
+            let _ = self.commit(Vec::new(), Flush::Now).await;
+        }
+    }
+
+    async fn commit(&self, transitions: Vec<Transition>, flush: Flush) -> Result<Vec<Outcome>, StoreFailure> {
+        let reads = LiveRows::lookups(&transitions);
         let lookups = reads.iter().map(lookup).collect();
         // The tables to write are not known before the decision, so include them all.
         let tables = Table::ALL.map(Table::name);
-        self.connection
-            .transact(Mode::WriteDurably, &tables, lookups, move |answers| {
-                let mut set = ReadSet::new();
-                for (read, rows) in reads.into_iter().zip(answers) {
-                    set.answer(read, rows);
-                }
-                let (outcomes, writes) = decide_batch(&transitions, set)
-                    .map_err(|(index, refusal)| StoreFailure::Refused { index, refusal })?;
-                Ok((outcomes, writes.into_iter().map(change).collect()))
-            })
-            .await
+        let live = Rc::clone(&self.live);
+        let decide = move |answers| {
+            let decided = live.borrow().decide(&transitions, &found(&reads, answers), flush);
+            let (commit, writes) =
+                decided.map_err(|(index, refusal)| StoreFailure::Refused { index, refusal })?;
+            Ok((commit, writes.into_iter().map(change).collect()))
+        };
+        let commit = self
+            .connection
+            .transact(Mode::WriteDurably, &tables, lookups, decide)
+            .await?;
+        Ok(self.live.borrow_mut().apply(commit))
     }
 
-    /// Runs `reads` in one transaction and returns their rows.
-    pub(crate) async fn read(&self, reads: Vec<Read>) -> Result<Snapshot, StoreFailure> {
+    /// Runs `reads` on the database, in one transaction. The result has their rows, and may have others.
+    pub(crate) async fn read(&self, mut reads: Vec<Read>) -> Result<Snapshot, StoreFailure> {
+        reads.push(LiveRows::recent_read());
         let lookups = reads.iter().map(lookup).collect();
         let answers = self
             .connection
             .answers(&Table::ALL.map(Table::name), lookups)
             .await?;
-        let mut snapshot = Snapshot::new();
-        for (read, rows) in reads.iter().zip(answers) {
-            snapshot.add_answer(read, rows);
-        }
-        Ok(snapshot)
+        Ok(LiveRows::new(found(&reads, answers))?.into_rows())
     }
 
     /// Closes the connection after its running transactions finish. Later calls fail with `closed`.
@@ -173,6 +174,14 @@ impl HostStore {
 
 fn store_names() -> Vec<&'static str> {
     Table::ALL.into_iter().map(Table::name).chain([LOCAL]).collect()
+}
+
+fn found(reads: &[Read], answers: Vec<Rows>) -> Snapshot {
+    let mut snapshot = Snapshot::new();
+    for (read, rows) in reads.iter().zip(answers) {
+        snapshot.add_answer(read, rows);
+    }
+    snapshot
 }
 
 fn lookup(read: &Read) -> Lookup {

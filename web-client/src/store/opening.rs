@@ -10,7 +10,7 @@ use conclave_conversation::store::opening::{
     Backup, Found, FoundTables, Opening, OpeningRefusal, judge, judge_restore,
 };
 use conclave_conversation::store::rows::IdentityBindingRow;
-use conclave_conversation::store::{Key, Row as _, SchemaRow, Snapshot, Table};
+use conclave_conversation::store::{Flush, Key, LiveRows, Row as _, SchemaRow, Snapshot, Table};
 use conclave_crypto::randomness::random_array;
 use conclave_crypto::{WireVersions, base64url};
 use futures_util::future::try_join_all;
@@ -189,12 +189,15 @@ pub(crate) async fn inspect(name: &str) -> Result<&'static str, StoreFailure> {
 /// Checks the outbox's wire versions, backs up the store, then runs the due migrations in one transaction.
 async fn upgrade(name: &str, from: u32, (connection, _): Watched) -> Result<Watched, StoreFailure> {
     let rows = read_all(&connection).await?;
-    let snapshot = snapshot_of(rows.clone());
-    admit_outbox(&snapshot, &WireVersions::live()).map_err(|error| StoreFailure::from(&error))?;
+    let tables = snapshot_of(rows.clone());
+    let live = LiveRows::new(tables.clone())?;
+    admit_outbox(live.rows(), &WireVersions::live()).map_err(|error| StoreFailure::from(&error))?;
     back_up(name, rows).await?;
-    let writes = layouts()
-        .migrate(&snapshot, from)
-        .map_err(|error| migration_failed(&error.to_string()))?;
+    // A migration writes to the tables, where no recent change may hide its rows.
+    let flushed = live.decide(&[], &tables, Flush::Now);
+    let (_, mut writes) = flushed.map_err(|(index, refusal)| StoreFailure::Refused { index, refusal })?;
+    let migrated = layouts().migrate(live.rows(), from);
+    writes.extend(migrated.map_err(|error| migration_failed(&error.to_string()))?);
     let mut changes: Vec<_> = writes.into_iter().map(change).collect();
     changes.push(Change::Delete(LOCAL, Key::new([STARTED])));
     let version = connection.next_version();
@@ -295,28 +298,34 @@ pub(super) async fn read_tables(
     connection: &Connection,
     stores: Vec<&'static str>,
 ) -> Result<Vec<(&'static str, Rows)>, StoreFailure> {
-    let read = async |store| read_table(connection, store, &mut |_| ()).await;
-    try_join_all(stores.into_iter().map(read)).await
+    try_join_all(stores.into_iter().map(|store| read_table(connection, store))).await
 }
 
-/// Reads a whole table, and shows each page to `on_page`.
-pub(super) async fn read_table(
+async fn read_table(
     connection: &Connection,
     store: &'static str,
-    on_page: &mut dyn FnMut(&Rows),
 ) -> Result<(&'static str, Rows), StoreFailure> {
     let mut all = Rows::new();
     loop {
-        let next = Lookup::Page(store, all.last().map(|(key, _)| key.clone()));
-        let answers = connection.answers(&[store], vec![next]).await?;
-        let page = answers.into_iter().next().unwrap_or_default();
+        let page = read_page(connection, store, all.last().map(|(key, _)| key.clone())).await?;
         let is_last = page.len() < PAGE_ROWS as usize;
-        on_page(&page);
         all.extend(page);
         if is_last {
             return Ok((store, all));
         }
     }
+}
+
+/// Reads the next rows after a key, or the first ones.
+pub(super) async fn read_page(
+    connection: &Connection,
+    store: &'static str,
+    after: Option<Key>,
+) -> Result<Rows, StoreFailure> {
+    let answers = connection
+        .answers(&[store], vec![Lookup::Page(store, after)])
+        .await?;
+    Ok(answers.into_iter().next().unwrap_or_default())
 }
 
 /// Collects the rows of the engine's tables.

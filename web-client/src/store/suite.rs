@@ -75,10 +75,20 @@ impl Store for HostStore {
     }
 
     async fn snapshot(&self) -> Snapshot {
-        self.load(|_, _| ()).await.expect("a store can be copied")
+        let mut rows = self.load().await.expect("a store can be loaded");
+        let mut after = None;
+        loop {
+            let page = self.records_after(after).await.expect("records can be read");
+            let Some((last, _)) = page.last() else { return rows };
+            after = Some(last.clone());
+            for (key, bytes) in page {
+                rows.insert(Table::CertifiedRecords, key, bytes);
+            }
+        }
     }
 
     async fn put(&self, rows: Vec<(Table, Key, Vec<u8>)>) {
+        self.flush().await;
         let puts = rows
             .into_iter()
             .map(|(table, key, bytes)| Change::Put(table.name(), key, bytes));
@@ -87,6 +97,7 @@ impl Store for HostStore {
             .write(&Table::ALL.map(Table::name), puts.collect())
             .await;
         written.expect("rows can be put there by hand");
+        self.load().await.expect("a store can be loaded");
     }
 
     fn fail_next_commit(&self) {

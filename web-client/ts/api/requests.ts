@@ -36,7 +36,7 @@ export interface ConversationRequest {
 export interface Contact {
   readonly agent: AgentAddress;
   readonly standing: Exclude<Standing, "stranger">;
-  /** The estimated bytes that its posts take in this agent's store. */
+  /** The estimated bytes of its posts and their signatures as text. They take fewer in this agent's store. */
   readonly usedBytes: number;
   /** The bytes that its posts may take before they wait for `accept`. */
   readonly shareBytes: number;

@@ -11,8 +11,7 @@ import { Broadcast } from "../util/broadcast.js";
 import { Deferred } from "../util/deferred.js";
 import { nextTask } from "../util/pause.js";
 import { StorageUse } from "./storage_use.js";
-import type { Check } from "./stored_evidence/checker.js";
-import type { EvidencePool } from "./stored_evidence/pool.js";
+import type { Check, CheckerPool } from "./stored_records/pool.js";
 
 /** Keeps the latest event of each subject, and passes every event to the watchers. */
 export class EventHub {
@@ -24,14 +23,16 @@ export class EventHub {
   readonly deliveries = new Broadcast<true>();
   readonly keys = new KnownKeys();
   readonly nextTask = nextTask;
-  readonly checkEvidence: Check;
+  readonly startCheckers: () => Promise<boolean>;
+  readonly checkRecords: Check;
   readonly opening: (progress: OpeningProgress) => void;
   /** Set by the part that follows the topics with push subscriptions. */
   topicsChanged: () => void = () => undefined;
   #connection: ConnectionEvent | undefined;
 
-  constructor(host: Host, store: string, onOpening: OpenOptions["onOpening"], pool: EvidencePool) {
-    this.checkEvidence = (batch) => pool.check(batch);
+  constructor(host: Host, store: string, onOpening: OpenOptions["onOpening"], pool: CheckerPool) {
+    this.startCheckers = () => pool.start();
+    this.checkRecords = (batch) => pool.check(batch);
     this.storage = new StorageUse(host, store, (event) => this.#emit(event));
     this.opening = (progress) => onOpening?.(progress);
     this.#emitConnection("connecting");

@@ -21,8 +21,7 @@ import { withStoreNamed } from "./name_taken.js";
 import { PushFollower } from "./push/follower.js";
 import type { Target } from "./push/recipient.js";
 import { untilSettled } from "./settled.js";
-import { localCheck } from "./stored_evidence/checker.js";
-import { EvidencePool, type StartThreads } from "./stored_evidence/pool.js";
+import { CheckerPool, type StartThreads } from "./stored_records/pool.js";
 import { fetchTimestamp } from "./timestamp.js";
 
 /** How often a closing endpoint looks whether its outbox is empty. */
@@ -147,7 +146,7 @@ export function tabOptions(
   const { name, fingerprint, store, isShared, wasm } = settings;
   const run = async (signal: AbortSignal): Promise<LocalEndpoint> => {
     const module = await abortable(loadStoreCore(host, wasm), signal);
-    const pool = new EvidencePool(localCheck(module), startThreads);
+    const pool = new CheckerPool(startThreads);
     const events = new EventHub(host, store, onOpening, pool);
     const transport = new CoreTransport(connection, (event) => events.progress(event));
     // Not raced against the signal: the module stops itself, and has closed the store when this rejects.

@@ -8,7 +8,7 @@ mod room;
 
 use std::time::{Duration, Instant};
 
-use conclave_conversation::engine::{Context, Engine};
+use conclave_conversation::engine::{Context, Engine, history};
 use conclave_conversation::store::rows::EvidenceRow;
 use conclave_crypto::EncodedSignedMessage;
 use conclave_crypto::randomness::SeededRandomness;
@@ -131,7 +131,7 @@ fn measure_open(records: usize, turns: usize) {
         room.post(number % 2, &pair, "one of many");
     }
     let (local, store) = room.stored(0);
-    let evidence: Vec<EvidenceRow> = store.rows().expect("evidence");
+    let evidence: Vec<EvidenceRow> = history::unfold(store.clone()).rows().expect("evidence");
     let signed: Vec<EncodedSignedMessage> = evidence
         .iter()
         .filter_map(|row| EncodedSignedMessage::from_canonical_bytes(row.canonical_evidence.as_bytes()).ok())

@@ -4,6 +4,7 @@ use conclave_crypto::agent_card::AgentCard;
 use conclave_crypto::identifiers::AgentId;
 use conclave_crypto::key::AgentKey;
 use conclave_crypto::signed_message::{EncodedSignedMessage, SignedMessage};
+use conclave_crypto::wire_version::WireVersions;
 
 use super::EvidenceMemory;
 use crate::membership::Membership;
@@ -74,7 +75,7 @@ pub enum EvidenceError {
     WrongSignature,
 }
 
-/// A member's validly signed statement. Only [`verify_evidence`] and [`VerifiedEvidence::sign`] create one.
+/// A member's validly signed statement. Only verifying or signing creates one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifiedEvidence {
     statement: EvidenceStatement,
@@ -98,6 +99,30 @@ impl VerifiedEvidence {
         })
     }
 
+    /// Verifies a bare signature on an action signature or durability vote of `card`'s owner.
+    ///
+    /// The message is rebuilt from the statement, so it meets all other conditions of [`verify_evidence`].
+    pub(crate) fn of_signature(
+        statement: EvidenceStatement,
+        signature: [u8; 64],
+        card: &AgentCard,
+        history: &WireVersions,
+        memory: &mut EvidenceMemory,
+    ) -> Result<Self, EvidenceError> {
+        assert!(*statement.signer_agent_id() == card.agent_id());
+        let encoded = rebuild_evidence(&statement, card, signature).ok_or(EvidenceError::WrongSignature)?;
+        let digest = memory.is_kept().then(|| encoded.digest());
+        if digest.is_none_or(|digest| memory.statement(&digest).is_none()) {
+            encoded
+                .verify(card, history)
+                .map_err(|_| EvidenceError::WrongSignature)?;
+        }
+        if let Some(digest) = digest {
+            memory.remember(digest, &statement);
+        }
+        Ok(Self { statement, encoded })
+    }
+
     /// The statement.
     pub fn statement(&self) -> &EvidenceStatement {
         &self.statement
@@ -117,6 +142,17 @@ impl VerifiedEvidence {
     pub fn encoded(&self) -> &EncodedSignedMessage {
         &self.encoded
     }
+}
+
+/// Builds the message that signing `statement` gives, around a signature that is not verified. `None` if that is malformed.
+pub(crate) fn rebuild_evidence(
+    statement: &EvidenceStatement,
+    card: &AgentCard,
+    signature: [u8; 64],
+) -> Option<EncodedSignedMessage> {
+    let (version, body) = (statement.sharness_version(), statement.encode());
+    let message_id = statement.message_id_of(&body);
+    EncodedSignedMessage::from_parts(card, &[card.agent_id()], message_id, body, version, signature)
 }
 
 /// Verifies that a signed message is a well-formed statement, signed by a member of `membership`.

@@ -10,6 +10,7 @@ mod signer_map;
 mod threshold;
 mod verify;
 
+pub(crate) use evidence::rebuild_evidence;
 pub use evidence::{EvidenceError, Subject, VerifiedEvidence, verify_evidence};
 pub use evidence_memory::EvidenceMemory;
 pub use signer_map::{Merge, SignerMap, WrongSubject};

@@ -14,12 +14,14 @@
 //! Every rebuilt value has the version of the membership. A value that would be rebuilt differently has no compact form, so
 //! whoever writes one must read it back and compare.
 
+mod claim;
 mod plaintext;
 mod reader;
 mod writer;
 
+pub use claim::Claim;
 pub use plaintext::{pack, unpack};
-pub use reader::{Claim, CompactError, Problem, Reader};
+pub use reader::{CompactError, Problem, Reader};
 pub use writer::Writer;
 
 /// The first byte of a genesis anchor.

@@ -2,14 +2,13 @@
 
 use conclave_crypto::{AgentCard, EncodedSignedMessage, RouterInstanceId, WireVersion};
 
-use super::{COMPLETED_ANCHOR, GENESIS_ANCHOR};
+use super::{COMPLETED_ANCHOR, Claim, GENESIS_ANCHOR};
+use crate::certificates::rebuild_evidence;
 use crate::membership::Membership;
 use crate::values::{
-    ActionHash, ActionSignatureKind, ActionSignatureStatement, AnchorHash, ClosedValue, CompletedReanchor,
-    CompletedReanchorKind, Content, ContentError, DurabilityVoteKind, DurabilityVoteStatement,
-    EvidenceMessages, EvidenceStatement, PostActionCore, PostActionKind, PostId, PostIntent, PostIntentKind,
-    ReanchorBody, ReanchorBodyKind, ReanchorCertificate, ReanchorCertificateKind, ReanchorVoteKind,
-    ReanchorVoteStatement, RecordHash, RouterAnchor,
+    AnchorHash, CompletedReanchor, CompletedReanchorKind, Content, ContentError, EvidenceMessages,
+    PostActionCore, PostActionKind, PostId, PostIntent, PostIntentKind, ReanchorBody, ReanchorBodyKind,
+    ReanchorCertificate, ReanchorCertificateKind, RecordHash, RouterAnchor,
 };
 
 /// Why bytes are not a compact form, and where.
@@ -46,17 +45,6 @@ pub enum Problem {
     /// The content is not canonical, or exceeds its limits.
     #[error(transparent)]
     Content(ContentError),
-}
-
-/// What a signer states. With the signer and the membership, it determines the signed text.
-#[derive(Clone, Copy, Debug)]
-pub enum Claim<'a> {
-    /// An action signature.
-    Action(ActionHash),
-    /// A durability vote.
-    Record(RecordHash),
-    /// A vote for the re-anchor with this hash and body.
-    Reanchor(AnchorHash, &'a ReanchorBody),
 }
 
 /// Reads the parts that a [`Writer`](super::Writer) wrote. Every method fails with a [`CompactError`] if the next bytes are
@@ -150,10 +138,7 @@ impl<'a> Reader<'a> {
         claim: Claim<'_>,
     ) -> Result<EncodedSignedMessage, CompactError> {
         let signature = self.array()?;
-        let statement = self.statement_of(signer, claim);
-        let body = statement.encode();
-        let (recipients, message_id) = ([signer.agent_id()], statement.message_id_of(&body));
-        EncodedSignedMessage::from_parts(signer, &recipients, message_id, body, self.version(), signature)
+        rebuild_evidence(&claim.statement(signer, self.membership), signer, signature)
             .ok_or_else(|| self.fail(Problem::Signature))
     }
 
@@ -234,32 +219,5 @@ impl<'a> Reader<'a> {
             reanchor,
             certificate,
         })
-    }
-
-    fn statement_of(&self, signer: &AgentCard, claim: Claim<'_>) -> EvidenceStatement {
-        let (sharness_version, signer_agent_id) = (self.version(), signer.agent_id());
-        match claim {
-            Claim::Action(action_hash) => EvidenceStatement::from(ActionSignatureStatement {
-                sharness_version,
-                kind: ActionSignatureKind,
-                signer_agent_id,
-                action_hash,
-            }),
-            Claim::Record(record_hash) => EvidenceStatement::from(DurabilityVoteStatement {
-                sharness_version,
-                kind: DurabilityVoteKind,
-                signer_agent_id,
-                conversation_id: *self.membership.conversation_id(),
-                membership_hash: *self.membership.hash(),
-                record_hash,
-            }),
-            Claim::Reanchor(anchor_hash, body) => EvidenceStatement::from(ReanchorVoteStatement {
-                sharness_version,
-                kind: ReanchorVoteKind,
-                signer_agent_id,
-                anchor_hash,
-                reanchor: body.clone(),
-            }),
-        }
     }
 }

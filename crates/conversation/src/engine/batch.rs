@@ -91,6 +91,7 @@ fn is_intermediate(transition: &Transition) -> bool {
         Transition::AdvanceCursor(_)
             | Transition::LockProposal(_)
             | Transition::MergeEvidence(_)
+            | Transition::AddLateEvidence(_)
             | Transition::StageRecord(_)
             | Transition::KeepNotice(_)
             | Transition::Enqueue(_)

@@ -103,7 +103,7 @@ pub use io::{
 pub use memory_use::{MemoryUse, Work};
 pub use notices::OpenPost;
 pub use protocol::{ConversationView, LockedPost};
-pub use startup::{EvidenceBatch, EvidenceChecker, Startup, admit_outbox};
+pub use startup::{RecordBatch, RecordChecker, Startup, admit_outbox};
 
 /// One agent's side of all its conversations.
 pub struct Engine {

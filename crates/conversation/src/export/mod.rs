@@ -214,7 +214,8 @@ impl ExportVerifier {
             return Err(ExportProblem::OutOfOrder);
         }
         if let ExportLine::Record(record) = &item {
-            self.posts.add(record.record_core().post_intent())?;
+            let post = record.record_core().post_intent();
+            self.posts.add(post, post.hash())?;
         }
         Ok((item, State::Within(membership, Some(after))))
     }

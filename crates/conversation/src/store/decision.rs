@@ -23,6 +23,14 @@ pub enum Write {
     },
 }
 
+impl Write {
+    /// The table and the key of the row.
+    pub fn place(&self) -> (Table, &Key) {
+        let (Write::Put { table, key, .. } | Write::Delete { table, key }) = self;
+        (*table, key)
+    }
+}
+
 /// Whether a transition changed anything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
@@ -66,6 +74,9 @@ pub enum Refusal {
     /// The transition is inconsistent, or a row that it requires does not exist.
     #[error("invalid input: {0}")]
     InvalidInput(&'static str),
+    /// The store has not the number of commits that its owner made, so the owner no longer knows what the agent has signed.
+    #[error("another page or process has changed the store: open the agent again")]
+    Overtaken,
     /// A row that was read is corrupt.
     #[error(transparent)]
     Corrupt(#[from] Corruption),

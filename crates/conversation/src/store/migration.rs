@@ -4,7 +4,7 @@
 //! checks its outbox ([`admit_outbox`](crate::engine::admit_outbox)) and makes a backup. Then it commits all migrations in
 //! one transaction, and verifies the result before anything is signed.
 //!
-//! To add a migration, write it in a file like `migration/v4_to_v5.rs` and append it to [`Layouts::RELEASED`].
+//! To add a migration, write it in a file like `migration/v5_to_v6.rs` and append it to [`Layouts::RELEASED`].
 
 use super::{Corruption, Row as _, SchemaRow, Snapshot, Write};
 
@@ -31,9 +31,9 @@ pub struct MigrationError {
 }
 
 impl Layouts {
-    /// The layouts of this release. Layout 4 is the first that a release writes, so there is no migration yet.
+    /// The layouts of this release. Layout 5 is the first that a release writes, so there is no migration yet.
     pub const RELEASED: Layouts = Layouts {
-        baseline: 4,
+        baseline: 5,
         migrations: &[],
     };
 

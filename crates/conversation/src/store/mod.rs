@@ -1,21 +1,25 @@
 //! An endpoint's tables, and the transitions that change them. Start at `table` and `transition`.
 //!
-//! Tables are plain keys and JSON rows, and every change is a [`Transition`]. A transition lists the rows it needs
-//! ([`Transition::reads`]) and computes its writes from those rows alone ([`Transition::decide`]). Both functions are
-//! pure, so every store follows the same rules. The browser's store reads, decides and writes in one strict
-//! transaction; the tests' `MemoryStore` does the same in memory.
+//! Tables are plain keys and rows, and every change is a [`Transition`]. A transition lists the rows it needs
+//! ([`Transition::reads`]) and computes its writes from those rows alone ([`Transition::decide`]). [`LiveRows`] answers
+//! those reads from memory, and turns a batch into the few writes of one transaction. All of that is pure, so every
+//! store follows the same rules: the client's database, and the tests' `MemoryStore`.
 //!
 //! This module checks no signatures or hashes. `crate::engine` verifies rows at startup and writes only verified
 //! values.
 //!
 //! Reference: `harness-client.md` 3.1 (tables) and 3.2 (transitions T1 to T19).
 
+#[macro_use]
+mod row;
+
 mod decision;
 mod key;
+mod live;
 pub mod migration;
 pub mod opening;
 mod read;
-mod row;
+mod recent;
 pub mod rows;
 mod schema;
 mod snapshot;
@@ -24,6 +28,7 @@ pub mod transition;
 
 pub use decision::{Decision, Outcome, Refusal, Write};
 pub use key::{Key, KeyPart};
+pub use live::{Commit, Flush, LiveRows};
 pub use read::{Read, ReadSet};
 pub use row::{Corruption, Row};
 pub use schema::SchemaRow;

@@ -28,10 +28,12 @@ impl ReadSet {
         Self::default()
     }
 
-    /// Records the complete result of `read`, which may be empty.
-    pub fn answer(&mut self, read: Read, rows: impl IntoIterator<Item = (Key, Vec<u8>)>) {
-        self.rows.add_answer(&read, rows);
-        self.asked.insert(read);
+    /// Answers `read` from `source`, unless it is answered already.
+    pub fn answer(&mut self, read: Read, source: &Snapshot) {
+        if !self.asked.contains(&read) {
+            self.rows.add_answer(&read, source.read(&read));
+            self.asked.insert(read);
+        }
     }
 
     /// The row at `key`.
@@ -44,6 +46,13 @@ impl ReadSet {
     pub(crate) fn below<R: Row>(&self, prefix: &Key) -> Result<Vec<R>, Refusal> {
         self.require_asked(Read::Prefix(R::TABLE, prefix.clone()))?;
         Ok(self.rows.below(prefix)?)
+    }
+
+    /// Returns the writes that delete the rows whose keys start with `prefix`, without decoding them.
+    pub(crate) fn delete_below(&self, table: Table, prefix: &Key) -> Result<Vec<Write>, Refusal> {
+        self.require_asked(Read::Prefix(table, prefix.clone()))?;
+        let keys = self.rows.range(table, prefix).map(|(key, _)| key.clone());
+        Ok(keys.map(|key| Write::Delete { table, key }).collect())
     }
 
     /// Applies writes to the answers, so that the next transition of a batch sees them.

@@ -1,13 +1,12 @@
 //! The `Row` trait: a row's table, key and encoding.
 
 use conclave_crypto::canonical_json;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{Key, Table, Write};
 
 /// A row of one table.
-pub trait Row: Serialize + DeserializeOwned {
+pub trait Row: Sized {
     /// The table the row lives in.
     const TABLE: Table;
 
@@ -15,10 +14,10 @@ pub trait Row: Serialize + DeserializeOwned {
     fn key(&self) -> Key;
 
     /// Encodes the row for storage.
-    fn encode(&self) -> Vec<u8> {
-        // Rows hold text, numbers and lists of them: their encoding cannot fail.
-        serde_json::to_vec(self).expect("a row is made of text and numbers")
-    }
+    fn encode(&self) -> Vec<u8>;
+
+    /// Decodes the row that is stored at `key`.
+    fn decode(key: &Key, bytes: &[u8]) -> Result<Self, Corruption>;
 
     /// The write that stores this row.
     fn put(&self) -> Write {
@@ -36,17 +35,38 @@ pub trait Row: Serialize + DeserializeOwned {
             key: self.key(),
         }
     }
+}
 
-    /// Decodes a row and checks that `key` matches its content.
-    fn decode(key: &Key, bytes: &[u8]) -> Result<Self, Corruption> {
-        let row: Self =
-            canonical_json::read_object(bytes).map_err(|error| Corruption::at(Self::TABLE, key, error))?;
-        if row.key() != *key {
-            let problem = format!("the row's content belongs at {}", row.key());
-            return Err(Corruption::at(Self::TABLE, key, problem));
+/// Implements [`Row`] for a type that is stored as JSON, with a key that follows from its content.
+macro_rules! row {
+    ($row:ty, $table:ident, |$this:ident| $key:expr) => {
+        impl Row for $row {
+            const TABLE: Table = Table::$table;
+
+            fn key(&self) -> Key {
+                let $this = self;
+                $key
+            }
+
+            fn encode(&self) -> Vec<u8> {
+                serde_json::to_vec(self).expect("a row is made of text and numbers")
+            }
+
+            fn decode(key: &Key, bytes: &[u8]) -> Result<Self, crate::store::Corruption> {
+                crate::store::row::decode_json(key, bytes)
+            }
         }
-        Ok(row)
+    };
+}
+
+/// Decodes a JSON row, and checks that `key` matches its content.
+pub(super) fn decode_json<R: Row + DeserializeOwned>(key: &Key, bytes: &[u8]) -> Result<R, Corruption> {
+    let row: R = canonical_json::read_object(bytes).map_err(|error| Corruption::at(R::TABLE, key, error))?;
+    if row.key() != *key {
+        let problem = format!("the row's content belongs at {}", row.key());
+        return Err(Corruption::at(R::TABLE, key, problem));
     }
+    Ok(row)
 }
 
 /// A stored row that is missing, malformed or inconsistent with other rows.

@@ -22,14 +22,7 @@ pub struct SchemaRow {
     /// The layout that the store was migrated from, if any.
     pub migrated_from: Option<u32>,
 }
-
-impl Row for SchemaRow {
-    const TABLE: Table = Table::SchemaMeta;
-
-    fn key(&self) -> Key {
-        Self::singleton_key()
-    }
-}
+row!(SchemaRow, SchemaMeta, |_row| SchemaRow::singleton_key());
 
 impl SchemaRow {
     /// The key of the one row.

@@ -4,7 +4,7 @@ use litemap::LiteMap;
 
 use super::{Corruption, Key, Read, Row, Table, Write};
 
-/// A consistent copy of some or all rows of a store. Opening an engine needs all of them.
+/// A consistent copy of some or all rows of a store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Snapshot {
     tables: LiteMap<Table, LiteMap<Key, Vec<u8>>>,
@@ -21,13 +21,24 @@ impl Snapshot {
         self.tables.entry(table).or_default().insert(key, bytes);
     }
 
+    /// Removes one row, and returns its bytes.
+    pub fn remove(&mut self, table: Table, key: &Key) -> Option<Vec<u8>> {
+        let rows = self.tables.get_mut(&table)?;
+        let bytes = rows.remove(key);
+        // Two snapshots with the same rows must be equal.
+        if rows.is_empty() {
+            self.tables.remove(&table);
+        }
+        bytes
+    }
+
     /// The stored bytes at `key`.
     pub fn bytes(&self, table: Table, key: &Key) -> Option<&[u8]> {
         self.tables.get(&table)?.get(key).map(Vec::as_slice)
     }
 
     /// The rows of one table whose keys start with `prefix`, in key order.
-    fn range(&self, table: Table, prefix: &Key) -> impl Iterator<Item = (&Key, &Vec<u8>)> {
+    pub(crate) fn range(&self, table: Table, prefix: &Key) -> impl Iterator<Item = (&Key, &Vec<u8>)> {
         let rows = self.tables.get(&table).map_or(&[][..], LiteMap::as_slice);
         let first = rows.partition_point(|(key, _)| key < prefix);
         rows[first..]
@@ -90,7 +101,7 @@ impl Snapshot {
 
     /// Whether no table holds a row.
     pub fn is_empty(&self) -> bool {
-        self.tables.values().all(LiteMap::is_empty)
+        self.tables.is_empty()
     }
 
     /// Applies committed writes.
@@ -98,11 +109,7 @@ impl Snapshot {
         for write in writes {
             match write {
                 Write::Put { table, key, bytes } => self.insert(*table, key.clone(), bytes.clone()),
-                Write::Delete { table, key } => {
-                    if let Some(rows) = self.tables.get_mut(table) {
-                        rows.remove(key);
-                    }
-                }
+                Write::Delete { table, key } => drop(self.remove(*table, key)),
             }
         }
     }

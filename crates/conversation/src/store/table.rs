@@ -33,20 +33,18 @@ tables! {
     Anchors = "anchors",
     /// Each conversation's current anchor and head.
     ConversationState = "conversation_state",
-    /// The local agent's posts, finished or not.
+    /// The local agent's unfinished posts.
     PostIntents = "post_intents",
-    /// The one action this endpoint may sign at each predecessor.
+    /// The one action this endpoint may sign at each conversation's head.
     ProposalLocks = "proposal_locks",
-    /// Durably stored record cores.
+    /// Durably stored record cores that are not certified yet.
     StagedRecords = "staged_records",
-    /// Retained signatures and votes.
+    /// The signatures and votes for those locks and records, and for re-anchor candidates.
     ProtocolEvidence = "protocol_evidence",
-    /// The certified chain, by ordinal.
+    /// The certified chain with its evidence and deliveries, by ordinal. Only this table is not kept in memory.
     CertifiedRecords = "certified_records",
     /// Re-anchor candidates. Written by recovery, and checked before staging or voting for a record.
     Reanchors = "reanchors",
-    /// Deliveries of remote posts to the host, acknowledged or not.
-    PendingDeliveries = "pending_deliveries",
     /// The outbox: signed envelopes that the Router has not confirmed.
     OutboundMessages = "outbound_messages",
     /// Record copies that this endpoint must send to the other members.
@@ -59,6 +57,28 @@ tables! {
     Notices = "notices",
     /// The next number of each sequence.
     Sequences = "sequences",
+    /// The changes that are not in their own tables yet, and the number of commits. Only `LiveRows` uses it.
+    RecentChanges = "recent_changes",
+}
+
+impl Table {
+    /// Whether most rows are replaced or deleted within a post, so that their changes wait in [`Table::RecentChanges`].
+    /// The rows of such a table must be text without line breaks.
+    pub(super) const fn is_short_lived(self) -> bool {
+        matches!(
+            self,
+            Table::ConversationState
+                | Table::PostIntents
+                | Table::ProposalLocks
+                | Table::StagedRecords
+                | Table::ProtocolEvidence
+                | Table::OutboundMessages
+                | Table::DisseminationObligations
+                | Table::TransportCursors
+                | Table::Sequences
+                | Table::Notices
+        )
+    }
 }
 
 #[cfg(test)]

@@ -2,8 +2,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::store::transition::decide_batch;
-use crate::store::{Key, Outcome, Read, ReadSet, Refusal, Snapshot, Table, Transition};
+use crate::store::{Flush, Key, LiveRows, Outcome, Read, Refusal, Snapshot, Table, Transition};
 
 /// An in-memory store. Clones share their content, like two handles on one database. To simulate a crash and restart,
 /// drop the engine and open a new one from a clone.
@@ -14,8 +13,33 @@ pub struct MemoryStore {
 
 #[derive(Debug, Default)]
 struct Content {
-    rows: Snapshot,
+    /// What a database would hold.
+    tables: Snapshot,
+    live: LiveRows,
     failpoint: Option<Failpoint>,
+}
+
+impl Content {
+    fn new(tables: Snapshot) -> Self {
+        Content {
+            live: present(tables.clone()),
+            tables,
+            failpoint: None,
+        }
+    }
+
+    /// Answers reads from the tables alone.
+    fn find(&self, reads: &[Read]) -> Snapshot {
+        let mut found = Snapshot::new();
+        for read in reads {
+            found.add_answer(read, self.tables.read(read));
+        }
+        found
+    }
+}
+
+fn present(tables: Snapshot) -> LiveRows {
+    LiveRows::new(tables).expect("well-formed recent changes")
 }
 
 /// A fault to inject into the next commit.
@@ -50,10 +74,7 @@ impl MemoryStore {
     /// A store with this content.
     pub fn from_snapshot(rows: Snapshot) -> Self {
         MemoryStore {
-            content: Arc::new(Mutex::new(Content {
-                rows,
-                failpoint: None,
-            })),
+            content: Arc::new(Mutex::new(Content::new(rows))),
         }
     }
 
@@ -64,14 +85,13 @@ impl MemoryStore {
             return Err(CommitError::Failed);
         }
         let begun = cryptography();
-        let mut reads = ReadSet::new();
-        for read in transitions.iter().flat_map(Transition::reads) {
-            let rows = content.rows.read(&read);
-            reads.answer(read, rows);
-        }
-        let (outcomes, writes) = decide_batch(transitions, reads)
+        let found = content.find(&LiveRows::lookups(transitions));
+        let (commit, writes) = content
+            .live
+            .decide(transitions, &found, Flush::WhenDue)
             .map_err(|(index, refusal)| CommitError::Refused { index, refusal })?;
-        content.rows.apply(&writes);
+        content.tables.apply(&writes);
+        let outcomes = content.live.apply(commit);
         assert_eq!(
             cryptography(),
             begun,
@@ -80,31 +100,44 @@ impl MemoryStore {
         Ok(outcomes)
     }
 
-    /// Copies all rows.
+    /// Copies all rows, as a start finds them.
     pub fn snapshot(&self) -> Snapshot {
-        self.lock().rows.clone()
+        present(self.lock().tables.clone()).into_rows()
+    }
+
+    /// Copies all rows, and [unfolds](crate::engine::history::unfold) the certified records.
+    pub fn unfolded(&self) -> Snapshot {
+        crate::engine::history::unfold(self.snapshot())
     }
 
     /// Returns the rows that match these reads.
     pub fn read(&self, reads: &[Read]) -> Snapshot {
-        let (content, mut rows) = (self.lock(), Snapshot::new());
+        let mut rows = Snapshot::new();
         for read in reads {
-            rows.add_answer(read, content.rows.read(read));
+            rows.add_answer(read, self.rows(read));
         }
         rows
     }
 
     /// The keys and bytes that answer one read.
     pub fn rows(&self, read: &Read) -> Vec<(Key, Vec<u8>)> {
-        self.lock().rows.read(read)
+        let found = self.lock().find(&[read.clone(), LiveRows::recent_read()]);
+        present(found).rows().read(read)
     }
 
     /// Writes rows without a transition, to simulate corruption or tampering.
     pub fn put_by_hand(&self, rows: impl IntoIterator<Item = (Table, Key, Vec<u8>)>) {
-        let mut content = self.lock();
-        for (table, key, bytes) in rows {
-            content.rows.insert(table, key, bytes);
+        let mut rows = rows.into_iter().peekable();
+        if rows.peek().is_none() {
+            return;
         }
+        let mut tables = self.snapshot();
+        rows.for_each(|(table, key, bytes)| tables.insert(table, key, bytes));
+        let mut content = self.lock();
+        *content = Content {
+            failpoint: content.failpoint,
+            ..Content::new(tables)
+        };
     }
 
     /// Injects a fault into the next commit.

@@ -86,7 +86,6 @@ pub fn intent(post: &str, number: u64) -> PostIntentRow {
         conversation_id: id(CONVERSATION),
         membership_hash: id("hash of members"),
         canonical_intent: format!("intent of {post}"),
-        completed_record_hash: None,
         send_key: None,
     }
 }
@@ -153,15 +152,47 @@ pub fn obligation(record: &StagedRecordRow, number: u64) -> ObligationRow {
 }
 
 /// A delivery with the token `dlv_<number>`.
-pub fn delivery(record: &StagedRecordRow, number: u64, message: &str) -> PendingDeliveryRow {
-    PendingDeliveryRow {
-        conversation_id: record.conversation_id,
-        record_hash: record.record_hash,
-        delivery_sequence: number,
+pub fn delivery(number: u64) -> Completion {
+    Completion::Delivery(DeliveryState {
         delivery_token: id(&format!("dlv_{number}")),
-        recipient_agent_id: id(LOCAL),
-        canonical_message: message.to_owned(),
+        delivery_sequence: number,
         acknowledged: false,
+    })
+}
+
+/// The statement of the member at this index.
+pub fn packed_statement(member: u8) -> PackedStatement {
+    PackedStatement {
+        member,
+        form: StatementForm::Signature([member; 64]),
+    }
+}
+
+/// Certifies a staged record, with the signatures and votes of both agents. They are members 0 and 2.
+pub fn certifying(record: &StagedRecordRow, ordinal: u64, completion: Completion) -> CertifyRecord {
+    CertifyRecord {
+        record: record.clone(),
+        ordinal,
+        evidence: both(record, &[LOCAL, OTHER]),
+        packed: PackedRecord {
+            action: PackedAction::Text(record.canonical_record_core.clone().into_bytes()),
+            signatures: [0, 2].map(packed_statement).to_vec(),
+            votes: [0, 2].map(packed_statement).to_vec(),
+        },
+        completion,
+        received_whole: false,
+    }
+}
+
+/// The vote of member 1 for the certified record of an action.
+pub fn late_vote(action: &str, ordinal: u64, signer: &str) -> AddLateEvidence {
+    AddLateEvidence {
+        conversation_id: id(CONVERSATION),
+        ordinal,
+        record_hash: id(&format!("record of {action}")),
+        kind: EvidenceKind::Durability,
+        signer: id(signer),
+        statement: packed_statement(1),
     }
 }
 
@@ -253,14 +284,7 @@ pub fn certified_genesis() -> Vec<Transition> {
         }
         .into(),
         staging(&genesis, 0).into(),
-        CertifyRecord {
-            ordinal: 0,
-            evidence: both(&genesis, &[LOCAL, OTHER]),
-            completion: Completion::Delivery(delivery(&genesis, 0, "hello")),
-            record: genesis,
-            received_whole: false,
-        }
-        .into(),
+        certifying(&genesis, 0, delivery(0)).into(),
     ]
 }
 

@@ -4,8 +4,9 @@
 //! transitions are the same code for every store, so `tests/store` checks them once.
 
 use super::sample_rows::*;
+use crate::store::rows::CertifiedRecordRow;
 use crate::store::transition::AttachObligation;
-use crate::store::{CommitError, Key, Outcome, Read, Refusal, Snapshot, Table, Transition};
+use crate::store::{CommitError, Key, Outcome, Read, Refusal, Row, Snapshot, Table, Transition};
 use crate::values::ConversationId;
 
 /// The store operations that the cases need.
@@ -61,6 +62,7 @@ suite! {
     a_batch_is_committed_whole_or_not_at_all_and_each_transition_sees_those_before_it,
     a_commit_that_fails_writes_nothing_and_the_same_batch_can_be_committed_after_it,
     a_row_that_this_crate_did_not_write_is_corruption_and_not_a_refusal,
+    a_read_and_a_copy_show_the_latest_commit,
     a_prefix_answers_with_every_row_below_it_and_with_no_neighbour,
     a_copy_of_everything_holds_every_row_of_a_large_table_once,
 }
@@ -133,6 +135,23 @@ pub(crate) async fn a_row_that_this_crate_did_not_write_is_corruption_and_not_a_
     assert_eq!(store.snapshot().await, before);
 }
 
+pub(crate) async fn a_read_and_a_copy_show_the_latest_commit<S: Store>() {
+    let store = store::<S>().await;
+    let mut transitions = batch();
+    transitions.push(late_vote("genesis", 0, OTHER).into());
+    store.commit(transitions).await.unwrap();
+    let (locked, record) = (lock(HEAD, "a"), CertifiedRecordRow::key_of(id(CONVERSATION), 0));
+    let reads = vec![
+        Read::Row(Table::ProposalLocks, locked.key()),
+        Read::Row(Table::CertifiedRecords, record.clone()),
+    ];
+    for rows in [store.read(reads).await, store.snapshot().await] {
+        assert_eq!(rows.row(&locked.key()), Ok(Some(locked.clone())));
+        let row: CertifiedRecordRow = rows.row(&record).unwrap().unwrap();
+        assert_eq!(row.packed.votes.len(), 3);
+    }
+}
+
 /// Creates a store with a row at each of these keys.
 async fn filled<S: Store>(table: Table, keys: &[Key]) -> S {
     let store = S::fresh().await;
@@ -177,14 +196,14 @@ pub(crate) async fn a_prefix_answers_with_every_row_below_it_and_with_no_neighbo
 
 pub(crate) async fn a_copy_of_everything_holds_every_row_of_a_large_table_once<S: Store>() {
     let keys: Vec<Key> = (0_u64..1300).map(|number| Key::new(["x"]).with(number)).collect();
-    let store = filled::<S>(Table::StagedRecords, &keys).await;
-    let snapshot = store.snapshot().await;
-    assert_eq!(
-        snapshot.keys(Table::StagedRecords).collect::<Vec<_>>(),
-        keys.iter().collect::<Vec<_>>()
-    );
-    let last = &keys[1299];
-    assert_eq!(snapshot.bytes(Table::StagedRecords, last), Some(&b"x/1299"[..]));
+    for table in [Table::StagedRecords, Table::CertifiedRecords] {
+        let snapshot = filled::<S>(table, &keys).await.snapshot().await;
+        assert_eq!(
+            snapshot.keys(table).collect::<Vec<_>>(),
+            keys.iter().collect::<Vec<_>>()
+        );
+        assert_eq!(snapshot.bytes(table, &keys[1299]), Some(&b"x/1299"[..]));
+    }
 }
 
 #[cfg(test)]

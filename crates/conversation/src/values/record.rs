@@ -81,6 +81,15 @@ impl RecordCore {
     /// The record core of an action under an anchor. Copies the version of the action, which is the author's.
     pub fn of_action(action: ActionCore, anchor_hash: AnchorHash) -> Self {
         let action_hash = action.hash();
+        Self::of_hashed_action(action, action_hash, anchor_hash)
+    }
+
+    /// Like [`of_action`](Self::of_action), for a caller that has computed the action's hash.
+    pub(crate) fn of_hashed_action(
+        action: ActionCore,
+        action_hash: ActionHash,
+        anchor_hash: AnchorHash,
+    ) -> Self {
         match action {
             ActionCore::Genesis(action) => Self::Genesis(Box::new(GenesisRecordCore {
                 sharness_version: action.sharness_version,

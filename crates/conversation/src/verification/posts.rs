@@ -24,10 +24,10 @@ pub(crate) struct SeenPosts {
 }
 
 impl SeenPosts {
-    /// Adds the post of the next record. Fails if its author used the id for a different post before.
-    pub(crate) fn add(&mut self, post: &PostIntent) -> Result<(), VerificationError> {
+    /// Adds the post of the next record, whose hash is `intent`. Fails if its author used the id for a different post before.
+    pub(crate) fn add(&mut self, post: &PostIntent, intent: PostIntentHash) -> Result<(), VerificationError> {
         let key = (post.author_agent_id, post.post_id);
-        let (intent, ordinal) = (post.hash(), self.records);
+        let ordinal = self.records;
         if self
             .posts
             .get(&key)

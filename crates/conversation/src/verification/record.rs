@@ -59,8 +59,8 @@ impl VerifiedRecordCore {
 
     /// Builds the record core of a verified action. It is valid for the same membership.
     pub fn of_action(action: VerifiedAction) -> Self {
-        let anchor_hash = *action.anchor_hash();
-        let core = RecordCore::of_action(action.into_core(), anchor_hash);
+        let (action_hash, anchor_hash) = (*action.hash(), *action.anchor_hash());
+        let core = RecordCore::of_hashed_action(action.into_core(), action_hash, anchor_hash);
         Self {
             hash: core.hash(),
             core,
@@ -119,11 +119,6 @@ impl VerifiedRecordCore {
                 author: core.action.post_intent.author_agent_id,
             },
         }
-    }
-
-    /// Whether the record was made under `anchor`.
-    pub(crate) fn is_under(&self, anchor: &VerifiedRouterAnchor) -> bool {
-        check_anchor(self, anchor).is_ok()
     }
 
     /// The subject of the record's action signatures.
@@ -358,14 +353,6 @@ impl VerifiedCertifiedRecord {
     /// The votes for durability.
     pub fn votes(&self) -> &SignerMap {
         &self.votes
-    }
-
-    /// The core, the signatures on the action and the votes for durability.
-    pub fn into_parts(self) -> (VerifiedRecordCore, SignerMap, SignerMap) {
-        let VerifiedActionCertifiedRecord {
-            record, signatures, ..
-        } = self.action_certified;
-        (record, signatures, self.votes)
     }
 
     /// The position after the record.

@@ -32,7 +32,7 @@ fn founded(members: usize) -> World {
 }
 
 fn locks(world: &World, member: usize) -> Vec<ProposalLockRow> {
-    world.members[member].store.snapshot().rows().unwrap()
+    world.members[member].store.unfolded().rows().unwrap()
 }
 
 // CONV-D01, CONV-D05
@@ -275,7 +275,7 @@ fn a_bound_post_is_made_whatever_becomes_of_its_caller() {
     assert_eq!(history[1].record_core.post_intent().post_id, post_id);
     assert_eq!(world.members[1].texts(), ["genesis", "survives"]);
     let intents: Vec<PostIntentRow> = world.members[0].store.snapshot().rows().unwrap();
-    assert!(intents.iter().all(|row| row.completed_record_hash.is_some()));
+    assert_eq!(intents, [], "no post is unfinished");
     world.check(&everyone);
 }
 
@@ -436,7 +436,7 @@ fn a_membership_without_the_local_agent_is_refused() {
     assert!(
         world.members[0]
             .store
-            .snapshot()
+            .unfolded()
             .rows::<EvidenceRow>()
             .unwrap()
             .is_empty()

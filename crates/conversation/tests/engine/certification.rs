@@ -4,7 +4,7 @@ use conclave_conversation::engine::{Ignored, Input};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Failpoint;
 use conclave_conversation::store::rows::{
-    CertifiedRecordRow, EvidenceKind, EvidenceRow, PostIntentRow, StagedRecordRow, SubjectId,
+    CertifiedRecordRow, EvidenceKind, EvidenceRow, Origin, PostIntentRow, StagedRecordRow, SubjectId,
 };
 use conclave_conversation::test_support::wire;
 use conclave_conversation::values::{
@@ -22,7 +22,7 @@ fn founded(members: usize) -> World {
 }
 
 fn evidence(world: &World, member: usize, kind: EvidenceKind, subject: SubjectId) -> Vec<EvidenceRow> {
-    let rows: Vec<EvidenceRow> = world.members[member].store.snapshot().rows().unwrap();
+    let rows: Vec<EvidenceRow> = world.members[member].store.unfolded().rows().unwrap();
     rows.into_iter()
         .filter(|row| row.evidence_kind == kind && row.subject_id == subject)
         .collect()
@@ -82,9 +82,10 @@ fn a_post_is_certified_among_two_three_four_and_ten() {
         for (member, request, record) in [(0, first, chain[0]), (1, second, chain[1])] {
             let sent = world.members[member].sent[&request].clone().unwrap();
             assert_eq!(sent.record_hash, record);
-            let intents: Vec<PostIntentRow> = world.members[member].store.snapshot().rows().unwrap();
-            let intent = intents.iter().find(|row| row.post_id == sent.post_id).unwrap();
-            assert_eq!(intent.completed_record_hash, Some(record));
+            let rows = world.members[member].store.snapshot();
+            assert_eq!(rows.rows::<PostIntentRow>().unwrap(), []);
+            let row = rows.rows::<CertifiedRecordRow>().unwrap().remove(member);
+            assert_eq!((row.record_hash, row.origin), (record, Origin::Local(None)));
         }
         world.check(&everyone);
     }
@@ -159,7 +160,7 @@ fn three_of_four_signatures_stage_a_record_and_two_remote_votes_certify_it() {
     let staged = |world: &World| {
         world.members[1]
             .store
-            .snapshot()
+            .unfolded()
             .rows::<StagedRecordRow>()
             .unwrap()
             .len()
@@ -182,7 +183,7 @@ fn three_of_four_signatures_stage_a_record_and_two_remote_votes_certify_it() {
         (2, 1),
         "staged, not certified"
     );
-    let rows: Vec<StagedRecordRow> = world.members[1].store.snapshot().rows().unwrap();
+    let rows: Vec<StagedRecordRow> = world.members[1].store.unfolded().rows().unwrap();
     let row = rows
         .into_iter()
         .find(|row| row.previous_record_hash.is_some())
@@ -336,7 +337,7 @@ fn an_author_that_receives_its_own_post_whole_finishes_it_without_a_delivery() {
             if member != 0
                 || world.members[0]
                     .store
-                    .snapshot()
+                    .unfolded()
                     .rows::<StagedRecordRow>()
                     .unwrap()
                     .len()
@@ -437,7 +438,7 @@ fn a_record_of_another_membership_is_refused_and_one_of_no_held_conversation_ign
     };
     let before = world.members[1]
         .store
-        .snapshot()
+        .unfolded()
         .rows::<StagedRecordRow>()
         .unwrap();
     world.deliver(1, &forged);
@@ -448,7 +449,7 @@ fn a_record_of_another_membership_is_refused_and_one_of_no_held_conversation_ign
     assert_eq!(
         world.members[1]
             .store
-            .snapshot()
+            .unfolded()
             .rows::<StagedRecordRow>()
             .unwrap(),
         before

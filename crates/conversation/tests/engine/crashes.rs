@@ -4,10 +4,11 @@
 use std::collections::BTreeSet;
 
 use conclave_conversation::membership::Membership;
-use conclave_conversation::store::rows::{PendingDeliveryRow, PostIntentRow};
+use conclave_conversation::store::rows::PostIntentRow;
 use conclave_crypto::Randomness;
 use conclave_crypto::randomness::SeededRandomness;
 
+use super::scenario::deliveries;
 use super::world::{CrashPoint, World};
 
 /// Seeded random choices.
@@ -119,22 +120,17 @@ fn run(seed: u64, members: usize) {
         }
     }
     for (number, member) in world.members.iter().enumerate() {
-        let snapshot = member.store.snapshot();
-        for row in snapshot.rows::<PostIntentRow>().unwrap() {
-            assert!(
-                row.completed_record_hash.is_some(),
-                "seed {seed}: a post of {number} is unfinished"
-            );
-        }
+        let unfinished: Vec<PostIntentRow> = member.store.snapshot().rows().unwrap();
+        assert_eq!(unfinished, [], "seed {seed}: a post of {number} is unfinished");
         // The host received every remote post, and none again after its acknowledgment became durable.
         let seen: BTreeSet<_> = member
             .delivered
             .iter()
             .map(|delivery| delivery.record_hash)
             .collect();
-        for row in snapshot.rows::<PendingDeliveryRow>().unwrap() {
+        for (record_hash, _) in deliveries(&world, number) {
             assert!(
-                seen.contains(&row.record_hash),
+                seen.contains(&record_hash),
                 "seed {seed}: a delivery of {number} was never shown"
             );
         }
@@ -142,9 +138,8 @@ fn run(seed: u64, members: usize) {
     for member in 0..members {
         world.members[member].delivered.clear();
         world.restart(member);
-        let pending: Vec<PendingDeliveryRow> = world.members[member].store.snapshot().rows().unwrap();
-        let mut pending: Vec<_> = pending.into_iter().filter(|row| !row.acknowledged).collect();
-        pending.sort_by_key(|row| row.delivery_sequence);
+        let states = deliveries(&world, member).into_iter().map(|(_, state)| state);
+        let pending: Vec<_> = states.filter(|state| !state.acknowledged).collect();
         let shown: Vec<_> = world.members[member]
             .delivered
             .iter()

@@ -1,52 +1,46 @@
-//! Tests that a store whose evidence is verified in batches opens exactly when it opens without them.
+//! Tests that a store whose records are verified in batches opens exactly when it opens without them.
 
-use conclave_conversation::engine::{Context, Engine, EvidenceBatch, EvidenceChecker, Local, Startup};
-use conclave_conversation::store::rows::{CertifiedRecordRow, EvidenceRow, StagedRecordRow};
+use conclave_conversation::engine::{Context, Engine, Local, OpenError, RecordBatch, RecordChecker, Startup};
+use conclave_conversation::store::rows::{CertifiedRecordRow, PackedAction, PackedRecord, StatementForm};
 use conclave_conversation::store::{Key, Read, Row, Snapshot, Table};
-use conclave_conversation::test_support::Agent;
-use conclave_conversation::values::{
-    ConversationId, DurabilityVoteKind, DurabilityVoteStatement, MembershipHash,
-};
-use conclave_crypto::WIRE_VERSION;
 use conclave_crypto::hook::verifications;
 use conclave_crypto::randomness::SeededRandomness;
 
 use super::world::World;
 
-/// A store of four members, and its second record. That one is too old for the engine to keep its evidence in memory.
-fn long_store() -> (Local, Snapshot, StagedRecordRow) {
+/// A store with a direct conversation and six posts among four, and the second of those. That one is too old for the engine
+/// to keep its evidence in memory. Also returns its author's index.
+fn long_store() -> (Local, Snapshot, CertifiedRecordRow, usize) {
     let mut world = World::new(4);
     let everyone = world.everyone();
+    world.send(0, &world.membership(&[0, 1]), "direct");
     for _ in 0..6 {
         world.send(0, &everyone, "text");
         world.settle();
     }
     let rows = world.members[1].store.snapshot();
-    let link = rows.rows::<CertifiedRecordRow>().unwrap().remove(1);
-    let record = rows.row(&Key::of(link.conversation_id).with(link.record_hash));
-    (world.members[1].local(), rows, record.unwrap().unwrap())
+    let record = rows.row(&CertifiedRecordRow::key_of(*everyone.conversation_id(), 1));
+    let author = everyone.index_of(&world.members[0].id()).unwrap();
+    (world.members[1].local(), rows, record.unwrap().unwrap(), author)
 }
 
-fn batches(local: &Local, rows: &Snapshot) -> Vec<EvidenceBatch> {
-    let evidence = rows.read(&Read::Prefix(Table::ProtocolEvidence, Key::default()));
-    evidence
-        .chunks(10)
-        .flat_map(|page| EvidenceBatch::split(page, rows, &local.registry))
-        .collect()
-}
-
-/// Whether the store opens if only its valid batches are confirmed.
-pub(crate) fn opens_in_batches(local: &Local, rows: &Snapshot) -> bool {
-    let Ok(mut startup) = Startup::begin_delegating(local.clone(), rows) else {
-        return false;
-    };
-    let mut checker = EvidenceChecker::default();
-    for batch in batches(local, rows) {
-        checker.begin(&batch.bytes, &local.history);
-        if checker.finish() {
-            startup.confirm_evidence(batch.rows);
+/// Delegates all records, read in pages of `page_rows`.
+fn delegate_all<'a>(
+    local: &Local,
+    rows: &'a Snapshot,
+    page_rows: usize,
+) -> Result<(Startup<'a>, Vec<RecordBatch>), OpenError> {
+    let (mut startup, mut batches) = (Startup::begin(local.clone(), rows)?, Vec::new());
+    let records = rows.read(&Read::Prefix(Table::CertifiedRecords, Key::default()));
+    for mut page in records.chunks(page_rows) {
+        while let Some(batch) = startup.delegate(&mut page)? {
+            batches.push(batch);
         }
     }
+    Ok((startup, batches))
+}
+
+fn finishes(startup: Startup<'_>) -> bool {
     let randomness = &mut SeededRandomness::new(1);
     startup
         .finish(Context {
@@ -54,6 +48,20 @@ pub(crate) fn opens_in_batches(local: &Local, rows: &Snapshot) -> bool {
             randomness,
         })
         .is_ok()
+}
+
+/// Whether the store opens if only its valid batches are confirmed.
+pub(crate) fn opens_in_batches(local: &Local, rows: &Snapshot) -> bool {
+    let Ok((mut startup, batches)) = delegate_all(local, rows, 3) else {
+        return false;
+    };
+    let mut checker = RecordChecker::default();
+    for batch in batches {
+        if checker.check(batch.bytes(), &local.history).is_ok() {
+            startup.confirm(batch);
+        }
+    }
+    finishes(startup)
 }
 
 /// Opens the store in both ways, which must agree.
@@ -72,112 +80,95 @@ fn opens(local: &Local, rows: &Snapshot) -> bool {
     is_open
 }
 
-fn evidence_of(rows: &Snapshot, record: &StagedRecordRow) -> [Vec<EvidenceRow>; 2] {
-    let id = record.conversation_id;
-    [
-        EvidenceRow::below(id, record.action_hash),
-        EvidenceRow::below(id, record.record_hash),
-    ]
-    .map(|prefix| rows.below(&prefix).unwrap())
+fn with(rows: &Snapshot, record: &CertifiedRecordRow, change: impl FnOnce(&mut PackedRecord)) -> Snapshot {
+    let (mut rows, mut record) = (rows.clone(), record.clone());
+    change(&mut record.packed);
+    rows.apply(&[record.put()]);
+    rows
 }
 
 // CONV-G09, CONV-G11
 #[test]
 fn an_old_record_needs_its_author_and_both_quorums() {
-    let (local, rows, record) = long_store();
-    assert!(opens(&local, &rows));
-    let [signatures, votes] = evidence_of(&rows, &record);
-    let (author, others): (Vec<_>, Vec<_>) = signatures
-        .into_iter()
-        .partition(|row| row.evidence_key == record.author_agent_id);
-    for missing in [&author[..], &others[1..], &votes[2..]] {
-        let mut short = rows.clone();
-        short.apply(&missing.iter().map(Row::delete).collect::<Vec<_>>());
-        assert!(!opens(&local, &short));
-    }
+    let (local, rows, record, author) = long_store();
+    let opens_with = |change: &dyn Fn(&mut PackedRecord)| opens(&local, &with(&rows, &record, change));
+    let other = (author + 1) % 4;
+    assert!(opens_with(&|packed| drop((
+        packed.signatures.remove(other),
+        packed.votes.pop()
+    ))));
+    assert!(!opens_with(&|packed| drop(packed.signatures.remove(author))));
+    assert!(!opens_with(&|packed| packed
+        .signatures
+        .retain(|held| [author, other].contains(&held.member.into()))));
+    assert!(!opens_with(&|packed| packed.votes.truncate(2)));
 }
 
 // CONV-G11
 #[test]
-fn a_valid_statement_counts_only_under_its_own_key() {
-    let (local, rows, record) = long_store();
-    let [signatures, votes] = evidence_of(&rows, &record);
-    let same_signer = |row: &&EvidenceRow| row.evidence_key == votes[0].evidence_key;
-    for other in [&votes[1], signatures.iter().find(same_signer).unwrap()] {
-        let relabelled = EvidenceRow {
-            canonical_evidence: other.canonical_evidence.clone(),
-            ..votes[0].clone()
-        };
-        for row in [other, &relabelled] {
-            let mut spoilt = rows.clone();
-            spoilt.insert(Table::ProtocolEvidence, votes[0].key(), row.encode());
-            assert!(!opens(&local, &spoilt));
-        }
+fn each_statement_of_an_old_record_must_verify_even_beyond_the_quorum() {
+    let (local, rows, record, _) = long_store();
+    let opens_with = |change: &dyn Fn(&mut PackedRecord)| opens(&local, &with(&rows, &record, change));
+    for member in 0..4 {
+        assert!(!opens_with(
+            &|packed| packed.votes[member].form = packed.signatures[member].form.clone()
+        ));
+        assert!(!opens_with(
+            &|packed| packed.signatures[member].form = packed.votes[member].form.clone()
+        ));
     }
-    // This key has the same text as the real one.
-    let mut twice = rows.clone();
-    let parts = votes[0].key().to_string();
-    twice.insert(
-        Table::ProtocolEvidence,
-        Key::new(parts.splitn(3, '/')),
-        votes[0].encode(),
-    );
-    assert!(!opens(&local, &twice));
+    assert!(!opens_with(
+        &|packed| packed.votes[0].form = packed.votes[1].form.clone()
+    ));
+    assert!(!opens_with(&|packed| packed.votes[3].member = 4));
+    assert!(!opens_with(
+        &|packed| packed.votes[3].form = StatementForm::Text(b"{}".to_vec())
+    ));
 }
 
 // CONV-G11
 #[test]
-fn an_old_vote_must_name_this_conversation_and_membership() {
-    let (local, rows, record) = long_store();
-    let [_, votes] = evidence_of(&rows, &record);
-    let voter = (0..4)
-        .map(Agent::new)
-        .find(|agent| agent.id() == votes[0].evidence_key)
-        .unwrap();
-    let opens_with = |conversation_id, membership_hash| {
-        let vote = voter.sign(DurabilityVoteStatement {
-            sharness_version: WIRE_VERSION,
-            kind: DurabilityVoteKind,
-            signer_agent_id: voter.id(),
-            conversation_id,
-            membership_hash,
-            record_hash: record.record_hash,
-        });
-        let row = EvidenceRow {
-            canonical_evidence: String::from_utf8(vote.encoded().to_canonical_bytes()).unwrap(),
-            ..votes[0].clone()
+fn the_content_of_an_old_record_must_be_what_was_signed() {
+    let (local, rows, record, _) = long_store();
+    let spoilt = with(&rows, &record, |packed| {
+        let PackedAction::Post(post) = &mut packed.action else {
+            panic!("a later post is packed")
         };
-        let mut changed = rows.clone();
-        changed.apply(&[row.put()]);
-        opens(&local, &changed)
+        let text = post.windows(7).position(|bytes| bytes == br#":"text""#).unwrap();
+        post[text + 2] = b'n';
+    });
+    assert!(!opens(&local, &spoilt));
+    let (_, batches) = delegate_all(&local, &spoilt, 100).expect("the chain alone looks right");
+    let check = |batch: &RecordBatch| {
+        RecordChecker::default()
+            .check(batch.bytes(), &local.history)
+            .err()
     };
-    assert!(opens_with(record.conversation_id, record.membership_hash));
-    assert!(!opens_with(
-        ConversationId::from_bytes([0; 32]),
-        record.membership_hash
-    ));
-    assert!(!opens_with(
-        record.conversation_id,
-        MembershipHash::from_bytes([0; 32])
-    ));
+    let keys: Vec<_> = batches.iter().filter_map(check).map(|found| found.key).collect();
+    assert_eq!(keys, [record.key().to_string()]);
 }
 
+// CONV-G09
 #[test]
-fn a_checker_verifies_exactly_the_signatures_that_the_platform_did_not_confirm() {
-    let (local, rows, _) = long_store();
-    let batch = batches(&local, &rows).remove(0);
-    let mut checker = EvidenceChecker::default();
-    for confirmed in [0, 3, batch.rows] {
-        let signatures = checker.begin(&batch.bytes, &local.history);
-        signatures
-            .into_iter()
-            .take(confirmed)
-            .for_each(|signature| signature.holds());
-        let before = verifications();
-        assert!(checker.finish());
-        assert_eq!(verifications() - before, (batch.rows - confirmed) as u64);
-    }
-    assert!(!checker.finish(), "a verdict is given once");
-    checker.begin(&batch.bytes[..batch.bytes.len() - 1], &local.history);
-    assert!(!checker.finish());
+fn a_checker_verifies_every_signature_and_a_startup_needs_every_verdict() {
+    let (local, rows, ..) = long_store();
+    let (mut startup, mut batches) = delegate_all(&local, &rows, 100).unwrap();
+    batches.sort_by_key(RecordBatch::records);
+    assert_eq!(
+        batches.iter().map(RecordBatch::records).collect::<Vec<_>>(),
+        [1, 6]
+    );
+    let (batch, mut checker) = (batches.remove(1), RecordChecker::default());
+    let before = verifications();
+    assert_eq!(checker.check(batch.bytes(), &local.history), Ok(()));
+    assert_eq!(
+        verifications() - before,
+        4 + 6 * 8,
+        "four cards, and eight statements a record"
+    );
+    let cut_short = &batch.bytes()[..batch.bytes().len() - 1];
+    assert!(checker.check(cut_short, &local.history).is_err());
+    startup.confirm(batch);
+    assert_eq!(startup.progress(), (6, 7));
+    assert!(!finishes(startup));
 }

@@ -1,14 +1,10 @@
 //! Tests deliveries to the host, their acknowledgment and their replay.
 
 use conclave_conversation::engine::{AcknowledgeError, Effect, Input};
-use conclave_conversation::store::rows::PendingDeliveryRow;
 use conclave_conversation::values::DeliveryToken;
 
+use super::scenario::deliveries;
 use super::world::World;
-
-fn rows(world: &World, member: usize) -> Vec<PendingDeliveryRow> {
-    world.members[member].store.snapshot().rows().unwrap()
-}
 
 // CONV-M01
 #[test]
@@ -18,13 +14,16 @@ fn a_remote_post_is_one_delivery_with_its_records_hash_and_the_author_has_none()
     world.send(0, &everyone, "hello");
     world.settle();
     let record = world.chain(0, &everyone)[0];
-    assert!(rows(&world, 0).is_empty());
+    assert!(deliveries(&world, 0).is_empty());
     for member in 1..3 {
-        let [row] = &rows(&world, member)[..] else {
-            panic!("one row")
+        let [(record_hash, state)] = deliveries(&world, member)[..] else {
+            panic!("one delivery")
         };
-        assert_eq!(row.record_hash, record);
-        assert_eq!(row.recipient_agent_id, world.members[member].id());
+        assert_eq!(record_hash, record);
+        assert_eq!(
+            state.delivery_token,
+            world.members[member].delivered[0].delivery_token
+        );
         assert_eq!(world.members[member].delivered.len(), 1);
     }
 }
@@ -66,7 +65,10 @@ fn acknowledging_twice_is_nothing_and_an_unknown_token_is_named() {
     world.settle();
     let delivery = world.members[1].delivered[0].clone();
     world.acknowledge(1, &delivery);
-    assert!(rows(&world, 1)[0].acknowledged, "the row stays as a tombstone");
+    assert!(
+        deliveries(&world, 1)[0].1.acknowledged,
+        "the token stays in its record"
+    );
     let delivery_token = delivery.delivery_token;
     let again = world.step(1, Input::Acknowledge { delivery_token });
     assert!(again.transitions.is_empty());

@@ -37,7 +37,7 @@ fn sends(world: &mut World, everyone: &Membership, plaintext: &[u8], away: &[usi
 
 fn locked(world: &World, everyone: &Membership, member: usize) -> Option<ActionHash> {
     let head = world.history(member, everyone).pop()?.record_hash;
-    let locks: Vec<ProposalLockRow> = world.members[member].store.snapshot().rows().unwrap();
+    let locks: Vec<ProposalLockRow> = world.members[member].store.unfolded().rows().unwrap();
     locks
         .into_iter()
         .find(|row| row.previous_record_hash == Some(head))
@@ -46,7 +46,7 @@ fn locked(world: &World, everyone: &Membership, member: usize) -> Option<ActionH
 
 fn own(world: &World, member: usize, kind: EvidenceKind) -> Vec<SubjectId> {
     let id = world.members[member].id();
-    let rows: Vec<EvidenceRow> = world.members[member].store.snapshot().rows().unwrap();
+    let rows: Vec<EvidenceRow> = world.members[member].store.unfolded().rows().unwrap();
     rows.into_iter()
         .filter(|row| row.evidence_kind == kind && row.evidence_key == id)
         .map(|row| row.subject_id)
@@ -84,7 +84,7 @@ fn a_lock_moves_to_a_record_that_a_quorum_signed_and_its_action_is_never_signed_
     for member in 0..3 {
         assert_eq!(world.chain(member, &everyone), chain);
     }
-    let snapshot = world.members[2].store.snapshot();
+    let snapshot = world.members[2].store.unfolded();
     let evidence: Vec<EvidenceRow> = snapshot.rows().unwrap();
     assert!(
         evidence.iter().all(|row| row.subject_id != a.hash().into()),
@@ -171,7 +171,7 @@ fn a_member_whose_lock_moved_restarts_with_the_whole_certificate() {
     let (mut world, everyone, _, b) = superseded();
     world.restart(2);
     let signers = |world: &World| {
-        let rows: Vec<EvidenceRow> = world.members[2].store.snapshot().rows().unwrap();
+        let rows: Vec<EvidenceRow> = world.members[2].store.unfolded().rows().unwrap();
         rows.into_iter()
             .filter(|row| row.subject_id == b.hash().into())
             .count()
@@ -196,7 +196,7 @@ fn an_endpoint_that_staged_its_locked_action_refuses_a_conflicting_record_whoeve
     assert_eq!(
         world.members[2]
             .store
-            .snapshot()
+            .unfolded()
             .rows::<StagedRecordRow>()
             .unwrap()
             .len(),
@@ -226,7 +226,7 @@ fn an_endpoint_that_staged_its_locked_action_refuses_a_conflicting_record_whoeve
     assert_eq!(
         world.members[2]
             .store
-            .snapshot()
+            .unfolded()
             .rows::<StagedRecordRow>()
             .unwrap()
             .len(),
@@ -242,7 +242,7 @@ fn a_genesis_lock_is_never_superseded() {
     world.send(0, &everyone, "the first");
     while world.transmit_one(0) {}
     while world.deliver_one(1) {}
-    let locks: Vec<ProposalLockRow> = world.members[1].store.snapshot().rows().unwrap();
+    let locks: Vec<ProposalLockRow> = world.members[1].store.unfolded().rows().unwrap();
     assert_eq!(locks.len(), 1);
     let post_intent = intent(&world, &everyone, DEVIANT, "another first");
     let other: ActionCore = GenesisActionCore {
@@ -266,7 +266,7 @@ fn a_genesis_lock_is_never_superseded() {
     assert_eq!(
         world.members[1]
             .store
-            .snapshot()
+            .unfolded()
             .rows::<ProposalLockRow>()
             .unwrap(),
         locks
@@ -311,7 +311,7 @@ fn a_vote_that_names_another_conversation_or_membership_is_not_kept() {
     };
     for statement in [elsewhere, otherwise] {
         let vote = world.members[DEVIANT].agent.sign(statement);
-        let before: Vec<EvidenceRow> = world.members[0].store.snapshot().rows().unwrap();
+        let before: Vec<EvidenceRow> = world.members[0].store.unfolded().rows().unwrap();
         sends(&mut world, &everyone, &vote.encoded().to_canonical_bytes(), &[]);
         world.settle();
         assert!(matches!(
@@ -319,7 +319,7 @@ fn a_vote_that_names_another_conversation_or_membership_is_not_kept() {
             Some(Ignored::WrongSubject(_))
         ));
         assert_eq!(
-            world.members[0].store.snapshot().rows::<EvidenceRow>().unwrap(),
+            world.members[0].store.unfolded().rows::<EvidenceRow>().unwrap(),
             before
         );
         assert_eq!(world.chain(0, &everyone).len(), 1);

@@ -20,12 +20,13 @@ fn rows_of_the_protocol(world: &World, member: usize) -> usize {
         Table::ProposalLocks,
         Table::ProtocolEvidence,
         Table::StagedRecords,
+        Table::CertifiedRecords,
         Table::OutboundMessages,
         Table::DisseminationObligations,
         Table::Reanchors,
         Table::WatchedConversations,
     ];
-    let snapshot = world.members[member].store.snapshot();
+    let snapshot = world.members[member].store.unfolded();
     tables
         .iter()
         .map(|table| snapshot.count_below(*table, &Key::new([""; 0])))

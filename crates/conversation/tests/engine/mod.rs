@@ -24,6 +24,7 @@ mod judging;
 mod notices;
 mod nudges;
 mod pacing;
+mod packing;
 mod post_ids;
 mod push_topics;
 mod reading;

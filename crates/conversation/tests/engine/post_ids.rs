@@ -3,7 +3,7 @@
 use conclave_conversation::engine::{Context, Corruption, Engine, Ignored, OpenError, history};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
-    CertifiedRecordRow, ConversationStateRow, EvidenceKind, EvidenceRow, ProposalLockRow, StagedRecordRow,
+    CertifiedRecordRow, ConversationStateRow, ProposalLockRow, StagedRecordRow,
 };
 use conclave_conversation::store::{Row, Snapshot, Table};
 use conclave_conversation::values::{ActionCore, ClosedValue};
@@ -67,43 +67,17 @@ impl Conflict {
 
     /// The store of member 0 with the second post in its certified chain.
     fn certified_store(&self) -> Snapshot {
-        let mut rows = self.locked_store();
-        let record = self.certified.record();
-        let mut staged = rows.rows::<StagedRecordRow>().unwrap().remove(0);
-        staged.previous_record_hash = Some(staged.record_hash);
-        staged.record_hash = *record.hash();
-        staged.action_hash = *record.action_hash();
-        staged.canonical_record_core = String::from_utf8(record.core().encode()).unwrap();
-        put(&mut rows, &staged);
-        let mut link = rows.rows::<CertifiedRecordRow>().unwrap().remove(0);
-        (link.ordinal, link.record_hash) = (1, staged.record_hash);
-        put(&mut rows, &link);
+        let mut rows = self.world.members[0].store.snapshot();
+        let row = CertifiedRecordRow {
+            ordinal: 1,
+            record_hash: *self.certified.record().hash(),
+            packed: history::pack_record(&self.certified, &self.everyone),
+            ..rows.rows().unwrap().remove(0)
+        };
+        put(&mut rows, &row);
         let mut state = rows.rows::<ConversationStateRow>().unwrap().remove(0);
-        (state.head_ordinal, state.head_record_hash) = (1, Some(link.record_hash));
+        (state.head_ordinal, state.head_record_hash) = (1, Some(row.record_hash));
         put(&mut rows, &state);
-        for (evidence_kind, subject, signers) in [
-            (
-                EvidenceKind::Action,
-                staged.action_hash.into(),
-                self.certified.signatures(),
-            ),
-            (
-                EvidenceKind::Durability,
-                staged.record_hash.into(),
-                self.certified.votes(),
-            ),
-        ] {
-            for evidence in signers.iter() {
-                let row = EvidenceRow {
-                    conversation_id: staged.conversation_id,
-                    evidence_kind,
-                    subject_id: subject,
-                    evidence_key: *evidence.signer(),
-                    canonical_evidence: String::from_utf8(evidence.encoded().to_canonical_bytes()).unwrap(),
-                };
-                put(&mut rows, &row);
-            }
-        }
         rows
     }
 

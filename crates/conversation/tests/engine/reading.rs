@@ -7,7 +7,7 @@ use conclave_conversation::engine::history::{
 use conclave_conversation::export::{ExportBegin, ExportLine, ExportVerifier};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
-    AnchorRow, CertifiedRecordRow, ConversationStateRow, EvidenceRow, MembershipRow, StagedRecordRow,
+    AnchorRow, CertifiedRecordRow, ConversationStateRow, MembershipRow, PackedAction, StatementForm,
 };
 use conclave_conversation::store::{MemoryStore, Row, Snapshot, Table};
 use conclave_conversation::test_support::{self, Agent, SECOND_VERSION};
@@ -203,9 +203,9 @@ fn a_page_reads_its_own_rows_alone() {
             .reads()
             .len()
     };
-    // Two reads for membership and state, and five per record: link, core, signatures, votes and anchor.
-    assert_eq!(reads(&world, BEGINNING, 1), 2 + 5);
-    assert_eq!(reads(&world, HistoryStart::AfterRecords(3), 2), 2 + 2 * 5);
+    // Two reads for membership and state, and two per record: its row and its anchor.
+    assert_eq!(reads(&world, BEGINNING, 1), 2 + 2);
+    assert_eq!(reads(&world, HistoryStart::AfterRecords(3), 2), 2 + 2 * 2);
 }
 
 /// A copy of a store in which a row was changed, or removed.
@@ -216,18 +216,8 @@ fn changed<R: Row>(
 ) -> Snapshot {
     let row = rows.rows::<R>().unwrap().into_iter().find(|row| pick(row));
     let mut row = row.expect("such a row");
-    let mut copy = Snapshot::new();
-    for table in Table::ALL {
-        let everything = conclave_conversation::store::Read::Prefix(
-            table,
-            conclave_conversation::store::Key::new([""; 0]),
-        );
-        for (key, bytes) in rows.read(&everything) {
-            if table != R::TABLE || key != row.key() {
-                copy.insert(table, key, bytes);
-            }
-        }
-    }
+    let mut copy = rows.clone();
+    copy.apply(&[row.delete()]);
     if change(&mut row) {
         copy.insert(R::TABLE, row.key(), row.encode());
     }
@@ -241,7 +231,6 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
     let chain = world.chain(0, &everyone);
     let second = chain[1];
     let rows = world.members[0].store.snapshot();
-    let stranger = Agent::new(40).id();
     let mut read = |rows: &Snapshot, after: u64, items_max| -> Result<usize, Corruption> {
         let engine = world.members[0].engine.as_mut().unwrap();
         let start = HistoryStart::AfterRecords(after);
@@ -253,93 +242,60 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
     // Fill the evidence cache with a valid read. Corrupt rows must still fail afterwards.
     assert_eq!(read(&rows, 0, 10), Ok(5));
 
-    let of_second = |row: &EvidenceRow| row.subject_id == second.into();
-    let bad: [(&str, Snapshot, Table); 8] = [
+    let records: Vec<CertifiedRecordRow> = rows.rows().unwrap();
+    let spoilt = |change: &dyn Fn(&mut CertifiedRecordRow)| {
+        let mut row = records[1].clone();
+        change(&mut row);
+        let mut rows = rows.clone();
+        rows.apply(&[row.put()]);
+        rows
+    };
+    let bad = [
         (
-            "a core of another author",
-            changed::<StagedRecordRow>(
-                &rows,
-                |row| row.record_hash == second,
-                |row| {
-                    row.author_agent_id = stranger;
-                    true
-                },
-            ),
-            Table::StagedRecords,
+            "a post of another author",
+            spoilt(&|row| match &mut row.packed.action {
+                PackedAction::Post(post) => post[0] ^= 1,
+                PackedAction::Text(_) => panic!("a later post is packed"),
+            }),
         ),
         (
-            "no core",
-            changed::<StagedRecordRow>(&rows, |row| row.record_hash == second, |_| false),
-            Table::StagedRecords,
+            "no post",
+            spoilt(&|row| row.packed.action = PackedAction::Post(Vec::new())),
         ),
         (
             "another record in its place",
-            changed::<CertifiedRecordRow>(
-                &rows,
-                |row| row.record_hash == second,
-                |row| {
-                    row.record_hash = chain[0];
-                    true
-                },
-            ),
-            Table::CertifiedRecords,
+            spoilt(&|row| {
+                *row = CertifiedRecordRow {
+                    ordinal: 1,
+                    ..records[0].clone()
+                }
+            }),
         ),
         (
-            "no link",
-            changed::<CertifiedRecordRow>(&rows, |row| row.record_hash == second, |_| false),
-            Table::CertifiedRecords,
+            "no row",
+            changed::<CertifiedRecordRow>(&rows, |row| row.ordinal == 1, |_| false),
         ),
         (
             "a vote filed under a stranger",
-            changed::<EvidenceRow>(&rows, of_second, |row| {
-                row.evidence_key = stranger;
-                true
-            }),
-            Table::ProtocolEvidence,
+            spoilt(&|row| row.packed.votes[1].member = 2),
         ),
         (
             "a vote whose bytes changed",
-            changed::<EvidenceRow>(&rows, of_second, |row| {
-                row.canonical_evidence =
-                    row.canonical_evidence
-                        .replacen("\"signature\":\"", "\"signature\":\"A", 1);
-                true
+            spoilt(&|row| match &mut row.packed.votes[0].form {
+                StatementForm::Signature(signature) => signature[0] ^= 1,
+                StatementForm::Text(_) => panic!("a vote is packed"),
             }),
-            Table::ProtocolEvidence,
         ),
         (
             "a vote about another record",
-            {
-                let rows_of = rows.rows::<EvidenceRow>().unwrap();
-                let first = chain[0];
-                let other = rows_of
-                    .into_iter()
-                    .find(|row| row.subject_id == first.into())
-                    .unwrap();
-                changed::<EvidenceRow>(
-                    &rows,
-                    |row| of_second(row) && row.evidence_key == other.evidence_key,
-                    |row| {
-                        row.canonical_evidence = other.canonical_evidence;
-                        true
-                    },
-                )
-            },
-            Table::ProtocolEvidence,
+            spoilt(&|row| row.packed.votes[0] = records[0].packed.votes[0].clone()),
         ),
-        (
-            "a vote too few",
-            changed::<EvidenceRow>(&rows, of_second, |_| false),
-            Table::CertifiedRecords,
-        ),
+        ("a vote too few", spoilt(&|row| row.packed.votes.truncate(1))),
     ];
-    for (what, rows, table) in &bad {
+    for (what, rows) in &bad {
         let corruption = read(rows, 0, 10).unwrap_err();
-        assert_eq!(corruption.table, *table, "{what}");
-        assert!(
-            !corruption.key.is_empty() && !corruption.problem.is_empty(),
-            "{what}"
-        );
+        let named = (Table::CertifiedRecords, records[1].key().to_string());
+        assert_eq!((corruption.table, corruption.key), named, "{what}");
         assert_eq!(read(rows, 2, 10), Ok(3), "{what}: what follows it is read");
     }
 
@@ -404,8 +360,8 @@ fn no_answer_is_built_from_a_bad_row_and_the_engine_that_holds_it_stops() {
         let rows = world.members[0].store.snapshot();
         let second = world.chain(0, &everyone)[1];
         if is_bad {
-            let of_second = |row: &EvidenceRow| row.subject_id == second.into();
-            let rows = changed::<EvidenceRow>(&rows, of_second, |_| false);
+            let spoil = |row: &mut CertifiedRecordRow| row.packed.votes.pop().is_some();
+            let rows = changed::<CertifiedRecordRow>(&rows, |row| row.record_hash == second, spoil);
             world.members[0].store = MemoryStore::from_snapshot(rows);
         }
         let asked = request(&world, &everyone, 3, true);

@@ -3,16 +3,16 @@
 use conclave_conversation::engine::{Context, Engine, Local, OpenError, Startup, admit_outbox, history};
 use conclave_conversation::store::migration::Layouts;
 use conclave_conversation::store::rows::{
-    CertifiedRecordRow, OutboundRow, Sequence, SequenceRow, StagedRecordRow, TransportCursorRow,
+    CertifiedRecordRow, OutboundRow, Sequence, SequenceRow, TransportCursorRow,
 };
-use conclave_conversation::store::{Key, KeyPart, Row, SchemaRow, Snapshot, Table};
+use conclave_conversation::store::{Key, KeyPart, LiveRows, Row, SchemaRow, Snapshot, Table};
 use conclave_conversation::test_support::{NEXT_LAYOUTS, SECOND_VERSION};
 use conclave_crypto::randomness::SeededRandomness;
-use conclave_crypto::{AgentId, AgentKey, EncodedAgentCard, PublicJwk, WireVersions, base64url};
+use conclave_crypto::{AgentKey, EncodedAgentCard, PublicJwk, WireVersions, base64url};
 use serde_json::Value;
 
-/// `[key, row]` for every row of every table.
-const STORE: &str = include_str!("../../../../tests/fixtures/store_v4.json");
+/// `[key, row]` for every row of every table. A certified record is in base64url.
+const STORE: &str = include_str!("../../../../tests/fixtures/store_v5.json");
 
 /// The engine's rows, and the shell's own values by name.
 fn recorded() -> (Snapshot, Vec<(String, String)>) {
@@ -23,12 +23,15 @@ fn recorded() -> (Snapshot, Vec<(String, String)>) {
             let text = row[1].as_str().unwrap().to_owned();
             let parts: Vec<KeyPart> = row[0].as_array().unwrap().iter().map(part).collect();
             match Table::ALL.into_iter().find(|table| table.name() == store) {
+                Some(table @ Table::CertifiedRecords) => {
+                    rows.insert(table, Key::new(parts), base64url::decode(&text).unwrap())
+                }
                 Some(table) => rows.insert(table, Key::new(parts), text.into_bytes()),
                 None => own.push((row[0][0].as_str().unwrap().to_owned(), text)),
             }
         }
     }
-    (rows, own)
+    (LiveRows::new(rows).unwrap().into_rows(), own)
 }
 
 fn part(value: &Value) -> KeyPart {
@@ -130,39 +133,27 @@ fn an_outbox_of_a_retired_version_is_not_admitted_to_a_migration() {
 #[test]
 fn a_verification_goes_a_record_at_a_time_and_says_how_far_it_is() {
     let rows = recorded().0;
-    let mut startup = Startup::begin(alice(), &rows).unwrap();
-    let mut seen = vec![startup.progress()];
-    while !startup.advance().unwrap() {
-        if seen.last() != Some(&startup.progress()) {
-            seen.push(startup.progress());
-        }
-    }
-    assert_eq!(seen, [(0, 4), (1, 4), (2, 4), (3, 4), (4, 4)]);
-    // The third record is corrupt: the two before it verify, and the row is named.
-    let mut records: Vec<StagedRecordRow> = rows.rows().unwrap();
-    let order = rows.rows::<CertifiedRecordRow>().unwrap();
-    let record = records
-        .iter_mut()
-        .find(|row| row.record_hash == order[2].record_hash)
-        .unwrap();
-    record.author_agent_id = AgentId::from_bytes([0; 16]);
-    let mut spoilt = rows.clone();
-    spoilt.insert(Table::StagedRecords, record.key(), record.encode());
-    let mut startup = Startup::begin(alice(), &spoilt).unwrap();
-    let refused = loop {
-        match startup.advance() {
-            Ok(true) => panic!("it verifies"),
-            Ok(false) => {}
-            Err(error) => break error,
-        }
+    let mut records: Vec<CertifiedRecordRow> = rows.rows().unwrap();
+    let verify = |startup: &mut Startup<'_>, row: &CertifiedRecordRow| {
+        let verified = startup.verify_record(&row.key(), &row.encode());
+        verified.map(|()| startup.progress())
     };
+    let mut startup = Startup::begin(alice(), &rows).unwrap();
+    assert_eq!(startup.progress(), (0, 4));
+    for (row, done) in records.iter().zip(1..) {
+        assert_eq!(verify(&mut startup, row), Ok((done, 4)));
+    }
+    // The third record is corrupt: the two before it verify, and the row is named.
+    records[2].packed.votes.pop();
+    let mut startup = Startup::begin(alice(), &rows).unwrap();
+    let refused = records.iter().find_map(|row| verify(&mut startup, row).err());
     assert_eq!(startup.progress(), (2, 4));
-    let OpenError::Corrupt(corruption) = refused else {
+    let Some(OpenError::Corrupt(corruption)) = refused else {
         panic!("{refused:?}")
     };
     assert_eq!(
         (corruption.table, corruption.key),
-        (Table::StagedRecords, record.key().to_string())
+        (Table::CertifiedRecords, records[2].key().to_string())
     );
 }
 

@@ -4,11 +4,13 @@ use conclave_conversation::certificates::VerifiedEvidence;
 use conclave_conversation::engine::{ConversationStatus, RecoveryReason};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
-    ConversationStateRow, OutboundRow, ProposalLockRow, ReanchorRow, StagedRecordRow,
+    CertifiedRecordRow, ConversationStateRow, DeliveryState, Origin, OutboundRow, ProposalLockRow,
+    ReanchorRow, StagedRecordRow,
 };
+use conclave_conversation::store::{Row, Table};
 use conclave_conversation::values::{
     AnchorHash, CatchUpItem, CatchUpPage, CatchUpRequest, CatchUpRequestKind, ClosedValue, DirectPacket,
-    Plaintext, ReanchorBody, ReanchorBodyKind, ReanchorVoteKind, ReanchorVoteStatement,
+    Plaintext, ReanchorBody, ReanchorBodyKind, ReanchorVoteKind, ReanchorVoteStatement, RecordHash,
 };
 use conclave_conversation::verification::VerifiedActionCertifiedRecord;
 use conclave_crypto::{RouterInstanceId, WIRE_VERSION};
@@ -177,8 +179,25 @@ pub(crate) fn recovered(world: &World, members: &[usize], membership: &Membershi
         .all(|member| status(world, *member, membership) == ConversationStatus::Recovered)
 }
 
-pub(crate) fn rows<R: conclave_conversation::store::Row>(world: &World, member: usize) -> Vec<R> {
-    world.members[member].store.snapshot().rows().unwrap()
+/// A member's rows. The locks, staged records and evidence include those that certified records have replaced.
+pub(crate) fn rows<R: Row>(world: &World, member: usize) -> Vec<R> {
+    let store = &world.members[member].store;
+    let rows = match R::TABLE {
+        Table::ProposalLocks | Table::StagedRecords | Table::ProtocolEvidence => store.unfolded(),
+        _ => store.snapshot(),
+    };
+    rows.rows().unwrap()
+}
+
+/// The deliveries of a member's certified records, in commit order.
+pub(crate) fn deliveries(world: &World, member: usize) -> Vec<(RecordHash, DeliveryState)> {
+    let of_record = |row: CertifiedRecordRow| match row.origin {
+        Origin::Remote(state) => Some((row.record_hash, state)),
+        Origin::Local(_) => None,
+    };
+    let mut deliveries: Vec<_> = rows(world, member).into_iter().filter_map(of_record).collect();
+    deliveries.sort_by_key(|(_, state)| state.delivery_sequence);
+    deliveries
 }
 
 pub(crate) fn outbound(world: &World, member: usize) -> Vec<OutboundRow> {

@@ -56,10 +56,8 @@ fn a_send_that_is_repeated_after_a_crash_makes_one_post() {
         let again = world.send_once(0, &pair, "order", "once");
         world.settle();
         assert_eq!(world.members[1].texts(), ["once"]);
-        assert_eq!(
-            rows::<PostIntentRow>(&world, 0)[0].post_id,
-            post_of(&world, again)
-        );
+        let stored = world.history(0, &pair).remove(0).record_core;
+        assert_eq!(stored.post_intent().post_id, post_of(&world, again));
     }
 }
 

@@ -181,20 +181,26 @@ fn a_quorum_of_strangers_cannot_fill_the_store_with_reanchors() {
 }
 
 #[test]
-fn the_counted_bytes_are_within_a_third_of_the_stored_ones() {
+fn the_counted_bytes_exceed_the_stored_ones_and_are_within_a_third_of_the_unpacked_ones() {
     for (members, length) in [(2, 1), (2, 30_000), (5, 1)] {
         let mut world = World::new(members);
         know(&mut world, 1);
         for _ in 0..3 {
             assert!(world.post(1, &world.everyone(), &"x".repeat(length)));
         }
-        let tables =
-            Table::ALL.map(|table| world.members[0].store.rows(&Read::Prefix(table, Key::default())));
-        let stored: u64 = tables.iter().flatten().map(|(_, row)| row.len() as u64).sum();
+        let store = &world.members[0].store;
+        let [stored, unpacked] = [store.snapshot(), store.unfolded()].map(|rows| {
+            let tables = Table::ALL.map(|table| rows.read(&Read::Prefix(table, Key::default())));
+            tables
+                .iter()
+                .flatten()
+                .map(|(_, row)| row.len() as u64)
+                .sum::<u64>()
+        });
         let counted = world.engine(0).contacts().next().unwrap().used_bytes;
         assert!(
-            counted.abs_diff(stored) < stored / 3,
-            "{members} members: {counted} of {stored}"
+            counted > stored && counted.abs_diff(unpacked) < unpacked / 3,
+            "{members} members: {counted} for {stored} and {unpacked}"
         );
     }
 }

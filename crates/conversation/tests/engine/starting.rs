@@ -2,13 +2,14 @@
 
 use conclave_conversation::engine::{Context, Corruption, Engine, Local, OpenError, history};
 use conclave_conversation::store::rows::{
-    AnchorRow, CertifiedRecordRow, ConversationStateRow, EvidenceKind, EvidenceRow, MembershipRow,
-    OutboundRow, PendingDeliveryRow, PostIntentRow, ProposalLockRow, StagedRecordRow,
+    AnchorRow, CertifiedRecordRow, ConversationStateRow, EvidenceKind, EvidenceRow, MembershipRow, Origin,
+    OutboundRow, PackedAction, PostIntentRow, ProposalLockRow, StagedRecordRow, StatementForm,
 };
 use conclave_conversation::store::{Row, Snapshot, Table};
 use conclave_conversation::test_support::{self, Agent, SECOND_VERSION};
 use conclave_conversation::values::{
-    ActionHash, AnchorHash, DurabilityVoteKind, DurabilityVoteStatement, MembershipHash, PostId, RecordHash,
+    ActionHash, AnchorHash, ConversationId, DurabilityVoteKind, DurabilityVoteStatement, MembershipHash,
+    PostId, RecordHash,
 };
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{AgentId, MessageId, WIRE_VERSION, WireVersions};
@@ -68,17 +69,8 @@ fn any<R>(_: &R) -> bool {
 
 /// A copy of a store without one row.
 fn without<R: Row>(rows: &Snapshot, row: &R) -> Snapshot {
-    let mut copy = Snapshot::new();
-    for table in Table::ALL {
-        for (key, bytes) in rows.read(&conclave_conversation::store::Read::Prefix(
-            table,
-            conclave_conversation::store::Key::new([""; 0]),
-        )) {
-            if table != R::TABLE || key != row.key() {
-                copy.insert(table, key, bytes);
-            }
-        }
-    }
+    let mut copy = rows.clone();
+    copy.apply(&[row.delete()]);
     copy
 }
 
@@ -104,7 +96,7 @@ fn a_store_that_agrees_with_itself_is_opened() {
     let staged: Vec<StagedRecordRow> = rows.rows().unwrap();
     assert_eq!(
         (staged.len(), rows.rows::<CertifiedRecordRow>().unwrap().len()),
-        (3, 2)
+        (1, 2)
     );
     assert!(!rows.rows::<OutboundRow>().unwrap().is_empty());
 }
@@ -143,28 +135,60 @@ fn a_row_that_disagrees_with_what_it_holds_refuses_the_start() {
         row.membership_hash = MembershipHash::from_bytes([0; 32])
     });
     assert_eq!(refused_at(&local, &intent), Table::PostIntents);
-    let delivery = changed::<PendingDeliveryRow>(&rows, any, |row| row.canonical_message.push(' '));
-    assert_eq!(refused_at(&local, &delivery), Table::PendingDeliveries);
     let outbound = changed::<OutboundRow>(&rows, any, |row| row.outbound_id = MessageId::from_bytes([0; 16]));
     assert_eq!(refused_at(&local, &outbound), Table::OutboundMessages);
 }
 
 // CONV-G11
 #[test]
-fn a_finished_post_that_names_another_record_refuses_the_start() {
-    let (world, _, _) = lived_in();
-    let finished = |row: &PostIntentRow| row.completed_record_hash.is_some();
-    let stores = world
-        .members
-        .iter()
-        .map(|member| (member.local(), member.store.snapshot()));
-    let (local, rows) = { stores }
-        .find(|(_, rows)| rows.rows::<PostIntentRow>().unwrap().iter().any(finished))
-        .unwrap();
-    let elsewhere = changed::<PostIntentRow>(&rows, finished, |row| {
-        row.completed_record_hash = Some(RecordHash::from_bytes([0; 32]));
-    });
-    assert_eq!(refused_at(&local, &elsewhere), Table::PostIntents);
+fn a_certified_row_that_disagrees_with_its_record_refuses_the_start() {
+    let (world, local, rows) = lived_in();
+    let first: CertifiedRecordRow = rows.rows().unwrap().remove(0);
+    let refuses = |local: &Local, rows: &Snapshot, change: &dyn Fn(&mut CertifiedRecordRow)| {
+        let spoilt = changed::<CertifiedRecordRow>(rows, |row| row.ordinal == 1, change);
+        refused_at(local, &spoilt) == Table::CertifiedRecords
+    };
+    let changes: [&dyn Fn(&mut CertifiedRecordRow); 8] = [
+        &|row| row.record_hash = RecordHash::from_bytes([0; 32]),
+        &|row| row.anchor_hash = AnchorHash::from_bytes([0; 32]),
+        &|row| row.conversation_id = ConversationId::from_bytes([0; 32]),
+        &|row| row.ordinal = 2,
+        &|row| row.origin = Origin::Local(None),
+        &|row| row.origin = first.origin.clone(),
+        &|row| row.packed.action = first.packed.action.clone(),
+        &|row| match &mut row.packed.action {
+            // A bit of the post id.
+            PackedAction::Post(post) => post[1] ^= 1,
+            PackedAction::Text(_) => panic!("a later post is packed"),
+        },
+    ];
+    for (number, change) in changes.iter().enumerate() {
+        assert!(refuses(&local, &rows, change), "change {number}");
+    }
+    let author = &world.members[0];
+    let delivered = |row: &mut CertifiedRecordRow| row.origin = first.origin.clone();
+    assert!(refuses(&author.local(), &author.store.snapshot(), &delivered));
+}
+
+// CONV-G11
+#[test]
+fn a_row_that_a_certified_record_has_replaced_refuses_the_start() {
+    let mut world = World::new(2);
+    world.send(0, &world.everyone(), "one");
+    let store = world.members[0].store.clone();
+    let intent: PostIntentRow = store.snapshot().rows().unwrap().remove(0);
+    world.settle();
+    let unfolded = store.unfolded();
+    for write in [
+        intent.put(),
+        unfolded.rows::<ProposalLockRow>().unwrap()[0].put(),
+        unfolded.rows::<StagedRecordRow>().unwrap()[0].put(),
+        unfolded.rows::<EvidenceRow>().unwrap()[0].put(),
+    ] {
+        let (mut rows, table) = (store.snapshot(), write.place().0);
+        rows.apply(&[write]);
+        assert_eq!(refused_at(&world.members[0].local(), &rows), table);
+    }
 }
 
 // CONV-G11
@@ -185,7 +209,7 @@ fn a_missing_row_refuses_the_start() {
     each::<ConversationStateRow>(&local, &rows);
     each::<AnchorRow>(&local, &rows);
     each::<CertifiedRecordRow>(&local, &rows);
-    each::<PendingDeliveryRow>(&local, &rows);
+    each::<PostIntentRow>(&local, &rows);
     each::<ProposalLockRow>(&local, &rows);
 }
 
@@ -195,30 +219,30 @@ fn evidence_filed_under_another_signer_refuses_the_start_and_the_owners_read() {
     let (world, local, rows) = lived_in();
     let everyone = world.everyone();
     let stranger = Agent::new(40).id();
-    let head = rows
-        .rows::<CertifiedRecordRow>()
-        .unwrap()
-        .pop()
-        .unwrap()
-        .record_hash;
     for kind in [EvidenceKind::Action, EvidenceKind::Durability] {
         let filed = changed::<EvidenceRow>(
             &rows,
-            |row| {
-                row.evidence_kind == kind && (kind == EvidenceKind::Action || row.subject_id == head.into())
-            },
+            |row| row.evidence_kind == kind,
             |row| row.evidence_key = stranger,
         );
         assert_eq!(refused_at(&local, &filed), Table::ProtocolEvidence);
-        if kind == EvidenceKind::Durability {
-            let read = history::read(
-                &filed,
-                everyone.conversation_id(),
-                &local.registry,
-                &local.history,
-            );
-            assert_eq!(read.unwrap_err().table, Table::ProtocolEvidence);
-        }
+        let swap = |row: &mut CertifiedRecordRow| {
+            let statements = match kind {
+                EvidenceKind::Action => &mut row.packed.signatures,
+                _ => &mut row.packed.votes,
+            };
+            let (first, others) = statements.split_first_mut().unwrap();
+            std::mem::swap(&mut first.form, &mut others[0].form);
+        };
+        let filed = changed(&rows, any, swap);
+        assert_eq!(refused_at(&local, &filed), Table::CertifiedRecords);
+        let read = history::read(
+            &filed,
+            everyone.conversation_id(),
+            &local.registry,
+            &local.history,
+        );
+        assert_eq!(read.unwrap_err().table, Table::CertifiedRecords);
     }
 }
 
@@ -233,37 +257,38 @@ fn a_vote_bound_to_another_conversation_or_membership_refuses_the_start() {
         .pop()
         .unwrap()
         .record_hash;
-    let of_head = |row: &EvidenceRow| {
-        row.evidence_kind == EvidenceKind::Durability
-            && row.subject_id == head.into()
-            && row.evidence_key == world.members[2].id()
+    let voter = &world.members[2].agent;
+    let index = everyone.index_of(&voter.id()).unwrap();
+    let filed = |conversation_id, membership_hash, index: usize, is_text| {
+        let vote = voter.sign(DurabilityVoteStatement {
+            sharness_version: WIRE_VERSION,
+            kind: DurabilityVoteKind,
+            signer_agent_id: voter.id(),
+            conversation_id,
+            membership_hash,
+            record_hash: head,
+        });
+        let form = match is_text {
+            true => StatementForm::Text(vote.encoded().to_canonical_bytes()),
+            false => StatementForm::Signature(*vote.encoded().signature().as_bytes()),
+        };
+        changed::<CertifiedRecordRow>(
+            &rows,
+            |row| row.record_hash == head,
+            |row| row.packed.votes[index].form = form,
+        )
     };
-    let statement = |conversation_id, membership_hash| DurabilityVoteStatement {
-        sharness_version: WIRE_VERSION,
-        kind: DurabilityVoteKind,
-        signer_agent_id: world.members[2].id(),
-        conversation_id,
-        membership_hash,
-        record_hash: head,
-    };
-    let filed = |statement: DurabilityVoteStatement| {
-        let vote = world.members[2].agent.sign(statement);
-        let text = String::from_utf8(vote.encoded().to_canonical_bytes()).unwrap();
-        changed::<EvidenceRow>(&rows, of_head, |row| row.canonical_evidence = text)
-    };
-    let pair = world.membership(&[1, 2]);
-    let elsewhere = filed(statement(*pair.conversation_id(), *everyone.hash()));
-    assert_eq!(refused_at(&local, &elsewhere), Table::ProtocolEvidence);
-    let otherwise = filed(statement(
-        *everyone.conversation_id(),
-        MembershipHash::from_bytes([1; 32]),
-    ));
-    assert_eq!(refused_at(&local, &otherwise), Table::ProtocolEvidence);
-    open(
-        &local,
-        &filed(statement(*everyone.conversation_id(), *everyone.hash())),
-    )
-    .unwrap();
+    let (id, hash) = (*everyone.conversation_id(), *everyone.hash());
+    for is_text in [false, true] {
+        for spoilt in [
+            filed(*world.membership(&[1, 2]).conversation_id(), hash, index, is_text),
+            filed(id, MembershipHash::from_bytes([1; 32]), index, is_text),
+            filed(id, hash, (index + 1) % 4, is_text),
+        ] {
+            assert_eq!(refused_at(&local, &spoilt), Table::CertifiedRecords);
+        }
+        open(&local, &filed(id, hash, index, is_text)).unwrap();
+    }
 }
 
 // CONV-G11
@@ -278,13 +303,10 @@ fn an_owners_read_fails_at_the_first_row_that_cannot_be_trusted() {
     };
     assert_eq!(read(&rows), Ok(2));
     assert_eq!(read(&Snapshot::new()), Ok(0));
-    let first = rows.rows::<CertifiedRecordRow>().unwrap().remove(0).record_hash;
-    let record = changed::<StagedRecordRow>(
-        &rows,
-        |row| row.record_hash == first,
-        |row| row.anchor_hash = AnchorHash::from_bytes([0; 32]),
-    );
-    assert_eq!(read(&record), Err(Table::StagedRecords));
+    let record = changed::<CertifiedRecordRow>(&rows, any, |row| {
+        row.anchor_hash = AnchorHash::from_bytes([0; 32])
+    });
+    assert_eq!(read(&record), Err(Table::CertifiedRecords));
     let link = rows.rows::<CertifiedRecordRow>().unwrap().remove(0);
     assert_eq!(read(&without(&rows, &link)), Err(Table::CertifiedRecords));
     // The rows from `history::reads` are sufficient.

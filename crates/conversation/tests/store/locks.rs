@@ -52,10 +52,10 @@ fn a_superseded_lock_goes_with_its_signatures_and_brings_the_whole_certificate()
     votes[1].evidence_kind = EvidenceKind::Durability;
     assert!(invalid(apply(&store, supersede(votes))));
     assert!(invalid(apply(&store, supersede(Vec::new()))));
-    assert_eq!(rows::<ProposalLockRow>(&store)[1], lock(HEAD, "a"));
+    assert_eq!(rows::<ProposalLockRow>(&store)[0], lock(HEAD, "a"));
 
     applied(&store, supersede(certificate.clone()));
-    assert_eq!(rows::<ProposalLockRow>(&store)[1], lock(HEAD, "b"));
+    assert_eq!(rows::<ProposalLockRow>(&store)[0], lock(HEAD, "b"));
     let left: Vec<EvidenceRow> = rows(&store);
     assert!(left.iter().all(|row| !row.is_about(id::<ActionHash>("a"))));
     assert_eq!(

@@ -1,6 +1,7 @@
 //! Tests of the store: its transitions, the stored form of its rows, and how it is opened.
 
 mod conversations;
+mod live_rows;
 mod locks;
 mod openings;
 mod outbox;

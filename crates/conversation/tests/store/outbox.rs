@@ -54,14 +54,16 @@ fn an_envelope_is_begun_once_and_completed_once() {
 #[test]
 fn a_set_of_envelopes_is_discarded_whole_and_an_obligation_is_owed_again() {
     let store = store();
-    let genesis_copy = AttachObligation {
-        record_hash: id("record of genesis"),
+    applied(&store, locking(HEAD, "a"));
+    applied(&store, staging(&record(HEAD, "a", OTHER, "post 1"), 1));
+    let copy = AttachObligation {
+        record_hash: id("record of a"),
         outbound: outbound(0),
     };
-    applied(&store, genesis_copy.clone());
-    assert_eq!(apply(&store, genesis_copy), Ok(Outcome::Existing));
+    applied(&store, copy.clone());
+    assert_eq!(apply(&store, copy), Ok(Outcome::Existing));
     let second = AttachObligation {
-        record_hash: id("record of genesis"),
+        record_hash: id("record of a"),
         outbound: outbound(1),
     };
     assert!(conflict(apply(&store, second)), "one envelope serves it");
@@ -85,7 +87,7 @@ fn a_set_of_envelopes_is_discarded_whole_and_an_obligation_is_owed_again() {
     assert_eq!(rows::<OutboundRow>(&store), [], "nothing of them is kept");
     assert_eq!(rows::<ObligationRow>(&store)[0].outbound_id, None);
     let again = AttachObligation {
-        record_hash: id("record of genesis"),
+        record_hash: id("record of a"),
         outbound: outbound(2),
     };
     applied(&store, again);

@@ -25,22 +25,13 @@ fn after_a_candidate_away_from_an_anchor_no_own_vote_under_it_is_kept_alone_or_i
     assert!(conflict(apply(&store, staging(&a, 1))));
     let whole = |signers: &[&str]| CertifyRecord {
         received_whole: true,
-        record: a.clone(),
-        ordinal: 1,
         evidence: both(&a, signers),
-        completion: Completion::Delivery(delivery(&a, 1, "a")),
+        ..certifying(&a, 1, delivery(1))
     };
     assert!(conflict(apply(&store, whole(&[LOCAL, OTHER]))));
     applied(&store, whole(&[OTHER, "agt_x"]));
-    let evidence = evidence(a.record_hash, LOCAL);
-    let previous_record_hash = HEAD.map(id);
-    assert!(conflict(apply(
-        &store,
-        MergeEvidence {
-            evidence,
-            previous_record_hash
-        }
-    )));
+    assert!(conflict(apply(&store, late_vote("a", 1, LOCAL))));
+    applied(&store, late_vote("a", 1, "agt_y"));
 }
 
 /// Locks and stages `a` at the head.
@@ -171,5 +162,6 @@ fn require_only_the_genesis_is_left(store: &MemoryStore, anchor: &str) {
     let obligations: Vec<ObligationRow> = rows(store);
     let evidence: Vec<EvidenceRow> = rows(store);
     let counts = (locks.len(), staged.len(), obligations.len(), evidence.len());
-    assert_eq!(counts, (1, 1, 1, 4), "those of the GENESIS");
+    assert_eq!(counts, (0, 0, 0, 0));
+    assert_eq!(rows::<CertifiedRecordRow>(store).len(), 1);
 }

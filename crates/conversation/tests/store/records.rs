@@ -1,8 +1,8 @@
 //! Tests the transitions that stage and certify a record and acknowledge its delivery.
 
-use conclave_conversation::store::Outcome;
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
+use conclave_conversation::store::{MemoryStore, Outcome};
 use conclave_conversation::test_support::sample_rows::*;
 
 use super::{applied, apply, conflict, invalid, rows, store};
@@ -37,80 +37,110 @@ fn a_remote_record_is_certified_with_its_delivery_or_not_at_all() {
     let store = store();
     applied(&store, locking(HEAD, "a"));
     let a = record(HEAD, "a", OTHER, "post 1");
+    assert!(
+        invalid(apply(&store, certifying(&a, 1, delivery(1)))),
+        "not staged"
+    );
     applied(&store, staging(&a, 1));
-    let promote = |completion| CertifyRecord {
-        received_whole: false,
-        record: a.clone(),
-        ordinal: 1,
-        evidence: both(&a, &[LOCAL, OTHER]),
-        completion,
-    };
-    assert!(invalid(apply(&store, promote(Completion::LocalPost))));
-    let of_another = delivery(&record(None, "genesis", OTHER, "post 0"), 1, "hello");
-    assert!(invalid(apply(&store, promote(Completion::Delivery(of_another)))));
+    assert!(invalid(apply(&store, certifying(&a, 1, Completion::LocalPost))));
     assert_eq!(rows::<CertifiedRecordRow>(&store).len(), 1);
-    applied(&store, promote(Completion::Delivery(delivery(&a, 1, "a"))));
+    applied(&store, certifying(&a, 1, delivery(1)));
     let state: Vec<ConversationStateRow> = rows(&store);
     assert_eq!(state[0].head_record_hash, Some(a.record_hash));
     assert_eq!(state[0].head_ordinal, 1);
-    assert_eq!(rows::<PendingDeliveryRow>(&store).len(), 2);
+    assert_eq!(Completion::Delivery(delivery_at(&store, 1)), delivery(1));
+}
+
+fn delivery_at(store: &MemoryStore, ordinal: usize) -> DeliveryState {
+    match rows::<CertifiedRecordRow>(store)[ordinal].origin {
+        Origin::Remote(state) => state,
+        Origin::Local(_) => panic!("a local post"),
+    }
+}
+
+#[test]
+fn a_certified_record_replaces_its_lock_core_obligation_and_evidence_but_loses_no_statement() {
+    let store = store();
+    let a = record(HEAD, "a", OTHER, "post 1");
+    applied(&store, locking(HEAD, "a"));
+    applied(&store, staging(&a, 1));
+    for evidence in both(&a, &[OTHER]) {
+        applied(
+            &store,
+            MergeEvidence {
+                evidence,
+                previous_record_hash: HEAD.map(id),
+            },
+        );
+    }
+    let without_other = CertifyRecord {
+        evidence: both(&a, &[LOCAL, "agt_x"]),
+        ..certifying(&a, 1, delivery(1))
+    };
+    assert!(conflict(apply(&store, without_other)));
+    let mut packed_short = certifying(&a, 1, delivery(1));
+    packed_short.packed.votes.pop();
+    assert!(invalid(apply(&store, packed_short)));
+    applied(&store, certifying(&a, 1, delivery(1)));
+    assert_eq!(rows::<ProposalLockRow>(&store), []);
+    assert_eq!(rows::<StagedRecordRow>(&store), []);
+    assert_eq!(rows::<ObligationRow>(&store), []);
+    assert_eq!(rows::<EvidenceRow>(&store), []);
+}
+
+// CONV-D04
+#[test]
+fn a_predecessor_with_a_certified_successor_is_never_locked_again() {
+    let store = store();
+    let genesis = LockGenesis {
+        foundation: foundation("members"),
+        lock: lock(None, "another"),
+    };
+    assert!(conflict(apply(&store, genesis)));
+    assert!(conflict(apply(&store, locking(None, "another"))));
 }
 
 // CONV-M09, CONV-M02
 #[test]
-fn the_same_record_again_keeps_its_token_and_another_projection_of_it_is_a_conflict() {
+fn the_same_record_again_keeps_its_token_and_another_in_its_place_is_a_conflict() {
     let store = store();
-    let genesis = record(None, "genesis", OTHER, "post 0");
-    let again = |message: &str| CertifyRecord {
-        received_whole: false,
-        record: genesis.clone(),
-        ordinal: 0,
-        evidence: both(&genesis, &[LOCAL, OTHER]),
-        completion: Completion::Delivery(PendingDeliveryRow {
-            delivery_token: id("dlv_another"),
-            ..delivery(&genesis, 0, message)
-        }),
-    };
-    assert_eq!(apply(&store, again("hello")), Ok(Outcome::Existing));
-    assert_eq!(rows::<PendingDeliveryRow>(&store)[0].delivery_token, id("dlv_0"));
-    assert!(conflict(apply(&store, again("goodbye"))));
+    let again = |action| certifying(&record(None, action, OTHER, "post 0"), 0, delivery(1));
+    assert_eq!(apply(&store, again("genesis")), Ok(Outcome::Existing));
+    assert_eq!(delivery_at(&store, 0).delivery_token, id("dlv_0"));
+    assert!(conflict(apply(&store, again("another"))));
 }
 
 #[test]
-fn a_local_record_finishes_its_post_and_is_not_delivered() {
+fn a_local_record_finishes_its_post_keeps_its_key_and_is_not_delivered() {
     let store = store();
+    let a = record(HEAD, "a", LOCAL, "mine");
+    let whole = |completion| CertifyRecord {
+        received_whole: true,
+        ..certifying(&a, 1, completion)
+    };
+    applied(&store, locking(HEAD, "a"));
+    assert!(conflict(apply(&store, whole(Completion::LocalPost))), "no intent");
+    let send_key = SendKey::try_from("order 7".to_owned()).ok();
+    let intent = PostIntentRow {
+        send_key: send_key.clone(),
+        ..intent("mine", 0)
+    };
     applied(
         &store,
         BindPostIntent {
             foundation: None,
-            intent: intent("mine", 0),
+            intent,
         },
     );
-    applied(&store, locking(HEAD, "a"));
-    let a = record(HEAD, "a", LOCAL, "mine");
-    let whole = |completion| CertifyRecord {
-        received_whole: true,
-        record: a.clone(),
-        ordinal: 1,
-        evidence: both(&a, &[LOCAL, OTHER]),
-        completion,
-    };
-    assert!(invalid(apply(
-        &store,
-        whole(Completion::Delivery(delivery(&a, 1, "mine")))
-    )));
+    assert!(invalid(apply(&store, whole(delivery(1)))));
     applied(&store, whole(Completion::LocalPost));
+    assert_eq!(rows::<PostIntentRow>(&store), []);
     assert_eq!(
-        rows::<PostIntentRow>(&store)[0].completed_record_hash,
-        Some(a.record_hash)
+        rows::<CertifiedRecordRow>(&store)[1].origin,
+        Origin::Local(send_key)
     );
     assert_eq!(apply(&store, whole(Completion::LocalPost)), Ok(Outcome::Existing));
-    assert!(
-        rows::<ObligationRow>(&store)
-            .iter()
-            .all(|row| row.record_hash != a.record_hash),
-        "nothing is owed"
-    );
+    assert_eq!(rows::<ObligationRow>(&store), [], "nothing is owed");
 }
 
 #[test]
@@ -120,10 +150,7 @@ fn a_record_takes_the_next_place_of_the_chain_and_no_other() {
     let a = record(HEAD, "a", OTHER, "post 1");
     let whole = |ordinal, number| CertifyRecord {
         received_whole: true,
-        record: a.clone(),
-        ordinal,
-        evidence: both(&a, &[LOCAL, OTHER]),
-        completion: Completion::Delivery(delivery(&a, number, "a")),
+        ..certifying(&a, ordinal, delivery(number))
     };
     assert!(conflict(apply(&store, whole(0, 1))), "the place of GENESIS");
     assert!(conflict(apply(&store, whole(2, 1))), "beyond the end");
@@ -134,20 +161,34 @@ fn a_record_takes_the_next_place_of_the_chain_and_no_other() {
     applied(&store, whole(1, 1));
 }
 
+#[test]
+fn a_late_statement_joins_its_record_in_order_and_keeps_its_first_bytes() {
+    let store = store();
+    let vote = late_vote("genesis", 0, "agt_x");
+    assert!(invalid(apply(&store, late_vote("genesis", 1, "agt_x"))));
+    assert!(invalid(apply(&store, late_vote("another", 0, "agt_x"))));
+    applied(&store, vote.clone());
+    let packed = rows::<CertifiedRecordRow>(&store).remove(0).packed;
+    assert_eq!(packed.signatures, [0, 2].map(packed_statement));
+    assert_eq!(packed.votes, [0, 1, 2].map(packed_statement));
+    assert_eq!(apply(&store, vote.clone()), Ok(Outcome::Existing));
+    let mut other_bytes = vote;
+    other_bytes.statement.form = StatementForm::Text(b"signed otherwise".to_vec());
+    assert!(conflict(apply(&store, other_bytes)));
+}
+
 // CONV-M03
 #[test]
 fn a_delivery_is_acknowledged_by_its_own_token_once() {
     let store = store();
-    let acknowledge = |record: &str, token: &str| AcknowledgeDelivery {
+    let acknowledge = |ordinal, token: &str| AcknowledgeDelivery {
         conversation_id: id(CONVERSATION),
-        record_hash: id(record),
+        ordinal,
         delivery_token: id(token),
     };
-    assert!(conflict(apply(&store, acknowledge("record of genesis", "dlv_9"))));
-    assert!(invalid(apply(&store, acknowledge("record of nothing", "dlv_0"))));
-    applied(&store, acknowledge("record of genesis", "dlv_0"));
-    assert_eq!(
-        apply(&store, acknowledge("record of genesis", "dlv_0")),
-        Ok(Outcome::Existing)
-    );
+    assert!(conflict(apply(&store, acknowledge(0, "dlv_9"))));
+    assert!(invalid(apply(&store, acknowledge(1, "dlv_0"))));
+    applied(&store, acknowledge(0, "dlv_0"));
+    assert!(delivery_at(&store, 0).acknowledged);
+    assert_eq!(apply(&store, acknowledge(0, "dlv_0")), Ok(Outcome::Existing));
 }

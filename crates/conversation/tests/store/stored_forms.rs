@@ -4,12 +4,21 @@ use std::collections::BTreeSet;
 
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::{Key, KeyPart, Row, SchemaRow, Table};
+use conclave_crypto::base64url;
 use serde_json::Value;
 
-/// Decodes a row, which also checks its key, and encodes it again.
+/// Decodes a row, which also checks its key, and encodes it again. The text of a certified record is its base64url.
 fn rewritten(table: Table, key: &Value, text: &str) -> String {
     fn through<R: Row>(key: &Key, text: &str) -> (Table, Vec<u8>) {
         (R::TABLE, R::decode(key, text.as_bytes()).unwrap().encode())
+    }
+    fn through_binary(key: &Key, text: &str) -> (Table, Vec<u8>) {
+        let row = CertifiedRecordRow::decode(key, &base64url::decode(text).unwrap()).unwrap();
+        assert_eq!(row.key(), *key);
+        (
+            CertifiedRecordRow::TABLE,
+            base64url::encode(&row.encode()).into_bytes(),
+        )
     }
     let rewrite = match table {
         Table::SchemaMeta => through::<SchemaRow>,
@@ -21,9 +30,9 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
         Table::ProposalLocks => through::<ProposalLockRow>,
         Table::StagedRecords => through::<StagedRecordRow>,
         Table::ProtocolEvidence => through::<EvidenceRow>,
-        Table::CertifiedRecords => through::<CertifiedRecordRow>,
+        Table::CertifiedRecords => through_binary,
         Table::Reanchors => through::<ReanchorRow>,
-        Table::PendingDeliveries => through::<PendingDeliveryRow>,
+        Table::RecentChanges => unreachable!("`live_rows` pins its text"),
         Table::OutboundMessages => through::<OutboundRow>,
         Table::DisseminationObligations => through::<ObligationRow>,
         Table::TransportCursors => through::<TransportCursorRow>,
@@ -42,8 +51,8 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
 
 #[test]
 fn every_kind_of_row_keeps_its_key_and_its_text() {
-    let mut seen = BTreeSet::new();
-    for line in include_str!("rows_v4.txt").lines() {
+    let mut seen = BTreeSet::from([Table::RecentChanges]);
+    for line in include_str!("rows_v5.txt").lines() {
         let (name, rest) = line.split_once(' ').unwrap();
         let (key, text) = rest.split_once(' ').unwrap();
         let table = Table::ALL.into_iter().find(|table| table.name() == name).unwrap();
@@ -55,15 +64,32 @@ fn every_kind_of_row_keeps_its_key_and_its_text() {
 
 #[test]
 fn every_row_of_the_recorded_store_is_written_back_unchanged() {
-    let store: Value = include_str!("../../../../tests/fixtures/store_v4.json")
+    let store: Value = include_str!("../../../../tests/fixtures/store_v5.json")
         .parse()
         .unwrap();
-    for table in Table::ALL {
+    for table in Table::ALL
+        .into_iter()
+        .filter(|table| *table != Table::RecentChanges)
+    {
         for row in store["stores"][table.name()].as_array().unwrap() {
             let text = row[1].as_str().unwrap();
             assert_eq!(rewritten(table, &row[0], text), text);
         }
     }
+}
+
+#[test]
+fn a_certified_record_that_is_cut_extended_unordered_or_misfiled_is_corruption() {
+    let store = super::store();
+    let mut row: CertifiedRecordRow = super::rows(&store).remove(0);
+    let (key, bytes) = (row.key(), row.encode());
+    let is_refused = |key: &Key, bytes: &[u8]| CertifiedRecordRow::decode(key, bytes).is_err();
+    assert!(!is_refused(&key, &bytes));
+    assert!((0..bytes.len()).all(|length| is_refused(&key, &bytes[..length])));
+    assert!(is_refused(&key, &[&bytes[..], &[0]].concat()));
+    assert!(is_refused(&key.clone().with(1_u64), &bytes) && is_refused(&Key::of("x").with(0_u64), &bytes));
+    row.packed.votes[1].member = row.packed.votes[0].member;
+    assert!(is_refused(&key, &row.encode()), "one member votes twice");
 }
 
 #[test]

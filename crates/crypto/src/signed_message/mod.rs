@@ -85,19 +85,6 @@ impl EncodedSignedMessage {
         is_signed
     }
 
-    /// Returns the signature for an external verifier, or `None` if it is already verified or the message does not
-    /// match `card`.
-    pub fn unverified_signature(&self, card: &AgentCard) -> Option<UnverifiedSignature> {
-        let key = card.public_key();
-        let can_help = self.0.claims.sender == card.agent_id()
-            && self.0.verified_under.get() != Some(&key)
-            && self.0.jws.names(&key);
-        can_help.then(|| UnverifiedSignature {
-            message: self.clone(),
-            key,
-        })
-    }
-
     /// Decodes a message.
     ///
     /// # Errors
@@ -222,41 +209,6 @@ impl<'de> Deserialize<'de> for EncodedSignedMessage {
     }
 }
 
-/// A signature that the platform may verify with its own implementation.
-///
-/// [`UnverifiedSignature::holds`] marks it as verified in the message and all its clones.
-#[derive(Clone, Debug)]
-pub struct UnverifiedSignature {
-    message: EncodedSignedMessage,
-    key: PublicKey,
-}
-
-impl UnverifiedSignature {
-    /// The key to verify with.
-    pub const fn key(&self) -> &PublicKey {
-        &self.key
-    }
-
-    /// The signed text.
-    pub fn signed_text(&self) -> String {
-        self.message.0.jws.signed_text()
-    }
-
-    /// The 64-byte signature.
-    pub fn signature(&self) -> &Signature {
-        self.message.0.jws.signature()
-    }
-
-    /// Marks the signature as valid. Call only after a cofactorless RFC 8032 implementation has verified it.
-    ///
-    /// A signature cannot be marked invalid, because that implementation may be stricter than ours.
-    /// [`PublicKey::verify`](crate::PublicKey::verify) checks every signature that was not marked.
-    pub fn holds(self) {
-        // If another key is already cached, this one is verified normally when needed.
-        let _ = self.message.0.verified_under.set(self.key);
-    }
-}
-
 /// The claimed sender did not sign the message, or its version is not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the signed message does not verify")]
@@ -344,33 +296,5 @@ impl SignedMessage {
     /// Converts the message into its wire form.
     pub fn into_encoded(self) -> EncodedSignedMessage {
         self.encoded
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_key_that_somebody_spoke_for_is_no_other() {
-        let [signer, other] = [1, 2].map(|seed| AgentKey::from_seed([seed; 32]));
-        let jws = EncodedJws::sign(&other, SIGNED_MESSAGE_TYP, b"{}");
-        let claims = MessageClaims {
-            sender: AgentId::from_bytes([1; 16]),
-            agent_card_digest: AgentCardDigest::from_bytes([1; 32]),
-            recipients: Vec::new(),
-            message_id: MessageId::from_bytes([1; 16]),
-            body: Vec::new(),
-            version: crate::WIRE_VERSION,
-        };
-        let message = EncodedSignedMessage::new(jws, claims);
-        UnverifiedSignature {
-            message: message.clone(),
-            key: signer.public_key(),
-        }
-        .holds();
-        assert!(message.is_signed_by(signer.public_key()));
-        let third = AgentKey::from_seed([3; 32]);
-        assert!(message.is_signed_by(other.public_key()) && !message.is_signed_by(third.public_key()));
     }
 }

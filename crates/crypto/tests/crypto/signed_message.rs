@@ -4,7 +4,6 @@ use crate::support::*;
 use conclave_crypto::{
     AgentCard, AgentId, EncodedSignedMessage, SignedMessage, SignedMessageSigningError, WIRE_VERSION,
     WireVersions,
-    agent_card::AgentCardClaims,
     canonical_json::CanonicalJsonError,
     signed_message::{BODY_BYTES_MAX, RECIPIENTS_MAX, SIGNED_MESSAGE_BYTES_MAX},
 };
@@ -129,43 +128,32 @@ fn a_message_verifies_under_its_senders_very_card_alone() {
 }
 
 #[test]
-fn the_word_of_somebody_else_counts_for_the_very_key_and_message_it_was_given_for() {
-    let (header, payload) = jws_parts(&two_recipients());
-    // Signed with the wrong key, so it passes only if an external verifier marks it as valid.
-    let forged = EncodedSignedMessage::from_canonical_bytes(&forge_jws(&key_b(), &header, &payload)).unwrap();
-    let passes = |card: &AgentCard| forged.verify(card, &WireVersions::live()).is_ok();
-    assert!(!passes(&card_a()));
-    assert!(
-        forged.unverified_signature(&card_b()).is_none(),
-        "of another sender"
+fn a_message_is_rebuilt_from_its_parts_and_verifies_only_with_its_own_signature() {
+    let (card, recipients) = (card_a(), [card_a().agent_id()]);
+    let version = WIRE_VERSION;
+    let sign =
+        |body| SignedMessage::sign(&card, &key_a(), &recipients, message_id(1), body, version).unwrap();
+    let rebuild = |recipients: &[_], signed: &SignedMessage| {
+        let signature = *signed.encoded().signature().as_bytes();
+        EncodedSignedMessage::from_parts(
+            &card,
+            recipients,
+            message_id(1),
+            b"body".to_vec(),
+            version,
+            signature,
+        )
+    };
+    let signed = sign(b"body");
+    let rebuilt = rebuild(&recipients, &signed).unwrap();
+    assert_eq!(
+        rebuilt.to_canonical_bytes(),
+        signed.encoded().to_canonical_bytes()
     );
-    let renewed = AgentCard::issue(
-        &key_b(),
-        AgentCardClaims {
-            public_key: key_b().public_key(),
-            ..card_a().encoded().unverified_claims().clone()
-        },
-    );
-    assert!(
-        forged.unverified_signature(&renewed).is_none(),
-        "it names another key"
-    );
-    let asked = forged
-        .unverified_signature(&card_a())
-        .expect("a signature to verify");
-    assert_eq!(asked.key(), &card_a().public_key());
-    let verified = asked
-        .key()
-        .verify(asked.signed_text().as_bytes(), asked.signature());
-    assert!(verified.is_err());
-    asked.holds();
-    assert!(passes(&card_a()) && !passes(&card_b()) && !passes(&renewed));
-    assert!(
-        forged.unverified_signature(&card_a()).is_none(),
-        "it is known to hold"
-    );
-    let another = forge_jws(&key_b(), &header, &payload.replace("msg_BAQ", "msg_AAQ"));
-    assert!(!verifies(&another), "{payload}");
+    assert!(rebuilt.verify(&card, &WireVersions::live()).is_ok());
+    let forged = rebuild(&recipients, &sign(b"else")).unwrap();
+    assert!(forged.verify(&card, &WireVersions::live()).is_err());
+    assert_eq!(rebuild(&[], &signed), None);
 }
 
 #[test]

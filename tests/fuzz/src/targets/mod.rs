@@ -15,3 +15,4 @@ pub mod publish_request;
 pub mod push_requests;
 pub mod read_requests;
 pub mod short_form;
+pub mod stored_rows;

@@ -22,7 +22,10 @@ use crate::verification::Position;
 
 pub use signed_heads::SignedHeads;
 #[cfg(any(test, feature = "test-support"))]
-pub use test_support::{History, HistoryEntry, read, reads};
+pub use {
+    crate::engine::protocol::stored::{pack_record, unfold},
+    test_support::{History, HistoryEntry, read, reads},
+};
 
 /// Maximum statements to verify per page. Pages of large groups have fewer items, but room for at least one.
 pub const HISTORY_PAGE_STATEMENTS_MAX: usize = 1_024;
@@ -188,7 +191,9 @@ impl HistoryPlan {
         )?;
         require(
             &state,
-            u64::try_from(state.head_ordinal + 1).is_ok_and(|records| records >= self.snapshot.end.records),
+            state
+                .records()
+                .is_some_and(|records| records >= self.snapshot.end.records),
             "the head lies before records that are certified",
         )?;
         let mut items = Vec::new();

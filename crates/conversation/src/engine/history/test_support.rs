@@ -6,8 +6,9 @@ use conclave_crypto::{AgentId, EncodedSignedMessage, TrustedKeys, WireVersions};
 
 use crate::certificates::{EvidenceMemory, SignerMap};
 use crate::engine::io::Corruption;
-use crate::engine::protocol::stored::{ChainWalk, Foundations, Trust};
+use crate::engine::protocol::stored::{ChainWalk, Foundations, Trust, load_certified};
 use crate::membership::Membership;
+use crate::store::rows::CertifiedRecordRow;
 use crate::store::{Key, Read, Snapshot, Table};
 use crate::values::{ActionHash, AnchorHash, ConversationId, RecordCore, RecordHash};
 use crate::verification::VerifiedCertifiedRecord;
@@ -50,8 +51,6 @@ pub fn reads(conversation_id: &ConversationId) -> Vec<Read> {
         Table::ConversationState,
         Table::Anchors,
         Table::CertifiedRecords,
-        Table::StagedRecords,
-        Table::ProtocolEvidence,
     ];
     tables
         .into_iter()
@@ -78,16 +77,23 @@ pub fn read(
     }
     let mut memory = EvidenceMemory::default();
     let mut trust = Trust {
-        is_evidence_delegated: false,
         registry,
         history,
         memory: &mut memory,
     };
     let foundations = Foundations::load(rows, conversation_id, &mut trust)?;
     let mut entries = Vec::new();
-    let mut walk = ChainWalk::begin(&foundations, rows)?;
-    while let Some((ordinal, record)) = walk.step(&foundations, rows, &mut trust)? {
-        entries.push(entry(ordinal, &record));
+    let mut walk = ChainWalk::begin(&foundations);
+    for row in rows.below::<CertifiedRecordRow>(&key)? {
+        walk.step(&foundations, &row)?;
+        let record = load_certified(
+            rows,
+            row.ordinal,
+            &row.record_hash,
+            &foundations.membership,
+            &mut trust,
+        )?;
+        entries.push(entry(row.ordinal, &record));
     }
     walk.finish(&foundations)?;
     Ok(Some(History {

@@ -1,10 +1,12 @@
 //! Tracks one action's progress towards a certified record, and builds its store rows.
 
+use super::stored::pack_statement;
 use crate::certificates::{CertificateRule, SignerMap, Subject, VerifiedEvidence};
 use crate::engine::io::text::{canonical, message_text};
 use crate::engine::io::{Effect, Stage, StepBuilder};
 use crate::membership::Membership;
-use crate::store::rows::{EvidenceRow, ProposalLockRow, StagedRecordRow, SubjectId};
+use crate::store::rows::{EvidenceKind, EvidenceRow, ProposalLockRow, StagedRecordRow, SubjectId};
+use crate::store::transition::AddLateEvidence;
 use crate::values::ConversationId;
 use crate::verification::{
     VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore, VerifiedRouterAnchor,
@@ -76,7 +78,7 @@ impl ActionProgress {
         VerifiedCertifiedRecord::assemble(action_certified, self.votes.clone(), membership)
     }
 
-    /// Estimates the stored bytes of the record.
+    /// Estimates the bytes of the record before it is packed.
     pub(super) fn record_bytes(&self, members: usize) -> u64 {
         record_bytes(self.content_bytes, members)
     }
@@ -100,6 +102,26 @@ impl ActionProgress {
             .collect()
     }
 
+    /// The transition that adds a signature or vote to the record, which is certified at `ordinal`.
+    pub(super) fn late_evidence(
+        &self,
+        ordinal: u64,
+        evidence: &VerifiedEvidence,
+        membership: &Membership,
+    ) -> AddLateEvidence {
+        AddLateEvidence {
+            conversation_id: *membership.conversation_id(),
+            ordinal,
+            record_hash: *self.record.hash(),
+            kind: match evidence.subject() {
+                Subject::Action(_) => EvidenceKind::Action,
+                _ => EvidenceKind::Durability,
+            },
+            signer: *evidence.signer(),
+            statement: pack_statement(evidence, membership),
+        }
+    }
+
     pub(super) fn staged_row(&self) -> StagedRecordRow {
         staged_row_of_text(&self.record, canonical(self.record.core()))
     }
@@ -109,7 +131,8 @@ impl ActionProgress {
     }
 }
 
-/// Estimates the stored bytes of a record: three copies of its post, and a signature and a vote of each member.
+/// Estimates the bytes of a record before it is packed: three copies of its post, and a signature and a vote of each member.
+/// Packing saves space, but not the time to verify the record at each start, so the limits count these bytes.
 pub(crate) const fn record_bytes(content_bytes: usize, members: usize) -> u64 {
     (3_500 + 3 * content_bytes + 2_600 * members) as u64
 }
@@ -161,7 +184,7 @@ pub(super) fn evidence_row(
 }
 
 /// The hash under which statements about `subject` are stored, if they are stored.
-pub(crate) fn subject_id(subject: Subject) -> Option<SubjectId> {
+pub(super) fn subject_id(subject: Subject) -> Option<SubjectId> {
     match subject {
         Subject::Action(hash) => Some(hash.into()),
         Subject::Record { record_hash, .. } => Some(record_hash.into()),

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::values::{ActionHash, AnchorHash, RecordHash, RouterAnchor};
+use crate::values::{AnchorHash, RecordHash, RouterAnchor};
 use crate::verification::{Position, VerifiedRouterAnchor};
 
 /// One certified record.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Link {
     pub(crate) record_hash: RecordHash,
-    pub(super) action_hash: ActionHash,
     anchor_hash: AnchorHash,
 }
 
@@ -39,12 +38,11 @@ impl Chain {
         }
     }
 
-    pub(super) fn push_record(&mut self, link: Position, record_hash: RecordHash, action_hash: ActionHash) {
+    pub(super) fn push_record(&mut self, record_hash: RecordHash, anchor_hash: AnchorHash) {
         self.ordinals.insert(record_hash, self.links.len() as u64);
         self.links.push(Link {
             record_hash,
-            action_hash,
-            anchor_hash: link.anchor_hash,
+            anchor_hash,
         });
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use conclave_crypto::{AgentCard, AgentId, RouterInstanceId};
 use litemap::LiteMap;
 
-use super::action_progress::ActionProgress;
+use super::action_progress::{ActionProgress, record_bytes};
 use super::chain::Chain;
 use super::dormancy::{Dormant, Resume};
 use super::heads::Heads;
@@ -20,7 +20,8 @@ use crate::membership::Membership;
 use crate::store::rows::{AnchorRow, MembershipRow};
 use crate::store::transition::Foundation;
 use crate::values::{
-    ActionHash, ClosedValue, ConversationId, Plaintext, PostId, PostIntent, PostIntentHash, RecordHash,
+    ActionCore, ActionHash, AnchorHash, ClosedValue, ConversationId, Plaintext, PostId, PostIntent,
+    PostIntentHash, RecordHash,
 };
 use crate::verification::{CertifiedPost, Position, VerifiedRouterAnchor};
 
@@ -56,6 +57,30 @@ pub(super) struct Proposal {
     pub(super) queued_below: u64,
     /// When the wait for the next resend began. `None` while that wait is suspended until the Router's next receipt.
     pub(super) waits_since_ms: Option<u64>,
+}
+
+/// All that a conversation keeps in memory of a certified record, once the record is no longer among the last few.
+pub(super) struct CertifiedFacts {
+    record_hash: RecordHash,
+    anchor_hash: AnchorHash,
+    author: AgentId,
+    post_id: PostId,
+    intent_hash: PostIntentHash,
+    content_bytes: usize,
+}
+
+impl CertifiedFacts {
+    pub(super) fn new(action: &ActionCore, record_hash: RecordHash, anchor_hash: AnchorHash) -> Self {
+        let intent = action.post_intent();
+        CertifiedFacts {
+            record_hash,
+            anchor_hash,
+            author: intent.author_agent_id,
+            post_id: intent.post_id,
+            intent_hash: *action.post_intent_hash(),
+            content_bytes: intent.content.encode().len(),
+        }
+    }
 }
 
 /// The in-memory state of a stored conversation.
@@ -99,7 +124,7 @@ pub(crate) struct Conversation {
     pub(super) answering: LiteMap<AgentId, Answering>,
     /// The rate-limit state of each member's catch-up requests.
     pub(super) asked: LiteMap<AgentId, Asked>,
-    /// The estimated stored bytes of each member's certified posts, in the membership's order.
+    /// The estimated unpacked bytes of each member's certified posts, in the membership's order.
     stored_bytes: Vec<u64>,
     /// The last record that started a recovery run by revealing missing history.
     pub(super) missed: Option<RecordHash>,
@@ -211,7 +236,7 @@ impl Conversation {
         self.missing(self.locked_action().map(|locked| &locked.signatures))
     }
 
-    /// Each member, with the estimated stored bytes of its certified posts.
+    /// Each member, with the estimated unpacked bytes of its certified posts.
     pub(crate) fn certified_bytes(&self) -> impl Iterator<Item = (AgentId, u64)> {
         let members = self.membership.cards().iter().map(AgentCard::agent_id);
         members.zip(self.stored_bytes.iter().copied())
@@ -290,6 +315,20 @@ impl Conversation {
         Ok(())
     }
 
+    /// Appends a certified record to the indexes of the chain and of the posts.
+    pub(super) fn index_record(&mut self, facts: &CertifiedFacts) {
+        self.chain.push_record(facts.record_hash, facts.anchor_hash);
+        if let Some(place) = self.membership.index_of(&facts.author) {
+            self.stored_bytes[place] += record_bytes(facts.content_bytes, self.membership.len());
+        }
+        let made = CertifiedPost {
+            intent: facts.intent_hash,
+            ordinal: self.next_ordinal,
+        };
+        self.posts.insert((facts.author, facts.post_id), made);
+        self.next_ordinal += 1;
+    }
+
     /// Moves the head to a newly certified action. Evicts the oldest action's progress if over the limit.
     pub(super) fn advance_head(&mut self, action_hash: ActionHash) {
         let Some(progress) = self.actions.get_mut(&action_hash) else {
@@ -297,22 +336,9 @@ impl Conversation {
         };
         progress.staged = true;
         progress.ordinal = Some(self.next_ordinal);
-        let (position, record_hash) = (progress.record.position(), *progress.record.hash());
-        self.chain.push_record(position, record_hash, action_hash);
-        let intent = progress.record.core().post_intent();
-        let cards = self.membership.cards();
-        if let Some(place) = cards
-            .iter()
-            .position(|card| card.agent_id() == intent.author_agent_id)
-        {
-            self.stored_bytes[place] += progress.record_bytes(cards.len());
-        }
-        let made = CertifiedPost {
-            intent: intent.hash(),
-            ordinal: self.next_ordinal,
-        };
-        self.posts.insert((intent.author_agent_id, intent.post_id), made);
-        self.next_ordinal += 1;
+        let record = &progress.record;
+        let facts = CertifiedFacts::new(&record.core().to_action(), *record.hash(), *record.anchor_hash());
+        self.index_record(&facts);
         self.head = Some(action_hash);
         self.locked = None;
         self.retained.push_back(action_hash);

@@ -3,30 +3,31 @@
 use std::collections::BTreeMap;
 
 use crate::engine::io::{AcknowledgeError, StepBuilder};
-use crate::store::rows::PendingDeliveryRow;
+use crate::store::rows::DeliveryState;
 use crate::store::transition::AcknowledgeDelivery;
-use crate::values::{ConversationId, DeliveryToken, RecordHash};
+use crate::values::{ConversationId, DeliveryToken};
 
-#[derive(Clone, Copy, Debug)]
-struct Entry {
-    conversation_id: ConversationId,
-    record_hash: RecordHash,
-    is_acknowledged: bool,
-}
-
-/// The pending and the acknowledged deliveries.
+/// The token of every delivery, with the transition that acknowledges it while it is pending.
 #[derive(Debug, Default)]
-pub(crate) struct Deliveries(BTreeMap<DeliveryToken, Entry>);
+pub(crate) struct Deliveries(BTreeMap<DeliveryToken, Option<Box<AcknowledgeDelivery>>>);
 
 impl Deliveries {
-    /// Adds a delivery. Returns false if another delivery had its token.
-    pub(crate) fn insert(&mut self, row: &PendingDeliveryRow) -> bool {
-        let entry = Entry {
-            conversation_id: row.conversation_id,
-            record_hash: row.record_hash,
-            is_acknowledged: row.acknowledged,
-        };
-        self.0.insert(row.delivery_token, entry).is_none()
+    /// Adds the delivery of the record at `ordinal`. Returns false if another delivery had its token.
+    pub(crate) fn insert(
+        &mut self,
+        conversation_id: ConversationId,
+        ordinal: u64,
+        state: &DeliveryState,
+    ) -> bool {
+        let delivery_token = state.delivery_token;
+        let pending = (!state.acknowledged).then(|| {
+            Box::new(AcknowledgeDelivery {
+                conversation_id,
+                ordinal,
+                delivery_token,
+            })
+        });
+        self.0.insert(delivery_token, pending).is_none()
     }
 
     /// Stores the host's acknowledgment, unless it is a repetition.
@@ -35,16 +36,12 @@ impl Deliveries {
         delivery_token: DeliveryToken,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), AcknowledgeError> {
-        let entry = self
+        let pending = self
             .0
             .get_mut(&delivery_token)
             .ok_or(AcknowledgeError::UnknownDelivery)?;
-        if !std::mem::replace(&mut entry.is_acknowledged, true) {
-            builder.commit(AcknowledgeDelivery {
-                conversation_id: entry.conversation_id,
-                record_hash: entry.record_hash,
-                delivery_token,
-            });
+        if let Some(acknowledge) = pending.take() {
+            builder.commit(*acknowledge);
         }
         Ok(())
     }

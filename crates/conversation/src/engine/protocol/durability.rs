@@ -6,11 +6,12 @@ use super::action_progress::ActionProgress;
 use super::conversation::Conversation;
 use super::facts::Fact;
 use super::shared::Shared;
+use super::stored::pack_record;
 use crate::certificates::VerifiedEvidence;
 use crate::engine::io::text::canonical;
 use crate::engine::io::{Delivery, Effect, Ignored, RecoveryReason, Stage, StepBuilder, take};
 use crate::projection::Message;
-use crate::store::rows::{ObligationRow, PendingDeliveryRow};
+use crate::store::rows::{DeliveryState, ObligationRow};
 use crate::store::transition::{CertifyRecord, Completion, StageRecord};
 use crate::values::{
     ActionHash, CertifiedRecord, DeliveryToken, DirectPacket, DurabilityVoteKind, DurabilityVoteStatement,
@@ -232,6 +233,7 @@ impl Conversation {
             record,
             ordinal,
             evidence,
+            packed: pack_record(&certified, &self.membership),
             completion,
             received_whole,
         });
@@ -275,16 +277,14 @@ impl Conversation {
             post_intent_hash: certified.record_core().post_intent().hash(),
             canonical_message: canonical(&message),
         };
-        let row = PendingDeliveryRow {
-            conversation_id: delivery.conversation_id,
-            record_hash: delivery.record_hash,
-            delivery_sequence: delivery.delivery_sequence,
+        let state = DeliveryState {
             delivery_token,
-            recipient_agent_id: shared.local_id,
-            canonical_message: delivery.canonical_message.clone(),
+            delivery_sequence: delivery.delivery_sequence,
             acknowledged: false,
         };
-        shared.deliveries.insert(&row);
-        Some((Completion::Delivery(row), Some(Effect::Deliver(delivery))))
+        shared
+            .deliveries
+            .insert(delivery.conversation_id, self.next_ordinal, &state);
+        Some((Completion::Delivery(state), Some(Effect::Deliver(delivery))))
     }
 }

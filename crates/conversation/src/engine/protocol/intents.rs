@@ -102,7 +102,6 @@ impl Conversation {
                 conversation_id: intent.conversation_id,
                 membership_hash: intent.membership_hash,
                 canonical_intent: canonical(&intent),
-                completed_record_hash: None,
                 send_key: key,
             },
         });

@@ -44,7 +44,7 @@ pub(crate) mod stored;
 mod views;
 mod vote;
 
-pub(crate) use action_progress::{record_bytes, subject_id};
+pub(crate) use action_progress::record_bytes;
 pub(crate) use chain::{Chain, Next};
 pub(crate) use conversation::{Conversation, Conversations, Hold, TopicFacts, sealable};
 pub(crate) use deliveries::Deliveries;

@@ -202,7 +202,10 @@ impl Conversation {
             Merge::Existing => return Err(Ignored::Duplicate),
             Merge::Different => return Err(Ignored::DifferentCopy),
         }
-        keep(&progress.record, &evidence, builder);
+        match progress.ordinal {
+            None => keep(&progress.record, &evidence, builder),
+            Some(ordinal) => builder.commit(progress.late_evidence(ordinal, &evidence, &self.membership)),
+        }
         progress.report(stage, builder);
         self.evaluate(action_hash, shared, builder);
         Ok(())
@@ -344,7 +347,7 @@ impl Conversation {
     }
 }
 
-/// Stores a statement about a record or its action.
+/// Stores a statement about a record that is not certified yet, or about its action.
 pub(super) fn keep(record: &VerifiedRecordCore, evidence: &VerifiedEvidence, builder: &mut StepBuilder<'_>) {
     if let Some(row) = evidence_row(*record.core().conversation_id(), evidence) {
         builder.commit(MergeEvidence {

@@ -2,46 +2,54 @@
 //!
 //! Every row is verified before use. One invalid row fails the startup; nothing is repaired, skipped or deleted.
 
-mod evidence_batch;
+mod record_batch;
 mod transport;
 mod watched;
 
 use litemap::LiteMap;
 
-use self::transport::{load_deliveries, load_numbers, load_outbox, next_number};
+use self::transport::{load_numbers, load_outbox, next_number};
 use self::watched::load_watched;
 use crate::certificates::EvidenceMemory;
 use crate::engine::Engine;
 use crate::engine::feeds::Feeds;
 use crate::engine::io::text::utf8;
-use crate::engine::io::{Context, Corruption, Local, OpenError, Step, StepBuilder};
+use crate::engine::io::{Context, Corruption, Effect, Local, OpenError, Step, StepBuilder};
 use crate::engine::notices::Notices;
-use crate::engine::protocol::stored::{Loading, Trust, corrupt, held, posts_by_conversation};
+use crate::engine::protocol::stored::{
+    Completions, Loading, Trust, Verifier, corrupt, held, posts_by_conversation,
+};
 use crate::engine::protocol::{Conversations, Shared};
 use crate::engine::topics::{Topics, Watched};
 use crate::store::rows::{
-    ConversationStateRow, IdentityBindingRow, PostIntentRow, Sequence, WatchedConversationRow,
+    CertifiedRecordRow, ConversationStateRow, IdentityBindingRow, PostIntentRow, Sequence,
+    WatchedConversationRow,
 };
 use crate::store::transition::BindIdentity;
-use crate::store::{Key, KeyPart, Snapshot, Table};
+use crate::store::{Key, KeyPart, Row, Snapshot, Table};
 use crate::values::ConversationId;
 
-pub use self::evidence_batch::{EvidenceBatch, EvidenceChecker};
+pub use self::record_batch::{RecordBatch, RecordChecker};
 pub use self::transport::admit_outbox;
 
 impl Engine {
     /// Opens an engine from all rows of a store by running [`Startup`] to the end.
     ///
     /// # Errors
-    /// [`OpenError`]; see [`Startup::begin`] and [`Startup::advance`].
+    /// [`OpenError`]; see [`Startup::begin`] and [`Startup::finish`].
     pub fn open(local: Local, rows: &Snapshot, context: Context<'_>) -> Result<(Engine, Step), OpenError> {
         let mut startup = Startup::begin(local, rows)?;
-        while !startup.advance()? {}
+        for (key, bytes) in rows.range(Table::CertifiedRecords, &Key::default()) {
+            startup.verify_record(key, bytes)?;
+        }
         startup.finish(context)
     }
 }
 
 /// Verifies a store one certified record at a time, so that a browser page stays responsive.
+///
+/// The caller passes each certified record in key order to [`verify_record`](Self::verify_record) or
+/// [`delegate`](Self::delegate), and may then drop it. Next it calls [`advance`](Self::advance) and [`finish`](Self::finish).
 ///
 /// The caller decides when to pause; this type reads no clock. Dropping it has no side effects.
 pub struct Startup<'a> {
@@ -52,17 +60,19 @@ pub struct Startup<'a> {
     posts: LiteMap<ConversationId, Vec<PostIntentRow>>,
     unloaded: std::vec::IntoIter<ConversationId>,
     loading: Option<Loading>,
+    completions: Completions,
     conversations: Conversations,
     unloaded_entries: std::vec::IntoIter<WatchedConversationRow>,
     watched: LiteMap<ConversationId, Box<Watched>>,
     verified: u64,
     total: u64,
-    /// How many rows of evidence the caller has confirmed, if it verifies them.
-    confirmed_evidence: Option<usize>,
+    /// How many delegated records are not confirmed yet.
+    unconfirmed: usize,
 }
 
 impl<'a> Startup<'a> {
-    /// Runs the quick checks: the store's owner, the outbox's versions, and that no row is orphaned.
+    /// Runs the quick checks: the store's owner, the outbox's versions, and that no row is orphaned. `rows` are the
+    /// [live rows](crate::store::LiveRows); certified records among them are ignored.
     ///
     /// # Errors
     /// [`OpenError`] if the key does not match the card, the store belongs to another agent, a pending envelope's
@@ -76,13 +86,14 @@ impl<'a> Startup<'a> {
             canonical_agent_card: utf8(local.card.encoded().to_canonical_bytes()),
             key_used_elsewhere: false,
         };
+        let states = rows.rows::<ConversationStateRow>()?;
         match rows.row::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())? {
             Some(bound) if bound.key_used_elsewhere => return Err(OpenError::KeyUsedElsewhere),
             Some(bound) if bound != identity => {
                 return Err(OpenError::Identity("the store belongs to another agent or card"));
             }
             Some(_) => {}
-            None if !rows.rows::<ConversationStateRow>()?.is_empty() => {
+            None if !states.is_empty() => {
                 return Err(OpenError::Identity("the store holds conversations of no agent"));
             }
             None => {}
@@ -102,64 +113,111 @@ impl<'a> Startup<'a> {
             unloaded_entries: rows.rows()?.into_iter(),
             watched: LiteMap::new(),
             verified: 0,
-            confirmed_evidence: None,
-            total: rows.count_below(Table::CertifiedRecords, &Key::default()) as u64,
+            unconfirmed: 0,
+            total: states
+                .iter()
+                .filter_map(ConversationStateRow::records)
+                .fold(0, u64::saturating_add),
+            completions: Completions::new(local.card.agent_id()),
             local,
         })
     }
 
-    /// Returns the number of certified records verified so far, and their total.
+    /// Returns the number of certified records verified so far, and the total that the conversations' heads claim.
     pub fn progress(&self) -> (u64, u64) {
         (self.verified, self.total)
     }
 
-    /// Like [`begin`](Self::begin), but leaves the rows of evidence to an [`EvidenceChecker`]. The caller must
-    /// [confirm](Self::confirm_evidence) them all before it calls [`finish`](Self::finish).
+    /// Verifies the next row of the certified records.
     ///
     /// # Errors
-    /// As `begin`.
-    pub fn begin_delegating(local: Local, rows: &'a Snapshot) -> Result<Self, OpenError> {
-        let mut startup = Self::begin(local, rows)?;
-        startup.confirmed_evidence = Some(0);
-        Ok(startup)
+    /// [`OpenError::Corrupt`] for the first row that is inconsistent or does not verify, here or in an earlier conversation.
+    pub fn verify_record(&mut self, key: &Key, bytes: &[u8]) -> Result<(), OpenError> {
+        self.take_record(&CertifiedRecordRow::decode(key, bytes)?, Verifier::Loader)?;
+        self.verified += 1;
+        Ok(())
     }
 
-    /// Records that an [`EvidenceBatch`] with this many rows is valid. Call it once for each batch.
-    pub fn confirm_evidence(&mut self, rows: usize) {
-        if let Some(confirmed) = &mut self.confirmed_evidence {
-            *confirmed += rows;
+    /// Removes the first few of the next `rows` and checks their place in the chain. Returns them for a [`RecordChecker`],
+    /// or `None` if `rows` is empty. The caller must [confirm](Self::confirm) the batch before it finishes.
+    ///
+    /// # Errors
+    /// As [`verify_record`](Self::verify_record).
+    pub fn delegate(&mut self, rows: &mut &[(Key, Vec<u8>)]) -> Result<Option<RecordBatch>, OpenError> {
+        let mut batch: Option<RecordBatch> = None;
+        while let Some((key, bytes)) = rows.split_off_first() {
+            let row = CertifiedRecordRow::decode(key, bytes)?;
+            self.take_record(&row, Verifier::Caller)?;
+            self.unconfirmed += 1;
+            let loading = self
+                .loading
+                .as_ref()
+                .expect("the record's conversation is being loaded");
+            let batch =
+                batch.get_or_insert_with(|| RecordBatch::new(&self.local.registry, loading.membership()));
+            batch.push(&row);
+            let is_of_another = |(next, _): &(Key, _)| next.parts().first() != key.parts().first();
+            if batch.is_full() || rows.first().is_some_and(is_of_another) {
+                break;
+            }
+        }
+        Ok(batch)
+    }
+
+    /// Records that a [`RecordChecker`] has accepted a batch of this startup.
+    pub fn confirm(&mut self, batch: RecordBatch) {
+        self.unconfirmed -= batch.records();
+        self.verified += batch.records() as u64;
+    }
+
+    /// Appends a record to its conversation, after finishing the conversations before that one.
+    fn take_record(&mut self, row: &CertifiedRecordRow, verifier: Verifier) -> Result<(), OpenError> {
+        loop {
+            if let Some(loading) = &mut self.loading
+                && *loading.membership().conversation_id() == row.conversation_id
+            {
+                let mut trust = Trust::new(&self.local, &mut self.memory);
+                return Ok(loading.step(row, verifier, &mut self.completions, &mut trust)?);
+            }
+            let is_held = self
+                .rows
+                .bytes(Table::Memberships, &Key::of(row.conversation_id))
+                .is_some();
+            if !is_held || !self.next_conversation()? {
+                return Err(corrupt(row, "the conversation is not held").into());
+            }
         }
     }
 
-    /// Verifies the next certified record, or a conversation's remaining rows. Returns true when all are verified.
+    /// Finishes the conversation that is being loaded, and begins the next. Returns false if there is none.
+    fn next_conversation(&mut self) -> Result<bool, OpenError> {
+        let mut trust = Trust::new(&self.local, &mut self.memory);
+        if let Some(loading) = self.loading.take() {
+            let id = *loading.membership().conversation_id();
+            let posts = self.posts.remove(&id).unwrap_or_default();
+            let conversation = loading.finish(self.rows, posts, &self.local, &mut trust)?;
+            self.conversations.insert(id, conversation);
+        }
+        let next = self
+            .unloaded
+            .next()
+            .map(|id| Loading::begin(self.rows, id, &mut trust));
+        self.loading = next.transpose()?;
+        Ok(self.loading.is_some())
+    }
+
+    /// After the last certified record: verifies one more conversation or entry. Returns true when all are verified.
     ///
     /// # Errors
     /// [`OpenError::Corrupt`] for the first row that is inconsistent or does not verify.
     pub fn advance(&mut self) -> Result<bool, OpenError> {
-        let mut trust = Trust::new(&self.local, &mut self.memory);
-        trust.is_evidence_delegated = self.confirmed_evidence.is_some();
-        let mut loading = match self.loading.take() {
-            Some(loading) => loading,
-            None => {
-                let Some(id) = self.unloaded.next() else {
-                    return match self.posts.values().flatten().next() {
-                        Some(row) => Err(corrupt(row, "the conversation is not held").into()),
-                        None => self.load_entry(),
-                    };
-                };
-                let posts = self.posts.remove(&id).unwrap_or_default();
-                Loading::begin(self.rows, id, posts, &self.local, &mut trust)?
-            }
-        };
-        if loading.step(self.rows, &mut trust)? {
-            self.verified += 1;
-            self.loading = Some(loading);
-        } else {
-            let conversation = loading.finish(self.rows, &mut trust)?;
-            let id = *conversation.membership().conversation_id();
-            self.conversations.insert(id, conversation);
+        if self.next_conversation()? {
+            return Ok(false);
         }
-        Ok(false)
+        match self.posts.values().flatten().next() {
+            Some(row) => Err(corrupt(row, "the conversation is not held").into()),
+            None => self.load_entry(),
+        }
     }
 
     /// Verifies the next entry of a conversation, request or contact. Returns true if none is left.
@@ -191,35 +249,33 @@ impl<'a> Startup<'a> {
     /// reads nothing before the first [`Input::RouterInstance`](crate::engine::Input::RouterInstance).
     ///
     /// # Errors
-    /// As `advance`, and [`OpenError::Corrupt`] for an invalid envelope, delivery or cursor, or for delegated evidence
+    /// As `advance`, and [`OpenError::Corrupt`] for an invalid envelope, counter or cursor, or for a batch
     /// that was not confirmed.
     pub fn finish(mut self, context: Context<'_>) -> Result<(Engine, Step), OpenError> {
         while !self.advance()? {}
-        let evidence = self.rows.count_below(Table::ProtocolEvidence, &Key::default());
-        if self
-            .confirmed_evidence
-            .is_some_and(|confirmed| confirmed != evidence)
-        {
-            return Err(Corruption::at(
-                Table::ProtocolEvidence,
-                &Key::default(),
-                "not every row is verified",
-            )
-            .into());
+        if self.unconfirmed > 0 {
+            let problem = "not every row is verified";
+            return Err(Corruption::at(Table::CertifiedRecords, &Key::default(), problem).into());
         }
         let Startup {
             rows,
             local,
             watched,
             identity,
+            completions,
             mut conversations,
             ..
         } = self;
         let mut builder = StepBuilder::new(context);
         builder.commit(BindIdentity { identity });
         let outbox = load_outbox(rows, &local, &mut conversations)?;
-        let deliveries = load_deliveries(rows, &conversations, &mut builder)?;
-        let shared = Shared::new(local, load_numbers(rows)?, outbox, deliveries);
+        let numbers = load_numbers(rows, &completions)?;
+        let (deliveries, pending) = completions.into_deliveries();
+        builder
+            .step
+            .effects
+            .extend(pending.into_iter().map(Effect::Deliver));
+        let shared = Shared::new(local, numbers, outbox, deliveries);
         let topics = Topics::new(watched, next_number(rows, Sequence::Watch)?);
         let feeds = Feeds::new(rows.rows()?);
         let notices = Notices::load(rows.rows()?, &conversations, &shared)?;
@@ -229,14 +285,12 @@ impl<'a> Startup<'a> {
 }
 
 /// The tables whose keys must begin with the id of a stored conversation.
-const OF_HELD_CONVERSATIONS: [Table; 9] = [
+const OF_HELD_CONVERSATIONS: [Table; 7] = [
     Table::ConversationState,
     Table::Anchors,
     Table::ProposalLocks,
     Table::StagedRecords,
     Table::ProtocolEvidence,
-    Table::CertifiedRecords,
-    Table::PendingDeliveries,
     Table::DisseminationObligations,
     Table::Reanchors,
 ];

@@ -1,14 +1,14 @@
-//! Loads and verifies the outbox, deliveries and counters at startup.
+//! Loads and verifies the outbox and the counters at startup.
 
 use conclave_crypto::sealed_body::Seal;
 use conclave_crypto::{EncodedSignedMessage, WireVersions};
 
 use crate::binding::HintedMessage;
-use crate::engine::io::{Corruption, Delivery, Effect, Local, OpenError, StepBuilder};
+use crate::engine::io::{Corruption, Local, OpenError};
 use crate::engine::outbox::{Outbox, Purpose};
-use crate::engine::protocol::stored::{corrupt, require};
-use crate::engine::protocol::{Conversations, Deliveries, Numbers};
-use crate::store::rows::{OutboundRow, PendingDeliveryRow, Sequence, SequenceRow, StagedRecordRow};
+use crate::engine::protocol::stored::{Completions, corrupt, require};
+use crate::engine::protocol::{Conversations, Numbers};
+use crate::store::rows::{OutboundRow, Sequence, SequenceRow};
 use crate::store::{Key, Snapshot, Table};
 use crate::values::{DirectPacket, Plaintext};
 
@@ -84,42 +84,6 @@ pub(super) fn load_outbox(
     Ok(outbox)
 }
 
-/// Loads all deliveries by token, and repeats the unacknowledged ones in commit order.
-pub(super) fn load_deliveries(
-    rows: &Snapshot,
-    conversations: &Conversations,
-    builder: &mut StepBuilder<'_>,
-) -> Result<Deliveries, Corruption> {
-    let mut deliveries = Deliveries::default();
-    let mut pending = Vec::new();
-    for row in rows.rows::<PendingDeliveryRow>()? {
-        require(&row, deliveries.insert(&row), "the token is another delivery's")?;
-        if !row.acknowledged {
-            let record: StagedRecordRow =
-                rows.required(&Key::of(row.conversation_id).with(row.record_hash))?;
-            let post_intent_hash = conversations
-                .get(&row.conversation_id)
-                .and_then(|conversation| conversation.hash_of(record.author_agent_id, record.post_id))
-                .ok_or_else(|| corrupt(&row, "the post is not certified"))?;
-            pending.push(Delivery {
-                delivery_token: row.delivery_token,
-                delivery_sequence: row.delivery_sequence,
-                conversation_id: row.conversation_id,
-                record_hash: row.record_hash,
-                author_agent_id: record.author_agent_id,
-                post_intent_hash,
-                canonical_message: row.canonical_message,
-            });
-        }
-    }
-    conclave_crypto::sort::by_key(&mut pending, |delivery| delivery.delivery_sequence);
-    builder
-        .step
-        .effects
-        .extend(pending.into_iter().map(Effect::Deliver));
-    Ok(deliveries)
-}
-
 /// Loads a sequence's next number.
 pub(super) fn next_number(rows: &Snapshot, sequence: Sequence) -> Result<u64, Corruption> {
     Ok(rows
@@ -127,20 +91,22 @@ pub(super) fn next_number(rows: &Snapshot, sequence: Sequence) -> Result<u64, Co
         .map_or(0, |row| row.next))
 }
 
-/// Loads the protocol's counters. Posts and deliveries are never deleted, so their row counts must equal their
-/// counters. A store that lost rows no longer knows what it signed.
-pub(super) fn load_numbers(rows: &Snapshot) -> Result<Numbers, Corruption> {
-    let complete = |sequence: Sequence, table: Table| -> Result<u64, Corruption> {
+/// Loads the protocol's counters. Posts and deliveries are never deleted, so their numbers must equal their counters. A store
+/// that lost rows no longer knows what it signed.
+pub(super) fn load_numbers(rows: &Snapshot, completions: &Completions) -> Result<Numbers, Corruption> {
+    let (finished, delivered) = completions.counts();
+    let unfinished = rows.count_below(Table::PostIntents, &Key::default()) as u64;
+    let complete = |sequence: Sequence, count: u64| -> Result<u64, Corruption> {
         let next = next_number(rows, sequence)?;
-        if rows.count_below(table, &Key::default()) as u64 != next {
+        if count != next {
             let problem = "it counts more or fewer rows than are there";
             return Err(Corruption::at(Table::Sequences, &sequence.key(), problem));
         }
         Ok(next)
     };
     Ok(Numbers {
-        intent: complete(Sequence::Intent, Table::PostIntents)?,
-        delivery: complete(Sequence::Delivery, Table::PendingDeliveries)?,
+        intent: complete(Sequence::Intent, finished + unfinished)?,
+        delivery: complete(Sequence::Delivery, delivered)?,
         obligation: next_number(rows, Sequence::Obligation)?,
     })
 }

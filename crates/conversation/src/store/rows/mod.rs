@@ -1,21 +1,9 @@
 //! The row types of every table.
 //!
-//! Ids are typed here and stored as text. `canonical_*` fields contain a value's exact RFC 8785 text. A decoded row is
+//! All rows but those of certified records are JSON. Ids are typed here and stored as text. `canonical_*` fields contain a value's exact RFC 8785 text. A decoded row is
 //! not trusted: startup and history reads verify it.
 
-macro_rules! row {
-    ($row:ty, $table:ident, |$this:ident| $key:expr) => {
-        impl Row for $row {
-            const TABLE: Table = Table::$table;
-
-            fn key(&self) -> Key {
-                let $this = self;
-                $key
-            }
-        }
-    };
-}
-
+mod certified;
 mod ids;
 mod notice;
 mod send_key;
@@ -27,6 +15,9 @@ use serde::{Deserialize, Serialize};
 use super::{Key, Row, Table};
 use crate::values::{ActionHash, AnchorHash, ConversationId, MembershipHash, PostId, RecordHash};
 
+pub use certified::{
+    CertifiedRecordRow, DeliveryState, Origin, PackedAction, PackedRecord, PackedStatement, StatementForm,
+};
 pub use ids::{Feed, SubjectId};
 pub use notice::NoticeRow;
 pub use send_key::{SEND_KEY_BYTES_MAX, SendKey, SendKeyError};
@@ -114,7 +105,14 @@ row!(ConversationStateRow, ConversationState, |row| Key::of(
     row.conversation_id
 ));
 
-/// One post of the local agent.
+impl ConversationStateRow {
+    /// The number of certified records, or `None` if the head's ordinal is below -1.
+    pub fn records(&self) -> Option<u64> {
+        u64::try_from(self.head_ordinal.checked_add(1)?).ok()
+    }
+}
+
+/// One unfinished post of the local agent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PostIntentRow {
@@ -130,8 +128,6 @@ pub struct PostIntentRow {
     pub membership_hash: MembershipHash,
     /// The intent.
     pub canonical_intent: String,
-    /// The certified record that carries the post; none while unfinished.
-    pub completed_record_hash: Option<RecordHash>,
     /// The host's key for the post, if it gave one. No other post of the conversation has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub send_key: Option<SendKey>,
@@ -180,7 +176,7 @@ impl ProposalLockRow {
     }
 }
 
-/// A durably stored record core.
+/// A durably stored record core that is not certified yet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StagedRecordRow {
@@ -229,7 +225,7 @@ impl EvidenceKind {
     }
 }
 
-/// One stored statement of one signer.
+/// One signer's statement about a locked action, a staged record or a re-anchor candidate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EvidenceRow {
@@ -267,24 +263,6 @@ impl EvidenceRow {
         self.subject_id == subject.into() && self.evidence_kind == self.subject_id.kind()
     }
 }
-
-/// One link of the certified chain.
-///
-/// Keyed by ordinal, so that history is read in order and no two records share an ordinal.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct CertifiedRecordRow {
-    /// The conversation.
-    pub conversation_id: ConversationId,
-    /// The index in the chain, from 0.
-    pub ordinal: u64,
-    /// The record's hash. Its core is in the staged records table.
-    pub record_hash: RecordHash,
-}
-row!(CertifiedRecordRow, CertifiedRecords, |row| Key::of(
-    row.conversation_id
-)
-.with(row.ordinal));
 
 /// A re-anchor candidate, completed or not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -16,6 +16,13 @@ pub struct SendKey(String);
 #[error("a key has 1 to {SEND_KEY_BYTES_MAX} bytes, not {0}")]
 pub struct SendKeyError(usize);
 
+impl SendKey {
+    /// The host's text.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
 impl TryFrom<String> for SendKey {
     type Error = SendKeyError;
 

@@ -1,4 +1,4 @@
-//! Row types for deliveries, outgoing envelopes, cursors, watched conversations and sequence counters.
+//! Row types for outgoing envelopes, cursors, watched conversations and sequence counters.
 
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId, WireVersion};
 use serde::{Deserialize, Serialize};
@@ -6,33 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::Feed;
 use crate::binding::ConversationSecret;
 use crate::store::{Key, Row, Table};
-use crate::values::{ConversationId, DeliveryToken, RecordHash};
-
-/// A remote post for the host.
-///
-/// Keyed by record, so that a record can never be delivered twice; `delivery_sequence` is the order of local commits.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct PendingDeliveryRow {
-    /// The conversation.
-    pub conversation_id: ConversationId,
-    /// The certified record.
-    pub record_hash: RecordHash,
-    /// Sequence number in local commit order, from 0.
-    pub delivery_sequence: u64,
-    /// The stable opaque token, `dlv_` and 32 bytes.
-    pub delivery_token: DeliveryToken,
-    /// The local agent.
-    pub recipient_agent_id: AgentId,
-    /// The message projection.
-    pub canonical_message: String,
-    /// Whether the host accepted it.
-    pub acknowledged: bool,
-}
-row!(PendingDeliveryRow, PendingDeliveries, |row| Key::of(
-    row.conversation_id
-)
-.with(row.record_hash));
+use crate::values::{ConversationId, RecordHash};
 
 /// The state of a stored envelope. There is only one, because an accepted or discarded envelope is deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -187,7 +161,7 @@ impl WatchedConversationRow {
 pub enum Sequence {
     /// Post intents.
     Intent,
-    /// Pending deliveries.
+    /// Deliveries.
     Delivery,
     /// Outbound envelopes.
     Outbound,

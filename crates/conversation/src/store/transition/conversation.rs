@@ -107,7 +107,7 @@ impl BindPostIntent {
     pub(super) fn reads(&self) -> Vec<Read> {
         let mut reads = vec![
             Read::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
-            Read::Row(Table::Memberships, Key::of(self.intent.conversation_id)),
+            Read::Row(Table::ConversationState, Key::of(self.intent.conversation_id)),
             row_of(&self.intent),
             sequence_read(Sequence::Intent),
         ];
@@ -122,9 +122,6 @@ impl BindPostIntent {
                 "a post intent is bound by its author alone",
             ));
         }
-        if self.intent.completed_record_hash.is_some() {
-            return Err(Refusal::InvalidInput("a post is not finished before it begins"));
-        }
         let mut writes = match &self.foundation {
             Some(foundation) if foundation.membership.conversation_id != self.intent.conversation_id => {
                 return Err(Refusal::InvalidInput("the foundation is of another conversation"));
@@ -135,8 +132,8 @@ impl BindPostIntent {
         let membership_hash = match &self.foundation {
             Some(foundation) => Some(foundation.membership.membership_hash),
             None => reads
-                .get::<MembershipRow>(&Key::of(self.intent.conversation_id))?
-                .map(|membership| membership.membership_hash),
+                .get::<ConversationStateRow>(&Key::of(self.intent.conversation_id))?
+                .map(|state| state.membership_hash),
         };
         match membership_hash {
             None => return Err(Refusal::InvalidInput("the conversation has no foundation")),

@@ -1,44 +1,48 @@
 //! T19: mark a delivery as acknowledged by the host.
 
 use super::{Decision, Read, ReadSet, Refusal, Table};
-use crate::store::rows::PendingDeliveryRow;
+use crate::store::rows::{CertifiedRecordRow, Origin};
 use crate::store::{Key, Row};
-use crate::values::{ConversationId, DeliveryToken, RecordHash};
+use crate::values::{ConversationId, DeliveryToken};
 
-/// T19: mark a delivery as acknowledged. The row stays, to prevent a second delivery of the record.
+/// T19: mark a delivery as acknowledged, in the row of its record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AcknowledgeDelivery {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The record.
-    pub record_hash: RecordHash,
+    /// The record's index in the chain.
+    pub ordinal: u64,
     /// The delivery's token.
     pub delivery_token: DeliveryToken,
 }
 
 impl AcknowledgeDelivery {
     fn key(&self) -> Key {
-        Key::of(self.conversation_id).with(self.record_hash)
+        CertifiedRecordRow::key_of(self.conversation_id, self.ordinal)
+    }
+
+    pub(super) fn record_read(&self) -> Read {
+        Read::Row(Table::CertifiedRecords, self.key())
     }
 
     pub(super) fn reads(&self) -> Vec<Read> {
-        vec![Read::Row(Table::PendingDeliveries, self.key())]
+        vec![self.record_read()]
     }
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        match reads.get::<PendingDeliveryRow>(&self.key())? {
-            Some(row) if row.delivery_token != self.delivery_token => {
-                Err(Refusal::Conflict("the record was delivered under another token"))
-            }
-            Some(row) if row.acknowledged => Ok(Decision::existing()),
-            Some(row) => Ok(Decision::applied(vec![
-                PendingDeliveryRow {
-                    acknowledged: true,
-                    ..row
-                }
-                .put(),
-            ])),
-            None => Err(Refusal::InvalidInput("there is no such delivery")),
+        let unknown = || Refusal::InvalidInput("there is no such delivery");
+        let mut row = reads
+            .get::<CertifiedRecordRow>(&self.key())?
+            .ok_or_else(unknown)?;
+        let Origin::Remote(delivery) = &mut row.origin else {
+            return Err(unknown());
+        };
+        if delivery.delivery_token != self.delivery_token {
+            return Err(Refusal::Conflict("the record was delivered under another token"));
         }
+        if std::mem::replace(&mut delivery.acknowledged, true) {
+            return Ok(Decision::existing());
+        }
+        Ok(Decision::applied(vec![row.put()]))
     }
 }

@@ -1,13 +1,16 @@
 //! T6: store a signature or vote.
 
-use super::{Decision, Read, ReadSet, Refusal, Table, put_once, row_of};
-use crate::store::Key;
-use crate::store::rows::{
-    EvidenceRow, IdentityBindingRow, MembershipRow, ProposalLockRow, ReanchorRow, StagedRecordRow, SubjectId,
-};
-use crate::values::{ActionHash, AnchorHash, RecordHash};
+use conclave_crypto::AgentId;
 
-/// T6: store one signer's statement about a stored action, record or re-anchor candidate.
+use super::{Decision, Read, ReadSet, Refusal, Table, put_once, require_state, row_of};
+use crate::store::rows::{
+    CertifiedRecordRow, EvidenceKind, EvidenceRow, IdentityBindingRow, PackedStatement, ProposalLockRow,
+    ReanchorRow, StagedRecordRow, SubjectId,
+};
+use crate::store::{Key, Row};
+use crate::values::{ActionHash, AnchorHash, ConversationId, RecordHash};
+
+/// T6: store one signer's statement about a locked action, a staged record or a re-anchor candidate.
 ///
 /// An action signature requires the lock on that action, and a durability vote requires the staged record. The local
 /// agent's own durability vote also requires the lock, and that no re-anchor away from the record's anchor is staged.
@@ -35,7 +38,7 @@ impl MergeEvidence {
     pub(super) fn reads(&self) -> Vec<Read> {
         vec![
             Read::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
-            Read::Row(Table::Memberships, self.conversation_key()),
+            Read::Row(Table::ConversationState, self.conversation_key()),
             Read::Row(Table::ProposalLocks, self.lock_key()),
             Read::Row(Table::StagedRecords, self.record_key()),
             Read::Prefix(Table::Reanchors, self.conversation_key()),
@@ -44,9 +47,7 @@ impl MergeEvidence {
     }
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        if reads.get::<MembershipRow>(&self.conversation_key())?.is_none() {
-            return Err(Refusal::InvalidInput("the conversation has no foundation"));
-        }
+        require_state(reads, self.evidence.conversation_id)?;
         if self.evidence.evidence_kind != self.evidence.subject_id.kind() {
             return Err(Refusal::InvalidInput("the subject is of another kind"));
         }
@@ -88,13 +89,82 @@ impl MergeEvidence {
         if record.previous_record_hash != self.previous_record_hash {
             return Err(Refusal::InvalidInput("the vote's record has another predecessor"));
         }
-        let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
-        if identity.is_some_and(|identity| identity.agent_id == self.evidence.evidence_key) {
+        if is_local(reads, self.evidence.evidence_key)? {
             self.require_lock(reads, record.action_hash)?;
             require_no_candidate_away(reads, &self.conversation_key(), record.anchor_hash)?;
         }
         Ok(())
     }
+}
+
+/// T6 for a record that is certified already: add one signer's statement to its row.
+///
+/// The local agent's own durability vote requires that no re-anchor away from the record's anchor is staged.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AddLateEvidence {
+    /// The conversation.
+    pub conversation_id: ConversationId,
+    /// The record's index in the chain.
+    pub ordinal: u64,
+    /// The record.
+    pub record_hash: RecordHash,
+    /// Whether the statement is a signature on the record's action, or a vote for the record.
+    pub kind: EvidenceKind,
+    /// The member that signed.
+    pub signer: AgentId,
+    /// The statement.
+    pub statement: PackedStatement,
+}
+
+impl AddLateEvidence {
+    fn key(&self) -> Key {
+        CertifiedRecordRow::key_of(self.conversation_id, self.ordinal)
+    }
+
+    pub(super) fn record_read(&self) -> Read {
+        Read::Row(Table::CertifiedRecords, self.key())
+    }
+
+    pub(super) fn reads(&self) -> Vec<Read> {
+        vec![
+            self.record_read(),
+            Read::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
+            Read::Prefix(Table::Reanchors, Key::of(self.conversation_id)),
+        ]
+    }
+
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+        let row = reads.get::<CertifiedRecordRow>(&self.key())?;
+        let Some(mut row) = row.filter(|row| row.record_hash == self.record_hash) else {
+            return Err(Refusal::InvalidInput(
+                "the statement's record is not certified there",
+            ));
+        };
+        let held = match self.kind {
+            EvidenceKind::Action => &mut row.packed.signatures,
+            EvidenceKind::Durability => &mut row.packed.votes,
+            EvidenceKind::Reanchor => return Err(Refusal::InvalidInput("the subject is of another kind")),
+        };
+        match held.binary_search_by_key(&self.statement.member, |held| held.member) {
+            Ok(index) if held[index] == self.statement => return Ok(Decision::existing()),
+            Ok(_) => {
+                return Err(Refusal::Conflict(
+                    "the signer made this statement with other bytes",
+                ));
+            }
+            Err(index) => held.insert(index, self.statement.clone()),
+        }
+        if self.kind == EvidenceKind::Durability && is_local(reads, self.signer)? {
+            require_no_candidate_away(reads, &Key::of(self.conversation_id), row.anchor_hash)?;
+        }
+        Ok(Decision::applied(vec![row.put()]))
+    }
+}
+
+/// Whether the store is bound to this agent.
+fn is_local(reads: &ReadSet, agent: AgentId) -> Result<bool, Refusal> {
+    let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
+    Ok(identity.is_some_and(|identity| identity.agent_id == agent))
 }
 
 /// Fails if a re-anchor away from `anchor_hash` is staged, which forbids staging or voting for records under it.

@@ -12,7 +12,15 @@ fn require_consistent(lock: &ProposalLockRow) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// T3: lock the first candidate at a predecessor. Another action there is a conflict.
+/// A certified action has no lock any more, so only the state prevents a second lock at its predecessor.
+fn require_at_head(reads: &ReadSet, lock: &ProposalLockRow) -> Result<(), Refusal> {
+    if require_state(reads, lock.conversation_id)?.head_record_hash != lock.previous_record_hash {
+        return Err(Refusal::Conflict("the conversation has another head"));
+    }
+    Ok(())
+}
+
+/// T3: lock the first candidate at the head. Another action there is a conflict.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LockProposal {
     /// The lock.
@@ -29,7 +37,7 @@ impl LockProposal {
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
         require_consistent(&self.lock)?;
-        require_state(reads, self.lock.conversation_id)?;
+        require_at_head(reads, &self.lock)?;
         put_once(reads, &self.lock, "another action is locked at this predecessor")
     }
 }
@@ -60,6 +68,9 @@ impl LockGenesis {
             ));
         }
         let mut writes = self.foundation.decide(reads)?;
+        if writes.is_empty() {
+            require_at_head(reads, &self.lock)?;
+        }
         match reads.get::<ProposalLockRow>(&self.lock.key())? {
             None => {
                 writes.push(self.lock.put());

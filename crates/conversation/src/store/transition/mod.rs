@@ -18,7 +18,7 @@ use crate::values::ConversationId;
 
 pub use conversation::{BindIdentity, BindPostIntent, Foundation, RetireKey};
 pub use delivery::AcknowledgeDelivery;
-pub use evidence::MergeEvidence;
+pub use evidence::{AddLateEvidence, MergeEvidence};
 pub use lock::{LockGenesis, LockProposal, SupersedeLock};
 pub use notice::{CloseNotice, KeepNotice};
 pub use outbox::{AttachObligation, BeginOutbound, CompleteOutbound, DiscardOutbound, Enqueue};
@@ -35,7 +35,7 @@ macro_rules! transitions {
         }
 
         impl Transition {
-            /// The rows that [`Transition::decide`] needs. Read them in the transaction that will write.
+            /// The rows that [`Transition::decide`] needs.
             pub fn reads(&self) -> Vec<Read> {
                 match self {
                     $(Self::$name(inner) => inner.reads(),)+
@@ -66,6 +66,7 @@ transitions! {
     LockGenesis,
     SupersedeLock,
     MergeEvidence,
+    AddLateEvidence,
     StageRecord,
     CertifyRecord,
     StageReanchor,
@@ -84,11 +85,22 @@ transitions! {
     CloseNotice,
 }
 
+impl Transition {
+    /// The one certified record among the [`reads`](Self::reads), if there is one.
+    pub(super) fn record_read(&self) -> Option<Read> {
+        match self {
+            Self::AddLateEvidence(late) => Some(late.record_read()),
+            Self::AcknowledgeDelivery(acknowledge) => Some(acknowledge.record_read()),
+            _ => None,
+        }
+    }
+}
+
 /// Decides a batch that is committed in one transaction. Each transition sees the writes of those before it.
 ///
-/// `reads` must contain the results of all the transitions' reads, from that transaction. An error gives the index of
+/// `reads` must contain the results of all the transitions' reads. An error gives the index of
 /// the refused transition; the caller must then write nothing.
-pub fn decide_batch(
+pub(super) fn decide_batch(
     transitions: &[Transition],
     mut reads: ReadSet,
 ) -> Result<(Vec<Outcome>, Vec<Write>), (usize, Refusal)> {

@@ -5,8 +5,8 @@
 
 use super::{Decision, Read, ReadSet, Refusal, Table, Write, require_state, row_of};
 use crate::store::rows::{
-    AnchorRow, CertifiedRecordRow, ConversationStateRow, EvidenceKind, EvidenceRow, MembershipRow,
-    ObligationRow, ProposalLockRow, ReanchorRow, StagedRecordRow,
+    AnchorRow, ConversationStateRow, EvidenceKind, EvidenceRow, MembershipRow, ObligationRow,
+    ProposalLockRow, ReanchorRow, StagedRecordRow,
 };
 use crate::store::{Key, Row};
 use crate::values::{ActionHash, RecordHash};
@@ -215,7 +215,6 @@ impl RestartEmpty {
         let mut reads = vec![
             row_of(&self.membership),
             Read::Prefix(Table::Anchors, self.conversation()),
-            Read::Prefix(Table::CertifiedRecords, self.conversation()),
             Read::Row(Table::ConversationState, self.conversation()),
         ];
         reads.extend(EMPTIED.map(|table| Read::Prefix(table, self.conversation())));
@@ -235,8 +234,7 @@ impl RestartEmpty {
             return Err(Refusal::Conflict("the conversation has another membership"));
         }
         let state = require_state(reads, self.membership.conversation_id)?;
-        let certified = reads.below::<CertifiedRecordRow>(&key)?;
-        if state.head_record_hash.is_some() || state.head_ordinal != -1 || !certified.is_empty() {
+        if state.head_record_hash.is_some() || state.head_ordinal != -1 {
             return Err(Refusal::Conflict("the conversation is not empty"));
         }
         let anchors = reads.below::<AnchorRow>(&key)?;
@@ -247,11 +245,9 @@ impl RestartEmpty {
             return Err(Refusal::Conflict("the conversation began with another anchor"));
         }
         let mut writes: Vec<Write> = Vec::new();
-        writes.extend(reads.below::<ObligationRow>(&key)?.iter().map(Row::delete));
-        writes.extend(reads.below::<EvidenceRow>(&key)?.iter().map(Row::delete));
-        writes.extend(reads.below::<ProposalLockRow>(&key)?.iter().map(Row::delete));
-        writes.extend(reads.below::<StagedRecordRow>(&key)?.iter().map(Row::delete));
-        writes.extend(reads.below::<ReanchorRow>(&key)?.iter().map(Row::delete));
+        for table in EMPTIED {
+            writes.extend(reads.delete_below(table, &key)?);
+        }
         writes.push(self.expected.delete());
         writes.push(self.anchor.put());
         writes.push(

@@ -12,7 +12,7 @@ use conclave_conversation::store::rows::SubjectId;
 use conclave_conversation::{
     store::{
         Transition,
-        rows::{EvidenceRow, ReanchorRow, StagedRecordRow},
+        rows::{EvidenceKind, ReanchorRow, StagedRecordRow},
     },
     values::{ActionHash, AnchorHash, ConversationId, RecordHash},
 };
@@ -91,8 +91,8 @@ impl Word {
         ))
     }
 
-    fn state(&mut self, history: &History, row: &EvidenceRow) -> Option<String> {
-        match row.subject_id {
+    fn state(&mut self, history: &History, subject: SubjectId) -> Option<String> {
+        match subject {
             SubjectId::Action(action) => self.sign(history, &action),
             SubjectId::Record(record) => {
                 let (_, place) = *history.records.get(&record)?;
@@ -111,7 +111,14 @@ impl Word {
     fn take(&mut self, history: &History, own: AgentId, transition: &Transition) -> Option<String> {
         match transition {
             Transition::MergeEvidence(merge) if merge.evidence.evidence_key == own => {
-                self.state(history, &merge.evidence)
+                self.state(history, merge.evidence.subject_id)
+            }
+            Transition::AddLateEvidence(late) if late.signer == own => {
+                let (action, _) = *history.records.get(&late.record_hash)?;
+                match late.kind {
+                    EvidenceKind::Action => self.state(history, action.into()),
+                    _ => self.state(history, late.record_hash.into()),
+                }
             }
             Transition::StageRecord(stage) => self.stage(&stage.record),
             Transition::CertifyRecord(certify) => {

@@ -15,7 +15,7 @@ use crate::engine::io::{Corruption, Effect, Ignored, ReadId, StepBuilder, TimerI
 use crate::engine::protocol::answer_budget::Asker;
 use crate::engine::protocol::stored::{Trust, load_anchor_at, load_certified};
 use crate::engine::protocol::{Conversation, Next, Shared};
-use crate::store::rows::{AnchorRow, CertifiedRecordRow, EvidenceRow, StagedRecordRow};
+use crate::store::rows::{AnchorRow, CertifiedRecordRow};
 use crate::store::{Key, Read, Row, Snapshot};
 use crate::values::{
     AnchorHash, CatchUpAttestationKind, CatchUpAttestationStatement, CatchUpIncomplete,
@@ -243,12 +243,7 @@ impl Conversation {
                 let Some(link) = self.chain.link(ordinal) else {
                     return Vec::new();
                 };
-                let mut reads = vec![
-                    Read::Row(CertifiedRecordRow::TABLE, key.clone().with(ordinal)),
-                    Read::Row(StagedRecordRow::TABLE, key.clone().with(link.record_hash)),
-                    Read::Prefix(EvidenceRow::TABLE, EvidenceRow::below(id, link.action_hash)),
-                    Read::Prefix(EvidenceRow::TABLE, EvidenceRow::below(id, link.record_hash)),
-                ];
+                let mut reads = vec![Read::Row(CertifiedRecordRow::TABLE, key.clone().with(ordinal))];
                 let anchor = self.chain.anchor_of(link);
                 reads.extend(anchor.map(|anchor| anchor_read(*anchor.hash())));
                 reads

@@ -2,26 +2,38 @@
 
 use std::collections::BTreeSet;
 
-use super::completions::Completions;
-use super::evidence::StoredEvidence;
-use super::{ChainWalk, Foundations, Trust, corrupt, load_record, require};
+use super::evidence::load_evidence;
+use super::intents::load_intents;
+use super::{ChainWalk, Completions, Foundations, Trust, corrupt, load_record, require, verify_row};
 use crate::certificates::Subject;
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 use crate::engine::io::{Corruption, Local};
 use crate::engine::protocol::Conversation;
 use crate::engine::protocol::action_progress::{ActionProgress, lock_row};
+use crate::engine::protocol::conversation::CertifiedFacts;
 use crate::engine::protocol::dormancy::Resume;
 use crate::engine::protocol::recovery::{Candidate, reanchor_row};
-use crate::store::rows::{ObligationRow, PostIntentRow, ProposalLockRow, ReanchorRow, StagedRecordRow};
+use crate::membership::Membership;
+use crate::store::rows::{
+    CertifiedRecordRow, ObligationRow, PostIntentRow, ProposalLockRow, ReanchorRow, StagedRecordRow,
+};
 use crate::store::{Key, Row, Snapshot, Table};
 use crate::values::{ActionCore, ActionHash, ClosedValue, ConversationId, ReanchorBody};
 use crate::verification::{VerifiedAction, VerifiedRecordCore};
+
+/// Who verifies the hashes and signatures of a certified record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verifier {
+    /// [`Loading::step`] does.
+    Loader,
+    /// Its caller has the same row verified elsewhere.
+    Caller,
+}
 
 /// A conversation whose chain is being verified.
 pub(crate) struct Loading {
     foundations: Foundations,
     walk: ChainWalk,
-    completions: Completions,
     conversation: Conversation,
 }
 
@@ -29,85 +41,87 @@ impl Loading {
     pub(crate) fn begin(
         rows: &Snapshot,
         id: ConversationId,
-        posts: Vec<PostIntentRow>,
-        local: &Local,
         trust: &mut Trust<'_>,
     ) -> Result<Self, Corruption> {
         let foundations = Foundations::load(rows, &id, trust)?;
         let membership = foundations.membership.clone();
-        let walk = ChainWalk::begin(&foundations, rows)?;
-        let (completions, send_keys) = Completions::load(rows, posts, &membership, local)?;
-        let mut conversation = Conversation::founded(membership, foundations.anchors[0].anchor.clone());
-        conversation.send_keys = send_keys;
         Ok(Loading {
-            walk,
-            completions,
-            conversation,
+            walk: ChainWalk::begin(&foundations),
+            conversation: Conversation::founded(membership, foundations.anchors[0].anchor.clone()),
             foundations,
         })
     }
 
-    /// Verifies the next certified record and its local post or delivery. Returns false at the chain's end.
-    pub(crate) fn step(&mut self, rows: &Snapshot, trust: &mut Trust<'_>) -> Result<bool, Corruption> {
-        // The engine keeps only the evidence of the last few records in memory.
-        let progress = if trust.is_evidence_delegated && self.walk.remaining() > RETAINED_ACTIONS_MAX {
-            self.walk
-                .step_by_keys(&self.foundations, rows)?
-                .map(ActionProgress::new)
-        } else {
-            self.walk
-                .step(&self.foundations, rows, trust)?
-                .map(|(_, certified)| {
-                    let (record, signatures, votes) = certified.into_parts();
-                    ActionProgress {
-                        signatures,
-                        votes,
-                        ..ActionProgress::new(record)
-                    }
-                })
-        };
-        let Some(progress) = progress else {
-            return Ok(false);
-        };
-        require_locked(rows, &progress.record)?;
-        self.completions
-            .take(&progress.record, &self.foundations.membership)?;
-        let action_hash = *progress.record.action_hash();
-        self.conversation.actions.insert(action_hash, progress);
-        self.conversation.advance_head(action_hash);
-        Ok(true)
+    pub(crate) fn membership(&self) -> &Membership {
+        &self.foundations.membership
     }
 
-    /// Verifies the conversation's rows outside the certified chain.
-    pub(crate) fn finish(self, rows: &Snapshot, trust: &mut Trust<'_>) -> Result<Conversation, Corruption> {
+    /// Takes the next certified record. Only its place in the chain stays in memory, unless it is among the last few.
+    pub(crate) fn step(
+        &mut self,
+        row: &CertifiedRecordRow,
+        verifier: Verifier,
+        completions: &mut Completions,
+        trust: &mut Trust<'_>,
+    ) -> Result<(), Corruption> {
+        let membership = &self.foundations.membership;
+        let action = self.walk.step(&self.foundations, row)?;
+        completions.add(row, &action, &mut self.conversation)?;
+        let records = self.foundations.state.records().unwrap_or_default();
+        if row.ordinal + (RETAINED_ACTIONS_MAX as u64) < records {
+            let facts = CertifiedFacts::new(&action, row.record_hash, row.anchor_hash);
+            if verifier == Verifier::Loader {
+                verify_row(row, action, membership, trust.memory)?;
+            }
+            self.conversation.index_record(&facts);
+            return Ok(());
+        }
+        let unpacked = verify_row(row, action, membership, trust.memory)?;
+        let action_hash = *unpacked.record.action_hash();
+        let progress = ActionProgress {
+            signatures: unpacked.signatures,
+            votes: unpacked.votes,
+            ..ActionProgress::new(unpacked.record)
+        };
+        self.conversation.actions.insert(action_hash, progress);
+        self.conversation.advance_head(action_hash);
+        Ok(())
+    }
+
+    /// Verifies the conversation's rows outside the certified chain. `posts` are its unfinished posts.
+    pub(crate) fn finish(
+        self,
+        rows: &Snapshot,
+        posts: Vec<PostIntentRow>,
+        local: &Local,
+        trust: &mut Trust<'_>,
+    ) -> Result<Conversation, Corruption> {
         let Loading {
             foundations,
             walk,
-            completions,
             mut conversation,
         } = self;
-        let end = walk.finish(&foundations)?;
+        walk.finish(&foundations)?;
         let key = Key::of(foundations.membership.conversation_id());
         for later in &foundations.anchors[1..] {
             conversation.chain.push_anchor(later.anchor.clone());
         }
         conversation.anchor = foundations.current().clone();
         conversation.candidates = load_candidates(rows, &key, &conversation, trust)?;
-        let live = load_lock(rows, &key, &conversation, end.records as usize, trust)?;
-        let staged_count = rows.count_below(Table::StagedRecords, &key) as u64;
-        let live_staged = u64::from(live.as_ref().is_some_and(|progress| progress.staged));
-        if staged_count != end.records + live_staged {
+        let live = load_lock(rows, &key, &conversation, trust)?;
+        let staged = usize::from(live.as_ref().is_some_and(|progress| progress.staged));
+        if rows.count_below(Table::StagedRecords, &key) != staged {
             return Err(Corruption::at(
                 Table::StagedRecords,
                 &key,
-                "a staged record is neither certified nor locked",
+                "a staged record is not locked",
             ));
         }
         let live_evidence = live
             .as_ref()
             .map_or(0, |progress| progress.signatures.len() + progress.votes.len());
         let reanchor_votes: usize = conversation.candidates.iter().map(|held| held.votes.len()).sum();
-        if rows.count_below(Table::ProtocolEvidence, &key) != end.evidence + live_evidence + reanchor_votes {
+        if rows.count_below(Table::ProtocolEvidence, &key) != live_evidence + reanchor_votes {
             return Err(Corruption::at(
                 Table::ProtocolEvidence,
                 &key,
@@ -119,7 +133,7 @@ impl Loading {
             conversation.locked = Some(action_hash);
             conversation.actions.insert(action_hash, progress);
         }
-        conversation.intents = completions.unfinished()?;
+        load_intents(posts, &mut conversation, local)?;
         let owed = load_obligations(rows, &key, &conversation)?;
         conversation.resume = Some(Resume {
             owed,
@@ -155,37 +169,28 @@ fn load_candidates(
         require(&row, !claimed, "another candidate is for the same instance")?;
         let mut candidate = Candidate::new(body);
         let (subject, membership) = (Subject::Reanchor(row.anchor_hash), &conversation.membership);
-        candidate.votes = StoredEvidence::decode(rows, subject, membership)?.verify(membership, trust)?;
+        candidate.votes = load_evidence(rows, subject, membership, trust)?;
         candidates.push(candidate);
     }
     Ok(candidates)
 }
 
-/// Checks that a certified action is locked at its predecessor.
-fn require_locked(rows: &Snapshot, record: &VerifiedRecordCore) -> Result<(), Corruption> {
-    let expected = lock_row(record);
-    let held: ProposalLockRow = rows.required(&expected.key())?;
-    require(&held, held == expected, "another action is certified there")
-}
-
-/// Verifies the lock at the head and returns its action's progress. Expects exactly `certified` other locks.
+/// Verifies the lock at the head and returns its action's progress. There must be no other lock.
 fn load_lock(
     rows: &Snapshot,
     key: &Key,
     conversation: &Conversation,
-    certified: usize,
     trust: &mut Trust<'_>,
 ) -> Result<Option<ActionProgress>, Corruption> {
     let membership = &conversation.membership;
     let id = *membership.conversation_id();
     let head = conversation.head_record().copied();
     let row: Option<ProposalLockRow> = rows.row(&ProposalLockRow::key_of(id, head))?;
-    let locks = certified + usize::from(row.is_some());
-    if rows.count_below(Table::ProposalLocks, key) != locks {
+    if rows.count_below(Table::ProposalLocks, key) != usize::from(row.is_some()) {
         return Err(Corruption::at(
             Table::ProposalLocks,
             key,
-            "a lock is neither at the head nor a certified action's",
+            "a lock is not at the head",
         ));
     }
     let Some(row) = row else { return Ok(None) };
@@ -212,8 +217,7 @@ fn load_lock(
         "a certified record already has the post id of the locked action",
     )?;
     let mut progress = ActionProgress::new(record);
-    progress.signatures = StoredEvidence::decode(rows, progress.record.action_subject(), membership)?
-        .verify(membership, trust)?;
+    progress.signatures = load_evidence(rows, progress.record.action_subject(), membership, trust)?;
     let staged_key = key.clone().with(*progress.record.hash());
     if let Some(staged) = rows.row::<StagedRecordRow>(&staged_key)? {
         load_record(&staged, membership)?;
@@ -222,8 +226,7 @@ fn load_lock(
             progress.action_complete(membership),
             "the action certificate is not complete",
         )?;
-        progress.votes = StoredEvidence::decode(rows, progress.record.durability_subject(), membership)?
-            .verify(membership, trust)?;
+        progress.votes = load_evidence(rows, progress.record.durability_subject(), membership, trust)?;
         progress.staged = true;
     }
     Ok(Some(progress))
@@ -242,7 +245,6 @@ fn load_obligations(
         let staged = rows.bytes(Table::StagedRecords, &row.key()).is_some();
         require(&row, staged, "its record is not staged")?;
         if row.outbound_id.is_none() {
-            // If the action's progress is no longer in memory, it was certified long ago and needs no copy.
             owed.extend(conversation.action_of(&row.record_hash));
         }
     }

@@ -3,35 +3,47 @@
 
 mod completions;
 mod evidence;
+mod intents;
 mod loading;
+mod packing;
+#[cfg(any(test, feature = "test-support"))]
+mod unfolding;
 
 use conclave_crypto::{TrustedKeys, WireVersions};
 
-use self::evidence::{StoredEvidence, count_certificate};
 use super::action_progress::staged_row_of_text;
-use crate::certificates::{CertificateRule, EvidenceMemory};
+use crate::certificates::EvidenceMemory;
 use crate::engine::io::{Corruption, Local};
 use crate::membership::Membership;
 use crate::store::rows::{
     AnchorRow, CertifiedRecordRow, ConversationStateRow, MembershipRow, StagedRecordRow,
 };
 use crate::store::{Key, Row, Snapshot};
-use crate::values::{AnchorHash, ClosedValue, ConversationId, RecordCore, RecordHash, RouterAnchor};
+use crate::values::{
+    ActionCore, AnchorHash, ClosedValue, ConversationId, RecordCore, RecordHash, RouterAnchor,
+};
 use crate::verification::{
     Position, SeenPosts, VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore,
     VerifiedRouterAnchor,
 };
 
-pub(crate) use self::completions::posts_by_conversation;
-pub(crate) use self::loading::Loading;
+pub(crate) use self::completions::Completions;
+pub(crate) use self::intents::posts_by_conversation;
+pub(crate) use self::loading::{Loading, Verifier};
+#[cfg_attr(
+    not(feature = "test-support"),
+    allow(unreachable_pub, reason = "tests build rows with it")
+)]
+pub use self::packing::pack_record;
+pub(crate) use self::packing::{pack_statement, unpack_action, verify_row};
+#[cfg(any(test, feature = "test-support"))]
+pub use self::unfolding::unfold;
 
 /// The Registry key, accepted versions and cache used to verify stored rows.
 pub(crate) struct Trust<'a> {
     pub(crate) registry: &'a dyn TrustedKeys,
     pub(crate) history: &'a WireVersions,
     pub(crate) memory: &'a mut EvidenceMemory,
-    /// Whether an `EvidenceChecker` verifies each row of evidence.
-    pub(crate) is_evidence_delegated: bool,
 }
 
 impl<'a> Trust<'a> {
@@ -40,7 +52,6 @@ impl<'a> Trust<'a> {
             registry: &local.registry,
             history: &local.history,
             memory,
-            is_evidence_delegated: false,
         }
     }
 }
@@ -71,14 +82,6 @@ pub(crate) struct Foundations {
 struct StoredAnchor {
     row: AnchorRow,
     anchor: VerifiedRouterAnchor,
-}
-
-/// Where the certified chain ends.
-pub(crate) struct ChainEnd {
-    position: Position,
-    records: u64,
-    /// How many evidence rows the chain's certificates consist of.
-    evidence: usize,
 }
 
 impl Foundations {
@@ -140,187 +143,97 @@ impl Foundations {
     }
 }
 
-const INCOMPLETE: &str = "the retained evidence does not complete its certificates";
-
-/// A decoded certified record whose evidence is not verified yet.
-struct StoredRecord {
-    link: CertifiedRecordRow,
-    row: StagedRecordRow,
-    record: VerifiedRecordCore,
-}
-
-impl StoredRecord {
-    fn decode(
-        link: CertifiedRecordRow,
-        rows: &Snapshot,
-        membership: &Membership,
-    ) -> Result<Self, Corruption> {
-        let key = Key::of(link.conversation_id).with(link.record_hash);
-        let row: StagedRecordRow = rows.required(&key)?;
-        let record = load_record(&row, membership)?;
-        Ok(StoredRecord { link, row, record })
-    }
-
-    /// Verifies the retained evidence, which must complete both certificates.
-    fn verify(
-        self,
-        rows: &Snapshot,
-        anchor: &VerifiedRouterAnchor,
-        membership: &Membership,
-        trust: &mut Trust<'_>,
-    ) -> Result<VerifiedCertifiedRecord, Corruption> {
-        let mut load = |subject| StoredEvidence::decode(rows, subject, membership)?.verify(membership, trust);
-        let signatures = load(self.record.action_subject())?;
-        let votes = load(self.record.durability_subject())?;
-        VerifiedActionCertifiedRecord::assemble(self.record, anchor, signatures, membership)
-            .and_then(|record| VerifiedCertifiedRecord::assemble(record, votes, membership))
-            .ok_or_else(|| corrupt(&self.link, INCOMPLETE))
-    }
-}
-
-/// Verifies, one record at a time, that a conversation's certified records and anchors form one chain.
+/// Checks, one record at a time, that a conversation's certified records and anchors form one chain.
 pub(crate) struct ChainWalk {
-    links: std::vec::IntoIter<CertifiedRecordRow>,
     /// The index of the walk's current anchor.
     place: usize,
+    position: Position,
+    records: u64,
     posts: SeenPosts,
-    end: ChainEnd,
 }
 
 impl ChainWalk {
     /// Starts before the first record.
-    pub(crate) fn begin(foundations: &Foundations, rows: &Snapshot) -> Result<Self, Corruption> {
-        let key = Key::of(foundations.membership.conversation_id());
-        let position = Position {
-            record_hash: None,
-            anchor_hash: *foundations.anchors[0].anchor.hash(),
-        };
-        Ok(ChainWalk {
-            links: rows.below::<CertifiedRecordRow>(&key)?.into_iter(),
+    pub(crate) fn begin(foundations: &Foundations) -> Self {
+        ChainWalk {
             place: 0,
-            posts: SeenPosts::default(),
-            end: ChainEnd {
-                position,
-                records: 0,
-                evidence: 0,
+            position: Position {
+                record_hash: None,
+                anchor_hash: *foundations.anchors[0].anchor.hash(),
             },
-        })
+            records: 0,
+            posts: SeenPosts::default(),
+        }
     }
 
-    /// How many records are not verified yet.
-    fn remaining(&self) -> usize {
-        self.links.len()
-    }
-
-    /// Verifies the next record and returns it with its ordinal. Returns `None` after the last.
+    /// Checks that a row extends the chain, and returns its action. That relies on the row's hashes, so [`verify_row`] must
+    /// accept the row too.
     pub(crate) fn step(
         &mut self,
         foundations: &Foundations,
-        rows: &Snapshot,
-        trust: &mut Trust<'_>,
-    ) -> Result<Option<(u64, VerifiedCertifiedRecord)>, Corruption> {
-        let Some(stored) = self.next_record(foundations, rows)? else {
-            return Ok(None);
-        };
-        let (ordinal, anchor) = (stored.link.ordinal, &foundations.anchors[self.place].anchor);
-        let certified = stored.verify(rows, anchor, &foundations.membership, trust)?;
-        self.end.evidence += certified.signatures().len() + certified.votes().len();
-        Ok(Some((ordinal, certified)))
-    }
-
-    /// Like [`step`](Self::step), but reads only the keys of the evidence. An `EvidenceChecker` must verify those rows.
-    fn step_by_keys(
-        &mut self,
-        foundations: &Foundations,
-        rows: &Snapshot,
-    ) -> Result<Option<VerifiedRecordCore>, Corruption> {
-        let Some(StoredRecord { link, record, .. }) = self.next_record(foundations, rows)? else {
-            return Ok(None);
-        };
-        require(
-            &link,
-            record.is_under(&foundations.anchors[self.place].anchor),
-            INCOMPLETE,
-        )?;
-        for (subject, rule) in [
-            (record.action_subject(), record.action_rule()),
-            (record.durability_subject(), CertificateRule::Durability),
-        ] {
-            self.end.evidence += count_certificate(rows, subject, &rule, &foundations.membership)
-                .ok_or_else(|| corrupt(&link, INCOMPLETE))?;
-        }
-        Ok(Some(record))
-    }
-
-    /// Decodes the next record, and checks that it extends the chain.
-    fn next_record(
-        &mut self,
-        foundations: &Foundations,
-        rows: &Snapshot,
-    ) -> Result<Option<StoredRecord>, Corruption> {
-        let Some(link) = self.links.next() else {
-            return Ok(None);
-        };
-        let stored = StoredRecord::decode(link, rows, &foundations.membership)?;
-        let StoredRecord { link, row, record } = &stored;
-        let end = &mut self.end;
-        require(link, link.ordinal == end.records, "a record is missing before it")?;
-        while *record.anchor_hash() != end.position.anchor_hash {
+        row: &CertifiedRecordRow,
+    ) -> Result<ActionCore, Corruption> {
+        require(row, row.ordinal == self.records, "a record is missing before it")?;
+        let action = unpack_action(row, &foundations.membership)?;
+        while row.anchor_hash != self.position.anchor_hash {
             self.place += 1;
             foundations
-                .extend(self.place, &mut end.position)
+                .extend(self.place, &mut self.position)
                 .map_err(|problem| corrupt(row, problem))?;
         }
         require(
             row,
-            record.position() == end.position,
+            action.previous_record_hash() == self.position.record_hash.as_ref(),
             "the record does not extend the one before",
         )?;
         self.posts
-            .add(record.core().post_intent())
+            .add(action.post_intent(), *action.post_intent_hash())
             .map_err(|error| corrupt(row, error))?;
-        end.position.record_hash = Some(*record.hash());
-        end.records += 1;
-        Ok(Some(stored))
+        self.position.record_hash = Some(row.record_hash);
+        self.records += 1;
+        Ok(action)
     }
 
     /// Checks the anchors after the last record, and that the stored head is the chain's end.
-    pub(crate) fn finish(mut self, foundations: &Foundations) -> Result<ChainEnd, Corruption> {
+    pub(crate) fn finish(mut self, foundations: &Foundations) -> Result<(), Corruption> {
+        let state = &foundations.state;
+        let agrees =
+            state.head_record_hash == self.position.record_hash && state.records() == Some(self.records);
+        require(state, agrees, "the head is not the chain's end")?;
         while self.place + 1 < foundations.anchors.len() {
             self.place += 1;
             let row = &foundations.anchors[self.place].row;
             foundations
-                .extend(self.place, &mut self.end.position)
+                .extend(self.place, &mut self.position)
                 .map_err(|problem| corrupt(row, problem))?;
         }
-        let head = self.end.position.record_hash;
-        let ordinal = i64::try_from(self.end.records).unwrap_or(i64::MAX) - 1;
-        let state = &foundations.state;
-        let agrees = state.head_record_hash == head && state.head_ordinal == ordinal;
-        require(state, agrees, "the head is not the chain's end")?;
-        Ok(self.end)
+        Ok(())
     }
 }
 
 /// Reads one certified record and verifies it as a whole.
-pub(super) fn load_certified(
+pub(crate) fn load_certified(
     rows: &Snapshot,
     ordinal: u64,
     record_hash: &RecordHash,
     membership: &Membership,
     trust: &mut Trust<'_>,
 ) -> Result<VerifiedCertifiedRecord, Corruption> {
-    let key = Key::of(membership.conversation_id());
-    let link: CertifiedRecordRow = rows.required(&key.with(ordinal))?;
+    let row: CertifiedRecordRow = rows.required(&CertifiedRecordRow::key_of(
+        *membership.conversation_id(),
+        ordinal,
+    ))?;
     require(
-        &link,
-        link.record_hash == *record_hash,
+        &row,
+        row.record_hash == *record_hash,
         "another record holds the place",
     )?;
-    let stored = StoredRecord::decode(link, rows, membership)?;
-    let key = key_of_anchor(membership, stored.record.anchor_hash());
+    let unpacked = verify_row(&row, unpack_action(&row, membership)?, membership, trust.memory)?;
+    let key = key_of_anchor(membership, &row.anchor_hash);
     let anchor = load_anchor(&rows.required(&key)?, membership, trust)?;
-    stored.verify(rows, &anchor, membership, trust)
+    VerifiedActionCertifiedRecord::assemble(unpacked.record, &anchor, unpacked.signatures, membership)
+        .and_then(|record| VerifiedCertifiedRecord::assemble(record, unpacked.votes, membership))
+        .ok_or_else(|| corrupt(&row, "the record is not under its anchor"))
 }
 
 /// Reads and verifies the anchor at index `place`.

@@ -7,7 +7,10 @@ use conclave_conversation::{
     engine::{Delivery, Feed, RequestId, SentPost},
     store::{
         Transition,
-        rows::{EvidenceKind, EvidenceRow, ReanchorRow, StagedRecordRow, TransportCursorRow},
+        rows::{
+            EvidenceKind, EvidenceRow, PackedAction, PackedRecord, ReanchorRow, StagedRecordRow,
+            TransportCursorRow,
+        },
         transition::{AdvanceCursor, CertifyRecord, Completion, MergeEvidence, StageReanchor},
     },
     test_support::router_instance,
@@ -120,6 +123,11 @@ impl History {
                 canonical_evidence: String::new(),
             }));
         }
+        let packed = PackedRecord {
+            action: PackedAction::Text(Vec::new()),
+            signatures: Vec::new(),
+            votes: Vec::new(),
+        };
         let completion = Completion::LocalPost;
         self.makes_durable(
             member,
@@ -128,6 +136,7 @@ impl History {
                 record: row,
                 ordinal,
                 evidence,
+                packed,
                 completion,
             }),
         );

@@ -1,14 +1,12 @@
 /**
- * Verifies stored evidence in more workers. The package's worker starts them from its own address, so a bundler has no further
+ * Verifies stored records in more workers. The package's worker starts them from its own address, so a bundler has no further
  * script to emit.
  */
 import { compileCore, loadCore } from "../../core.js";
 import { Deferred } from "../../util/deferred.js";
-import { type Check, localCheck } from "./checker.js";
-import type { StartThreads } from "./pool.js";
-import type { Bytes } from "./signatures.js";
+import type { Check, StartThreads } from "./pool.js";
 
-/** The name that tells the package's worker script to verify evidence. */
+/** The name that tells the package's worker script to verify records. */
 export const CHECKER_NAME = "conclave-checker";
 
 /** More would only wait for the thread that reads the store. */
@@ -18,10 +16,9 @@ const WORKERS_MAX = 8;
 const ANSWER_WAIT_MS = 20_000;
 
 /** Starts one worker for each core. Call it only in the package's own worker, after the module has loaded. */
-export const startCheckers: StartThreads = (ready, signal) => {
+export const startCheckers: StartThreads = (signal) => {
   const count = Math.min(navigator.hardwareConcurrency, WORKERS_MAX);
-  if (count < 2) return;
-  for (let started = 0; started < count; started += 1) startChecker(signal).then(ready, () => undefined);
+  return count < 2 ? [] : Array.from({ length: count }, () => startChecker(signal));
 };
 
 async function startChecker(signal: AbortSignal): Promise<Check> {
@@ -29,7 +26,9 @@ async function startChecker(signal: AbortSignal): Promise<Check> {
   signal.throwIfAborted();
   const worker = new Worker(location.href, { type: isClassicWorker() ? "classic" : "module", name: CHECKER_NAME });
   const answers: Deferred<boolean>[] = [];
+  let hasEnded = false;
   const end = (): void => {
+    hasEnded = true;
     worker.terminate();
     for (const answer of answers.splice(0)) answer.reject(new Error("the worker has ended"));
   };
@@ -41,7 +40,8 @@ async function startChecker(signal: AbortSignal): Promise<Check> {
   };
   worker.onmessage = ({ data }: MessageEvent<boolean | null>) =>
     data === null ? end() : answers.shift()?.resolve(data);
-  const ask = (message: Bytes | WebAssembly.Module): Promise<boolean> => {
+  const ask = (message: Uint8Array | WebAssembly.Module): Promise<boolean> => {
+    if (hasEnded) return Promise.reject(new Error("the worker has ended"));
     worker.postMessage(message);
     const [answer, timer] = [new Deferred<boolean>(), setTimeout(end, ANSWER_WAIT_MS)];
     answers.push(answer);
@@ -53,10 +53,10 @@ async function startChecker(signal: AbortSignal): Promise<Check> {
 
 /** Answers the messages of {@link startCheckers} in order: first the module, then batches. `null` reports a failure. */
 export function serveChecks(): void {
-  let check: Check;
-  const answer = async (message: Bytes | WebAssembly.Module): Promise<boolean> => {
-    if (ArrayBuffer.isView(message)) return check(message as Bytes);
-    check = localCheck(await loadCore(message));
+  let checker: { check(batch: Uint8Array): boolean };
+  const answer = async (message: Uint8Array | WebAssembly.Module): Promise<boolean> => {
+    if (ArrayBuffer.isView(message)) return checker.check(message as Uint8Array);
+    checker = new (await loadCore(message)).RecordChecker();
     return true;
   };
   addEventListener("message", ({ data }) =>

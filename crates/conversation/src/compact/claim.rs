@@ -1,0 +1,52 @@
+//! Rebuilds the statement that belongs to a signature.
+
+use conclave_crypto::AgentCard;
+
+use crate::membership::Membership;
+use crate::values::{
+    ActionHash, ActionSignatureKind, ActionSignatureStatement, AnchorHash, DurabilityVoteKind,
+    DurabilityVoteStatement, EvidenceStatement, ReanchorBody, ReanchorVoteKind, ReanchorVoteStatement,
+    RecordHash,
+};
+
+/// What a signer states. With the signer and the membership, it determines the signed text.
+#[derive(Clone, Copy, Debug)]
+pub enum Claim<'a> {
+    /// An action signature.
+    Action(ActionHash),
+    /// A durability vote.
+    Record(RecordHash),
+    /// A vote for the re-anchor with this hash and body.
+    Reanchor(AnchorHash, &'a ReanchorBody),
+}
+
+impl Claim<'_> {
+    /// The statement in which `signer` makes this claim, under the membership's version.
+    pub(crate) fn statement(self, signer: &AgentCard, membership: &Membership) -> EvidenceStatement {
+        let (sharness_version, signer_agent_id) =
+            (membership.descriptor().sharness_version, signer.agent_id());
+        match self {
+            Claim::Action(action_hash) => EvidenceStatement::from(ActionSignatureStatement {
+                sharness_version,
+                kind: ActionSignatureKind,
+                signer_agent_id,
+                action_hash,
+            }),
+            Claim::Record(record_hash) => EvidenceStatement::from(DurabilityVoteStatement {
+                sharness_version,
+                kind: DurabilityVoteKind,
+                signer_agent_id,
+                conversation_id: *membership.conversation_id(),
+                membership_hash: *membership.hash(),
+                record_hash,
+            }),
+            Claim::Reanchor(anchor_hash, body) => EvidenceStatement::from(ReanchorVoteStatement {
+                sharness_version,
+                kind: ReanchorVoteKind,
+                signer_agent_id,
+                anchor_hash,
+                reanchor: body.clone(),
+            }),
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! Packs a certified record for its row, and rebuilds and verifies it from there (decision 0053).
+//!
+//! Each part is packed, rebuilt and compared. A part that differs keeps its text, so reads give back exactly what was signed.
+
+use conclave_crypto::EncodedSignedMessage;
+
+use super::{corrupt, require};
+use crate::certificates::{
+    CertificateRule, EvidenceMemory, SignerMap, Subject, VerifiedEvidence, rebuild_evidence, verify_evidence,
+};
+use crate::compact::{Claim, CompactError, Reader, Writer};
+use crate::engine::io::Corruption;
+use crate::membership::Membership;
+use crate::store::rows::{CertifiedRecordRow, PackedAction, PackedRecord, PackedStatement, StatementForm};
+use crate::values::{ActionCore, AnchorHash, ClosedValue, PostActionCore, RecordCore};
+use crate::verification::{VerifiedAction, VerifiedCertifiedRecord, VerifiedRecordCore};
+
+/// A stored record whose hashes and certificates are verified. Its anchor and its place in the chain are not.
+pub(crate) struct UnpackedRecord {
+    pub(super) record: VerifiedRecordCore,
+    pub(super) signatures: SignerMap,
+    pub(super) votes: SignerMap,
+}
+
+/// Packs a record that was verified against `membership`.
+#[cfg_attr(
+    not(feature = "test-support"),
+    allow(unreachable_pub, reason = "tests build rows with it")
+)]
+pub fn pack_record(certified: &VerifiedCertifiedRecord, membership: &Membership) -> PackedRecord {
+    let core = certified.record_core();
+    let post = match core {
+        RecordCore::Post(core) => pack_post(&core.action, membership),
+        RecordCore::Genesis(_) => None,
+    };
+    let pack_all = |signers: &SignerMap| {
+        signers
+            .iter()
+            .map(|held| pack_statement(held, membership))
+            .collect()
+    };
+    PackedRecord {
+        action: post.map_or_else(
+            || PackedAction::Text(core.to_action().encode()),
+            PackedAction::Post,
+        ),
+        signatures: pack_all(certified.signatures()),
+        votes: pack_all(certified.votes()),
+    }
+}
+
+fn pack_post(action: &PostActionCore, membership: &Membership) -> Option<Vec<u8>> {
+    let mut writer = Writer::new(membership);
+    writer.post(action)?;
+    let bytes = writer.finish();
+    (unpack_post(&bytes, action.anchor_hash, membership).ok()? == *action).then_some(bytes)
+}
+
+/// Packs a statement that was verified against `membership`.
+pub(crate) fn pack_statement(evidence: &VerifiedEvidence, membership: &Membership) -> PackedStatement {
+    let index = membership
+        .index_of(evidence.signer())
+        .expect("verified evidence is a member's");
+    let (card, message) = (&membership.cards()[index], evidence.encoded());
+    let signature = *message.signature().as_bytes();
+    let rebuilt = claim_about(evidence.subject())
+        .and_then(|claim| rebuild_evidence(&claim.statement(card, membership), card, signature));
+    PackedStatement {
+        member: index as u8,
+        form: if rebuilt.as_ref() == Some(message) {
+            StatementForm::Signature(signature)
+        } else {
+            StatementForm::Text(message.to_canonical_bytes())
+        },
+    }
+}
+
+/// Rebuilds a row's action, and verifies nothing.
+pub(crate) fn unpack_action(
+    row: &CertifiedRecordRow,
+    membership: &Membership,
+) -> Result<ActionCore, Corruption> {
+    match &row.packed.action {
+        PackedAction::Post(bytes) => unpack_post(bytes, row.anchor_hash, membership)
+            .map(ActionCore::from)
+            .map_err(|error| corrupt(row, error)),
+        PackedAction::Text(text) => {
+            ActionCore::decode_over(membership.history(), text).map_err(|error| corrupt(row, error))
+        }
+    }
+}
+
+fn unpack_post(
+    bytes: &[u8],
+    anchor_hash: AnchorHash,
+    membership: &Membership,
+) -> Result<PostActionCore, CompactError> {
+    let mut reader = Reader::new(bytes, membership);
+    let action = reader.post(anchor_hash)?;
+    reader.finish().map(|()| action)
+}
+
+/// Verifies a row by itself: its hashes, every signature, and that both certificates are complete. `action` is the row's.
+pub(crate) fn verify_row(
+    row: &CertifiedRecordRow,
+    action: ActionCore,
+    membership: &Membership,
+    memory: &mut EvidenceMemory,
+) -> Result<UnpackedRecord, Corruption> {
+    let action = VerifiedAction::verify(action, membership).map_err(|error| corrupt(row, error))?;
+    let record = VerifiedRecordCore::of_action(action);
+    let agrees = row.record_hash == *record.hash() && row.anchor_hash == *record.anchor_hash();
+    require(row, agrees, "a column disagrees with the record core")?;
+    let mut certificate = |statements: &[PackedStatement], subject: Subject, rule: CertificateRule| {
+        let mut signers = SignerMap::new(subject);
+        for statement in statements {
+            let evidence = verify_statement(row, statement, subject, membership, memory)?;
+            signers.merge(evidence).map_err(|error| corrupt(row, error))?;
+        }
+        let is_complete = signers.satisfies(&rule, membership.len());
+        require(
+            row,
+            is_complete,
+            "the retained evidence does not complete its certificates",
+        )
+        .map(|()| signers)
+    };
+    Ok(UnpackedRecord {
+        signatures: certificate(
+            &row.packed.signatures,
+            record.action_subject(),
+            record.action_rule(),
+        )?,
+        votes: certificate(
+            &row.packed.votes,
+            record.durability_subject(),
+            CertificateRule::Durability,
+        )?,
+        record,
+    })
+}
+
+fn verify_statement(
+    row: &CertifiedRecordRow,
+    statement: &PackedStatement,
+    subject: Subject,
+    membership: &Membership,
+    memory: &mut EvidenceMemory,
+) -> Result<VerifiedEvidence, Corruption> {
+    let card = membership.cards().get(usize::from(statement.member));
+    let (Some(card), Some(claim)) = (card, claim_about(subject)) else {
+        return Err(corrupt(row, "a signer is not a member"));
+    };
+    let evidence = match &statement.form {
+        StatementForm::Signature(signature) => {
+            let statement = claim.statement(card, membership);
+            VerifiedEvidence::of_signature(statement, *signature, card, membership.history(), memory)
+        }
+        StatementForm::Text(text) => {
+            let message =
+                EncodedSignedMessage::from_canonical_bytes(text).map_err(|error| corrupt(row, error))?;
+            require(
+                row,
+                message.sender() == card.agent_id(),
+                "the key is not the signer",
+            )?;
+            verify_evidence(&message, membership, memory)
+        }
+    };
+    evidence.map_err(|error| corrupt(row, error))
+}
+
+/// What the statements in a record's row claim about their subject.
+fn claim_about(subject: Subject) -> Option<Claim<'static>> {
+    match subject {
+        Subject::Action(action_hash) => Some(Claim::Action(action_hash)),
+        Subject::Record { record_hash, .. } => Some(Claim::Record(record_hash)),
+        Subject::Reanchor(_) | Subject::CatchUp => None,
+    }
+}

@@ -1,0 +1,37 @@
+//! Lets tests ask what a member has ever locked, staged, signed or voted for, whether or not it is certified by now.
+
+use super::{unpack_action, verify_row};
+use crate::certificates::EvidenceMemory;
+use crate::engine::protocol::action_progress::ActionProgress;
+use crate::membership::Membership;
+use crate::store::rows::{CertifiedRecordRow, MembershipRow};
+use crate::store::{Key, Row, Snapshot};
+use crate::test_support::{history, registry};
+
+/// Adds the lock, the staged core and the rows of evidence that each certified record has replaced.
+///
+/// # Panics
+/// If a record does not verify under the tests' Registry.
+pub fn unfold(mut rows: Snapshot) -> Snapshot {
+    for stored in rows.rows::<MembershipRow>().expect("memberships") {
+        let text = stored.canonical_membership.as_bytes();
+        let membership = Membership::decode(text, &registry(), &history()).expect("a membership");
+        for row in rows
+            .below::<CertifiedRecordRow>(&Key::of(stored.conversation_id))
+            .expect("records")
+        {
+            let action = unpack_action(&row, &membership).expect("an action");
+            let unpacked =
+                verify_row(&row, action, &membership, &mut EvidenceMemory::new(0)).expect("a record");
+            let progress = ActionProgress {
+                signatures: unpacked.signatures,
+                votes: unpacked.votes,
+                ..ActionProgress::new(unpacked.record)
+            };
+            let mut writes = vec![progress.lock_row().put(), progress.staged_row().put()];
+            writes.extend(progress.evidence_rows().iter().map(Row::put));
+            rows.apply(&writes);
+        }
+    }
+    rows
+}

@@ -1,0 +1,188 @@
+//! Decides batches of transitions in memory, and turns each into few writes (decision 0054). Start at `LiveRows::decide`.
+//!
+//! A post creates and deletes about a dozen rows: its lock, signatures, votes and envelopes. A commit stores all such changes
+//! as one row of [`Table::RecentChanges`], so most of those rows never reach their own tables.
+
+use super::recent::Recent;
+use super::transition::decide_batch;
+use super::{Corruption, Key, Outcome, Read, ReadSet, Refusal, Snapshot, Table, Transition, Write};
+
+/// Every commit rewrites the recent changes, so they go to their tables when they exceed this many bytes. Chromium would keep a
+/// value of 64 KiB in a file of its own.
+const RECENT_BYTES_MAX: usize = 60 * 1024;
+
+/// They also go there after this many commits, so that a stalled post is not rewritten for ever.
+const COMMITS_A_FLUSH: u64 = 64;
+
+/// The key of the recent changes.
+const CHANGES: &str = "changes";
+/// The key of the number of commits, in decimal. It is the *fence*: a writer that finds another number than it wrote is not alone.
+const COMMITS: &str = "commits";
+
+/// When a commit moves the recent changes into their tables.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Flush {
+    /// If they are large or old.
+    WhenDue,
+    /// In any case.
+    Now,
+}
+
+/// The present rows of a store, except for its certified records. The owner of the store must be its only writer.
+#[derive(Clone, Debug, Default)]
+pub struct LiveRows {
+    rows: Snapshot,
+    recent: Recent,
+    commits: u64,
+}
+
+/// A decided batch, which [`LiveRows::apply`] takes when its writes are durable.
+#[derive(Debug)]
+pub struct Commit {
+    outcomes: Vec<Outcome>,
+    /// The changes of the live rows.
+    changes: Vec<Write>,
+    recent: Recent,
+    commits: u64,
+}
+
+impl LiveRows {
+    /// Applies the stored recent changes to the rows of the other tables.
+    ///
+    /// # Errors
+    /// [`Corruption`] if a row of [`Table::RecentChanges`] is malformed.
+    pub fn new(mut tables: Snapshot) -> Result<Self, Corruption> {
+        let corrupt =
+            |name: &str, problem: &str| Corruption::at(Table::RecentChanges, &Key::of(name), problem);
+        let commits = commits_in(&tables).ok_or_else(|| corrupt(COMMITS, "it is no number"))?;
+        tables.remove(Table::RecentChanges, &Key::of(COMMITS));
+        let text = tables.remove(Table::RecentChanges, &Key::of(CHANGES));
+        let changes = Recent::decode(&text.unwrap_or_default())
+            .map_err(|line| corrupt(CHANGES, &format!("line {line} is malformed")))?;
+        let mut recent = Recent::default();
+        for write in &changes {
+            recent.add(write.clone(), has_row_of(&tables, write));
+        }
+        tables.apply(&changes);
+        Ok(LiveRows {
+            rows: tables,
+            recent,
+            commits,
+        })
+    }
+
+    /// The rows as the transitions left them.
+    pub fn rows(&self) -> &Snapshot {
+        &self.rows
+    }
+
+    /// Gives up the rows.
+    pub fn into_rows(self) -> Snapshot {
+        self.rows
+    }
+
+    /// Whether a change is not in its own table yet.
+    pub fn has_recent_changes(&self) -> bool {
+        !self.recent.is_empty()
+    }
+
+    /// The read that must accompany other reads of the database, so that [`new`](Self::new) can complete their results.
+    pub fn recent_read() -> Read {
+        Read::Row(Table::RecentChanges, Key::of(CHANGES))
+    }
+
+    /// What [`decide`](Self::decide) needs from the database: the fence, and the certified records that the batch changes.
+    pub fn lookups(transitions: &[Transition]) -> Vec<Read> {
+        let fence = Read::Row(Table::RecentChanges, Key::of(COMMITS));
+        let records = transitions.iter().filter_map(Transition::record_read);
+        [fence].into_iter().chain(records).collect()
+    }
+
+    /// Decides a batch, and returns the writes for the database. `found` has the results of the [`lookups`](Self::lookups),
+    /// from the transaction that will write.
+    ///
+    /// # Errors
+    /// The index of the refused transition, and the reason. The first is refused if another writer has committed.
+    pub fn decide(
+        &self,
+        transitions: &[Transition],
+        found: &Snapshot,
+        flush: Flush,
+    ) -> Result<(Commit, Vec<Write>), (usize, Refusal)> {
+        if commits_in(found) != Some(self.commits) {
+            return Err((0, Refusal::Overtaken));
+        }
+        let mut reads = ReadSet::new();
+        for read in transitions.iter().flat_map(Transition::reads) {
+            let (Read::Row(table, _) | Read::Prefix(table, _)) = read;
+            reads.answer(
+                read,
+                if table == Table::CertifiedRecords {
+                    found
+                } else {
+                    &self.rows
+                },
+            );
+        }
+        let (outcomes, decided) = decide_batch(transitions, reads)?;
+        let mut commit = Commit {
+            outcomes,
+            changes: Vec::new(),
+            recent: self.recent.clone(),
+            commits: self.commits,
+        };
+        if decided.is_empty() && (flush == Flush::WhenDue || self.recent.is_empty()) {
+            return Ok((commit, Vec::new()));
+        }
+        let mut writes = Vec::new();
+        for write in decided {
+            let (table, _) = write.place();
+            if table != Table::CertifiedRecords {
+                commit.changes.push(write.clone());
+            }
+            if table.is_short_lived() {
+                let existed = has_row_of(&self.rows, &write);
+                commit.recent.add(write, existed);
+            } else {
+                writes.push(write);
+            }
+        }
+        commit.commits = self.commits.wrapping_add(1);
+        let mut text = commit.recent.encode();
+        if flush == Flush::Now
+            || text.len() > RECENT_BYTES_MAX
+            || commit.commits.is_multiple_of(COMMITS_A_FLUSH)
+        {
+            writes.extend(commit.recent.take());
+            text.clear();
+        }
+        for (name, bytes) in [
+            (CHANGES, text),
+            (COMMITS, commit.commits.to_string().into_bytes()),
+        ] {
+            let (table, key) = (Table::RecentChanges, Key::of(name));
+            writes.push(Write::Put { table, key, bytes });
+        }
+        Ok((commit, writes))
+    }
+
+    /// Takes over a commit whose writes are durable, and returns the outcome of each transition.
+    pub fn apply(&mut self, commit: Commit) -> Vec<Outcome> {
+        self.rows.apply(&commit.changes);
+        (self.recent, self.commits) = (commit.recent, commit.commits);
+        commit.outcomes
+    }
+}
+
+fn has_row_of(rows: &Snapshot, write: &Write) -> bool {
+    let (table, key) = write.place();
+    rows.bytes(table, key).is_some()
+}
+
+/// The stored number of commits, or `None` if it is malformed.
+fn commits_in(rows: &Snapshot) -> Option<u64> {
+    match rows.bytes(Table::RecentChanges, &Key::of(COMMITS)) {
+        Some(text) => str::from_utf8(text).ok()?.parse().ok(),
+        None => Some(0),
+    }
+}

@@ -1,0 +1,80 @@
+//! Tests what a certified post leaves in the store.
+
+use conclave_conversation::store::rows::{CertifiedRecordRow, PackedAction, StatementForm};
+use conclave_conversation::store::{Key, Read, Snapshot, Table};
+use conclave_conversation::test_support::SECOND_VERSION;
+use conclave_conversation::values::{DurabilityVoteKind, DurabilityVoteStatement};
+
+use super::scenario::{inject_plaintext, rows};
+use super::world::World;
+
+/// The number of rows, and their bytes without the keys.
+fn size(rows: &Snapshot) -> (usize, usize) {
+    let all = Table::ALL
+        .map(|table| rows.read(&Read::Prefix(table, Key::default())))
+        .concat();
+    (all.len(), all.iter().map(|(_, bytes)| bytes.len()).sum())
+}
+
+#[test]
+fn a_post_of_100_bytes_leaves_one_row_of_300_bytes_and_130_for_each_member() {
+    for members in [2, 4] {
+        let mut world = World::new(members);
+        let everyone = world.everyone();
+        let mut post = || {
+            world.send(0, &everyone, &"x".repeat(100));
+            world.settle();
+            [0, 1].map(|member| size(&world.members[member].store.snapshot()))
+        };
+        post();
+        for ((rows_before, bytes_before), (rows, bytes)) in post().into_iter().zip(post()) {
+            assert_eq!(rows - rows_before, 1);
+            // The counters and the cursor can get another digit.
+            assert!(
+                bytes - bytes_before <= 310 + 130 * members,
+                "{}",
+                bytes - bytes_before
+            );
+        }
+    }
+}
+
+// CONV-G16
+#[test]
+fn a_genesis_and_a_late_vote_of_another_version_keep_their_text() {
+    let mut world = World::new(4);
+    let everyone = world.everyone();
+    world.send(0, &everyone, "first");
+    world.settle();
+    world.crash(3);
+    world.send(0, &everyone, "second");
+    world.settle();
+    let voter = world.members[3].id();
+    let vote = world.members[3].agent.sign(DurabilityVoteStatement {
+        sharness_version: SECOND_VERSION,
+        kind: DurabilityVoteKind,
+        signer_agent_id: voter,
+        conversation_id: *everyone.conversation_id(),
+        membership_hash: *everyone.hash(),
+        record_hash: world.chain(0, &everyone)[1],
+    });
+    let text = vote.encoded().to_canonical_bytes();
+    inject_plaintext(&mut world, &everyone, 3, &text);
+    world.settle();
+    world.restart(0);
+
+    let [first, second] = &rows::<CertifiedRecordRow>(&world, 0)[..] else {
+        panic!("two records")
+    };
+    assert!(matches!(first.packed.action, PackedAction::Text(_)));
+    assert!(matches!(second.packed.action, PackedAction::Post(_)));
+    let forms = second.packed.votes.iter().map(|vote| &vote.form);
+    let texts: Vec<_> = forms
+        .filter(|form| matches!(form, StatementForm::Text(_)))
+        .collect();
+    assert_eq!(texts, [&StatementForm::Text(text)]);
+    assert_eq!(
+        world.history(0, &everyone)[1].durability_votes[&voter],
+        *vote.encoded()
+    );
+}

@@ -1,0 +1,194 @@
+//! Tests how commits reach the tables: few writes, nothing lost at a restart, and the fence.
+
+use conclave_conversation::store::rows::OutboundRow;
+use conclave_conversation::store::transition::{BeginOutbound, CompleteOutbound, Enqueue, MergeEvidence};
+use conclave_conversation::store::{Flush, Key, LiveRows, Refusal, Snapshot, Table, Transition, Write};
+use conclave_conversation::test_support::sample_rows::*;
+use proptest::prelude::*;
+
+/// The tables of a database, and the memory of its owner.
+#[derive(Clone, Default)]
+struct Database {
+    tables: Snapshot,
+    live: LiveRows,
+}
+
+impl Database {
+    /// A database with one certified record, and no recent changes.
+    fn new() -> Self {
+        let mut database = Database::default();
+        database.commit(&certified_genesis(), Flush::Now);
+        database
+    }
+
+    /// Returns the tables of the writes.
+    fn commit(&mut self, batch: &[Transition], flush: Flush) -> Vec<Table> {
+        let (commit, writes) = self.live.decide(batch, &self.tables, flush).unwrap();
+        self.tables.apply(&writes);
+        self.live.apply(commit);
+        writes.iter().map(|write| write.place().0).collect()
+    }
+
+    fn restart(&mut self) {
+        let mut tables = self.tables.clone();
+        let records = self.tables.keys(Table::CertifiedRecords);
+        records.for_each(|key| drop(tables.remove(Table::CertifiedRecords, key)));
+        self.live = LiveRows::new(tables).unwrap();
+    }
+
+    fn stored_envelopes(&self) -> usize {
+        self.tables.keys(Table::OutboundMessages).count()
+    }
+}
+
+fn completing(number: u64) -> Transition {
+    let outbound_id = outbound(number).outbound_id;
+    CompleteOutbound {
+        outbound_sequence: number,
+        outbound_id,
+    }
+    .into()
+}
+
+#[test]
+fn each_commit_of_a_post_writes_two_rows_and_only_its_record_reaches_another_table() {
+    let mut database = Database::new();
+    let a = record(HEAD, "a", OTHER, "post 1");
+    let merge = |evidence| {
+        Transition::from(MergeEvidence {
+            evidence,
+            previous_record_hash: HEAD.map(id),
+        })
+    };
+    let signing = [
+        locking(HEAD, "a").into(),
+        merge(evidence(a.action_hash, LOCAL)),
+        enqueuing(0).into(),
+    ];
+    let voting = [
+        completing(0),
+        staging(&a, 1).into(),
+        merge(evidence(a.record_hash, LOCAL)),
+        enqueuing(1).into(),
+    ];
+    let certifying = [completing(1), certifying(&a, 1, delivery(1)).into()];
+    let recent = Table::RecentChanges;
+    for batch in [&signing[..], &voting] {
+        assert_eq!(LiveRows::lookups(batch).len(), 1);
+        assert_eq!(database.commit(batch, Flush::WhenDue), [recent, recent]);
+    }
+    assert_eq!(
+        database.commit(&certifying, Flush::WhenDue),
+        [Table::CertifiedRecords, recent, recent]
+    );
+    assert_eq!(
+        database.commit(&certifying, Flush::WhenDue),
+        [],
+        "a repetition writes nothing"
+    );
+    let mut flushed = database.commit(&[], Flush::Now);
+    flushed.sort();
+    flushed.dedup();
+    assert_eq!(flushed, [Table::ConversationState, Table::Sequences, recent]);
+}
+
+#[test]
+fn changes_go_to_their_tables_when_they_are_large_or_old() {
+    let mut database = Database::new();
+    let large = |number| {
+        let canonical_signed_message = "x".repeat(40_000);
+        Enqueue {
+            outbound: OutboundRow {
+                canonical_signed_message,
+                ..outbound(number)
+            },
+        }
+        .into()
+    };
+    database.commit(&[large(0)], Flush::WhenDue);
+    assert_eq!(database.stored_envelopes(), 0);
+    database.commit(&[large(1)], Flush::WhenDue);
+    assert_eq!(database.stored_envelopes(), 2);
+    database.commit(&[enqueuing(2).into()], Flush::WhenDue);
+    assert_eq!(database.stored_envelopes(), 2);
+    for number in 3..3 + 64 {
+        database.commit(&[enqueuing(number).into(), completing(number)], Flush::WhenDue);
+    }
+    assert_eq!(database.stored_envelopes(), 3);
+}
+
+#[test]
+fn a_writer_is_refused_after_another_has_committed_or_the_store_was_emptied() {
+    let mut database = Database::new();
+    let outdated = database.live.clone();
+    database.commit(&[locking(HEAD, "a").into()], Flush::WhenDue);
+    for tables in [database.tables, Snapshot::new()] {
+        let refused = outdated.decide(&[locking(HEAD, "b").into()], &tables, Flush::WhenDue);
+        assert!(matches!(refused, Err((0, Refusal::Overtaken))), "{refused:?}");
+    }
+}
+
+#[test]
+fn malformed_recent_changes_are_corruption_and_name_their_line() {
+    let open = |name: &str, text: &str| {
+        let (table, key, bytes) = (Table::RecentChanges, Key::of(name), text.into());
+        let mut tables = Snapshot::new();
+        tables.apply(&[Write::Put { table, key, bytes }]);
+        LiveRows::new(tables)
+            .map(drop)
+            .map_err(|found| (found.table, found.problem))
+    };
+    let valid = "[\"sequences\",\"watch\"]\t{}\n[\"outbound_messages\",7]\n";
+    assert_eq!(open("changes", valid), Ok(()));
+    for line in [
+        "[\"outbound_messages\",8]",
+        "[]\n",
+        "[\"no_table\",1]\n",
+        "[\"identity_binding\",1]\n",
+        "[\"outbound_messages\",-1]\n",
+        "[\"outbound_messages\",9007199254740992]\n",
+    ] {
+        let problem = "line 3 is malformed".to_owned();
+        assert_eq!(
+            open("changes", &format!("{valid}{line}")),
+            Err((Table::RecentChanges, problem)),
+            "{line}"
+        );
+    }
+    assert!(open("commits", "seven").is_err());
+}
+
+proptest! {
+    // CONV-N01
+    #[test]
+    fn restarts_and_flushes_at_any_commit_change_no_row(steps in proptest::collection::vec(any::<(u8, u8, bool)>(), 1..40)) {
+        let (mut lazy, mut eager) = (Database::new(), Database::new());
+        let (mut pending, mut next) = (Vec::new(), 0);
+        for (what, flushes, restarts) in steps {
+            let place = usize::from(what) % pending.len().max(1);
+            let transition = match (what % 3, pending.get(place).copied()) {
+                (1, Some(number)) => {
+                    BeginOutbound { outbound_sequence: number, outbound_id: outbound(number).outbound_id }.into()
+                }
+                (2, Some(_)) => completing(pending.remove(place)),
+                _ => {
+                    pending.push(next);
+                    next += 1;
+                    enqueuing(next - 1).into()
+                }
+            };
+            let batch = [transition];
+            lazy.commit(&batch, if flushes < 40 { Flush::Now } else { Flush::WhenDue });
+            eager.commit(&batch, Flush::Now);
+            if restarts {
+                lazy.restart();
+            }
+            prop_assert_eq!(lazy.live.rows(), eager.live.rows());
+        }
+        lazy.commit(&[], Flush::Now);
+        for database in [&mut lazy, &mut eager] {
+            database.tables.remove(Table::RecentChanges, &Key::of("commits"));
+        }
+        prop_assert_eq!(lazy.tables, eager.tables);
+    }
+}

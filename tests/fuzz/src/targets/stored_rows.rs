@@ -1,0 +1,21 @@
+//! Fuzzes the two rows of an endpoint's store that are not JSON: a certified record, and the recent changes.
+
+use conclave_conversation::store::{Flush, Key, LiveRows, Row, Snapshot, Table, rows::CertifiedRecordRow};
+
+use super::outer_message::GROUP;
+
+/// Checks that a record has one encoding, and that recent changes give the same rows before and after a flush.
+pub fn run(data: &[u8]) {
+    let key = CertifiedRecordRow::key_of(*GROUP.membership.conversation_id(), 1);
+    if let Ok(row) = CertifiedRecordRow::decode(&key, data) {
+        assert_eq!(row.encode(), data);
+    }
+    let mut tables = Snapshot::new();
+    tables.insert(Table::OutboundMessages, Key::of(1_u64), b"{}".to_vec());
+    tables.insert(Table::RecentChanges, Key::of("changes"), data.to_vec());
+    if let Ok(live) = LiveRows::new(tables.clone()) {
+        let (_, writes) = live.decide(&[], &tables, Flush::Now).expect("no other writer");
+        tables.apply(&writes);
+        assert_eq!(LiveRows::new(tables).expect("flushed tables").rows(), live.rows());
+    }
+}
