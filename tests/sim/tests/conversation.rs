@@ -97,6 +97,11 @@ fn a_bridge_between_two_topics_cuts_nobody_off() {
 }
 
 #[test]
+fn forgeries_ahead_of_the_true_messages_cost_no_message_more() {
+    run_scenario(Scenario::Forger, 3, 0);
+}
+
+#[test]
 fn a_copied_store_stops_the_endpoint_that_is_out_of_date() {
     run_scenario(Scenario::Copy, 2, 0);
 }
@@ -214,11 +219,11 @@ mod thorough {
         finds_an_order_of_its_own: Bug::OrderOfItsOwn, 3, 0, "delay", 1;
         finds_a_lock_that_survives_its_anchor: Bug::LockSurvivesReanchor, 2, 0, "restart,delay,lose", 10;
         finds_evidence_that_outlives_its_lock: Bug::ReleasedLockKeepsEvidence, 2, 0, "restart,delay,lose", 10;
-        finds_a_lock_that_moves_without_its_certificate: Bug::SupersedeWithoutCertificate, 4, 1, "delay,crash", 83;
+        finds_a_lock_that_moves_without_its_certificate: Bug::SupersedeWithoutCertificate, 4, 1, "delay,crash", 1;
         finds_copies_that_only_the_author_shares: Bug::OnlyAuthorShares, 2, 0, "none", 1;
         finds_answers_that_wait_for_recovery: Bug::AnswersWaitForRecovery, 2, 0, "restart,crash,delay", 1;
         finds_a_topic_that_is_read_from_its_head: Bug::TopicReadFromHead, 2, 0, "none", 1;
         finds_signatures_that_outlive_their_beginning: Bug::RestartKeepsSignatures, 2, 0, "restart,delay", 1;
-        finds_a_false_hint_that_hides_the_true_message: Bug::FalseHintHidesMessage, 4, 1, "delay", 1;
+        finds_a_false_hint_that_hides_the_true_message: Bug::FalseHintHidesMessage, 2, 0, "none", 1;
     }
 }

@@ -1,6 +1,6 @@
 //! Tests how messages share a publish, which receipts end it, and when a proposal is resent (decision 0032).
 
-use conclave_conversation::engine::limits::BUNDLE_MESSAGES_MAX;
+use conclave_conversation::engine::limits::{BUNDLE_MESSAGES_MAX, SHARING_MESSAGE_BYTES_MAX};
 use conclave_conversation::engine::timing::{GATHER_MS, RESEND_TRIPS, SEND_ATTEMPTS_MAX, TRIP_MS_MAX};
 use conclave_conversation::engine::{Fatal, Input, RouterFault, SendMode, SendOutcome, TimerId, Transmit};
 use conclave_conversation::membership::Membership;
@@ -129,7 +129,11 @@ fn a_changed_echo_is_neither_a_receipt_nor_a_proposal() {
 
 #[test]
 fn an_echo_from_before_a_crash_is_no_receipt_for_a_longer_bundle() {
-    let (mut world, everyone) = proposing(2);
+    let mut world = World::new(2);
+    let everyone = world.everyone();
+    assert!(world.post(0, &everyone, "first"));
+    // So long that the head has the same envelope with the proposal as without it.
+    world.send(0, &everyone, &"x".repeat(SHARING_MESSAGE_BYTES_MAX));
     world.answer(0, |_| SendOutcome::MessageInvalid);
     world.transmit_and_lose_the_answer(0);
     world.restart(0);

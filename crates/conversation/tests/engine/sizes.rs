@@ -39,3 +39,10 @@ fn a_post_under_a_later_anchor_is_short_too() {
     let [_, later] = [post(&mut world), post(&mut world)];
     assert!(later <= 18 * 1_024, "{later} bytes");
 }
+
+mod thorough {
+    #[test]
+    fn a_post_among_32_takes_at_most_400_kib() {
+        super::assert_later_posts_take_at_most(32, 400);
+    }
+}

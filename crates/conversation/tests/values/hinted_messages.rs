@@ -11,6 +11,7 @@ use conclave_conversation::values::{
 };
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{EncodedSignedMessage, WIRE_VERSION, WireVersion, WireVersions};
+use sha2::{Digest, Sha256};
 
 const PACKED: u8 = 0x80;
 const SHORT: u8 = 0x81;
@@ -112,6 +113,17 @@ fn every_member_opens_every_kind_of_message_from_its_form_and_from_the_packed_on
         }
         assert_eq!(open(&group, 0, &HintedMessage::packed(hint, &signed)), expected);
     }
+}
+
+/// If this fails because a plaintext has other compact bytes now, change `LABEL` in `binding/short_form.rs` first.
+#[test]
+fn the_short_forms_match_their_recorded_digest() {
+    let group = Conversation::new(4);
+    let mut digest = Sha256::new();
+    for (plaintext, ..) in &samples(&group)[..5] {
+        digest.update(hinted(&group, plaintext, WIRE_VERSION).form());
+    }
+    assert_eq!(hex::encode(digest.finalize()), "DIGEST");
 }
 
 #[test]

@@ -56,6 +56,8 @@ pub enum Scenario {
     Strangers,
     /// A Byzantine member names another secret to some members, and carries messages between the two topics.
     Bridge,
+    /// Somebody with the secret, but no key, publishes messages ahead of their senders, under false hints or damaged.
+    Forger,
     /// At the end a store is copied, and both endpoints run. Only without Byzantine members.
     Copy,
     /// Every trip takes the same time, and trips are counted exactly. Only without faults and Byzantine members.
@@ -101,6 +103,7 @@ impl Options {
             Scenario::Owners
             | Scenario::Strangers
             | Scenario::Bridge
+            | Scenario::Forger
             | Scenario::Copy
             | Scenario::FalseNotices => 200,
             Scenario::Visits | Scenario::Sleepers => 80,
@@ -212,6 +215,7 @@ fn run_online(world: &mut World, byzantine: usize, options: &Options) -> bool {
     if byzantine == 0 && !world.history.is_exact && options.draws(Scenario::FalseNotices, &world.random) {
         world.choose_liar();
     }
+    world.forgeries.has_forger = options.draws(Scenario::Forger, &world.random);
     begin(world, options);
     let members = world.members.len();
     let longest_s = if members > SMALL { 60 } else { 150 };

@@ -2,7 +2,7 @@
 //! `World::run`.
 
 use super::{
-    adversary::Adversary,
+    adversary::{Adversary, Forgeries},
     bugs::Bug,
     false_notices::Liar,
     faults::{Fault, Rates},
@@ -117,6 +117,7 @@ pub(super) struct World {
     pub(super) members: Vec<Member>,
     pub(super) conversations: Vec<Membership>,
     pub(super) adversary: Option<Adversary>,
+    pub(super) forgeries: Forgeries,
     pub(super) strangers: Option<Strangers>,
     pub(super) liar: Option<Liar>,
     /// The stored envelopes for which no webhooks were sent yet. `None` unless members sleep.
@@ -153,6 +154,7 @@ impl World {
             members,
             conversations,
             adversary: None,
+            forgeries: Forgeries::default(),
             strangers: None,
             liar: None,
             pushed: None,

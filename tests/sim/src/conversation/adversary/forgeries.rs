@@ -1,6 +1,7 @@
 //! Publishes false hints and malformed short forms, and checks that no member acts on one.
 //!
-//! The liars see a publish on its way, as they would with the operator's help. So a forgery arrives before the true message.
+//! That needs only the secret of the topic, so there may be a forger although all members are honest. It sees a publish on its
+//! way, as it would with the operator's help. So a forgery arrives before the true message.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,12 +16,14 @@ use conclave_conversation::{
 use super::Mischief;
 use crate::conversation::world::World;
 
-/// How many honest messages are forged in one run, so that it ends.
+/// After this many forgeries, no more messages are forged ahead of their senders.
 const FORGED_MAX: usize = 60;
 
-/// What the liars have forged.
+/// What was forged.
 #[derive(Default)]
-pub(super) struct Forgeries {
+pub(in crate::conversation) struct Forgeries {
+    /// Whether somebody forges besides the Byzantine members.
+    pub(in crate::conversation) has_forger: bool,
     envelopes: BTreeSet<Vec<u8>>,
     /// The hint under which each form was published.
     hints: BTreeMap<Vec<u8>, Hint>,
@@ -30,12 +33,12 @@ impl World {
     /// Publishes forgeries of some messages of an honest member, just before the Router stores the true ones.
     pub(in crate::conversation) fn run_ahead(&mut self, member: usize, transmit: &Transmit) {
         let id = *self.conversations[0].conversation_id();
-        let forges = self.adversary.as_ref().is_some_and(|adversary| {
+        let liars_forge = self.adversary.as_ref().is_some_and(|adversary| {
             adversary.mischief.contains(&Mischief::Forge)
                 && adversary.speaks()
                 && self.now_us >= adversary.turns_us
-                && adversary.forgeries.envelopes.len() < FORGED_MAX
         });
+        let forges = (liars_forge || self.forgeries.has_forger) && self.forgeries.envelopes.len() < FORGED_MAX;
         if !forges || !self.history.honest[member] || transmit.conversation_id != id {
             return;
         }
@@ -104,24 +107,18 @@ impl World {
 
     fn publish_forgery(&mut self, id: &ConversationId, forgery: HintedMessage) {
         let envelope = wire::envelope(&self.true_keys(id), std::slice::from_ref(&forgery));
-        if let Some(adversary) = &mut self.adversary {
-            let forgeries = &mut adversary.forgeries;
-            forgeries.envelopes.insert(envelope.data.clone());
-            forgeries.hints.insert(forgery.form().to_vec(), forgery.hint());
-        }
+        self.forgeries.envelopes.insert(envelope.data.clone());
+        self.forgeries.hints.insert(forgery.form().to_vec(), forgery.hint());
         self.publish(&envelope);
     }
 
     pub(in crate::conversation) fn is_forgery(&self, input: &Input) -> bool {
-        let (Input::Delivered(delivered), Some(adversary)) = (input, &self.adversary) else {
-            return false;
-        };
-        adversary.forgeries.envelopes.contains(&delivered.data)
+        matches!(input, Input::Delivered(delivered) if self.forgeries.envelopes.contains(&delivered.data))
     }
 
-    /// Reports a member whose step for a forgery advances a post.
+    /// Reports a member whose step for a forgery shows or advances a post.
     pub(in crate::conversation) fn require_refused(&mut self, member: usize, step: &Step) {
-        let advances = |effect: &Effect| matches!(effect, Effect::Progress { .. });
+        let advances = |effect: &Effect| matches!(effect, Effect::Progress { .. } | Effect::Notice(_));
         // Any envelope may wake a conversation, which then advances by itself.
         if step.ignored.is_empty() && step.effects.iter().any(advances) {
             self.broken(
@@ -133,8 +130,7 @@ impl World {
     }
 
     pub(in crate::conversation) fn was_published_under_another_hint(&self, message: &HintedMessage) -> bool {
-        let forgeries = self.adversary.as_ref().map(|adversary| &adversary.forgeries);
-        let hint = forgeries.and_then(|forgeries| forgeries.hints.get(message.form()));
+        let hint = self.forgeries.hints.get(message.form());
         hint.is_some_and(|hint| *hint != message.hint())
     }
 }

@@ -20,12 +20,14 @@ use conclave_conversation::{
     values::{ConversationId, DirectPacket, Plaintext},
 };
 
-use self::{forgeries::Forgeries, pool::Pool, secrets::Bridge};
+use self::{pool::Pool, secrets::Bridge};
 use super::{
     history::Said,
     world::{Future, MS, SECOND, World},
 };
 use crate::random::Random;
+
+pub(super) use self::forgeries::Forgeries;
 
 /// An attack that a Byzantine member runs in addition to its engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,7 +82,6 @@ pub(super) struct Adversary {
     is_silent: bool,
     pool: Pool,
     bridge: Option<Bridge>,
-    forgeries: Forgeries,
 }
 
 impl Adversary {
@@ -111,7 +112,6 @@ impl Adversary {
             is_silent: false,
             pool: Pool::default(),
             bridge: None,
-            forgeries: Forgeries::default(),
         }
     }
 }

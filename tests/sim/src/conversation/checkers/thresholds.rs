@@ -1,5 +1,6 @@
 //! Checks the certificates at honest members. A GENESIS needs all members' signatures, and a POST needs a quorum that
-//! includes its author. Each record and each re-anchor needs a quorum of votes.
+//! includes its author. Each record and each re-anchor needs a quorum of votes. A lock moves only together with a quorum
+//! of signatures.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,7 @@ use conclave_conversation::{
     store::{
         Transition,
         rows::{EvidenceKind, EvidenceRow, StagedRecordRow},
-        transition::LeaveAnchor,
+        transition::{LeaveAnchor, SupersedeLock},
     },
     values::{ClosedValue, CompletedReanchor, ConversationId},
 };
@@ -24,6 +25,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
         let problem = match transition {
             Transition::CertifyRecord(certify) => of_record(history, &certify.record, &certify.evidence),
             Transition::LeaveAnchor(leave) => of_reanchor(history, leave),
+            Transition::SupersedeLock(supersede) => of_moved_lock(history, supersede),
             _ => None,
         };
         found.extend(problem.map(|problem| format!("{member}: {problem}")));
@@ -111,6 +113,12 @@ fn lacking(
         ));
     }
     None
+}
+
+fn of_moved_lock(history: &History, supersede: &SupersedeLock) -> Option<String> {
+    let members = members_of(history, &supersede.lock.conversation_id)?;
+    let (signers, action) = (supersede.certificate.len(), short(&supersede.lock.action_hash));
+    (signers < quorum(members.len())).then(|| format!("the lock moves to {action} with {signers} signatures"))
 }
 
 fn of_reanchor(history: &History, leave: &LeaveAnchor) -> Option<String> {
