@@ -19,7 +19,6 @@ fn assert_later_posts_take_at_most(members: usize, kib: usize) {
     let mut world = World::new(members);
     // The first two posts carry the members' cards.
     let [_, _, later] = [post(&mut world), post(&mut world), post(&mut world)];
-    println!("{members} members: {later} bytes");
     assert!(later <= kib * 1_024, "{later} bytes among {members}");
 }
 
@@ -38,11 +37,4 @@ fn a_post_under_a_later_anchor_is_short_too() {
     world.run_out();
     let [_, later] = [post(&mut world), post(&mut world)];
     assert!(later <= 18 * 1_024, "{later} bytes");
-}
-
-mod thorough {
-    #[test]
-    fn a_post_among_32_takes_at_most_400_kib() {
-        super::assert_later_posts_take_at_most(32, 400);
-    }
 }

@@ -38,7 +38,8 @@ impl World {
                 && adversary.speaks()
                 && self.now_us >= adversary.turns_us
         });
-        let forges = (liars_forge || self.forgeries.has_forger) && self.forgeries.envelopes.len() < FORGED_MAX;
+        let forges =
+            (liars_forge || self.forgeries.has_forger) && self.forgeries.envelopes.len() < FORGED_MAX;
         if !forges || !self.history.honest[member] || transmit.conversation_id != id {
             return;
         }
@@ -108,7 +109,9 @@ impl World {
     fn publish_forgery(&mut self, id: &ConversationId, forgery: HintedMessage) {
         let envelope = wire::envelope(&self.true_keys(id), std::slice::from_ref(&forgery));
         self.forgeries.envelopes.insert(envelope.data.clone());
-        self.forgeries.hints.insert(forgery.form().to_vec(), forgery.hint());
+        self.forgeries
+            .hints
+            .insert(forgery.form().to_vec(), forgery.hint());
         self.publish(&envelope);
     }
 
