@@ -123,7 +123,10 @@ fn the_short_forms_match_their_recorded_digest() {
     for (plaintext, ..) in &samples(&group)[..5] {
         digest.update(hinted(&group, plaintext, WIRE_VERSION).form());
     }
-    assert_eq!(hex::encode(digest.finalize()), "8f36277d33bcd7cb0a694d13f985a19bd22dbe10fa811a5a677931b1506a7d9e");
+    assert_eq!(
+        hex::encode(digest.finalize()),
+        "8f36277d33bcd7cb0a694d13f985a19bd22dbe10fa811a5a677931b1506a7d9e"
+    );
 }
 
 #[test]
