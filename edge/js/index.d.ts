@@ -20,6 +20,11 @@ export interface BodySource {
   cancel(): void;
 }
 
+export interface FileSource {
+  next(): Promise<Uint8Array | undefined>;
+  free(): void;
+}
+
 export interface RequestSink {
   push(piece: Uint8Array): boolean;
   ready(): Promise<void>;

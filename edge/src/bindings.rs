@@ -9,7 +9,10 @@ use js_sys::{Promise, Uint8Array};
 use wasm_bindgen::prelude::*;
 use worker::web_sys::{Headers, Request, Response};
 
-use crate::{body::BodySource, call_socket::SocketCalls, requests::RequestSink, response::ResponseMemory};
+use crate::{
+    body::BodySource, call_socket::SocketCalls, files::FileSource, requests::RequestSink,
+    response::ResponseMemory,
+};
 
 #[wasm_bindgen]
 extern "C" {
@@ -137,6 +140,23 @@ extern "C" {
         parts: Vec<Uint8Array>,
         memory: ResponseMemory,
     ) -> Response;
+}
+
+#[wasm_bindgen(raw_module = "./files.js")]
+extern "C" {
+    pub(crate) type FileBody;
+
+    #[wasm_bindgen(constructor)]
+    pub(crate) fn new(request: &Request) -> FileBody;
+
+    #[wasm_bindgen(method, catch)]
+    pub(crate) async fn read(this: &FileBody, bytes: usize) -> Result<JsValue, JsValue>;
+
+    #[wasm_bindgen(method)]
+    pub(crate) async fn discard(this: &FileBody, bytes: u32);
+
+    #[wasm_bindgen(js_name = fileResponse)]
+    pub(crate) fn file_response(headers: Headers, length: f64, source: FileSource) -> Response;
 }
 
 #[wasm_bindgen(raw_module = "./signatures.js")]

@@ -1,4 +1,4 @@
-//! One shard's folder in the R2 bucket that is bound as `ARCHIVE`.
+//! One object's folder in the R2 bucket that is bound as `ARCHIVE`.
 
 use bytes::Bytes;
 use conclave_topiclog::platform::{Bucket, CallError};

@@ -10,8 +10,11 @@ use conclave_grpc_web::{
 use conclave_limits::Caller;
 use conclave_operations::configuration::Settings;
 use conclave_operations::telemetry::Route;
-use conclave_proto::{Rpc as _, RpcKind, xmtp::backend::v1::configuration_service::GetConfiguration};
-use conclave_topiclog::{Backend, CallContext, ShardLinks};
+use conclave_proto::{
+    Rpc as _, RpcKind,
+    xmtp::backend::v1::{attachment_service::CreateUpload, configuration_service::GetConfiguration},
+};
+use conclave_topiclog::{Backend, CallContext, ShardLinks, files::BaseUrl};
 use worker::web_sys::Response;
 
 use crate::{
@@ -144,6 +147,13 @@ impl Call {
             let keys = authentication::published_keys(credentials, &self.platform).await;
             Rc::make_mut(&mut configuration).auth.keys =
                 keys.ok_or_else(|| CredentialRefusal::NoKeys.status())?;
+        }
+        if configuration.files.is_enabled
+            && configuration.files.base_url.is_none()
+            && [GetConfiguration::PATH, CreateUpload::PATH].contains(&self.path.as_str())
+        {
+            // A Worker learns its address only from requests.
+            Rc::make_mut(&mut configuration).files.base_url = BaseUrl::of_request(&self.head.url());
         }
         let mut backend = self.platform.backend(&configuration);
         if let Some(links) = &self.links {

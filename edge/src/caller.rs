@@ -12,6 +12,7 @@ use crate::{
     call::Call,
     environment,
     head::{Head, SUBPROTOCOL_HEADER},
+    platform::WorkerPlatform,
 };
 
 /// The name of Cloudflare's optional rate limiting binding.
@@ -23,15 +24,7 @@ impl Call {
     /// Checks the request's origin, credential, agent and rate limit, in that order, and sets `self.caller`.
     pub(crate) async fn admit(&mut self, settings: &Settings) -> Result<(), Status> {
         let address = self.head.address();
-        let (url, origin) = (self.head.url(), self.head.header("origin"));
-        let arrival = Arrival {
-            url: &url,
-            origin: origin.as_deref(),
-            address,
-            is_forwarded: is_forwarded(|name| self.head.header(name)),
-        };
-        environment::warn_of_address(settings, &arrival);
-        settings.check_arrival(&arrival)?;
+        check_arrival(&self.head, settings)?;
         if public_path::is_public(&self.path) {
             return Ok(());
         }
@@ -55,7 +48,7 @@ impl Call {
             self.recording.rejected("agent_proof");
         }
         admitted?;
-        self.check_location_limit(settings).await
+        check_location_limit(&self.platform, &self.caller, settings).await
     }
 
     /// Counts a refusal at a limit, and returns its `retry-after` header. The gateway slows callers that get many.
@@ -89,12 +82,13 @@ impl Call {
         }
         result.map(Some).map_err(Refusal::status)
     }
+}
 
-    /// Asks Cloudflare's counter, which all isolates of a location share. If the counter fails, the call is served.
-    async fn check_location_limit(&self, settings: &Settings) -> Result<(), Status> {
+/// Asks Cloudflare's counter, which all isolates of a location share. If the counter fails, the call is served.
+    pub(crate) async fn check_location_limit(platform: &WorkerPlatform, caller: &Caller, settings: &Settings) -> Result<(), Status> {
         if settings.backend.limit_scale.is_enabled
-            && let Some(account) = self.caller.account()
-            && let Ok(limiter) = self.platform.env.rate_limiter(LOCATION_LIMITER)
+            && let Some(account) = caller.account()
+            && let Ok(limiter) = platform.env.rate_limiter(LOCATION_LIMITER)
             && limiter
                 .limit(account.whole_site().to_string())
                 .await
@@ -104,6 +98,18 @@ impl Call {
         }
         Ok(())
     }
+
+/// Checks that the deployment serves the machine and the page that sent a request.
+pub(crate) fn check_arrival(head: &Head, settings: &Settings) -> Result<(), Status> {
+    let (url, origin) = (head.url(), head.header("origin"));
+    let arrival = Arrival {
+        url: &url,
+        origin: origin.as_deref(),
+        address: head.address(),
+        is_forwarded: is_forwarded(|name| head.header(name)),
+    };
+    environment::warn_of_address(settings, &arrival);
+    settings.check_arrival(&arrival)
 }
 
 /// The caller of a request whose credential is not known yet.

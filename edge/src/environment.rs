@@ -67,9 +67,9 @@ pub(crate) fn warn_of_address(settings: &Settings, arrival: &Arrival<'_>) {
 pub(crate) fn namespace(env: &Env, object: ObjectName) -> Result<ObjectNamespace, CallError> {
     let binding = match object {
         ObjectName::Sequencer => "SEQUENCER",
-        // Archive objects and the Dispatcher use the class of the shards, so they need no binding or migration of their own.
+        // These objects use the class of the shards, so they need no binding or migration of their own.
         ObjectName::Shard(_) | ObjectName::Archive { .. } => "SHARD",
-        ObjectName::Dispatcher => "SHARD",
+        ObjectName::Dispatcher | ObjectName::Files | ObjectName::FileVolume(_) => "SHARD",
         ObjectName::Registry => "REGISTRY",
     };
     let namespace = env

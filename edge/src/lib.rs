@@ -8,7 +8,7 @@
 //! - [`caller`] decides whether a caller is served. [`authentication`] checks its credential.
 //! - [`recording`] logs and counts requests. [`metrics`] serves the counts.
 //! - [`platform`] and [`object_platform`] implement `topiclog`'s traits with [`bucket`], [`sql`], [`time`] and [`upstream`].
-//! - [`operator`] serves the operator's commands.
+//! - [`operator`] serves the operator's commands, and [`files`] the uploads and downloads.
 //! - [`outbound`] sends HTTP requests to token issuers and chain nodes.
 //! - [`environment`] reads the Worker's variables and bindings.
 //! - [`bindings`] imports the JavaScript functions that `worker` lacks.
@@ -28,6 +28,7 @@ mod duplex;
 mod environment;
 #[cfg(feature = "test-panics")]
 mod failure;
+mod files;
 mod head;
 mod metrics;
 mod object;

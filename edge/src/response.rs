@@ -75,7 +75,7 @@ pub(crate) fn plain(status: u16, headers: &[(&str, &str)], body: &[u8]) -> Respo
     whole_response(status, to_headers(headers), parts)
 }
 
-fn to_headers(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> Headers {
+pub(crate) fn to_headers(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> Headers {
     let headers = worker::Headers::new();
     for (name, value) in fields {
         let name = name.as_ref();

@@ -1,9 +1,10 @@
-//! The entry point of the Worker. Sorts each HTTP request into a CORS preflight, the metrics, an operator's command, a
-//! static file or an RPC.
+//! The entry point of the Worker. Sorts each HTTP request into a CORS preflight, the metrics, an operator's command, an
+//! uploaded file, a static file or an RPC.
 
 use std::rc::Rc;
 
 use conclave_grpc_web::cors;
+use conclave_topiclog::files::Digest;
 use wasm_bindgen::prelude::wasm_bindgen;
 use worker::{
     Context, Env, Request, console_error,
@@ -15,6 +16,7 @@ use crate::{
     bindings::{Upload, header},
     call::{Call, is_rpc_path},
     call_socket,
+    files::{self, FileRequest},
     head::Head,
     metrics, operator,
     platform::WorkerPlatform,
@@ -37,7 +39,10 @@ pub async fn handle_fetch(request: web_sys::Request, env: Env, context: worker_s
         return response;
     }
     match method.as_str() {
-        "OPTIONS" => preflight(&request),
+        "OPTIONS" => preflight(&request, &path),
+        _ if let Some(digest) = Digest::of_path(&path) => {
+            FileRequest::answer(&method, Head::of(request), digest, platform).await
+        }
         _ if path == metrics::PATH => metrics::answer(&request, &platform).await,
         _ if let Some(command) = path.strip_prefix(operator::PATH_PREFIX) => {
             operator::answer(command, &request, &platform).await
@@ -59,9 +64,12 @@ async fn answer_call(method: &str, head: Head, path: String, platform: WorkerPla
     Call::new(head, path, platform).answer(body).await
 }
 
-fn preflight(request: &Request) -> Response {
+fn preflight(request: &Request, path: &str) -> Response {
     let headers = cors::preflight_headers(header(request, "access-control-request-headers").as_deref());
-    let headers = headers.each_ref().map(|(name, value)| (*name, value.as_ref()));
+    let headers = headers.each_ref().map(|(name, value)| match *name {
+        "access-control-allow-methods" if Digest::of_path(path).is_some() => (*name, files::METHODS),
+        _ => (*name, value.as_ref()),
+    });
     plain(cors::PREFLIGHT_HTTP_STATUS, &headers, &[])
 }
 

@@ -136,7 +136,7 @@ impl Call {
 }
 
 /// Converts a failed or late read to a status.
-fn arrived(read: Result<JsValue, JsValue>) -> Result<JsValue, Status> {
+pub(crate) fn arrived(read: Result<JsValue, JsValue>) -> Result<JsValue, Status> {
     match read {
         Ok(value) if value.is_undefined() => {
             Err(Status::deadline_exceeded("the request did not arrive in time"))

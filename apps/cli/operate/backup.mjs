@@ -63,7 +63,8 @@ export async function restore(/** @type {Context} */ { deployment, argument, kee
   const { manifest, largestPage } = await check(archive);
   const sender = await PageSender.probe(deployment, largestPage);
   if (keepRegistry) manifest.objects = manifest.objects.filter((object) => object !== "registry");
-  const replaced = keepRegistry ? "ALL envelopes" : "ALL envelopes, names and suspensions";
+  const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
+  const replaced = keepRegistry ? stored : `${stored}, names and suspensions`;
   await confirm(`This replaces ${replaced} at ${deployment.origin} with ${describe(manifest)}.`, identifier);
   /** @type {(error: unknown) => never} */
   const unfinished = (error) => {
@@ -78,7 +79,8 @@ export async function restore(/** @type {Context} */ { deployment, argument, kee
   await readPages(archive, manifest, "Restored", (object, sha256, page) =>
     sender.send({ restore, object, sha256 }, page),
   ).catch(unfinished);
-  const { routerInstance } = await deployment.call("restore-finish", { restore, keepRegistry }).catch(unfinished);
+  const finish = { restore, keepRegistry, hasFiles: manifest.hasFiles };
+  const { routerInstance } = await deployment.call("restore-finish", finish).catch(unfinished);
   return {
     json: { ...summary(manifest), routerInstance },
     text: `Restored ${describe(manifest)}.\nThe Router instance is now ${routerInstance}. Conversations continue by themselves.`,

@@ -3,7 +3,7 @@
 /** @import { Deployment } from "./deployment.mjs" */
 import { abortBackup, backUp, restore, verify } from "./backup.mjs";
 import { rotateKey, suspended, suspension, token } from "./registry.mjs";
-import { callers, deleteTopic, status, topics } from "./storage.mjs";
+import { callers, deleteFile, deleteTopic, status, topics } from "./storage.mjs";
 
 /**
  * @typedef {object} Context The parsed command line.
@@ -66,7 +66,7 @@ export const COMMANDS = {
   },
   callers: {
     options: ["limit"],
-    summary: "List the callers that have published the most",
+    summary: "List the callers that have published and uploaded the most",
     details:
       "The figures are estimates, and include envelopes that were deleted since. Small and idle callers are left out.",
     run: callers,
@@ -77,6 +77,12 @@ export const COMMANDS = {
     details:
       "TOPIC is hexadecimal, as `topics` prints it. Callers can still publish to the topic, so suspend an abuser first.",
     run: deleteTopic,
+  },
+  "delete-file": {
+    argument: "DIGEST...",
+    summary: "Delete one or more files",
+    details: "DIGEST is the end of the file's address. Callers can upload the file again, so suspend an abuser first.",
+    run: deleteFile,
   },
   "suspend-caller": {
     argument: "CALLER",

@@ -13,13 +13,13 @@ const PARALLEL_OBJECTS = 4;
  *   lastSequenceId: number | null, closedBoundary: number | null, sequencerEpoch: number | null, serving: boolean,
  *   error: string | null, objects: ObjectStatus[], settings?: [label: string, text: string][] }} Status
  * @typedef {{ backup: string, identifier: string, shards: number, version: string, schemaVersion: number, takenMs: number,
- *   objects: string[] }} Snapshot
+ *   objects: string[], hasFiles?: boolean }} Snapshot
  * @typedef {{ envelopes: number, bytes: number }} Usage
  * @typedef {{
  *   "status": Status,
  *   "largest-topics": { topics: (Usage & { topic: string })[], scanned: number, cursor: unknown },
  *   "largest-callers": { callers: (Usage & { caller: string })[] },
- *   "delete-topic": { deleted: number, cursor: unknown },
+ *   "delete-topic": { deleted: number, cursor: unknown }, "delete-file": { deleted: number },
  *   "suspend-name": { changed: boolean }, "resume-name": { changed: boolean },
  *   "suspend-caller": { changed: boolean }, "resume-caller": { changed: boolean },
  *   "suspended": { names: string[], callers: string[] },

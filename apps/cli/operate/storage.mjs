@@ -79,7 +79,9 @@ export async function topics(/** @type {Context} */ { deployment, limit }) {
 export async function callers(/** @type {Context} */ { deployment, limit }) {
   /** @type {Map<string, Usage & { caller: string }>} */
   const totals = new Map();
-  await forEachObject(await shardsOf(deployment), async (object) => {
+  const { objects } = await deployment.call("status");
+  const counting = objects.map(({ name }) => name).filter((name) => name.startsWith("shard-") || name === "files");
+  await forEachObject(counting, async (object) => {
     for (const { caller, envelopes, bytes } of (await deployment.call("largest-callers", { object })).callers) {
       const before = totals.get(caller) ?? { envelopes: 0, bytes: 0 };
       totals.set(caller, { caller, envelopes: before.envelopes + envelopes, bytes: before.bytes + bytes });
@@ -112,6 +114,15 @@ export async function deleteTopic(/** @type {Context} */ { deployment, allArgume
   }
   const note = "\nA backup keeps their space in use until it ends. If it was abandoned, run `abort-backup`.";
   return { json: { deleted }, text: report() + (objects.some(({ state }) => state === "backing-up") ? note : "") };
+}
+
+/** The command `delete-file`. */
+export async function deleteFile(/** @type {Context} */ { deployment, allArguments: digests, confirm }) {
+  const subject = digests.length === 1 ? `the file ${digests[0]}` : `${digests.length} files`;
+  await confirm(`This deletes ${subject} at ${deployment.origin}.`, "delete");
+  let deleted = 0;
+  for (const digest of digests) deleted += (await deployment.call("delete-file", { digest })).deleted;
+  return { json: { deleted }, text: `Files deleted: ${deleted.toLocaleString("en")}` };
 }
 
 async function shardsOf(/** @type {Deployment} */ deployment) {

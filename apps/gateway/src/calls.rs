@@ -6,7 +6,7 @@ use conclave_grpc_web::{Encoding, FrameRelay, Status, cors::REQUEST_ID_HEADER, d
 use http_body::Body as _;
 use http_body_util::BodyExt as _;
 use hyper::{
-    HeaderMap, Request, Response, StatusCode,
+    HeaderMap, Method, Request, Response, StatusCode,
     body::Incoming,
     header::{CONTENT_TYPE, RETRY_AFTER},
 };
@@ -24,7 +24,7 @@ use crate::{
     reply,
     request_body::{Refusal, RequestBody},
     response_body::{Ending, Form, ResponseBody, deadline_exceeded, shutting_down},
-    settings::{ANSWER_WITHIN, BIDIRECTIONAL_PATH, CALLS_PER_TURN, DEADLINE_GRACE, Settings},
+    settings::{ANSWER_WITHIN, BIDIRECTIONAL_PATH, CALLS_PER_TURN, DEADLINE_GRACE, FILE_WITHIN, Settings},
     share::{Permit, Pool},
     socket_messages::Messages,
     tunnel, upload,
@@ -144,6 +144,10 @@ impl Calls {
         let (mut parts, body) = request.into_parts();
         let asked = (kind == Kind::Preflight).then(|| parts.headers.clone());
         let deadline = deadline_of(kind, &parts.headers);
+        let begin_by = match (kind, &parts.method) {
+            (Kind::Plain, &Method::PUT) => Instant::now() + FILE_WITHIN,
+            _ => begin_by(Instant::now(), deadline),
+        };
         let refusal = Refusal::default();
         let relay = (kind == Kind::Native).then(|| FrameRelay::new(self.settings.max_message_bytes));
         let (body, call) = RequestBody::new(body, parts.version, relay, refusal.clone());
@@ -159,7 +163,6 @@ impl Calls {
             Ok(self.send(Request::from_parts(parts, body), &place).await)
         };
 
-        let begin_by = begin_by(Instant::now(), deadline);
         let failed = tokio::select! {
             answer = exchange => match answer {
                 Err(upload_failed) => upload_failed,

@@ -59,6 +59,8 @@ pub(crate) const KEEP_IDLE: Duration = Duration::from_secs(3);
 pub(crate) const MAX_IDLE: usize = 256;
 /// How long the backend may take to begin its answer, whatever the caller's deadline.
 pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(300);
+/// The same for the upload of a file, which a slow link needs. The backend allows it to begin for a minute longer.
+pub(crate) const FILE_WITHIN: Duration = Duration::from_secs(840);
 /// Extra time after a client's deadline, so that the backend can report the timeout itself.
 pub(crate) const DEADLINE_GRACE: Duration = Duration::from_millis(500);
 /// Timeout for discarding the rest of a body: a response after its trailers (to reuse the connection), or a request

@@ -21,6 +21,8 @@ pub enum Category {
     Push,
     /// Attachment uploads.
     Upload,
+    /// KiB of downloaded files. Not in the published specification.
+    Download,
     /// Open streams, by their number of topics.
     StreamRent,
     /// Envelopes published to invitation topics. Not in the published specification.
@@ -49,7 +51,7 @@ pub enum Flow {
 
 impl Category {
     /// Every category that has a name of its own.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::Request,
         Self::Publish,
         Self::IdentityUpdate,
@@ -57,6 +59,7 @@ impl Category {
         Self::ChainHeader,
         Self::Push,
         Self::Upload,
+        Self::Download,
         Self::StreamRent,
         Self::Invitation,
         Self::Proof,
@@ -75,6 +78,7 @@ impl Category {
             Self::ChainHeader => "chain_header",
             Self::Push => "push",
             Self::Upload => "upload",
+            Self::Download => "download",
             Self::StreamRent => "stream_rent",
             Self::Invitation => "invitation",
             Self::Proof => "proof",
@@ -100,6 +104,7 @@ impl Category {
             (Self::ChainHeader, _) => minute_and_hour(2_000, 10_000),
             (Self::Push, _) => minute_and_hour(2_000, 20_000),
             (Self::Upload, _) => minute_and_hour(120, 2_000),
+            (Self::Download, _) => minute_and_hour(250_000, 2_000_000),
             (Self::StreamRent, CallerKind::Agent) => minute(480),
             (Self::StreamRent, _) => minute(2_400),
             (Self::Invitation, CallerKind::Agent) => minute_and_hour(600, 6_000),

@@ -8,7 +8,8 @@ use conclave_proto::xmtp::backend::v1 as wire;
 use conclave_push::PushSettings;
 
 use crate::{
-    archive::ArchiveSettings, budgets::Budgets, chain_routes::ChainRoutes, session::output::OUTPUT_BYTES_MAX,
+    archive::ArchiveSettings, budgets::Budgets, chain_routes::ChainRoutes, files::FileSettings,
+    session::output::OUTPUT_BYTES_MAX,
 };
 
 /// The shard count of a new deployment if `CONCLAVE_SHARDS` is unset.
@@ -53,6 +54,8 @@ pub struct Configuration {
     pub archive: ArchiveSettings,
     /// Where push notifications may go.
     pub push: PushSettings,
+    /// Whether files are stored, and their limits.
+    pub files: FileSettings,
     /// Idle time before a stream sends a keepalive, in milliseconds.
     pub keepalive_interval_ms: u32,
     /// How long a Ping to a client may go unanswered, in milliseconds (API-257). Longer than the interval above.
@@ -110,6 +113,7 @@ impl Default for Configuration {
             budgets: Budgets::default(),
             archive: ArchiveSettings::default(),
             push: PushSettings::default(),
+            files: FileSettings::default(),
             keepalive_interval_ms: DEFAULT_KEEPALIVE_INTERVAL_MS,
             max_pong_wait_ms: DEFAULT_MAX_PONG_WAIT_MS,
             socket_calls: DEFAULT_SOCKET_CALLS,
@@ -142,7 +146,7 @@ impl Configuration {
                 commit_log_enabled: Some(self.mls.commit_log_enabled),
             }),
             smart_contract_wallet_chains: self.chains.names(),
-            attachments: None,
+            attachments: self.files.to_wire(),
             handles: Some(wire::HandlesConfiguration {
                 min_name_length: self.handles.min_name_length(),
             }),

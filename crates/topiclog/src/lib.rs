@@ -15,6 +15,7 @@
 //! - [`session`]: a client's stream, run by the Worker over message streams to the shards;
 //! - [`shard`]: the object that stores and orders topics;
 //! - [`archive`]: stores old bodies outside their shard;
+//! - [`files`]: stores the files that clients attach to their posts;
 //! - [`sequencer`]: the object that allocates sequence ids;
 //! - `dispatcher`: the object that sends push notifications;
 //! - [`host`]: runs an object, and backs up and restores its database; [`command`]: the operator's commands;
@@ -38,6 +39,7 @@ pub mod configuration;
 pub mod deployment_record;
 mod dispatcher;
 pub mod evm;
+pub mod files;
 pub mod host;
 pub mod isolate;
 mod keys;

@@ -35,6 +35,10 @@ pub enum ObjectName {
         /// The number among that shard's archive objects, from 0.
         volume: u32,
     },
+    /// Lists the files, and writes and reads their pieces.
+    Files,
+    /// Stores pieces of files, where no bucket is bound. The number is from 0.
+    FileVolume(u32),
 }
 
 impl ObjectName {
@@ -48,7 +52,11 @@ impl ObjectName {
                 volume: volume.parse().ok()?,
             });
         }
+        if let Some(volume) = name.strip_prefix("files-") {
+            return volume.parse().ok().map(Self::FileVolume);
+        }
         match name {
+            "files" => Some(Self::Files),
             "sequencer" => Some(Self::Sequencer),
             "dispatcher" => Some(Self::Dispatcher),
             "registry" => Some(Self::Registry),
@@ -74,6 +82,8 @@ impl fmt::Display for ObjectName {
             Self::Dispatcher => out.write_str("dispatcher"),
             Self::Registry => out.write_str("registry"),
             Self::Archive { shard, volume } => write!(out, "archive-{shard}-{volume}"),
+            Self::Files => out.write_str("files"),
+            Self::FileVolume(volume) => write!(out, "files-{volume}"),
         }
     }
 }
@@ -283,6 +293,8 @@ mod tests {
             ObjectName::Shard(0),
             ObjectName::Shard(1023),
             ObjectName::Archive { shard: 3, volume: 12 },
+            ObjectName::Files,
+            ObjectName::FileVolume(7),
         ] {
             assert_eq!(ObjectName::parse(&object.to_string()), Some(object));
         }

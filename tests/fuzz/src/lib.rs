@@ -33,6 +33,7 @@ targets![
     conversation_values,
     credentials,
     exported_history,
+    file_addresses,
     grpc_web_request,
     identity_texts,
     invitation,

@@ -11,11 +11,12 @@ use super::{
 use crate::{children, folders::empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The hand-written scripts in `edge/js`. The first is the entry point.
-const SCRIPTS: [&str; 9] = [
+const SCRIPTS: [&str; 10] = [
     "entry.js",
     "instance.js",
     "object.js",
     "http.js",
+    "files.js",
     "call_socket.js",
     "platform.js",
     "placement.js",

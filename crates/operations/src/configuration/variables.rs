@@ -20,6 +20,7 @@ use conclave_topiclog::{
     archive::KEEP_DELETED_DAYS_MIN,
     chain_routes::ChainRoutes,
     configuration::{KEEPALIVE_INTERVAL_MS_MIN, MAX_CALL_DURATION_MS_MIN},
+    files::FILE_BYTES_MAX,
     routing::SHARD_COUNT_MAX,
 };
 
@@ -202,6 +203,36 @@ const NAMED: &[(&str, Set)] = &[
     }),
     ("ARCHIVE_READS", |builder, value| {
         set(&mut builder.backend.archive.reads, parse::from_text(value))
+    }),
+    ("FILES_ENABLED", |builder, value| {
+        set(&mut builder.backend.files.is_enabled, parse::boolean(value))
+    }),
+    ("FILES_URL", |builder, value| {
+        set(&mut builder.backend.files.base_url, parse::typed(value).map(Some))
+    }),
+    ("FILES_MAX_BYTES", |builder, value| {
+        set(
+            &mut builder.backend.files.max_bytes,
+            parse::number(value, 1, FILE_BYTES_MAX),
+        )
+    }),
+    ("FILES_RETENTION_SECONDS", |builder, value| {
+        set(
+            &mut builder.backend.files.retention_seconds,
+            parse::number(value, 0, u32::MAX),
+        )
+    }),
+    ("FILES_BUDGET_MIB", |builder, value| {
+        set(
+            &mut builder.backend.files.budget_mib,
+            parse::number(value, 1, u32::MAX),
+        )
+    }),
+    ("FILES_CAPACITY_MIB", |builder, value| {
+        set(
+            &mut builder.backend.files.capacity_mib,
+            parse::number(value, 1, u32::MAX),
+        )
     }),
     ("MEMORY_MIB", |builder, value| {
         set(

@@ -73,6 +73,11 @@ impl Progress {
             failure: row.text(5)?.to_owned(),
         })
     }
+
+    /// Whether the database was replaced since the last search. `label` is the present `CONCLAVE_RESTORED`.
+    pub(crate) fn needs_search(&self, label: &str) -> bool {
+        self.is_restored || self.restore_label != label
+    }
 }
 
 /// A listed segment.

@@ -5,13 +5,15 @@
 //!
 //! - `catalog`: the shard's list of its segments. Start here;
 //! - `store`: writes, reads and deletes segments in either place;
+//! - `search`: finds the segments that a restore has left behind;
 //! - `volume`: the program of an archive object;
 //! - [`report`]: the sizes and the advice for the operator.
 //!
-//! `shard::archiving` decides which bodies move, and loads them for reads.
+//! `shard::archiving` decides which bodies move, and loads them for reads. [`crate::files`] keeps its pieces as segments too.
 
 pub(crate) mod catalog;
 pub mod report;
+pub(crate) mod search;
 pub(crate) mod store;
 pub(crate) mod volume;
 
@@ -20,6 +22,9 @@ use conclave_limits::{Rate, Rates};
 use crate::{budgets::MIB, host::SNAPSHOT_LIFETIME_MS};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+
+/// How long a segment stays if nothing uses it, in milliseconds. A write that timed out has ended by then.
+pub(crate) const ABANDONED_MS: u64 = 60 * 60 * 1_000;
 
 /// The least `keep_deleted_days`. A backup needs no lock on the archive, because a segment outlives every snapshot.
 pub const KEEP_DELETED_DAYS_MIN: u32 = 2;

@@ -1,4 +1,4 @@
-//! Writes, reads, lists and deletes the segments of one shard, in the bucket or in the shard's volumes.
+//! Writes, reads, lists and deletes the segments of one object, in the bucket or in the object's volumes.
 
 use std::cell::Cell;
 
@@ -31,11 +31,18 @@ pub(crate) enum Place {
     Volume(u32),
 }
 
-/// The places of one shard's segments.
+/// The object that lists the segments.
+#[derive(Clone, Copy, Debug)]
+enum Owner {
+    Shard(u32),
+    Files,
+}
+
+/// The places of one object's segments.
 #[derive(Debug)]
 pub(crate) struct Store<P> {
     platform: P,
-    shard: u32,
+    owner: Owner,
     volume_bytes: u64,
     /// The volumes below this number were full when they were last asked.
     first_with_room: Cell<u32>,
@@ -43,9 +50,17 @@ pub(crate) struct Store<P> {
 
 impl<P: ObjectPlatform> Store<P> {
     pub(crate) fn new(platform: P, shard: u32, volume_bytes: u64) -> Self {
+        Self::of(platform, Owner::Shard(shard), volume_bytes)
+    }
+
+    pub(crate) fn of_files(platform: P, volume_bytes: u64) -> Self {
+        Self::of(platform, Owner::Files, volume_bytes)
+    }
+
+    fn of(platform: P, owner: Owner, volume_bytes: u64) -> Self {
         Self {
             platform,
-            shard,
+            owner,
             volume_bytes,
             first_with_room: Cell::new(0),
         }
@@ -154,8 +169,9 @@ impl<P: ObjectPlatform> Store<P> {
     }
 
     fn bucket(&self) -> Result<P::Bucket, Status> {
-        let unbound =
-            || Status::unavailable("old envelopes are in a bucket that is no longer bound as ARCHIVE");
+        let unbound = || {
+            Status::unavailable("old envelopes or files are in a bucket that is no longer bound as ARCHIVE")
+        };
         self.platform.bucket().ok_or_else(unbound)
     }
 
@@ -165,9 +181,9 @@ impl<P: ObjectPlatform> Store<P> {
         method: &str,
         request: impl Message,
     ) -> Result<R, Status> {
-        let object = ObjectName::Archive {
-            shard: self.shard,
-            volume,
+        let object = match self.owner {
+            Owner::Shard(shard) => ObjectName::Archive { shard, volume },
+            Owner::Files => ObjectName::FileVolume(volume),
         };
         let answered = self
             .platform

@@ -6,9 +6,9 @@
 //! - [`query`]: Query and QueryNewest;
 //! - [`inboxes`]: serves GetInboxIds;
 //! - `wallets`: VerifySmartContractWalletSignatures;
+//! - `files`: CreateUpload, and the upload and download of a file;
 //! - [`registry`]: adds the caller to requests for the Registry, and caches GetSigner;
 //! - `push`: the RPCs for push notifications;
-//! - [`notification`]: attachments, which are not supported;
 //! - `operator`: the operator's commands;
 //! - [`health`]: the health protocol;
 //! - `shares`: shares memory and chain nodes between callers;
@@ -17,12 +17,12 @@
 //! - [`routes`]: maps paths to RPCs.
 
 mod admission;
+mod files;
 mod finds;
 mod health;
 mod histories;
 mod inboxes;
 mod invitations;
-mod notification;
 mod operator;
 mod publish;
 mod publish_cost;
@@ -56,6 +56,7 @@ use crate::{
     routing::Routing,
     session::{Requests, ShardLinks, StreamSession},
 };
+pub use files::{Download, PutFile};
 use routes::Route;
 
 /// Request metadata from the headers of a call.
@@ -286,9 +287,7 @@ impl<P: Platform> Backend<P> {
             }
             Some(Route::VerifyWalletSignatures) => self.verify_wallet_signatures(message, context).await,
             Some(Route::Push(rpc)) => self.push(rpc, message, context).await,
-            Some(Route::CreateUpload) => {
-                Err(notification::create_upload(message, &self.meter(&context.caller)))
-            }
+            Some(Route::CreateUpload) => self.create_upload(message, context).await,
             Some(Route::HealthCheck) => self.check_health(message, context).await,
             Some(Route::HealthList) => self.list_health(context).await,
             _ => Err(routes::not_served(path)),

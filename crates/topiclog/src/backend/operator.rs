@@ -55,6 +55,10 @@ impl<P: Platform> Backend<P> {
                 let shard = self.routed_by_layout().await?.shard_of_deletable(topic)?;
                 self.command(shard, command, COMMAND_DEADLINE_MS).await
             }
+            Command::DeleteFile(_) => {
+                self.command(ObjectName::Files, command, COMMAND_DEADLINE_MS)
+                    .await
+            }
             Command::BackupBegin => self.routed_by_layout().await?.begin_backup().await,
             Command::BackupEnd { .. } => {
                 let objects = self.routed_by_layout().await?.objects();
@@ -65,9 +69,11 @@ impl<P: Platform> Backend<P> {
             Command::RestoreFinish {
                 restore,
                 keep_registry,
+                has_files,
             } => {
                 let backend = self.routed_by_layout().await?;
-                backend.finish_restore(restore, *keep_registry).await
+                let objects = backend.objects_to_restore(*keep_registry, *has_files);
+                backend.finish_restore(restore, &objects).await
             }
             Command::Step(_) => Err(command.not_served()),
         }
@@ -195,6 +201,7 @@ impl<P: Platform> Backend<P> {
             "version": SERVER_VERSION,
             "registry": keys,
             "schemaVersion": SCHEMA_VERSION,
+            "hasFiles": objects.contains(&ObjectName::Files),
             "takenMs": self.platform.now_ns() / 1_000_000,
             "objects": Vec::from_iter(objects.iter().map(ToString::to_string)),
         })))
@@ -228,9 +235,11 @@ impl<P: Platform> Backend<P> {
                 "the Registry cannot be kept, because the backup comes from a Registry with another key",
             ));
         }
-        let objects = self.routed_by(shards).objects_to_restore(plan.keep_registry);
+        let objects = self
+            .routed_by(shards)
+            .objects_to_restore(plan.keep_registry, plan.has_files);
         let restore = deployment_record::mint_router_instance(&self.platform);
-        let response = json!({ "restore": restore, "backup": plan.backup, "shards": shards });
+        let response = json!({ "restore": restore, "backup": plan.backup, "shards": shards, "hasFiles": plan.has_files });
         let backup = plan.backup.clone();
         let stop = Command::Step(Step::RestoreStop {
             restore,
@@ -244,8 +253,7 @@ impl<P: Platform> Backend<P> {
         Ok(response.into())
     }
 
-    async fn finish_restore(&self, restore: &str, keep_registry: bool) -> Result<Body, Status> {
-        let objects = self.objects_to_restore(keep_registry);
+    async fn finish_restore(&self, restore: &str, objects: &[ObjectName]) -> Result<Body, Status> {
         let check = Command::Step(Step::RestoreCheck {
             restore: restore.to_owned(),
         });
@@ -253,7 +261,7 @@ impl<P: Platform> Backend<P> {
             restore: restore.to_owned(),
         });
         for (group, step) in [
-            (&objects[..], &check),
+            (objects, &check),
             (&objects[1..], &start),
             (&objects[..1], &start),
         ] {
@@ -292,12 +300,16 @@ impl<P: Platform> Backend<P> {
                 .chain([ObjectName::Dispatcher, ObjectName::Registry]),
         );
         objects.dedup();
+        objects.extend(self.configuration.files.is_enabled.then_some(ObjectName::Files));
         objects
     }
 
-    fn objects_to_restore(&self, keep_registry: bool) -> Vec<ObjectName> {
+    fn objects_to_restore(&self, keep_registry: bool, has_files: bool) -> Vec<ObjectName> {
         let mut objects = self.objects();
         objects.retain(|object| *object != ObjectName::Registry || !keep_registry);
+        // The backup decides, not the settings: the operator may turn files on afterwards.
+        objects.retain(|object| *object != ObjectName::Files);
+        objects.extend(has_files.then_some(ObjectName::Files));
         objects
     }
 
@@ -313,7 +325,7 @@ impl<P: Platform> Backend<P> {
     }
 
     fn check_has(&self, object: ObjectName) -> Result<(), Status> {
-        if !self.objects().contains(&object) {
+        if object != ObjectName::Files && !self.objects().contains(&object) {
             return Err(no_such_object(&object.to_string()));
         }
         Ok(())

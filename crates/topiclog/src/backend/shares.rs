@@ -31,6 +31,8 @@ const PAUSE_MS_MAX: u32 = 200;
 const CALL_BYTES: u64 = 4 << 10;
 /// The memory for requests whose caller is not admitted yet, in bytes. It is separate, because anybody can fill it.
 const UNADMITTED_BYTES_MAX: u64 = 8 << 20;
+/// The memory for uploads and downloads of files, in bytes. It is separate, so that slow transfers delay no post.
+const FILE_BYTES_MAX: u64 = 16 << 20;
 /// The room that calls on WebSockets leave for other calls, in bytes. A request of the default maximum fits into it.
 const SOCKET_CALLS_SPARE_BYTES: u64 = 12 << 20;
 /// What a read borrows first, in bytes, if its caller has little else under way.
@@ -50,6 +52,7 @@ const WIDE_PUBLISHERS_MAX: usize = 1_024;
 pub(crate) struct Shares {
     memory: Pool,
     unadmitted: Pool,
+    files: Pool,
     history_reads: Pool,
     chain_requests: Pool,
     waiting_calls: Pool,
@@ -67,7 +70,7 @@ fn holder(context: &CallContext) -> Option<CallerId> {
         .map(CallerId::whole_site)
 }
 
-/// The caller that a shard charges for loading archived bodies, as text. Empty for nobody.
+/// The caller that an object charges for loading archived bodies or moving files, as text. Empty for nobody.
 pub(super) fn reader(context: &CallContext) -> String {
     holder(context)
         .map(|caller| caller.to_string())
@@ -79,6 +82,11 @@ impl<P: Platform> Backend<P> {
     #[must_use]
     pub fn memory(&self, context: &CallContext) -> Lease {
         self.lease(&self.shares().memory, context)
+    }
+
+    /// Starts an empty lease on the memory for files, in bytes.
+    pub(super) fn file_memory(&self, context: &CallContext) -> Lease {
+        self.lease(&self.shares().files, context)
     }
 
     pub(super) fn stream_memory(&self, context: &CallContext) -> Memory {
@@ -202,7 +210,7 @@ impl<P: Platform> Backend<P> {
 
     /// Grows `lease` as soon as there is room. It uses timers, because one request must not wake another: the runtime
     /// would run the woken code in the wrong request's context.
-    async fn wait_for(
+    pub(super) async fn wait_for(
         &self,
         mut lease: Lease,
         units: u64,
@@ -235,6 +243,7 @@ impl<P: Platform> Backend<P> {
             memory: configuration.budgets.memory(&configuration.limits),
             chain_requests: Pool::new(configuration.limit_scale.count(CHAIN_REQUESTS_MAX)),
             unadmitted: Pool::new(UNADMITTED_BYTES_MAX),
+            files: Pool::new(FILE_BYTES_MAX),
             history_reads: Pool::new(READ_POOL_UNITS),
             waiting_calls: Pool::new(WAITING_CALLS_MAX),
             wide_publishes: RefCell::new(Table::new(WIDE_PUBLISHERS_MAX)),

@@ -10,7 +10,7 @@ use conclave_crypto::AgentName;
 use conclave_envelope::Topic;
 use conclave_limits::CallerId;
 
-use crate::platform::ObjectName;
+use crate::{files::Digest, platform::ObjectName};
 pub(crate) use body::invalid;
 pub use body::{Body, REQUEST_BYTES_MAX};
 pub(crate) use wire::no_such_object;
@@ -30,9 +30,9 @@ pub enum Command {
         /// From the previous response. All zero at first.
         cursor: [u64; 4],
     },
-    /// Lists the callers that have published the most bytes to a shard.
+    /// Lists the callers that have published the most bytes to a shard, or uploaded the most.
     LargestCallers {
-        /// The shard.
+        /// The shard, or the object of the files.
         object: ObjectName,
     },
     /// Deletes the oldest envelopes of a topic.
@@ -42,6 +42,9 @@ pub enum Command {
         /// From the previous response. `None` at first.
         cursor: Option<u64>,
     },
+
+    /// Stops serving a file, and schedules the deletion of its bytes.
+    DeleteFile(Digest),
 
     /// Refuses the agent with this name.
     SuspendName(AgentName),
@@ -112,6 +115,8 @@ pub enum Command {
         restore: String,
         /// As in [`RestorePlan`].
         keep_registry: bool,
+        /// As in [`RestorePlan`].
+        has_files: bool,
     },
 
     /// Sent by the Worker to an object. The operator cannot send it.
@@ -175,6 +180,8 @@ pub struct RestorePlan {
     pub configured_key: Option<String>,
     /// Whether the deployment keeps its own Registry.
     pub keep_registry: bool,
+    /// Whether the backup has the files. Otherwise the deployment keeps its own.
+    pub has_files: bool,
 }
 
 impl Command {

@@ -6,7 +6,7 @@ use conclave_grpc_web::Status;
 use serde_json::{Value, json};
 
 use super::{Body, Command, RestorePlan, Step, invalid};
-use crate::{platform::ObjectName, routing::SHARD_COUNT_MAX};
+use crate::{files::Digest, platform::ObjectName, routing::SHARD_COUNT_MAX};
 
 /// An object's method for a command is this prefix and the command's name.
 const METHOD_PREFIX: &str = "operator/";
@@ -35,6 +35,10 @@ impl Command {
                 topic: Topic::parse(&body.hex("topic")?).map_err(|error| invalid("topic", &error))?,
                 cursor: fields["cursor"].as_u64(),
             },
+            "delete-file" => Self::DeleteFile(
+                Digest::parse(&body.text("digest")?)
+                    .ok_or_else(|| invalid("digest", &"64 hexadecimal digits in lower case are required"))?,
+            ),
             "suspend-name" => Self::SuspendName(body.parse("name")?),
             "resume-name" => Self::ResumeName(body.parse("name")?),
             "suspend-caller" => Self::SuspendCaller(body.parse("caller")?),
@@ -72,6 +76,7 @@ impl Command {
             "restore-finish" => Self::RestoreFinish {
                 restore: body.text("restore")?,
                 keep_registry: fields["keepRegistry"] == true,
+                has_files: fields["hasFiles"] == true,
             },
             _ => return Err(unknown(name)),
         })
@@ -125,6 +130,7 @@ impl Command {
                 "delete-topic",
                 json!({ "topic": hex::encode(topic.as_bytes()), "cursor": cursor }),
             ),
+            Self::DeleteFile(digest) => ("delete-file", json!({ "digest": digest.to_string() })),
             Self::SuspendName(name) => ("suspend-name", json!({ "name": name.as_str() })),
             Self::ResumeName(name) => ("resume-name", json!({ "name": name.as_str() })),
             Self::SuspendCaller(caller) => ("suspend-caller", json!({ "caller": caller.as_str() })),
@@ -166,9 +172,10 @@ impl Command {
             Self::RestoreFinish {
                 restore,
                 keep_registry,
+                has_files,
             } => (
                 "restore-finish",
-                json!({ "restore": restore, "keepRegistry": keep_registry }),
+                json!({ "restore": restore, "keepRegistry": keep_registry, "hasFiles": has_files }),
             ),
             Self::Step(step) => step.name_and_fields(),
         }
@@ -236,6 +243,7 @@ impl RestorePlan {
             first_key: key("firstKey"),
             configured_key: key("configuredKey"),
             keep_registry: body.fields["keepRegistry"] == true,
+            has_files: body.fields["hasFiles"] == true,
         })
     }
 
@@ -247,6 +255,7 @@ impl RestorePlan {
             "schemaVersion": self.schema_version,
             "registry": { "firstKey": self.first_key, "configuredKey": self.configured_key },
             "keepRegistry": self.keep_registry,
+            "hasFiles": self.has_files,
         })
     }
 }
@@ -280,7 +289,7 @@ mod tests {
     const STEPS: &str = "inspect keys backup-pause backup-resume restore-stop restore-check restore-start";
     const COMMANDS: &str = "status largest-topics largest-callers delete-topic suspend-name resume-name \
         suspend-caller resume-caller suspended name-token rotate-key backup-begin backup-page backup-end \
-        restore-begin restore-piece restore-page restore-finish";
+        restore-begin restore-piece restore-page restore-finish delete-file";
 
     /// Has the fields of every command. No value is a default.
     fn body_for(name: &str) -> Body {
@@ -294,6 +303,7 @@ mod tests {
             "name": "alice", "caller": "api_key:app", "seconds": 60, "offset": 8, "now": true,
             "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4, "schemaVersion": 2,
             "registry": { "firstKey": "f", "configuredKey": "c" }, "keepRegistry": true,
+            "hasFiles": true, "digest": hex::encode([9; 32]),
         });
         let data = Bytes::from_static(b"a\npage");
         Body { fields, data }

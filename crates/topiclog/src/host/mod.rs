@@ -1,4 +1,4 @@
-//! Runs one object's *program*: a shard, the Sequencer, the Dispatcher, the Registry or an archive object. The host backs up and restores
+//! Runs one object's *program*: a shard, the Sequencer, the Dispatcher, the Registry, the files or a volume. The host backs up and restores
 //! the object's database, so that the programs need no code for that (docs/decisions/0030-backup-and-operator-commands.md).
 //!
 //! - `backup`, `restore`: the steps that the Worker asks for. Start here;
@@ -31,6 +31,7 @@ use crate::{
     archive::{report, store::Store, volume},
     command::{Body, Command, Step},
     dispatcher::DispatcherObject,
+    files::{self, program::Files},
     platform::{ObjectName, ObjectPlatform, SocketId},
     shard,
     status::from_sql_error,
@@ -54,6 +55,7 @@ enum Program<P: ObjectPlatform> {
     Dispatcher(Rc<DispatcherObject<P>>),
     Registry(RegistryProgram),
     Archive,
+    Files(Box<Files<P>>),
 }
 
 struct Running<P: ObjectPlatform> {
@@ -67,7 +69,7 @@ pub struct Host<P: ObjectPlatform> {
     name: ObjectName,
     configuration: Rc<Configuration>,
     open_registry: OpenRegistry<P>,
-    /// Only a shard has one.
+    /// Only a shard and the object of the files have one.
     archive: Option<Store<P>>,
     /// A cache of the stored job.
     job: RefCell<Option<Job>>,
@@ -87,6 +89,10 @@ impl<P: ObjectPlatform> Host<P> {
             ObjectName::Shard(index) => Some(Store::new(
                 platform.clone(),
                 index,
+                configuration.archive.volume_bytes,
+            )),
+            ObjectName::Files => Some(Store::of_files(
+                platform.clone(),
                 configuration.archive.volume_bytes,
             )),
             _ => None,
@@ -171,6 +177,9 @@ impl<P: ObjectPlatform> Host<P> {
             let alarm = pin!(Rc::clone(dispatcher).alarm());
             running.gate.unless_stopped(alarm).await.transpose()?;
         }
+        if let Program::Files(files) = &running.program {
+            running.gate.unless_stopped(pin!(files.alarm())).await;
+        }
         Ok(())
     }
 
@@ -225,6 +234,8 @@ impl<P: ObjectPlatform> Host<P> {
                 (Program::Dispatcher(dispatcher), _) => {
                     Rc::clone(dispatcher).handle(method, request).await.into()
                 }
+                (Program::Files(files), None) => files.handle(method, request).await.into(),
+                (Program::Files(files), Some(command)) => to_answer(files.operate(command)),
                 (Program::Registry(registry), _) => registry(method, request)
                     .map(|response| Encoded::of_bytes(&response))
                     .into(),
@@ -251,8 +262,12 @@ impl<P: ObjectPlatform> Host<P> {
         let mut fields =
             json!({ "name": self.name.to_string(), "state": state, "bytes": bytes, "error": error });
         if self.archive.is_some() && error.is_none() {
-            fields["archive"] = report::describe(self.platform.sql(), &self.configuration, self.now_ms())
-                .map_err(from_sql_error)?;
+            let sql = self.platform.sql();
+            let report = match self.name {
+                ObjectName::Files => files::program::describe(sql, &self.configuration),
+                _ => report::describe(sql, &self.configuration, self.now_ms()),
+            };
+            fields["archive"] = report.map_err(from_sql_error)?;
         }
         if self.name == ObjectName::Dispatcher && error.is_none() {
             let counts = conclave_push::dispatcher::counts(self.platform.sql()).map_err(from_sql_error)?;
@@ -287,7 +302,8 @@ impl<P: ObjectPlatform> Host<P> {
                 Program::Dispatcher(DispatcherObject::open(gate.clone(), &configuration)?)
             }
             ObjectName::Registry => Program::Registry((self.open_registry)(&self.platform)?),
-            ObjectName::Archive { .. } => {
+            ObjectName::Files => Program::Files(Box::new(Files::open(gate.clone(), configuration)?)),
+            ObjectName::Archive { .. } | ObjectName::FileVolume(_) => {
                 storage::migrate(self.platform.sql(), volume::MIGRATIONS)?;
                 Program::Archive
             }

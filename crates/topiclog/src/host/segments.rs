@@ -1,4 +1,4 @@
-//! Adds a shard's archive to its backup: after the tables, one page for each segment that the snapshot uses.
+//! Adds a shard's archive, or the pieces of the files, to a backup: after the tables, one page for each segment that the snapshot uses.
 //!
 //! Archive objects are not backed up themselves. So a backup is the same with and without a bucket, and a restore puts
 //! each segment where the deployment would put a new one.

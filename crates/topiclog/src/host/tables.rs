@@ -8,8 +8,9 @@ const OF_PROGRAM: &str = "name NOT GLOB 'sqlite_*' AND name NOT GLOB '_*' AND na
 
 /// The tables that count what callers have done. Their rows show addresses, and who writes where. So a backup has these
 /// tables without rows, and a restore gives every caller a full budget.
-const OF_CALLERS: [&str; 3] = [
+const OF_CALLERS: [&str; 4] = [
     "registration_rate",
+    "ticket",
     "usage",
     conclave_push::dispatcher::SALT_TABLE,
 ];

@@ -6,6 +6,7 @@ pub mod compact;
 pub mod conversation_values;
 pub mod credentials;
 pub mod exported_history;
+pub mod file_addresses;
 pub mod grpc_web_request;
 pub mod identity_texts;
 pub mod invitation;

@@ -12,6 +12,8 @@ mod conditions;
 mod deployment_record;
 mod edition;
 mod editions;
+mod files;
+mod files_faults;
 mod handles;
 mod identities;
 mod inboxes;

@@ -5,14 +5,11 @@
 //! earlier may still need it.
 
 use conclave_grpc_web::Status;
-use conclave_sql::{Sql as _, SqlError};
+use conclave_sql::Sql as _;
 
-use super::{ABANDONED_MS, loading, moving::Entry};
+use super::{loading, moving::Entry};
 use crate::{
-    archive::{
-        catalog::{self, Segment, integers},
-        store::Place,
-    },
+    archive::catalog::{self, Segment, integers},
     platform::ObjectPlatform,
     shard::Shard,
     status::from_sql_error,
@@ -49,42 +46,5 @@ impl<P: ObjectPlatform> Shard<P> {
         self.write_segment(bodies, &relink).await?;
         let due_ms = self.archive_now_ms() + self.configuration.archive.keep_deleted_ms();
         catalog::mark_unused(sql, old.id, due_ms).map_err(from_sql_error)
-    }
-
-    /// Lists the next stored segments, and schedules the deletion of those that the shard does not know. They exist
-    /// only after its database was replaced by an earlier one.
-    pub(super) async fn search_unlisted(&self) -> Result<(), Status> {
-        let (place, after) = self.archiving.searched.borrow().clone();
-        let Some(mut names) = self.archiving.store.list(place, &after).await? else {
-            let statement = "UPDATE archive SET is_restored = 0, restore_label = ?";
-            let label = self.configuration.restored.as_str();
-            return self
-                .platform
-                .sql()
-                .execute(statement, &[label.into()])
-                .map_err(from_sql_error);
-        };
-        self.add_unlisted(place, &names).map_err(from_sql_error)?;
-        self.archiving.searched.replace(match (names.pop(), place) {
-            (Some(last), _) => (place, last),
-            (None, Place::Bucket) => (Place::Volume(0), String::new()),
-            (None, Place::Volume(number)) => (Place::Volume(number + 1), String::new()),
-        });
-        Ok(())
-    }
-
-    fn add_unlisted(&self, place: Place, names: &[String]) -> Result<(), SqlError> {
-        // Restoring a backup cannot be undone, but returning to an earlier point in time can.
-        let keep_ms = match self.archiving.progress.borrow().is_restored {
-            true => ABANDONED_MS,
-            false => self.configuration.archive.keep_deleted_ms(),
-        };
-        let sql = self.platform.sql();
-        for name in names {
-            if !catalog::is_listed(sql, name)? {
-                catalog::add(sql, place, name, 0, self.archive_now_ms() + keep_ms)?;
-            }
-        }
-        Ok(())
     }
 }

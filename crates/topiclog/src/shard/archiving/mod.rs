@@ -2,7 +2,7 @@
 //! at a time. It sets no alarm when no work is left. Start at `Shard::run_archiving`.
 //!
 //! - `moving`: moves old bodies into segments;
-//! - `cleaning`: rewrites and deletes segments, and finds those that a restore has left behind;
+//! - `cleaning`: rewrites and deletes segments;
 //! - `loading`: puts archived bodies back into the results of reads.
 
 mod cleaning;
@@ -18,9 +18,10 @@ use conclave_sql::{Sql as _, SqlError};
 use super::{Shard, commit::Running, recover::NS_PER_MS};
 use crate::{
     archive::{
-        ArchiveSettings,
+        ABANDONED_MS, ArchiveSettings,
         catalog::{self, Progress},
-        store::{Place, Store},
+        search::Search,
+        store::Store,
     },
     platform::ObjectPlatform,
     status::from_sql_error,
@@ -30,8 +31,6 @@ use crate::{
 const STEP_PAUSE_MS: u64 = 100;
 /// The longest wait before a failed step is tried again, in milliseconds.
 const RETRY_MS_MAX: u64 = 60_000;
-/// How long a segment stays if no envelope needs it, in milliseconds. A write that timed out has ended by then.
-const ABANDONED_MS: u64 = 60 * 60 * 1_000;
 /// The callers whose reads of the archive a shard remembers.
 const READERS_MAX: usize = 1_024;
 
@@ -54,8 +53,7 @@ pub(super) struct Archiving<P> {
     is_running: Cell<bool>,
     /// For each task, when it may run again after a failure.
     retry_at_ms: [Cell<u64>; TASKS.len()],
-    /// The place and the last name that the search for unlisted segments has reached.
-    searched: RefCell<(Place, String)>,
+    search: Search,
     readers: RefCell<Table<CallerId>>,
 }
 
@@ -66,7 +64,7 @@ impl<P: ObjectPlatform> Archiving<P> {
             store: Store::new(platform, shard, settings.volume_bytes),
             is_running: Cell::default(),
             retry_at_ms: Default::default(),
-            searched: RefCell::default(),
+            search: Search::default(),
             readers: RefCell::new(Table::new(READERS_MAX)),
         })
     }
@@ -125,7 +123,10 @@ impl<P: ObjectPlatform> Shard<P> {
 
     async fn step(&self, task: Task) -> Result<(), Status> {
         match task {
-            Task::Search => self.search_unlisted().await,
+            Task::Search => {
+                let Archiving { search, store, .. } = &self.archiving;
+                search.step(&self.platform, store, &self.configuration).await
+            }
             Task::Clean => self.clean_segment().await,
             Task::Move => self.move_bodies().await,
         }
@@ -140,9 +141,7 @@ impl<P: ObjectPlatform> Shard<P> {
     fn due_ms(&self, task: Task) -> Option<u64> {
         let progress = self.archiving.progress.borrow();
         let due_ms = match task {
-            Task::Search => {
-                (progress.is_restored || progress.restore_label != self.configuration.restored).then_some(0)
-            }
+            Task::Search => progress.needs_search(&self.configuration.restored).then_some(0),
             // After an error, the step reports the failure and waits.
             Task::Clean => catalog::next_due_ms(self.platform.sql()).unwrap_or(Some(0)),
             Task::Move => self.move_due_ms(&progress),

@@ -1,0 +1,64 @@
+//! Finds the stored segments that their owner does not list. They exist only after its database was replaced by an
+//! earlier one.
+
+use std::cell::RefCell;
+
+use conclave_grpc_web::Status;
+use conclave_sql::{Sql, SqlError};
+
+use super::{
+    ABANDONED_MS, ArchiveSettings,
+    catalog::{self, Progress},
+    store::{Place, Store},
+};
+use crate::{Configuration, platform::ObjectPlatform, status::from_sql_error};
+
+/// The place and the last name that the search has reached. Losing them only repeats some work.
+#[derive(Debug, Default)]
+pub(crate) struct Search(RefCell<(Place, String)>);
+
+impl Search {
+    /// Lists the next stored segments, and schedules the deletion of the unknown ones. After the last, records that no
+    /// search is needed.
+    pub(crate) async fn step<P: ObjectPlatform>(
+        &self,
+        platform: &P,
+        store: &Store<P>,
+        configuration: &Configuration,
+    ) -> Result<(), Status> {
+        let (sql, (place, after)) = (platform.sql(), self.0.borrow().clone());
+        let Some(mut names) = store.list(place, &after).await? else {
+            let statement = "UPDATE archive SET is_restored = 0, restore_label = ?";
+            let label = configuration.restored.as_str();
+            return sql.execute(statement, &[label.into()]).map_err(from_sql_error);
+        };
+        let now_ms = platform.now_ns() / 1_000_000;
+        add_unlisted(sql, &configuration.archive, place, &names, now_ms).map_err(from_sql_error)?;
+        self.0.replace(match (names.pop(), place) {
+            (Some(last), _) => (place, last),
+            (None, Place::Bucket) => (Place::Volume(0), String::new()),
+            (None, Place::Volume(number)) => (Place::Volume(number + 1), String::new()),
+        });
+        Ok(())
+    }
+}
+
+fn add_unlisted(
+    sql: &impl Sql,
+    settings: &ArchiveSettings,
+    place: Place,
+    names: &[String],
+    now_ms: u64,
+) -> Result<(), SqlError> {
+    // Restoring a backup cannot be undone, but returning to an earlier point in time can.
+    let keep_ms = match Progress::load(sql)?.is_restored {
+        true => ABANDONED_MS,
+        false => settings.keep_deleted_ms(),
+    };
+    for name in names {
+        if !catalog::is_listed(sql, name)? {
+            catalog::add(sql, place, name, 0, now_ms + keep_ms)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,74 @@
+//! Counts what each caller uploads. As on a shard, a budget is earned back evenly over a day, so a cost is a span of time.
+
+use conclave_sql::{Row, Sql, SqlError, Value};
+use serde_json::json;
+
+use crate::archive::catalog::integers;
+
+/// `earned_ms` is when everything is earned back. `bytes` is a total for the operator. Backups leave out the rows.
+pub(super) const TABLE: &str = "CREATE TABLE usage (caller TEXT PRIMARY KEY, bytes INTEGER NOT NULL, earned_ms INTEGER NOT NULL) WITHOUT ROWID";
+
+const WRITE: &str =
+    "INSERT INTO usage VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET bytes = bytes + ?2, earned_ms = ?3";
+
+const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+/// A shorter file costs this many bytes, because it needs as many rows and requests.
+const CHARGED_BYTES_MIN: u64 = 64 << 10;
+/// Each tenth of the capacity that is filled beyond this many halves the budget.
+const FREE_TENTHS: u64 = 3;
+/// How long a row stays after its budget is earned back, in milliseconds.
+const ROW_KEPT_MS: u64 = 7 * DAY_MS;
+/// The most entries in a list of the largest callers.
+const CALLERS_MAX: u32 = 1_000;
+
+/// What every caller may upload in a day, at the present fill of the storage.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Budget {
+    bytes_per_day: u64,
+}
+
+impl Budget {
+    /// `bytes_per_day` is the budget while the storage is nearly empty.
+    pub(super) fn new(bytes_per_day: u64, filled_tenths: u64) -> Self {
+        let halvings = filled_tenths.min(10).saturating_sub(FREE_TENTHS);
+        Self {
+            bytes_per_day: (bytes_per_day >> halvings).max(1),
+        }
+    }
+
+    /// Charges an upload, unless the budget is used up already. Then returns the milliseconds until it has room.
+    pub(super) fn charge(
+        self,
+        sql: &impl Sql,
+        payer: &str,
+        bytes: u64,
+        now_ms: u64,
+    ) -> Result<Result<(), u64>, SqlError> {
+        let rows = sql.query("SELECT earned_ms FROM usage WHERE caller = ?", &[payer.into()])?;
+        let stored_ms = rows.first().map_or(Ok(0), |row| row.unsigned(0))?;
+        let owed_ms = stored_ms.saturating_sub(now_ms);
+        if owed_ms >= DAY_MS {
+            return Ok(Err(owed_ms - DAY_MS + 1));
+        }
+        let cost_ms = bytes.max(CHARGED_BYTES_MIN) * DAY_MS / self.bytes_per_day;
+        // However large one file is, it blocks its caller for at most a day.
+        let earned_ms = now_ms + (owed_ms + cost_ms).min(2 * DAY_MS);
+        let values = [payer.into(), Value::integer(bytes)?, Value::integer(earned_ms)?];
+        sql.execute(WRITE, &values).map(Ok)
+    }
+}
+
+/// Forgets the callers that have been idle for a week.
+pub(super) fn prune(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
+    let oldest_ms = now_ms.saturating_sub(ROW_KEPT_MS);
+    sql.execute("DELETE FROM usage WHERE earned_ms < ?", &integers([oldest_ms])?)
+}
+
+/// Lists the callers that have been charged the most bytes, in the form of a shard's list.
+pub(super) fn largest_callers(sql: &impl Sql) -> Result<serde_json::Value, SqlError> {
+    let statement = "SELECT caller, bytes FROM usage ORDER BY bytes DESC LIMIT ?";
+    let entry = |row: &Row| Ok(json!({ "caller": row.text(0)?, "envelopes": 0, "bytes": row.unsigned(1)? }));
+    let rows = sql.query(statement, &[CALLERS_MAX.into()])?;
+    let callers = rows.iter().map(entry).collect::<Result<Vec<_>, SqlError>>()?;
+    Ok(json!({ "callers": callers }))
+}

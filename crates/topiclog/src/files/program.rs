@@ -1,0 +1,276 @@
+//! The program of the object `files`. Start at `Files::handle`; `calls` describes each method.
+
+use std::rc::Rc;
+
+use bytes::Bytes;
+use conclave_grpc_web::Status;
+use conclave_limits::{CallerId, Lease, Pool, rate_limited};
+use conclave_proto::conclave::internal::v1::SegmentRange;
+use conclave_sql::{Sql, SqlError};
+use serde_json::json;
+
+use super::{
+    budget::{self, Budget},
+    calls::{self, Begin, Create, Length, PieceName, Pieces, Put, Range, Ticket},
+    cleaning::{Cleaning, Storage},
+    shelf::{self, NotShelved, Shelf},
+    tickets,
+};
+use crate::{
+    Configuration,
+    answer::{Encoded, decode_message},
+    archive::{
+        catalog::{self, Progress},
+        store::Store,
+    },
+    budgets::MIB,
+    command::{Body, Command},
+    platform::ObjectPlatform,
+    status::{busy, from_sql_error},
+    storage::{self, Migration},
+};
+
+const MIGRATIONS: &[Migration] = &[
+    &[
+        catalog::SEGMENT_TABLE,
+        catalog::DUE_INDEX,
+        catalog::PROGRESS_TABLE,
+        catalog::FIRST_PROGRESS,
+        budget::TABLE,
+        tickets::TABLE,
+        tickets::EXPIRY_INDEX,
+    ],
+    &shelf::TABLES,
+];
+
+/// The bytes of pieces that are being written or read at once. Each is in memory about twice.
+const TRANSFER_BYTES_MAX: u64 = 9 * MIB;
+/// How long a caller is told to wait for full storage, in milliseconds.
+const FULL_DELAY_MS: u64 = 10 * 60 * 1_000;
+
+pub(crate) struct Files<P> {
+    platform: P,
+    configuration: Rc<Configuration>,
+    store: Store<P>,
+    transfers: Pool,
+    cleaning: Cleaning,
+}
+
+impl<P: ObjectPlatform> Files<P> {
+    pub(crate) fn open(platform: P, configuration: Rc<Configuration>) -> Result<Self, Status> {
+        storage::migrate(platform.sql(), MIGRATIONS)?;
+        let files = Self {
+            store: Store::of_files(platform.clone(), configuration.archive.volume_bytes),
+            platform,
+            configuration,
+            transfers: Pool::new(TRANSFER_BYTES_MAX),
+            cleaning: Cleaning::default(),
+        };
+        files.arm();
+        Ok(files)
+    }
+
+    /// Runs a method.
+    pub(crate) async fn handle(&self, method: &str, request: Bytes) -> Result<Encoded, Status> {
+        let response = match method {
+            calls::FIND => return self.find(&decode_message(request)?),
+            calls::READ => return self.read(&decode_message(request)?).await,
+            calls::CREATE => self.create(&decode_message(request)?),
+            calls::BEGIN => self.begin(&decode_message(request)?),
+            calls::PUT => self.put(decode_message(request)?).await,
+            calls::FINISH => self.finish(&decode_message(request)?),
+            calls::ABANDON => self.abandon(&decode_message(request)?),
+            _ => Err(Status::unimplemented(format!(
+                "the object of the files has no method {method:?}"
+            ))),
+        };
+        if response.is_ok() {
+            self.arm();
+        }
+        response
+    }
+
+    /// Runs a command of the operator.
+    pub(crate) fn operate(&self, command: &Command) -> Result<Body, Status> {
+        let response = match command {
+            Command::LargestCallers { .. } => budget::largest_callers(self.platform.sql()),
+            Command::DeleteFile(digest) => {
+                let removed = self.shelf().remove(&digest.0).inspect(|_| self.arm());
+                removed.map(|is_deleted| json!({ "deleted": u8::from(is_deleted) }))
+            }
+            _ => return Err(command.not_served()),
+        };
+        response.map(Body::from).map_err(from_sql_error)
+    }
+
+    pub(crate) async fn alarm(&self) {
+        self.cleaning.run(&self.storage()).await;
+    }
+
+    fn create(&self, upload: &Create) -> Result<Encoded, Status> {
+        // A crash between these two writes loses both, or only the ticket.
+        self.charge(&upload.payer, upload.length)?;
+        let mut random = [0; 16];
+        self.platform.random(&mut random);
+        let secret = hex::encode(random);
+        tickets::issue(self.platform.sql(), &secret, upload, self.now_ms()).map_err(from_sql_error)?;
+        Ok(Encoded::of(&Ticket {
+            secret,
+            lifetime_seconds: tickets::LIFETIME_SECONDS,
+        }))
+    }
+
+    fn begin(&self, request: &Begin) -> Result<Encoded, Status> {
+        let (sql, shelf, digest) = (self.platform.sql(), self.shelf(), &request.digest[..]);
+        let allowed = tickets::find(sql, &request.secret, digest, self.now_ms())
+            .map_err(from_sql_error)?
+            .ok_or_else(|| Status::permission_denied("the upload was not created, or its time is over"))?;
+        let stored = shelf.length_of(digest).map_err(from_sql_error)?;
+        // Otherwise the price of one byte would renew a large file.
+        if [request.length, stored]
+            .into_iter()
+            .flatten()
+            .any(|length| length != allowed.length)
+        {
+            return Err(Status::invalid_argument(format!(
+                "the upload was created for {} bytes, but the file has another length",
+                allowed.length
+            )));
+        }
+        match (allowed.is_used, stored) {
+            (true, Some(_)) => Ok(()),
+            (true, None) => Ok(self.charge(&allowed.payer, allowed.length)?),
+            (false, _) => sql.transaction(|| {
+                tickets::mark_used(sql, &request.secret)?;
+                stored.map_or(Ok(()), |_| shelf.renew(digest))
+            }),
+        }
+        .map_err(from_sql_error)?;
+        match stored {
+            Some(_) => Err(Status::already_exists("the file is stored already")),
+            None => Ok(Encoded::of(&Length {
+                bytes: allowed.length,
+            })),
+        }
+    }
+
+    async fn put(&self, Put { data, holder }: Put) -> Result<Encoded, Status> {
+        let bytes = data.len() as u64;
+        let _memory = self.borrow(&holder, bytes)?;
+        let (place, name) = self.store.choose().await?;
+        // Tickets reserve nothing, or a stranger could fill the storage without sending a byte.
+        self.check_room()?;
+        self.shelf().open(place, &name, bytes).map_err(from_sql_error)?;
+        self.arm();
+        self.platform.sync().await?;
+        self.store.put(place, &name, data).await?;
+        Ok(Encoded::of(&PieceName { name }))
+    }
+
+    fn finish(&self, Pieces { digest, names }: &Pieces) -> Result<Encoded, Status> {
+        match self.shelf().add(digest, names) {
+            Ok(()) => Ok(Encoded::of(&())),
+            Err(NotShelved::PieceIsGone) => Err(Status::aborted(
+                "the upload took more than an hour, or the deployment was restored meanwhile",
+            )),
+            Err(NotShelved::Storage(error)) => Err(from_sql_error(error)),
+        }
+    }
+
+    fn abandon(&self, pieces: &Pieces) -> Result<Encoded, Status> {
+        self.shelf().close(&pieces.names).map_err(from_sql_error)?;
+        Ok(Encoded::of(&()))
+    }
+
+    fn find(&self, range: &Range) -> Result<Encoded, Status> {
+        let length = self.shelf().length_of(&range.digest).map_err(from_sql_error)?;
+        Ok(Encoded::of(&Length {
+            bytes: length.ok_or_else(no_such_file)?,
+        }))
+    }
+
+    async fn read(&self, range: &Range) -> Result<Encoded, Status> {
+        let found = self.shelf().piece_at(&range.digest, range.start);
+        let (piece, start) = found.map_err(from_sql_error)?.ok_or_else(no_such_file)?;
+        let length = range.length.min(piece.bytes - start);
+        let _memory = self.borrow(&range.holder, length)?;
+        let name = piece.name;
+        let parts = self
+            .store
+            .get(&[(piece.place, SegmentRange { name, start, length })])
+            .await?;
+        Ok(Encoded::of_bytes(&parts[0]))
+    }
+
+    fn charge(&self, payer: &str, bytes: u64) -> Result<(), Status> {
+        let filled_tenths = self.check_room()?;
+        if payer.is_empty() {
+            return Ok(());
+        }
+        let bytes_per_day = u64::from(self.configuration.files.budget_mib) * MIB;
+        Budget::new(self.configuration.limit_scale.count(bytes_per_day), filled_tenths)
+            .charge(self.platform.sql(), payer, bytes, self.now_ms())
+            .map_err(from_sql_error)?
+            .map_err(|delay_ms| rate_limited("file_storage", delay_ms))
+    }
+
+    /// Returns how many tenths of the storage are filled, unless it is full.
+    fn check_room(&self) -> Result<u64, Status> {
+        match filled_tenths(self.platform.sql(), &self.configuration).map_err(from_sql_error)? {
+            10.. => Err(rate_limited("file_capacity", FULL_DELAY_MS)),
+            tenths => Ok(tenths),
+        }
+    }
+
+    fn borrow(&self, holder: &str, bytes: u64) -> Result<Lease, Status> {
+        let holder = holder.parse::<CallerId>().ok();
+        let mut lease = self.transfers.lease(holder.as_ref(), self.platform.now_ns());
+        match lease.try_resize(bytes, 0) {
+            true => Ok(lease),
+            false => Err(busy(calls::BUSY)),
+        }
+    }
+
+    fn arm(&self) {
+        self.cleaning.arm(&self.storage());
+    }
+
+    fn storage(&self) -> Storage<'_, P> {
+        Storage {
+            platform: &self.platform,
+            configuration: &self.configuration,
+            store: &self.store,
+        }
+    }
+
+    fn shelf(&self) -> Shelf<'_, P::Sql> {
+        Shelf::new(self.platform.sql(), &self.configuration, self.now_ms())
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.platform.now_ns() / 1_000_000
+    }
+}
+
+/// Many short files fill the object's own database before they fill the capacity. A shard's capacity fits any object.
+fn filled_tenths(sql: &impl Sql, configuration: &Configuration) -> Result<u64, SqlError> {
+    let of_pieces = 10 * Progress::load(sql)?.bytes / configuration.files.capacity_bytes();
+    Ok(of_pieces.max(10 * sql.size_bytes()? / configuration.budgets.shard_bytes()))
+}
+
+/// Builds the field `archive` of the object's report. Each piece of advice continues a sentence that names the object.
+pub(crate) fn describe(sql: &impl Sql, configuration: &Configuration) -> Result<serde_json::Value, SqlError> {
+    let progress = Progress::load(sql)?;
+    let mut advice = Vec::new();
+    if !progress.failure.is_empty() {
+        advice.push(format!("cannot delete old files: {}", progress.failure));
+    }
+    if filled_tenths(sql, configuration)? >= 5 {
+        advice.push("has used half or more of its room; see CONCLAVE_FILES_CAPACITY_MIB".to_owned());
+    }
+    Ok(json!({ "bytes": progress.bytes, "advice": advice }))
+}
+
+fn no_such_file() -> Status {
+    Status::not_found("there is no such file; it may have expired")
+}

@@ -1,0 +1,174 @@
+//! Records which pieces make which file. A piece is a row of the archive's table `segment`, and has three states:
+//!
+//! 1. *Open*: it is listed with a time for its deletion, before its first byte is written. So no crash leaves it behind.
+//! 2. *Used*: one transaction has made all pieces of an upload a file. So no reader sees a part of one.
+//! 3. *Closed*: it waits for its deletion, and no file can use it any more.
+
+use conclave_sql::{Sql, SqlError, Value};
+
+use crate::archive::{
+    ABANDONED_MS,
+    catalog::{self, Segment, integers},
+    store::Place,
+};
+
+/// `expires_ms` is NULL for a file that stays for ever. A used piece has its file's digest, and its first byte's offset.
+pub(super) const TABLES: [&str; 6] = [
+    "CREATE TABLE file (digest BLOB PRIMARY KEY, length INTEGER NOT NULL, expires_ms INTEGER) WITHOUT ROWID",
+    "CREATE INDEX file_by_expiry ON file (expires_ms) WHERE expires_ms IS NOT NULL",
+    "ALTER TABLE segment ADD COLUMN is_open INTEGER NOT NULL DEFAULT 0",
+    "ALTER TABLE segment ADD COLUMN digest BLOB",
+    "ALTER TABLE segment ADD COLUMN start INTEGER",
+    "CREATE INDEX segment_by_file ON segment (digest, start) WHERE digest IS NOT NULL",
+];
+
+const USE: &str = "UPDATE segment SET is_open = 0, is_used = 1, due_ms = NULL, digest = ?, start = ? \
+     WHERE name = ? AND is_open RETURNING bytes";
+
+/// Why pieces did not become a file.
+#[derive(Debug)]
+pub(super) enum NotShelved {
+    /// A piece is no longer open: the upload took too long, or a restore came in between.
+    PieceIsGone,
+    Storage(SqlError),
+}
+
+impl From<SqlError> for NotShelved {
+    fn from(error: SqlError) -> Self {
+        Self::Storage(error)
+    }
+}
+
+/// The files of one database at one moment.
+pub(super) struct Shelf<'a, S> {
+    sql: &'a S,
+    now_ms: u64,
+    /// When a file that is uploaded now expires.
+    expires_ms: Option<u64>,
+    /// When the pieces of a file that is removed now are deleted. A backup that began earlier may still need them.
+    deletion_ms: u64,
+}
+
+impl<'a, S: Sql> Shelf<'a, S> {
+    pub(super) fn new(sql: &'a S, configuration: &crate::Configuration, now_ms: u64) -> Self {
+        let retention_ms = u64::from(configuration.files.retention_seconds) * 1_000;
+        Self {
+            sql,
+            now_ms,
+            expires_ms: (retention_ms > 0).then_some(now_ms + retention_ms),
+            deletion_ms: now_ms + configuration.archive.keep_deleted_ms(),
+        }
+    }
+
+    /// Lists an open piece. Call it before the piece is written.
+    pub(super) fn open(&self, place: Place, name: &str, bytes: u64) -> Result<(), SqlError> {
+        self.sql.transaction(|| {
+            let id = catalog::add(self.sql, place, name, bytes, self.now_ms + ABANDONED_MS)?;
+            self.sql
+                .execute("UPDATE segment SET is_open = 1 WHERE id = ?", &integers([id])?)
+        })
+    }
+
+    /// Closes the pieces that are still open, and makes their deletion due.
+    pub(super) fn close(&self, names: &[String]) -> Result<(), SqlError> {
+        let statement = "UPDATE segment SET is_open = 0, due_ms = ? WHERE name = ? AND is_open";
+        names.iter().try_for_each(|name| {
+            self.sql
+                .execute(statement, &[Value::integer(self.now_ms)?, name.as_str().into()])
+        })
+    }
+
+    /// Makes open pieces a file. If another upload or an earlier call has stored the file, keeps that one.
+    pub(super) fn add(&self, digest: &[u8], names: &[String]) -> Result<(), NotShelved> {
+        self.sql.transaction(|| {
+            if self.length_of(digest)?.is_some() {
+                self.renew(digest)?;
+                return Ok(self.close(names)?);
+            }
+            // The file may have expired only just now.
+            self.remove(digest)?;
+            let mut length = 0;
+            for name in names {
+                let values = [digest.into(), Value::integer(length)?, name.as_str().into()];
+                let rows = self.sql.query(USE, &values)?;
+                length += rows.first().ok_or(NotShelved::PieceIsGone)?.unsigned(0)?;
+            }
+            let values = [digest.into(), Value::integer(length)?, self.expiry()?];
+            Ok(self.sql.execute("INSERT INTO file VALUES (?, ?, ?)", &values)?)
+        })
+    }
+
+    /// Keeps a stored file as long as if it were uploaded now. Never shortens its time: SQLite's `max` is NULL with a NULL.
+    pub(super) fn renew(&self, digest: &[u8]) -> Result<(), SqlError> {
+        let statement = "UPDATE file SET expires_ms = max(expires_ms, ?) WHERE digest = ?";
+        self.sql.execute(statement, &[self.expiry()?, digest.into()])
+    }
+
+    /// The length of a file that has not expired.
+    pub(super) fn length_of(&self, digest: &[u8]) -> Result<Option<u64>, SqlError> {
+        let statement = "SELECT length FROM file WHERE digest = ? AND (expires_ms IS NULL OR expires_ms > ?)";
+        let rows = self
+            .sql
+            .query(statement, &[digest.into(), Value::integer(self.now_ms)?])?;
+        rows.first().map(|row| row.unsigned(0)).transpose()
+    }
+
+    /// The piece with the byte at `offset` of a file, and that byte's offset in the piece.
+    pub(super) fn piece_at(&self, digest: &[u8], offset: u64) -> Result<Option<(Segment, u64)>, SqlError> {
+        let statement = format!(
+            "SELECT {}, ?2 - start FROM segment WHERE digest = ?1 AND start <= ?2 AND ?2 < start + bytes \
+             ORDER BY start DESC LIMIT 1",
+            catalog::COLUMNS
+        );
+        let rows = self
+            .sql
+            .query(&statement, &[digest.into(), Value::integer(offset)?])?;
+        rows.first()
+            .map(|row| Ok((Segment::of(row)?, row.unsigned(5)?)))
+            .transpose()
+    }
+
+    /// Removes a file and closes its pieces. Returns whether there was one.
+    pub(super) fn remove(&self, digest: &[u8]) -> Result<bool, SqlError> {
+        let close =
+            "UPDATE segment SET is_used = 0, digest = NULL, start = NULL, due_ms = ? WHERE digest = ?";
+        self.sql.transaction(|| {
+            self.sql
+                .execute(close, &[Value::integer(self.deletion_ms)?, digest.into()])?;
+            let statement = "DELETE FROM file WHERE digest = ? RETURNING length";
+            Ok(!self.sql.query(statement, &[digest.into()])?.is_empty())
+        })
+    }
+
+    /// Removes up to `limit` files that have expired.
+    pub(super) fn remove_expired(&self, limit: u64) -> Result<(), SqlError> {
+        let statement = "SELECT digest FROM file WHERE expires_ms <= ? LIMIT ?";
+        let rows = self.sql.query(statement, &integers([self.now_ms, limit])?)?;
+        rows.iter()
+            .try_for_each(|row| self.remove(&row.blob(0)?).map(drop))
+    }
+
+    /// When the next file expires.
+    pub(super) fn next_expiry_ms(&self) -> Result<Option<u64>, SqlError> {
+        let statement =
+            "SELECT expires_ms FROM file WHERE expires_ms IS NOT NULL ORDER BY expires_ms LIMIT 1";
+        let rows = self.sql.query(statement, &[])?;
+        rows.first().map(|row| row.unsigned(0)).transpose()
+    }
+
+    /// Closes and returns a piece whose deletion is due. If it is not deleted, it is due again at `retry_ms`.
+    pub(super) fn take_due(&self, retry_ms: u64) -> Result<Option<Segment>, SqlError> {
+        self.sql.transaction(|| {
+            let due = catalog::take_due(self.sql, self.now_ms, retry_ms)?;
+            if let Some(piece) = &due {
+                let statement = "UPDATE segment SET is_open = 0 WHERE id = ? AND is_open";
+                self.sql.execute(statement, &integers([piece.id])?)?;
+            }
+            Ok(due)
+        })
+    }
+
+    fn expiry(&self) -> Result<Value, SqlError> {
+        self.expires_ms.map_or(Ok(Value::Null), Value::integer)
+    }
+}

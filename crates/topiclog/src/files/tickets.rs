@@ -1,0 +1,82 @@
+//! The uploads that `CreateUpload` has allowed. A *ticket* is a secret that stands for one digest and one length (ATCH-023).
+//!
+//! It is stored and not signed, because it must be counted: its price covers one `PUT`. A signature could be replayed with
+//! wrong bytes until it expires, and each replay would write pieces for nothing.
+
+use conclave_sql::{Sql, SqlError, Value};
+
+use super::calls::Create;
+use crate::archive::catalog::integers;
+
+/// `payer` is empty for nobody. Backups leave out the rows.
+pub(super) const TABLE: &str = "CREATE TABLE ticket (
+    secret TEXT PRIMARY KEY,
+    digest BLOB NOT NULL,
+    length INTEGER NOT NULL,
+    payer TEXT NOT NULL,
+    is_used INTEGER NOT NULL DEFAULT 0,
+    expires_ms INTEGER NOT NULL
+) WITHOUT ROWID";
+
+pub(super) const EXPIRY_INDEX: &str = "CREATE INDEX ticket_by_expiry ON ticket (expires_ms)";
+
+/// How long after `CreateUpload` a `PUT` may begin (ATCH-028).
+pub(super) const LIFETIME_SECONDS: u32 = 900;
+const LIFETIME_MS: u64 = LIFETIME_SECONDS as u64 * 1_000;
+
+/// What a valid ticket allows.
+#[derive(Debug)]
+pub(super) struct Allowed {
+    pub(super) length: u64,
+    pub(super) payer: String,
+    /// Whether an earlier `PUT` has used what was paid.
+    pub(super) is_used: bool,
+}
+
+pub(super) fn issue(sql: &impl Sql, secret: &str, upload: &Create, now_ms: u64) -> Result<(), SqlError> {
+    let values = [
+        secret.into(),
+        Value::Blob(upload.digest.clone()),
+        Value::integer(upload.length)?,
+        upload.payer.as_str().into(),
+        Value::integer(now_ms + LIFETIME_MS)?,
+    ];
+    sql.execute("INSERT INTO ticket VALUES (?, ?, ?, ?, 0, ?)", &values)
+}
+
+/// `None` if the ticket is unknown, has expired, or is for another file.
+pub(super) fn find(
+    sql: &impl Sql,
+    secret: &str,
+    digest: &[u8],
+    now_ms: u64,
+) -> Result<Option<Allowed>, SqlError> {
+    let statement =
+        "SELECT length, payer, is_used FROM ticket WHERE secret = ? AND digest = ? AND expires_ms > ?";
+    let rows = sql.query(
+        statement,
+        &[secret.into(), digest.into(), Value::integer(now_ms)?],
+    )?;
+    let Some(row) = rows.first() else { return Ok(None) };
+    Ok(Some(Allowed {
+        length: row.unsigned(0)?,
+        payer: row.text(1)?.to_owned(),
+        is_used: row.unsigned(2)? != 0,
+    }))
+}
+
+pub(super) fn mark_used(sql: &impl Sql, secret: &str) -> Result<(), SqlError> {
+    sql.execute("UPDATE ticket SET is_used = 1 WHERE secret = ?", &[secret.into()])
+}
+
+/// When to call [`prune`]. It waits for one more lifetime, so that one alarm deletes many tickets.
+pub(super) fn next_due_ms(sql: &impl Sql) -> Result<Option<u64>, SqlError> {
+    let rows = sql.query("SELECT expires_ms FROM ticket ORDER BY expires_ms LIMIT 1", &[])?;
+    rows.first()
+        .map(|row| Ok(row.unsigned(0)? + LIFETIME_MS))
+        .transpose()
+}
+
+pub(super) fn prune(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
+    sql.execute("DELETE FROM ticket WHERE expires_ms <= ?", &integers([now_ms])?)
+}

@@ -1,0 +1,180 @@
+//! Serves `/files/<digest>` over plain HTTP. It needs no credential (ATCH-027), so the client's address is the caller.
+
+use std::cell::RefCell;
+
+use conclave_grpc_web::{Code, Status, cors};
+use conclave_limits::retry_delay_ms;
+use conclave_operations::telemetry::Route;
+use conclave_topiclog::{
+    Backend, CallContext,
+    backend::{Download, PutFile},
+    files::{self, DOWNLOAD_HEADERS, Digest, FILE_BYTES_MAX, TICKET_HEADER},
+};
+use js_sys::Uint8Array;
+use wasm_bindgen::{JsCast as _, prelude::wasm_bindgen};
+use worker::web_sys::Response;
+
+use crate::{
+    bindings::{FileBody, file_response},
+    caller, environment,
+    head::Head,
+    platform::{PassedResponse, WorkerPlatform},
+    recording::Recording,
+    response::{plain, to_headers},
+    upload::arrived,
+};
+
+/// The methods that a file's path takes.
+pub(crate) const METHODS: &str = "GET, HEAD, PUT, OPTIONS";
+
+/// A request for one file.
+pub(crate) struct FileRequest {
+    head: Head,
+    digest: Digest,
+    platform: WorkerPlatform,
+    context: CallContext,
+    recording: Recording,
+}
+
+impl FileRequest {
+    pub(crate) async fn answer(
+        method: &str,
+        head: Head,
+        digest: Digest,
+        platform: WorkerPlatform,
+    ) -> Response {
+        // The log and the metrics get one of two names, and never the digest.
+        let route = match method {
+            "PUT" => "/files/Upload",
+            "GET" | "HEAD" => "/files/Download",
+            _ => return plain(405, &[("allow", METHODS)], &[]),
+        };
+        let settings = environment::settings(&platform.env).ok();
+        let request = Self {
+            recording: Recording::begin(Route::of(Some(route)), &head, settings),
+            context: CallContext::of(caller::anonymous(&head)),
+            head,
+            digest,
+            platform,
+        };
+        match method {
+            "PUT" => request.upload().await,
+            "GET" => request.download().await,
+            _ => request.describe().await,
+        }
+    }
+
+    async fn admit(&self) -> Result<Backend<WorkerPlatform>, Status> {
+        let settings = environment::settings(&self.platform.env)?;
+        caller::check_arrival(&self.head, &settings)?;
+        let backend = self.platform.backend(&settings.backend);
+        // No RPC has this path, so it costs an ordinary request.
+        backend.admit("", &mut self.context.caller.clone(), None).await?;
+        caller::check_location_limit(&self.platform, &self.context.caller, &settings).await?;
+        Ok(backend)
+    }
+
+    async fn upload(self) -> Response {
+        let body = FileBody::new(self.head.request());
+        let head = PutFile {
+            digest: self.digest,
+            ticket: self.head.header(TICKET_HEADER).unwrap_or_default(),
+            length: (self.head.header("content-length")).and_then(|length| length.parse().ok()),
+        };
+        let read = async |bytes| {
+            let step = arrived(body.read(bytes).await)?.unchecked_into::<Uint8Array>();
+            self.recording.request_bytes.add(step.length() as usize);
+            Ok(step.to_vec().into())
+        };
+        let stored = async { self.admit().await?.put_file(head, read, &self.context).await };
+        match stored.await {
+            Ok(()) => self.respond(Code::Ok, 201, &[], &[]),
+            Err(refusal) => {
+                body.discard(FILE_BYTES_MAX).await;
+                self.refuse(&refusal)
+            }
+        }
+    }
+
+    async fn download(self) -> Response {
+        let begun = async {
+            let backend = self.admit().await?;
+            backend.get_file(self.digest, self.context.clone()).await
+        };
+        match begun.await {
+            Ok(download) => {
+                let (headers, length) = (to_headers(&self.fields(&DOWNLOAD_HEADERS)), download.length());
+                let source = FileSource(RefCell::new(Some((download, self.recording))));
+                file_response(headers, length as f64, source)
+            }
+            Err(refusal) => self.refuse(&refusal),
+        }
+    }
+
+    async fn describe(self) -> Response {
+        let found = async { self.admit().await?.file_length(self.digest, &self.context).await };
+        match found.await.map(|length| length.to_string()) {
+            Ok(length) => {
+                let fields = [&DOWNLOAD_HEADERS[..], &[("content-length", &length)]].concat();
+                self.respond(Code::Ok, 200, &fields, &[])
+            }
+            Err(refusal) => self.refuse(&refusal),
+        }
+    }
+
+    fn refuse(&self, refusal: &Status) -> Response {
+        let seconds = retry_delay_ms(refusal).map(|delay_ms| delay_ms.div_ceil(1_000).to_string());
+        let mut fields = vec![
+            ("content-type", "text/plain; charset=utf-8"),
+            ("x-content-type-options", "nosniff"),
+        ];
+        fields.extend(seconds.as_deref().map(|seconds| ("retry-after", seconds)));
+        if let Ok(settings) = environment::settings(&self.platform.env) {
+            let backend = self.platform.backend(&settings.backend);
+            backend.count_refusal(&self.context.caller, refusal);
+        }
+        let (status, text) = (files::http_status(refusal), refusal.message.as_bytes());
+        self.respond(refusal.code, status, &fields, text)
+    }
+
+    fn respond(&self, code: Code, status: u16, fields: &[(&str, &str)], body: &[u8]) -> Response {
+        self.recording.ended(code);
+        plain(status, &self.fields(fields), body)
+    }
+
+    fn fields<'a>(&'a self, own: &[(&'a str, &'a str)]) -> Vec<(&'a str, &'a str)> {
+        let common = [
+            ("access-control-allow-origin", "*"),
+            ("access-control-expose-headers", "retry-after, x-request-id"),
+            // A file that the operator deletes must not live on in a cache.
+            ("cache-control", "no-store"),
+            (cors::REQUEST_ID_HEADER, self.recording.request_id()),
+        ];
+        [&common, own].concat()
+    }
+}
+
+/// The source of a download's bytes. It is empty while bytes are awaited, and after the end.
+#[wasm_bindgen]
+#[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
+pub struct FileSource(RefCell<Option<(Download<WorkerPlatform>, Recording)>>);
+
+#[wasm_bindgen]
+#[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
+impl FileSource {
+    /// Returns the next bytes, or `undefined` after the last or after a failure. Calls must not overlap.
+    pub async fn next(&self) -> Option<Uint8Array> {
+        let (mut download, recording) = self.0.take()?;
+        let bytes = match download.read().await {
+            Ok(Some(PassedResponse::Received(bytes))) => bytes,
+            Ok(Some(PassedResponse::Made(bytes))) => bytes[..].into(),
+            ended => {
+                recording.ended(ended.err().map_or(Code::Ok, |failure| failure.code));
+                return None;
+            }
+        };
+        recording.sent(bytes.length() as usize);
+        self.0.replace(Some((download, recording)));
+        Some(bytes)
+    }
+}

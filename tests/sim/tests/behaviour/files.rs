@@ -1,0 +1,388 @@
+//! Tests files: what `CreateUpload` answers, what an upload must be, who pays, and when a file is gone.
+
+use std::rc::Rc;
+
+use bytes::Bytes;
+use conclave_grpc_web::{Code, Status};
+use conclave_limits::{limited_category, retry_delay_ms};
+use conclave_proto::xmtp::backend::v1::{
+    CreateUploadRequest, CreateUploadResponse, attachment_service::CreateUpload,
+};
+use conclave_topiclog::{
+    Backend, CallContext, Configuration, Isolate,
+    backend::PutFile,
+    files::{BaseUrl, BaseUrlError, Digest, FILE_BYTES_MAX, FileSettings},
+    platform::ObjectName,
+};
+use serde_json::json;
+use sha2::{Digest as _, Sha256};
+
+use super::{
+    archive::{DAY_MS, world_with},
+    budgets::by,
+    client::call,
+    world::{Worker, World},
+};
+
+pub(crate) const MIB: usize = 1 << 20;
+const FILES: ObjectName = ObjectName::Files;
+
+pub(crate) fn world_with_files(has_bucket: bool, change: impl FnOnce(&mut FileSettings)) -> World {
+    world_with(has_bucket, |configuration| {
+        configuration.files.is_enabled = true;
+        configuration.files.base_url = "https://talk.example/files".parse().ok();
+        change(&mut configuration.files);
+    })
+}
+
+/// A file whose pieces all differ.
+#[derive(Clone)]
+pub(crate) struct File {
+    pub(crate) bytes: Bytes,
+    pub(crate) digest: Digest,
+}
+
+impl File {
+    pub(crate) fn new(seed: u8, length: usize) -> Self {
+        // The period is a prime, so no piece begins like another.
+        let period = Vec::from_iter((0..251).map(|byte: u8| byte ^ seed));
+        let bytes = Bytes::from(period.repeat(length / 251 + 1)).slice(..length);
+        let digest = Digest(Sha256::digest(&bytes).into());
+        Self { bytes, digest }
+    }
+
+    pub(crate) fn head(&self, ticket: &str) -> PutFile {
+        PutFile {
+            digest: self.digest,
+            ticket: ticket.to_owned(),
+            length: None,
+        }
+    }
+}
+
+/// Sends `body`. If it `hangs`, the client then falls silent instead of ending the request.
+pub(crate) async fn send(
+    backend: Rc<Backend<Worker>>,
+    head: PutFile,
+    mut body: Bytes,
+    hangs: bool,
+    context: CallContext,
+) -> Result<(), Status> {
+    let read = async |bytes: usize| {
+        if hangs && bytes > body.len() {
+            std::future::pending::<()>().await;
+        }
+        Ok(body.split_to(bytes.min(body.len())))
+    };
+    backend.put_file(head, read, &context).await
+}
+
+impl World {
+    fn create(&self, name: &str, digest: &[u8], length: usize) -> Result<CreateUploadResponse, Status> {
+        let request = CreateUploadRequest {
+            content_digest: digest.to_vec().into(),
+            content_length: length as u64,
+        };
+        self.run(call::<CreateUpload>(&self.client(), &request, by(name)))
+    }
+
+    pub(crate) fn ticket(&self, name: &str, file: &File) -> Result<String, Status> {
+        let mut response = self.create(name, &file.digest.0, file.bytes.len())?;
+        Ok(response.headers.remove(0).value)
+    }
+
+    pub(crate) fn put(&self, head: PutFile, body: Bytes) -> Result<(), Code> {
+        self.run(send(self.client(), head, body, false, by("uploader")))
+            .map_err(|status| status.code)
+    }
+
+    pub(crate) fn upload(&self, name: &str, file: &File) -> Result<(), Code> {
+        let ticket = self.ticket(name, file).map_err(|status| status.code)?;
+        self.put(file.head(&ticket), file.bytes.clone())
+    }
+
+    fn download_in(&self, isolate: &Rc<Isolate>, name: &str, file: &File) -> Result<Vec<u8>, Status> {
+        let backend = Backend::in_isolate(self.worker(), self.configuration(), Rc::clone(isolate));
+        let begun = backend.get_file(file.digest, by(name));
+        self.run(async move {
+            let (mut download, mut bytes) = (begun.await?, Vec::new());
+            while let Some(next) = download.read().await? {
+                bytes.extend_from_slice(&next);
+            }
+            Ok(bytes)
+        })
+    }
+
+    /// Whether the file is served. Fails the test if it is served with other bytes, or only in part.
+    #[track_caller]
+    pub(crate) fn serves(&self, file: &File) -> bool {
+        match self.download_in(&Rc::default(), "reader", file) {
+            Ok(bytes) => assert!(bytes == file.bytes),
+            Err(status) if status.code == Code::NotFound => return false,
+            Err(status) => panic!("{status:?}"),
+        }
+        true
+    }
+
+    /// The bytes of pieces in the bucket and in the first volume.
+    pub(crate) fn piece_bytes(&self) -> usize {
+        let select = |statement| self.run_sql(ObjectName::FileVolume(0), statement);
+        let in_volume = match select("SELECT 1 FROM sqlite_master WHERE name = 'chunk'").len() {
+            0 => 0,
+            _ => select("SELECT coalesce(sum(length(data)), 0) FROM chunk")[0]
+                .unsigned(0)
+                .expect("a sum"),
+        };
+        let folders = self.bucket().folders.borrow();
+        let in_bucket = folders.get(&FILES).into_iter().flatten();
+        in_volume as usize + in_bucket.map(|(_, data)| data.len()).sum::<usize>()
+    }
+}
+
+fn category_of<T: std::fmt::Debug>(refused: Result<T, Status>) -> String {
+    limited_category(&refused.expect_err("a refusal")).expect("a limit")
+}
+
+// ATCH-001, ATCH-021, ATCH-028
+#[test]
+fn create_upload_checks_its_request_and_names_the_address_of_the_file() {
+    let (world, file) = (world_with_files(false, |_| {}), File::new(1, 10));
+    let offer = world.configuration().to_wire().attachments.expect("an offer");
+    assert_eq!(
+        (offer.max_upload_bytes, offer.retention_seconds),
+        (26_214_416, 7_776_000)
+    );
+    let response = world.create("a", &file.digest.0, 10).expect("created");
+    assert_eq!(response.url, format!("{}/{}", offer.base_url, file.digest));
+    assert_eq!((&response.method[..], response.expires_in_seconds), ("PUT", 900));
+    let longest = FILE_BYTES_MAX as usize;
+    assert!(world.create("a", &[0; 32], longest).is_ok());
+    for (digest, length) in [(31, 1), (33, 1), (32, 0), (32, longest + 1)] {
+        let refusal = world.create("a", &vec![0; digest], length).expect_err("invalid");
+        assert_eq!(refusal.code, Code::InvalidArgument);
+    }
+}
+
+// ATCH-001, ATCH-021
+#[test]
+fn a_deployment_that_turns_files_off_serves_none_and_still_deletes_them() {
+    let (world, file) = (world_with_files(true, |_| {}), File::new(1, 10));
+    world.upload("a", &file).expect("stored");
+    let ticket = world.ticket("a", &file).expect("a ticket");
+    let mut configuration = Configuration::clone(&world.configuration());
+    configuration.files.is_enabled = false;
+    assert_eq!(configuration.to_wire().attachments, None);
+    world.redeploy(configuration);
+    assert_eq!(world.upload("a", &file), Err(Code::Unimplemented));
+    assert_eq!(
+        world.put(file.head(&ticket), file.bytes.clone()),
+        Err(Code::Unimplemented)
+    );
+    let refusal = world.download_in(&Rc::default(), "a", &file).expect_err("off");
+    assert_eq!(refusal.code, Code::Unimplemented);
+    world.advance_ms(93 * DAY_MS);
+    assert_eq!(world.piece_bytes(), 0);
+}
+
+// ATCH-002
+#[test]
+fn the_base_url_is_one_that_clients_accept() {
+    for (url, expected) in [
+        ("https://talk.example/a/files", Ok(())),
+        ("http://localhost:8787", Ok(())),
+        ("http://[::1]/files", Ok(())),
+        ("http://talk.example/files", Err(BaseUrlError::Scheme)),
+        ("https://me@talk.example", Err(BaseUrlError::Authority)),
+        ("https://talk.example:0", Err(BaseUrlError::Authority)),
+        ("https://talk.example/files/", Err(BaseUrlError::Path)),
+        ("https://talk.example/../files", Err(BaseUrlError::Path)),
+        ("https://talk.example/files?a", Err(BaseUrlError::Path)),
+    ] {
+        assert_eq!(url.parse::<BaseUrl>().map(drop), expected, "{url}");
+    }
+    for (request, expected) in [
+        ("http://127.0.0.1:81/a.B/C", "http://127.0.0.1:81/files"),
+        ("http://talk.example/a.B/C", "https://talk.example/files"),
+    ] {
+        assert_eq!(BaseUrl::of_request(request), expected.parse().ok());
+    }
+}
+
+// ATCH-007, ATCH-023, ATCH-025
+#[test]
+fn only_the_announced_bytes_become_the_file() {
+    for has_bucket in [false, true] {
+        let (world, file) = (world_with_files(has_bucket, |_| {}), File::new(1, 2 * MIB + 5));
+        let ticket = world.ticket("a", &file).expect("a ticket");
+        let (head, other) = (file.head(&ticket), File::new(2, file.bytes.len()));
+        let declared = PutFile {
+            length: Some(7),
+            ..head.clone()
+        };
+        let longer = File::new(1, file.bytes.len() + 1).bytes;
+        for (head, body, expected) in [
+            (head.clone(), other.bytes.clone(), Code::InvalidArgument),
+            (head.clone(), file.bytes.slice(..2 * MIB), Code::InvalidArgument),
+            (head.clone(), longer, Code::InvalidArgument),
+            (declared, file.bytes.clone(), Code::InvalidArgument),
+            (file.head("guessed"), file.bytes.clone(), Code::PermissionDenied),
+            (other.head(&ticket), other.bytes.clone(), Code::PermissionDenied),
+        ] {
+            assert_eq!(world.put(head, body), Err(expected));
+            assert!(!world.serves(&file) && !world.serves(&other));
+        }
+        world.advance_ms(1_000);
+        assert_eq!(world.piece_bytes(), 0);
+
+        assert_eq!(world.put(head.clone(), file.bytes.clone()), Ok(()));
+        assert_eq!(world.put(head.clone(), other.bytes), Err(Code::AlreadyExists));
+        assert!(world.serves(&file));
+        assert_eq!(world.is_awake(ObjectName::FileVolume(0)), !has_bucket);
+        world.advance_ms(900_000);
+        assert_eq!(world.put(head, file.bytes), Err(Code::PermissionDenied));
+    }
+}
+
+#[test]
+fn a_caller_that_has_used_its_budget_waits_and_others_do_not() {
+    let world = world_with_files(true, |files| files.budget_mib = 1);
+    // Each of these short files counts as 64 KiB.
+    let created = (0..40).take_while(|_| world.create("a", &[0; 32], 1).is_ok());
+    assert_eq!(created.count(), 16);
+    world.crash(FILES);
+    world.advance_ms(1);
+    assert!(world.create("a", &[0; 32], MIB).is_ok());
+    let refusal = world.create("a", &[0; 32], 1).expect_err("used up");
+    assert_eq!(limited_category(&refusal).as_deref(), Some("file_storage"));
+    assert!(world.create("b", &[0; 32], 1).is_ok());
+    let listed = world.operate("largest-callers", &json!({ "object": "files" }));
+    assert_eq!(listed.expect("a list")["callers"][0]["bytes"], MIB + 16);
+    world.advance_ms(retry_delay_ms(&refusal).expect("a delay") - 1);
+    assert!(world.create("a", &[0; 32], 1).is_err());
+    world.advance_ms(1);
+    assert!(world.create("a", &[0; 32], 1).is_ok());
+}
+
+#[test]
+fn each_replay_of_a_ticket_is_charged_to_the_caller_that_created_it() {
+    let world = world_with_files(true, |files| files.budget_mib = 3);
+    let (file, junk) = (File::new(1, MIB), File::new(2, MIB));
+    let head = file.head(&world.ticket("a", &file).expect("a ticket"));
+    let results = [(); 4].map(|()| world.put(head.clone(), junk.bytes.clone()));
+    assert_eq!(results[..3], [Err(Code::InvalidArgument); 3]);
+    assert_eq!(results[3], Err(Code::ResourceExhausted));
+    assert_eq!(world.calls(FILES, "put"), 3);
+}
+
+#[test]
+fn budgets_shrink_as_the_storage_fills_and_tickets_reserve_nothing() {
+    let world = world_with_files(true, |files| (files.budget_mib, files.capacity_mib) = (1, 2));
+    let late = File::new(3, 10);
+    let ticket = world.ticket("late", &late).expect("a ticket");
+    world.create("stranger", &[0; 32], 25 * MIB).expect("created");
+    world.upload("a", &File::new(1, MIB)).expect("stored");
+    let created = (0..40).take_while(|_| world.create("b", &[0; 32], 1).is_ok());
+    assert_eq!(created.count(), 4, "half full leaves a quarter of the budget");
+    world.upload("c", &File::new(2, MIB)).expect("stored");
+    assert_eq!(category_of(world.create("d", &[0; 32], 1)), "file_capacity");
+    assert_eq!(
+        world.put(late.head(&ticket), late.bytes),
+        Err(Code::ResourceExhausted)
+    );
+    assert!(world.serves(&File::new(1, MIB)));
+}
+
+#[test]
+fn the_downloader_pays_for_a_whole_file_before_its_first_byte() {
+    let (world, file) = (world_with_files(true, |_| {}), File::new(1, MIB));
+    let mut configuration = Configuration::clone(&world.configuration());
+    configuration.rates.set("DOWNLOAD", "2500/60").expect("a rate");
+    world.redeploy(configuration);
+    world.upload("a", &file).expect("stored");
+    let isolate = Rc::default();
+    for _ in 0..2 {
+        assert!(world.download_in(&isolate, "greedy", &file).is_ok());
+    }
+    assert_eq!(
+        category_of(world.download_in(&isolate, "greedy", &file)),
+        "download"
+    );
+    assert_eq!(world.calls(FILES, "read"), 2);
+    assert!(world.download_in(&isolate, "a", &file).is_ok());
+}
+
+#[test]
+fn strangers_whose_uploads_never_end_hold_little_memory_and_stop_nobody() {
+    let world = world_with_files(true, |files| files.budget_mib = 10_000);
+    let (isolate, file) = (Rc::<Isolate>::default(), File::new(1, MIB + 1));
+    let backend = || {
+        let isolate = Rc::clone(&isolate);
+        Rc::new(Backend::in_isolate(
+            world.worker(),
+            world.configuration(),
+            isolate,
+        ))
+    };
+    let mut uploads = Vec::new();
+    for name in ["x", "y", "z", "w"] {
+        let head = file.head(&world.ticket(name, &file).expect("a ticket"));
+        uploads.extend(
+            (0..30).map(|_| world.start(send(backend(), head.clone(), Bytes::new(), true, by(name)))),
+        );
+    }
+    world.advance_ms(6_000);
+    let refusals = Vec::from_iter(uploads.iter().filter_map(|upload| upload.take()));
+    assert!(refusals.len() >= 120 - 40, "{} were refused", refusals.len());
+    assert!(
+        refusals
+            .into_iter()
+            .all(|refused| category_of(refused) == "file_transfers")
+    );
+    assert!(backend().memory(&by("x")).room() >= 16 * MIB as u64);
+
+    let head = file.head(&world.ticket("honest", &file).expect("a ticket"));
+    let sent = world.run(send(backend(), head, file.bytes.clone(), false, by("honest")));
+    assert_eq!(sent, Ok(()));
+    assert_eq!(world.calls(FILES, "put"), 17, "it went in small steps");
+    assert!(world.download_in(&isolate, "honest", &file).expect("served") == file.bytes);
+}
+
+// ATCH-004
+#[test]
+fn a_file_lasts_from_its_latest_upload_and_then_the_object_sleeps() {
+    for has_bucket in [false, true] {
+        let (world, file) = (world_with_files(has_bucket, |_| {}), File::new(1, MIB + 1));
+        world.upload("a", &file).expect("stored");
+        world.advance_ms(10 * DAY_MS);
+        assert_eq!(world.upload("b", &file), Err(Code::AlreadyExists));
+        world.advance_ms(10 * DAY_MS);
+        let cheap = world.create("c", &file.digest.0, 1).expect("created");
+        assert_eq!(
+            world.put(file.head(&cheap.headers[0].value), Bytes::new()),
+            Err(Code::InvalidArgument)
+        );
+        world.advance_ms(80 * DAY_MS - 1);
+        assert!(world.serves(&file));
+        world.advance_ms(1);
+        assert!(!world.serves(&file));
+        world.advance_ms(3 * DAY_MS);
+        assert_eq!((world.piece_bytes(), world.alarm_in_ms(FILES)), (0, None));
+    }
+}
+
+// ATCH-005
+#[test]
+fn a_file_without_retention_stays_until_the_operator_deletes_it() {
+    let world = world_with_files(false, |files| files.retention_seconds = 0);
+    let file = File::new(1, 100);
+    world.upload("a", &file).expect("stored");
+    world.advance_ms(10_000 * DAY_MS);
+    assert!(world.serves(&file) && world.alarm_in_ms(FILES).is_none());
+    for deleted in [1, 0] {
+        let response = world.operate("delete-file", &json!({ "digest": file.digest.to_string() }));
+        assert_eq!(response, Ok(json!({ "deleted": deleted })));
+    }
+    assert!(!world.serves(&file));
+    world.advance_ms(3 * DAY_MS);
+    assert_eq!(world.piece_bytes(), 0);
+}

@@ -1,0 +1,172 @@
+//! Tests files under crashes, lost calls and restores: a file is served whole or not at all, and no byte is left behind.
+
+use conclave_grpc_web::Code;
+use conclave_topiclog::{Configuration, platform::ObjectName};
+use futures_channel::oneshot;
+use serde_json::json;
+
+use super::{
+    archive::{DAY_MS, world_with},
+    budgets::by,
+    files::{File, MIB, send, world_with_files},
+    world::{CallFate, World},
+};
+
+const HOUR_MS: u64 = DAY_MS / 24;
+
+/// Starts an upload whose client sends the first piece, and the rest when the returned sender is dropped.
+fn start_slow_upload(
+    world: &World,
+    file: &File,
+) -> (oneshot::Sender<()>, impl Fn() -> Option<Result<(), Code>> + use<>) {
+    let head = file.head(&world.ticket("a", file).expect("a ticket"));
+    let (go_on, mut held) = oneshot::channel();
+    let (backend, mut body) = (world.client(), file.bytes.clone());
+    let result = world.start(async move {
+        let read = async |bytes: usize| {
+            if (1..=MIB).contains(&body.len()) {
+                let _ = (&mut held).await;
+            }
+            Ok(body.split_to(bytes.min(body.len())))
+        };
+        let stored = backend.put_file(head, read, &by("a")).await;
+        stored.map_err(|status| status.code)
+    });
+    world.settle();
+    (go_on, move || result.take())
+}
+
+#[test]
+fn a_crash_at_any_step_of_an_upload_leaves_the_whole_file_or_nothing() {
+    let file = File::new(1, MIB + 1);
+    for (has_bucket, victim) in [
+        (true, ObjectName::Files),
+        (false, ObjectName::Files),
+        (false, ObjectName::FileVolume(0)),
+    ] {
+        for steps in 0.. {
+            let world = world_with_files(has_bucket, |_| {});
+            let head = file.head(&world.ticket("a", &file).expect("a ticket"));
+            let result = world.start(send(world.client(), head, file.bytes.clone(), false, by("a")));
+            world.step(steps);
+            let early = result.take();
+            world.crash(victim);
+            world.advance_ms(3 * HOUR_MS);
+            let is_stored = early.clone().or_else(|| result.take()).expect("an end").is_ok();
+            assert_eq!(world.serves(&file), is_stored, "{victim} after {steps}");
+            assert_eq!(
+                world.piece_bytes(),
+                usize::from(is_stored) * file.bytes.len(),
+                "{victim} after {steps}"
+            );
+            if early.is_some() {
+                assert!(is_stored && steps > 10);
+                break;
+            }
+        }
+    }
+}
+
+#[test]
+fn a_lost_or_repeated_call_neither_fails_an_upload_nor_stores_a_byte_twice() {
+    let file = File::new(1, MIB + 1);
+    for method in ["put", "finish"] {
+        for fate in [CallFate::LoseRequest, CallFate::LoseAnswer, CallFate::Repeat] {
+            let (world, mut fate) = (world_with_files(true, |_| {}), Some(fate));
+            let head = file.head(&world.ticket("a", &file).expect("a ticket"));
+            world.on_call(move |_, called| fate.take_if(|_| called == method).unwrap_or(CallFate::Answer));
+            let result = world.start(send(world.client(), head, file.bytes.clone(), false, by("a")));
+            world.advance_ms(3 * HOUR_MS);
+            assert_eq!(result.take(), Some(Ok(())), "{method}");
+            assert!(world.serves(&file));
+            assert_eq!(world.piece_bytes(), file.bytes.len());
+        }
+    }
+}
+
+#[test]
+fn the_pieces_of_an_upload_that_stalls_are_deleted_and_never_become_a_file() {
+    for is_deletion_failing in [false, true] {
+        let (world, file) = (world_with_files(false, |_| {}), File::new(1, MIB + 1));
+        let (go_on, result) = start_slow_upload(&world, &file);
+        assert_eq!(world.piece_bytes(), MIB);
+        // The piece is gone, but the object does not learn that and keeps it listed.
+        world.on_call(move |_, method| match is_deletion_failing && method == "delete" {
+            true => CallFate::LoseAnswer,
+            false => CallFate::Answer,
+        });
+        world.advance_ms(HOUR_MS + 1_000);
+        assert_eq!(world.piece_bytes(), 0);
+        drop(go_on);
+        world.settle();
+        assert_eq!(result(), Some(Err(Code::Aborted)));
+        assert!(!world.serves(&file));
+        world.without_faults();
+        world.advance_ms(2 * HOUR_MS);
+        assert_eq!(world.piece_bytes(), 0);
+    }
+}
+
+#[test]
+fn two_uploads_of_one_file_both_succeed_and_leave_one_copy() {
+    let (world, file) = (world_with_files(true, |_| {}), File::new(1, MIB + 1));
+    let (go_on, result) = start_slow_upload(&world, &file);
+    assert_eq!(world.upload("b", &file), Ok(()));
+    drop(go_on);
+    world.advance_ms(1_000);
+    assert_eq!(result(), Some(Ok(())));
+    assert!(world.serves(&file));
+    assert_eq!(world.piece_bytes(), file.bytes.len());
+}
+
+#[test]
+fn a_backup_has_the_files_of_its_moment_and_restores_to_either_place() {
+    let [kept, deleted, later, unfinished] = [1, 2, 3, 4].map(|seed| File::new(seed, MIB + 1));
+    for from_bucket in [false, true] {
+        let world = world_with_files(from_bucket, |_| {});
+        for file in [&kept, &deleted] {
+            world.upload("uploader-7", file).expect("stored");
+        }
+        let (go_on, result) = start_slow_upload(&world, &unfinished);
+        let manifest = world.begin_backup();
+        world
+            .operate("delete-file", &json!({ "digest": deleted.digest.to_string() }))
+            .expect("deleted");
+        world.upload("a", &later).expect("stored");
+        world.advance_ms(1_000);
+        let backup = world.copy(manifest, || {}).expect("a backup");
+        let rows = backup.pages.iter().filter(|page| page.data.len() < MIB);
+        assert!(
+            !rows
+                .into_iter()
+                .any(|page| String::from_utf8_lossy(&page.data).contains("uploader-7"))
+        );
+
+        let elsewhere = world_with_files(!from_bucket, |_| {});
+        for target in [&elsewhere, &world] {
+            target.restore(&backup).expect("restored");
+        }
+        drop(go_on);
+        for target in [&elsewhere, &world] {
+            target.advance_ms(3 * HOUR_MS);
+            let served = [&kept, &deleted, &later, &unfinished].map(|file| target.serves(file));
+            assert_eq!(served, [true, true, false, false]);
+            assert_eq!(target.piece_bytes(), 2 * kept.bytes.len());
+            target.advance_ms(93 * DAY_MS);
+            assert_eq!(target.piece_bytes(), 0);
+        }
+        assert_eq!(result(), Some(Err(Code::Aborted)));
+    }
+}
+
+#[test]
+fn the_backup_and_not_the_settings_decides_whether_a_restore_replaces_the_files() {
+    let (with, without) = (world_with_files(true, |_| {}), world_with(true, |_| {}));
+    let file = File::new(1, 100);
+    with.upload("a", &file).expect("stored");
+    let backups = (with.back_up(), without.back_up());
+    with.restore(&backups.1).expect("restored");
+    without.restore(&backups.0).expect("restored");
+    without.redeploy(Configuration::clone(&with.configuration()));
+    assert!(with.serves(&file) && without.serves(&file));
+}
