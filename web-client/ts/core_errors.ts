@@ -4,6 +4,8 @@ import {
   type AcknowledgeErrorCode,
   ConclaveError,
   type ErrorCode,
+  FileError,
+  type FileErrorCode,
   HistoryError,
   type HistoryErrorCode,
   ListenError,
@@ -69,6 +71,8 @@ export function fromCore(thrown: unknown): unknown {
       return new OpenError(code as OpenErrorCode, message, options);
     case "store":
       return new StoreError(code as StoreErrorCode, message, options);
+    case "file":
+      return new FileError(code as FileErrorCode, message, options);
     case "history":
       return new HistoryError(code as HistoryErrorCode, message, options);
     case "push":

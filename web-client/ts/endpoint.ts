@@ -16,8 +16,10 @@ import { findSent, type KeyedPost, send, sendOnce } from "./api/sending.js";
 import { settled, type SettledOptions } from "./api/settled.js";
 import { SelectedStore, type StoreInspection, type StoreOptions } from "./api/store.js";
 import { watchForWaking } from "./api/waking.js";
+import type { FilePart } from "./content/read.js";
 import { type ConclaveError, OpenError, SendError, StoreError } from "./errors.js";
 import type { EndpointEvent, EndpointState } from "./events.js";
+import { type AttachOptions, type DownloadOptions, Files } from "./files/files.js";
 import { browser } from "./host/browser.js";
 import type { Host } from "./host/host.js";
 import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "./host/keys/move.js";
@@ -26,6 +28,7 @@ import type { AgentPage } from "./owner/directory.js";
 import type { EndpointSettings } from "./owner/local_endpoint.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 import { LiveState } from "./tabs/live_state.js";
+import type { Connection } from "./transport/connection.js";
 import { type Statistics, summary } from "./transport/statistics.js";
 import type {
   Address,
@@ -33,6 +36,7 @@ import type {
   ArriveOptions,
   AsJson,
   Content,
+  ContentPart,
   Conversation,
   Delivery,
   Ed25519Jwk,
@@ -79,11 +83,12 @@ export class Endpoint {
   readonly #client: EndpointClient;
   readonly #host: Host;
   readonly #settings: EndpointSettings;
+  readonly #files: Files;
   readonly #live = new LiveState();
   readonly #events = new Broadcast<EndpointEvent>();
   readonly #snapshots = new Snapshots();
 
-  private constructor(host: Host, settings: EndpointSettings, client: EndpointClient) {
+  private constructor(host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) {
     bindMembers(this);
     const { name } = settings;
     this.#host = host;
@@ -94,6 +99,7 @@ export class Endpoint {
     this.closed = client.closed;
     this.now = deploymentClock(client);
     this.#client = client;
+    this.#files = new Files(host, settings.store, client, connection);
     const stopWatching = client.watch((events) => {
       // Copied, so that a reader who changes an event can not change what other tabs get.
       for (const event of structuredClone(events)) {
@@ -242,6 +248,33 @@ export class Endpoint {
    */
   findSent(to: Address, key: string): Promise<KeyedPost | undefined> {
     return findSent(this.#client, to, key);
+  }
+
+  /**
+   * Encrypts a file of up to 25 MiB and uploads it. Resolves, when the deployment has it, with a part for {@link Endpoint.send}.
+   * The part contains the key, so whoever gets the post or an export of it can read the file.
+   *
+   * @example
+   * ```ts
+   * await alice.send("agent:bob", [{ type: "text", text: "The contract" }, await alice.attach(file)]);
+   * ```
+   *
+   * @throws {@link FileError}, or the signal's reason.
+   */
+  async attach(file: Blob, options: AttachOptions = {}): Promise<ContentPart> {
+    checkOptions.attach(options);
+    return this.#files.attach(file, options);
+  }
+
+  /**
+   * Downloads one of {@link readFiles}, checks its hashes and decrypts it. A file that this store has kept needs no network.
+   * The result has the author's type only if that type runs no script, and `application/octet-stream` otherwise.
+   *
+   * @throws {@link FileError}, or the signal's reason.
+   */
+  async download(file: FilePart, options: DownloadOptions = {}): Promise<Blob> {
+    checkOptions.download(options);
+    return this.#files.download(file, options);
   }
 
   /**

@@ -381,6 +381,40 @@ export type PushErrorCode =
    */
   | "no-agent";
 
+/** Why a file was not attached or downloaded. */
+export type FileErrorCode =
+  /** An argument or option is unknown or has the wrong form. Final: correct the one that the message names. */
+  | "invalid-options"
+  /** The `Blob` cannot be read, for example because its file was changed or removed. Final: choose the file again. */
+  | "unreadable"
+  /** The file has more than 25 MiB, or more than the deployment or its proxy allows. Final: send a smaller file. */
+  | "too-large"
+  /** The deployment stores no files. Final: ask the operator to set `CONCLAVE_FILES_ENABLED`. */
+  | "files-disabled"
+  /** This address or credential has uploaded too much in the last day. Retryable: wait as the message says. */
+  | "budget-exceeded"
+  /** The deployment has no room for more files. Retryable: wait until older files expire, or tell the operator. */
+  | "storage-full"
+  /** This address or credential has made too many calls or transfers. Retryable: wait as the message says. */
+  | "rate-limited"
+  /** The file has expired, was deleted by the operator, or was never uploaded. Final: ask a member to send it again. */
+  | "not-found"
+  /**
+   * The deployment serves other bytes than the post names: the storage is damaged, or the author gave a false size. Final: ask a
+   * member to send the file again.
+   */
+  | "changed"
+  /** The upload does not decrypt to the file that the post describes, so its author has lied or has a bug. Final: tell the author. */
+  | "invalid-file"
+  /** The deployment or its proxy refuses this credential, address or page. Final: open with a valid credential, or ask the operator. */
+  | "unauthenticated"
+  /** The `credential` function failed, or returned no token. Retryable: the message has the function's error. */
+  | "credential-failed"
+  /** Three attempts failed or stalled. Retryable: try again when back online. */
+  | "network-unavailable"
+  /** The endpoint was closed. Final: open the endpoint and try again. */
+  | "closed";
+
 /** Every stable code. */
 export type ErrorCode =
   | BackendErrorCode
@@ -390,6 +424,7 @@ export type ErrorCode =
   | OpenErrorCode
   | StoreErrorCode
   | HistoryErrorCode
+  | FileErrorCode
   | MoveErrorCode
   | PushErrorCode
   | VerifyErrorCode;
@@ -445,6 +480,11 @@ export class StoreError extends ConclaveError<StoreErrorCode> {
 /** `Endpoint.history`, `proof`, `export` or `conversations` failed. */
 export class HistoryError extends ConclaveError<HistoryErrorCode> {
   override readonly name = "HistoryError";
+}
+
+/** `Endpoint.attach` or `download` failed. */
+export class FileError extends ConclaveError<FileErrorCode> {
+  override readonly name = "FileError";
 }
 
 /** `Endpoint.move`, `moveFile` or `arrive` was refused. */

@@ -10,13 +10,15 @@ export type { AnswerSchema } from "./api/ask/schema.js";
 export * from "./backend/index.js";
 export type { ExportedHistory, ExportOptions } from "./api/ending.js";
 export { withContext } from "./content/context.js";
+export { safeFileName } from "./content/file_name.js";
 export { markedJson, markHidden } from "./content/hidden.js";
-export { readContent } from "./content/read.js";
-export type { ContentReading, PostContext, PostResponse, QuestionForm } from "./content/read.js";
+export { FILE_BYTES_MAX, readContent, readFiles } from "./content/read.js";
+export type { ContentReading, FilePart, PostContext, PostResponse, QuestionForm } from "./content/read.js";
 export { contentText } from "./content/text.js";
 export { Endpoint } from "./endpoint.js";
 export {
   AcknowledgeError,
+  FileError,
   HistoryError,
   ListenError,
   MoveError,
@@ -29,6 +31,7 @@ export {
 export type {
   AcknowledgeErrorCode,
   ErrorCode,
+  FileErrorCode,
   HistoryErrorCode,
   ListenErrorCode,
   MoveErrorCode,
@@ -38,6 +41,7 @@ export type {
   StoreErrorCode,
   VerifyErrorCode,
 } from "./errors.js";
+export type { AttachOptions, DownloadOptions, FileProgress } from "./files/files.js";
 export { HISTORY_PAGE_DEFAULT, HISTORY_PAGE_MAX, HISTORY_SNAPSHOTS_MAX } from "./api/history.js";
 export type { History, HistoryOptions, HistoryPage } from "./api/history.js";
 export type { InboxOptions } from "./api/inbox.js";

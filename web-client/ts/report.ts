@@ -5,34 +5,39 @@
  * @packageDocumentation
  */
 import { VerifyError } from "./errors.js";
+import { matchFiles, type SuppliedFile } from "./report/files.js";
 import { fingerprintOf, keyInFile, parseExpectedKey } from "./report/key.js";
 import type { ReportedMessage } from "./report/messages.js";
 import { restore } from "./report/restore.js";
 import { explain, explainMissingKey, type Explanation, explainProblem } from "./report/wording.js";
 import type { Ed25519Jwk } from "./types.js";
+import { isBlob } from "./util/kinds.js";
 import { optionCheck } from "./util/options.js";
 import { type ExportVerification, verify, type VerifyOptions } from "./verify.js";
 
 export { markedJson, markHidden } from "./content/hidden.js";
 export { type ShownPart, timeText } from "./content/text.js";
 export { ConclaveError, VerifyError } from "./errors.js";
+export type { ReportedFile, SuppliedFile } from "./report/files.js";
 export type { Finding } from "./report/findings.js";
 export { fingerprintOf, isKeyText } from "./report/key.js";
 export type { Mark, ReportedMessage } from "./report/messages.js";
 export { namesText } from "./report/names.js";
 export type { Explanation } from "./report/wording.js";
 
-/** How to check a file. Only `key` can change the report, so the page and the commands agree on every file. */
+/** How to check a file. Only `key` and `files` can change the report, so the page and the commands agree on every file. */
 export interface CheckOptions extends Omit<VerifyOptions, "excerpt"> {
   /**
    * The Registry's key, from a source that you trust: a JWK, its JSON text, its thumbprint URI or its fingerprint. Without it,
    * the key in the file is used, and the best verdict is `intact`. A file without a header needs the whole key.
    */
   readonly key?: Ed25519Jwk | string | undefined;
+  /** Files to compare with those that the posts name. The report warns of a named file that is not among them, and of the reverse. */
+  readonly files?: readonly SuppliedFile[] | undefined;
 }
 
 const checkOptions = /* @__PURE__ */ optionCheck<CheckOptions>(
-  { key: true, signal: true, onProgress: true, wasm: true },
+  { key: true, files: true, signal: true, onProgress: true, wasm: true },
   (message) => new VerifyError("invalid-options", message),
 );
 
@@ -78,6 +83,9 @@ const MESSAGES_SHOWN_MAX = 10;
  */
 export async function checkExport(file: Blob, options: CheckOptions = {}): Promise<Report> {
   checkOptions(options);
+  const { key: _, files = [], ...verifying } = options;
+  if (!Array.isArray(files) || !files.every(isBlob))
+    throw new VerifyError("invalid-options", "`files` is not an array of blobs");
   const expected = options.key === undefined ? undefined : await parseExpectedKey(options.key);
   const { start, read, repairs } = await restore(file);
   const named = keyInFile(start);
@@ -89,9 +97,9 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
   if (expected !== undefined && expected.fingerprint !== fingerprint)
     return { ...failed, ...explainProblem("other-registry"), fingerprint };
   try {
-    const { key: _, ...verifying } = options;
     const result = await verify(read(), key, { ...verifying, excerpt: true });
-    const explanation = explain(result, expected !== undefined, repairs);
+    const matching = result.verified ? await matchFiles(result.posts, files, options.signal) : undefined;
+    const explanation = explain(result, expected !== undefined, repairs, matching);
     const supported = explanation.findings.every(({ support }) => support === "full") ? "verified" : "partial";
     const verdict = !result.verified ? "failed" : expected === undefined ? "intact" : supported;
     return { verdict, needsKey: false, fingerprint, result, ...explanation };

@@ -20,7 +20,7 @@ import { applyRequestOptions, parsePolicy } from "./requests.js";
 /** See `Endpoint.open`. `create` runs as soon as the store has an owner, so that the endpoint misses no event. */
 export async function openEndpoint<T>(
   options: OpenOptions,
-  create: (host: Host, settings: EndpointSettings, client: EndpointClient) => T,
+  create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
 ): Promise<T> {
   if (typeof options !== "object" || options === null) throw new OpenError("invalid-options", "there are no options");
   const { credential } = options;
@@ -42,7 +42,7 @@ export async function openEndpoint<T>(
 
 async function join<T>(
   options: OpenOptions,
-  create: (host: Host, settings: EndpointSettings, client: EndpointClient) => T,
+  create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
 ): Promise<T> {
   const { name, admissionToken, storageName, share, signal, wasm } = options;
   let hasRegistered = false;
@@ -93,7 +93,7 @@ async function join<T>(
     signal,
   );
   try {
-    const endpoint = create(host, settings, client);
+    const endpoint = create(host, settings, client, connection);
     // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
     const key = hasRegistered
       ? undefined

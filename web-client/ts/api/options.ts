@@ -4,7 +4,8 @@
  * A new option does not compile until it is listed here. A new function without a check fails `tests/clients/mistaken_options.test.mjs`.
  */
 import type { Endpoint } from "../endpoint.js";
-import { HistoryError, ListenError, OpenError, PushError, SendError } from "../errors.js";
+import { FileError, HistoryError, ListenError, OpenError, PushError, SendError } from "../errors.js";
+import type { AttachOptions, DownloadOptions } from "../files/files.js";
 import type { OpenOptions, SendOptions } from "../types.js";
 import { type Names, optionCheck } from "../util/options.js";
 import type { AskOptions } from "./ask/ask.js";
@@ -24,6 +25,7 @@ const ofOpen = (message: string) => new OpenError("invalid-options", message);
 const ofSend = (message: string) => new SendError("invalid-options", message);
 const ofListen = (message: string) => new ListenError("invalid-options", message);
 const ofPush = (message: string) => new PushError("invalid-options", message);
+const ofFile = (message: string) => new FileError("invalid-options", message);
 const ofHistory = (message: string) => new HistoryError("invalid-options", message);
 
 const OPEN: Names<OpenOptions> = {
@@ -59,6 +61,8 @@ export const checkOptions = {
     (message) => ofOpen(`in \`shareBytes\`, ${message}`),
   ),
   send: optionCheck<SendOptions>({ signal: true }, ofSend),
+  attach: optionCheck<AttachOptions>({ name: true, signal: true, onProgress: true }, ofFile),
+  download: optionCheck<DownloadOptions>({ signal: true, onProgress: true }, ofFile),
   ask: optionCheck<AskOptions>({ answers: true, within: true, after: true, signal: true }, ofSend),
   agents: optionCheck<OptionsOf<Endpoint["agents"], 0>>({ signal: true }, ofSend),
   isRegistered: optionCheck<OptionsOf<Endpoint["isRegistered"], 1>>({ signal: true }, ofSend),

@@ -1,6 +1,7 @@
 /** Works on a store without opening an endpoint. The static methods of `Endpoint` call {@link Store}, and document each step. */
 import { throwFromCore } from "../core_errors.js";
 import { OpenError } from "../errors.js";
+import { keptDatabase } from "../files/kept.js";
 import type { Host } from "../host/host.js";
 import { checkPassphrase, packStore } from "../host/keys/move.js";
 import { readValues } from "../host/keys/tables.js";
@@ -42,7 +43,7 @@ export interface Store {
   inspect(): Promise<StoreInspection>;
   /** Puts back the backup from before a failed migration. */
   restore(): Promise<void>;
-  /** Deletes the store, its backup and its key. */
+  /** Deletes the store, its backup, its kept files and its key. */
   reset(): Promise<void>;
   /** Makes the file of an agent that has moved. */
   moveFile(passphrase: string): Promise<Blob>;
@@ -74,6 +75,7 @@ export class SelectedStore implements Store {
     const [host, name] = await this.#find((_, connection) => fetchIdentifier(connection));
     await this.#requireKnownAddress(host, name);
     await host.withLock(name, async () => {
+      await host.remove(keptDatabase(name));
       await host.remove(name);
       await host.remove(`${name} backup`);
       await host.vault(name).destroy();

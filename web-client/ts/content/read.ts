@@ -31,14 +31,35 @@ export type PostResponse =
   | { readonly kind: "answer"; readonly question: string; readonly value: JsonValue }
   | { readonly kind: "refusal"; readonly question: string; readonly reason: string };
 
+/** The largest file, in bytes: 25 MiB. */
+export const FILE_BYTES_MAX = 26_214_400;
+
+/** A file that a post names. Pass it to `Endpoint.download`. */
+export interface FilePart {
+  /** The author's word, which may be any text. Show it with {@link markHidden}, and save under {@link safeFileName}. */
+  readonly name: string;
+  /** The media type, by the author's word. */
+  readonly type: string;
+  /** In bytes, at most {@link FILE_BYTES_MAX}. */
+  readonly size: number;
+  /** The SHA-256 of the file, in hexadecimal. */
+  readonly sha256: string;
+  /** The SHA-256 of the encrypted file, in hexadecimal. It is the file's name at the deployment. */
+  readonly digest: string;
+  /** The secret that decrypts the file. */
+  readonly key: string;
+}
+
 /** The meaning of a post's content. */
 export interface ContentReading {
   /** The parts other than the context, the question's form and the response. */
   readonly body: Content;
   /** The text parts, one line after the other. */
   readonly text: string;
-  /** The values of the data parts in `body`. */
+  /** The values of the data parts in `body`, other than files. */
   readonly data: readonly JsonValue[];
+  /** The files in `body`. */
+  readonly files: readonly FilePart[];
   readonly context: PostContext | undefined;
   /** Set if the post has one text, a question's form, and nothing else but a context. */
   readonly question: QuestionForm | undefined;
@@ -54,6 +75,17 @@ type Field = (value: unknown) => boolean;
 
 const isHash: Field = (value) => typeof value === "string" && /^pit_[\w-]{43}$/.test(value);
 const isTime: Field = (value) => typeof value === "number" && value >= 0 && value <= TIME_MS_MAX;
+
+const matching =
+  (pattern: RegExp): Field =>
+  (value) =>
+    typeof value === "string" && pattern.test(value);
+const isSha256 = /* @__PURE__ */ matching(/^[0-9a-f]{64}$/);
+
+/** Whether a value is a media type in lower case, without parameters (RFC 6838, section 4.2). */
+export const isMediaType = /* @__PURE__ */ matching(
+  /^[a-z0-9][a-z0-9!#$&^_.+-]{0,126}\/[a-z0-9][a-z0-9!#$&^_.+-]{0,126}$/,
+);
 
 function isSchema(value: unknown): boolean {
   try {
@@ -78,6 +110,15 @@ const PARTS = {
   },
   answer: { question: isHash, value: (value) => value !== undefined },
   refusal: { question: isHash, reason: (value) => typeof value === "string" },
+  file: {
+    name: matching(/^\P{Cs}{1,255}$/u),
+    type: isMediaType,
+    size: (value) => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= FILE_BYTES_MAX,
+    sha256: isSha256,
+    digest: isSha256,
+    // 32 bytes, in the one way to write them.
+    key: matching(/^[\w-]{42}[AEIMQUYcgkosw048]$/),
+  },
 } satisfies Record<string, Record<string, Field>>;
 
 /** Returns the fields of a part of this kind; `undefined` if the part is anything else. */
@@ -103,8 +144,23 @@ export function readContext(content: Content): PostContext | undefined {
   return parse<PostContext>(content.at(-1), "context");
 }
 
+/** Returns the file that a part names, if it names one. */
+export const readFile = (part: ContentPart): FilePart | undefined => parse<FilePart>(part, "file");
+
 /**
- * Reads the text, the data, the context, and the question or response out of a post's content. A part that is not valid stays in
+ * Returns the files that a post names, in its order. Nothing is downloaded.
+ *
+ * @example
+ * ```ts
+ * for (const file of readFiles(message.content)) console.log(markHidden(file.name), file.size);
+ * ```
+ */
+export function readFiles(content: Content): FilePart[] {
+  return content.flatMap((part) => readFile(part) ?? []);
+}
+
+/**
+ * Reads the text, the data, the files, the context, and the question or response out of a post's content. A part that is not valid stays in
  * `body`. The strings are as they were signed: use {@link contentText} or {@link markHidden} to show them.
  *
  * @example
@@ -122,7 +178,8 @@ export function readContent(content: Content): ContentReading {
   return {
     body,
     text: body.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\n"),
-    data: body.flatMap((part) => (part.type === "data" ? [part.value] : [])),
+    data: body.flatMap((part) => (part.type === "data" && readFile(part) === undefined ? [part.value] : [])),
+    files: readFiles(body),
     context,
     question,
     response,

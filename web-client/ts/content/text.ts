@@ -2,12 +2,12 @@
 import type { AnswerSchema } from "../api/ask/schema.js";
 import type { Content } from "../types.js";
 import { markedJson, markHidden } from "./hidden.js";
-import { type ContentReading, type PostResponse, readContent } from "./read.js";
+import { type ContentReading, type FilePart, type PostResponse, readContent, readFile } from "./read.js";
 
 /** One part of a post, ready to show. Its hidden characters are marked. */
 export interface ShownPart {
-  /** `data` is JSON. `sentence` stands for a question's form, an answer or a refusal. */
-  readonly kind: "text" | "data" | "sentence";
+  /** `data` is JSON. `sentence` stands for a question's form, an answer or a refusal, and `file` for a file. */
+  readonly kind: "text" | "data" | "sentence" | "file";
   readonly text: string;
 }
 
@@ -41,20 +41,24 @@ function responseText(response: PostResponse): string {
   return `Answers: ${typeof value === "boolean" ? (value ? "yes" : "no") : markedJson(value)}`;
 }
 
+/** The size comes first: a download checks it, and a name could imitate whatever follows it. The key is a secret, and is left out. */
+function fileText({ name, type, size }: FilePart): string {
+  return `Attaches a file of ${size.toLocaleString("en")} bytes, said to be ${type} and named ${markedJson(name)}`;
+}
+
 /** Returns everything in a post but its context, in the author's order. */
 export function shownParts({ body, question, response }: ContentReading): ShownPart[] {
-  const parts = body.map(
-    (part): ShownPart =>
-      part.type === "text"
-        ? { kind: "text", text: markHidden(part.text) }
-        : { kind: "data", text: markedJson(part.value) },
-  );
+  const parts = body.map((part): ShownPart => {
+    if (part.type === "text") return { kind: "text", text: markHidden(part.text) };
+    const file = readFile(part);
+    return file ? { kind: "file", text: fileText(file) } : { kind: "data", text: markedJson(part.value) };
+  });
   const sentence = question ? formText(question.answers, question.deadline) : response && responseText(response);
   return sentence === undefined ? parts : [...parts, { kind: "sentence", text: sentence }];
 }
 
 /**
- * Returns a post's content as plain text for a person, one part after the other. Questions and answers become sentences, other data
+ * Returns a post's content as plain text for a person, one part after the other. Questions, answers and files become sentences, other data
  * becomes JSON, hidden characters are marked, and the context is left out.
  */
 export function contentText(content: Content): string {

@@ -15,6 +15,7 @@ import type { Connection } from "../transport/connection.js";
 import type { OpenOptions } from "../types.js";
 import { abortable, whenAborted } from "../util/abort.js";
 import { CoreTransport } from "./core_transport.js";
+import { createUpload } from "./create_upload.js";
 import { listAgents } from "./directory.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
@@ -90,6 +91,9 @@ const OPERATIONS = {
     waits ? awaitDelivery(context, from) : context.handle.peek(from),
   ),
   agents: operation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
+  createUpload: operation([String, Number], ({ connection, signal }, digest, length) =>
+    createUpload(connection, digest, length, signal),
+  ),
   drain: operation([], drain),
   settled: operation([Number], ({ handle, signal }, quietMs) =>
     untilSettled((withStrangers) => handle.quiet_ms(withStrangers), quietMs, signal),

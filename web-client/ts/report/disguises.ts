@@ -4,6 +4,7 @@
  * Only the rule for hidden characters is exact. The others find the known tricks, and leave ordinary writing alone.
  */
 import { isObject } from "../api/ask/schema.js";
+import { safeFileName } from "../content/file_name.js";
 import { markedJson, markHidden } from "../content/hidden.js";
 import type { ContentReading } from "../content/read.js";
 import { shownParts } from "../content/text.js";
@@ -11,6 +12,13 @@ import type { Content } from "../types.js";
 
 /** A line that begins like one of the sentences of `shownParts`. */
 const OUR_SENTENCE = /^ *(?:Answers: (?:yes *$|no *$|")|Refuses to answer: "|Asks(?: for [a-z ]{1,20})?, until \d)/m;
+
+/** A line that begins like the sentence for a file. */
+const OUR_FILE_SENTENCE = /^ *Attaches a file of \d/m;
+
+/** A name that puts blanks before its real ending, or a document's ending before a program's. */
+const FALSE_ENDING =
+  /\s{3}|\.(?:csv|docx?|gif|jpe?g|mp[34]|pdf|png|pptx?|txt|xlsx?)\s*\.(?:app|bat|cmd|com|exe|hta|html?|jar|js|lnk|msi|ps1|scr|sh|svg|vbs)$/i;
 
 /** Cyrillic, and the Greek letters that look Latin. The others are common in units, such as "μs". */
 const LIKE_LATIN = String.raw`[\p{sc=Cyrl}ΑΒΕΖΗΙΚΜΝΟΡΤΥΧον]`;
@@ -91,6 +99,9 @@ export function disguisesOf(content: Content, reading: ContentReading): string[]
       "Its form has words of its own. Many programs show only a question's text.",
     OUR_SENTENCE.test(reading.text) &&
       "Has text that only looks like a question's form or an answer. To a program it is neither.",
+    OUR_FILE_SENTENCE.test(reading.text) && "Has text that only looks like a file. To a program it is none.",
+    reading.files.some(({ name }) => name !== safeFileName(name) || FALSE_ENDING.test(name)) &&
+      "Has a file whose name hides its ending, or would be saved differently.",
     strings.some(({ text, isKey }) => MIXED_WORD.test(text) || (isKey && text !== text.normalize("NFKC"))) &&
       "Has letters that look like others. A program may have read another word than you do.",
     strings.some(({ text }) => text.split("\n").some(swapsNumbers)) &&

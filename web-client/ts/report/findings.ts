@@ -2,12 +2,13 @@
 import { timeText } from "../content/text.js";
 import type { AgentAddress } from "../types.js";
 import type { Completeness, VerifiedExport } from "../verify.js";
+import { type FileMatching, filesFinding } from "./files.js";
 import { type Mark, type ReportedMessage, TIME_GAP_MS_MAX } from "./messages.js";
 import { lookalikes, namesText } from "./names.js";
 
 /** The answer to one question about a valid file. */
 export interface Finding {
-  readonly topic: "content" | "completeness" | "order" | "context" | "wording" | "time" | "server";
+  readonly topic: "content" | "completeness" | "order" | "context" | "wording" | "files" | "time" | "server";
   /** How well the file supports the answer. */
   readonly support: "full" | "partial" | "none";
   readonly question: string;
@@ -20,10 +21,11 @@ export interface Finding {
 /** How many marks a finding repeats. Each message shows its own. */
 const MARKS_LISTED_MAX = 10;
 
-/** Returns the findings. Those about order, context and wording are left out if the file gives nothing to say. */
+/** Returns the findings. Those about order, context, wording and files are left out if the file gives nothing to say. */
 export function findingsOf(
   result: VerifiedExport,
   messages: readonly ReportedMessage[],
+  matching: FileMatching,
   isKeyTrusted: boolean,
 ): Finding[] {
   return [
@@ -32,6 +34,7 @@ export function findingsOf(
     ...order(messages),
     ...context(messages),
     ...wording(result, messages),
+    ...filesFinding(matching),
     time(result),
     server(isKeyTrusted),
   ];

@@ -1,5 +1,6 @@
 /** Puts a verification into words. The reader knows nothing of Conclave, so the Registry is "the server" and a post is a "message". */
 import type { ExportProblem, ExportVerification } from "../verify.js";
+import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
 import { type Finding, findingsOf } from "./findings.js";
 import { type ReportedMessage, reportMessages } from "./messages.js";
 import { namesText } from "./names.js";
@@ -15,6 +16,8 @@ export interface Explanation {
   readonly notes: readonly string[];
   /** The verified posts. If the check failed, those before the problem. */
   readonly messages: readonly ReportedMessage[];
+  /** The files that the posts name. Empty if the check failed. */
+  readonly files: readonly ReportedFile[];
   /** Empty if the check failed. */
   readonly findings: readonly Finding[];
   /** What even a valid file does not prove. Empty if the check failed. */
@@ -74,6 +77,7 @@ const DOUBTS: readonly (readonly [Finding["topic"], string])[] = [
   ["content", "not every member signed to the end"],
   ["order", "a reply may be misread"],
   ["wording", "the text may mislead"],
+  ["files", "the attached files are not confirmed"],
   ["completeness", "messages may be missing"],
   ["time", "the file has no date"],
   ["context", "some replies do not say what they answer"],
@@ -84,7 +88,7 @@ const NO_CONTEXT =
 
 export function explainProblem(problem: ExportProblem, advice = ""): Explanation {
   const [headline, summary] = PROBLEMS[problem];
-  return { headline, summary: summary + advice, notes: [], messages: [], findings: [], limits: [] };
+  return { headline, summary: summary + advice, notes: [], messages: [], files: [], findings: [], limits: [] };
 }
 
 export function explainMissingKey(): Explanation {
@@ -95,6 +99,7 @@ export function explainMissingKey(): Explanation {
     summary,
     notes: [],
     messages: [],
+    files: [],
     findings: [],
     limits: [],
   };
@@ -104,6 +109,7 @@ export function explain(
   result: ExportVerification,
   isKeyTrusted: boolean,
   repairs: Iterable<Repair> = [],
+  matching: FileMatching = withoutFiles(result.posts),
 ): Explanation {
   const messages = reportMessages(result);
   const undone = Array.from(repairs, (repair) => REPAIRS[repair]).join(", ");
@@ -115,7 +121,7 @@ export function explain(
     return { ...explainProblem(result.problem, " Do not rely on this file."), technical, notes, messages };
   }
   const { posts, members } = result;
-  const findings = findingsOf(result, messages, isKeyTrusted);
+  const findings = findingsOf(result, messages, matching, isKeyTrusted);
   const weak = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
   const doubt = DOUBTS.find(([topic]) => weak.includes(topic))?.[1];
   const contents = `The file has ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members)}.`;
@@ -129,6 +135,7 @@ export function explain(
     summary: [contents, isKeyTrusted && end && `${end.answer}.`, step].filter(Boolean).join(" "),
     notes: messages.some(({ written }) => written === undefined) ? [NO_CONTEXT, ...notes] : notes,
     messages,
+    files: matching.files,
     findings,
     limits: LIMITS,
   };

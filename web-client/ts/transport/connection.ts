@@ -113,6 +113,11 @@ export class Connection {
     return view;
   }
 
+  /** How this connection sends HTTP requests. */
+  get http(): HttpSettings {
+    return this.#http;
+  }
+
   /** How often each RPC was called. */
   get counters(): Counters {
     return this.#shared.counters;

@@ -25,3 +25,16 @@ export function whenAborted(signal: AbortSignal): Promise<unknown> {
     else signal.addEventListener("abort", () => resolve(signal.reason));
   });
 }
+
+/** A controller that also aborts with any of `signals`. Abort it when its work is over, to remove its listeners from them. */
+export function following(...signals: readonly (AbortSignal | undefined)[]): AbortController {
+  const controller = new AbortController();
+  for (const signal of signals) {
+    const follow = (): void => controller.abort(signal?.reason);
+    if (signal?.aborted === true) follow();
+    if (controller.signal.aborted) break;
+    signal?.addEventListener("abort", follow);
+    controller.signal.addEventListener("abort", () => signal?.removeEventListener("abort", follow));
+  }
+  return controller;
+}
