@@ -1,11 +1,11 @@
 /** Lists who said what, who signed it and who stored it. */
-import type { Report, ReportedMessage } from "@conclave/client/report";
+import type { Report, ReportedFile, ReportedMessage } from "@conclave/client/report";
 import { element } from "../shared/dom.js";
 
 /** How many posts are added at a time, so that a long history does not freeze the page. */
 const PAGE_POSTS = 50;
 
-export function postsView({ messages: posts, verdict }: Report): HTMLElement[] {
+export function postsView({ messages: posts, files, verdict }: Report): HTMLElement[] {
   window.onbeforeprint = null;
   if (posts.length === 0) return [];
   const verified = verdict !== "failed";
@@ -13,7 +13,13 @@ export function postsView({ messages: posts, verdict }: Report): HTMLElement[] {
   const more = element("button", { type: "button", class: "screen" });
   const add = (count: number): void => {
     const from = list.childElementCount;
-    for (const post of posts.slice(from, from + count)) list.append(postView(post));
+    for (const post of posts.slice(from, from + count))
+      list.append(
+        postView(
+          post,
+          files.filter(({ message }) => message === post.number),
+        ),
+      );
     more.hidden = from + count >= posts.length;
     more.textContent = `Show more messages (${posts.length - list.childElementCount} left)`;
   };
@@ -44,7 +50,10 @@ export function postsView({ messages: posts, verdict }: Report): HTMLElement[] {
 }
 
 /** Everything that a member wrote stands inside a frame, and nothing else does. */
-function postView({ number, author, written, repliesTo, parts, marks, signers }: ReportedMessage): HTMLElement {
+function postView(
+  { number, author, written, repliesTo, parts, marks, signers }: ReportedMessage,
+  files: readonly ReportedFile[],
+): HTMLElement {
   const words = parts.map(({ kind, text }) =>
     kind === "data" ? element("pre", {}, text) : element("p", { class: kind, dir: "auto" }, text),
   );
@@ -60,6 +69,13 @@ function postView({ number, author, written, repliesTo, parts, marks, signers }:
         element("blockquote", {}, element("p", { dir: "auto" }, repliesTo.text)),
       ),
     element("blockquote", {}, ...words),
+    ...files.map(({ number, status, text }) =>
+      element(
+        "p",
+        { class: status === "matches" ? "quiet" : "warning", "data-file": status },
+        `File ${number}: ${text}`,
+      ),
+    ),
     ...marks.map(({ text }) => element("p", { class: "warning", "data-testid": "mark" }, text)),
     element("p", { class: "signers quiet" }, [written, signers].filter(Boolean).join(" ")),
   );

@@ -11,25 +11,25 @@ export const EXIT = { done: 0, failed: 1, usage: 2, warnings: 3 };
 
 /**
  * Makes the `main` function of a subcommand. `argument` names its one argument, if it has one; brackets make it optional.
- * `run` may return an exit code.
+ * `more` names any further ones. `run` may return an exit code.
  * @template {Record<string, Option>} const Options
- * @param {{ about: string, argument?: string, options: Options, details: string }} description
- * @param {(values: ReturnType<typeof parse<Options>>["values"], argument: string) => Promise<number | void>} run
+ * @param {{ about: string, argument?: string, more?: string, options: Options, details: string }} description
+ * @param {(values: ReturnType<typeof parse<Options>>["values"], argument: string, more: string[]) => Promise<number | void>} run
  * @returns {(program: string, words: string[]) => Promise<number>}
  */
-export function defineCommand({ about, argument, options, details }, run) {
+export function defineCommand({ about, argument, more, options, details }, run) {
   return (program, words) =>
     reportFailures(program, words, async () => {
       if (words.includes("--help") || words.includes("-h")) {
-        const usage = ["Usage:", program, argument, "[OPTIONS]"].filter(Boolean).join(" ");
+        const usage = ["Usage:", program, argument, more, "[OPTIONS]"].filter(Boolean).join(" ");
         console.log([about, usage, describeOptions(Object.values(options)), details].join("\n\n"));
         return EXIT.done;
       }
       const { values, positionals } = parse(words, options);
       const counts = !argument ? [0] : argument.startsWith("[") ? [0, 1] : [1];
-      if (!counts.includes(positionals.length))
+      if (!counts.includes(more ? Math.min(positionals.length, 1) : positionals.length))
         throw new UsageFailure(`${program} takes ${argument ? `one ${argument}` : "no argument"}`);
-      return (await run(values, positionals[0])) ?? EXIT.done;
+      return (await run(values, positionals[0], positionals.slice(1))) ?? EXIT.done;
     });
 }
 

@@ -1,6 +1,7 @@
 // `conclave verify`: checks an exported history, and reports it in the same words as the site's page.
 
 import fs from "node:fs";
+import path from "node:path";
 import { checkExport, EXIT_BY_VERDICT, isKeyText, markedJson, reportText } from "@conclave/client/report";
 import { VerifyError } from "@conclave/client/verify";
 import { defineCommand } from "../shared/command_line.mjs";
@@ -8,8 +9,9 @@ import { Failure, UsageFailure } from "../shared/failure.mjs";
 
 export const main = defineCommand(
   {
-    about: "Checks an exported history. It needs no network.",
+    about: "Checks an exported history, and compares files with those that its posts name. It needs no network.",
     argument: "FILE",
+    more: "[ATTACHED_FILE...]",
     options: {
       key: {
         type: "string",
@@ -21,17 +23,22 @@ export const main = defineCommand(
     details:
       "Exits with 0 if the report has no warning, 1 if the file is not valid, 4 if no --key was given, and 5 if the report warns.",
   },
-  async (options, file) => {
-    if (!fs.existsSync(file) || !fs.statSync(file).isFile()) throw new Failure(`there is no file ${file}`);
+  async (options, file, attached) => {
+    const [history, ...files] = await Promise.all([file, ...attached].map(openFile));
     // A fingerprint is never a file name: a forger could send a file of that name, with another key inside.
     const key = options.key === undefined || isKeyText(options.key) ? options.key : readKey(options.key);
-    const report = await checkExport(await fs.openAsBlob(file), { key }).catch((error) => {
+    const report = await checkExport(history, { key, files }).catch((error) => {
       throw error instanceof VerifyError ? new UsageFailure(error.message) : error;
     });
     console.log(options.json ? markedJson(report, 2) : reportText(report));
     return EXIT_BY_VERDICT[report.verdict];
   },
 );
+
+async function openFile(/** @type {string} */ file) {
+  if (!fs.existsSync(file) || !fs.statSync(file).isFile()) throw new Failure(`there is no file ${file}`);
+  return Object.assign(await fs.openAsBlob(file), { name: path.basename(file) });
+}
 
 function readKey(/** @type {string} */ file) {
   if (!fs.existsSync(file))

@@ -1,0 +1,88 @@
+// Files in Chromium: transfers from any tab and from another origin, the kept copy, and the page that matches them.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { Endpoint, withContext } from "../../target/client-package/dist/node/index.js";
+import { fingerprintOf } from "../../target/client-package/dist/report.js";
+import { assertAccessible } from "../support/accessibility.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { tabsOf } from "../support/tabs.mjs";
+import { SOON_MS } from "../support/until.mjs";
+
+describe("files", () => {
+  const suite = inBrowser({ shards: 1, variables: { CONCLAVE_FILES_ENABLED: "true" } });
+  const { tabs } = tabsOf(suite);
+
+  async function inNode(t, name) {
+    const endpoint = await Endpoint.open({ url: suite.deployment.url, name, store: ":memory:" });
+    t.after(() => endpoint.close());
+    return endpoint;
+  }
+
+  test("a second tab attaches to another origin with progress, and every tab has the file until the store is reset", async (t) => {
+    const url = suite.deployment.url.replace("127.0.0.1", "localhost");
+    const [owner, other] = await tabs(2, "sender", { url });
+    const { part, progress, cancelled } = await other.evaluate(async () => {
+      const [file, progress] = [new File([new Uint8Array(3 << 20).fill(7)], "sevens.png", { type: "image/png" }), []];
+      const stop = new AbortController();
+      const attaching = window.endpoint.attach(file, { signal: stop.signal });
+      stop.abort(new RangeError("enough"));
+      const cancelled = await attaching.catch(String);
+      const part = await window.endpoint.attach(file, { onProgress: (report) => progress.push(report) });
+      return { part, progress, cancelled };
+    });
+    assert.deepEqual([cancelled, progress.at(-1)], ["RangeError: enough", { bytes: 3 << 20, total: 3 << 20 }]);
+    const receiver = await inNode(t, "receiver");
+    assert.ok(Buffer.alloc(3 << 20, 7).equals(await (await receiver.download(part.value)).bytes()));
+
+    const download = (page, file) =>
+      page.evaluate(
+        (file) =>
+          window.endpoint.download(file).then(
+            ({ size, type }) => `${size} ${type}`,
+            ({ name, code }) => `${name} ${code}`,
+          ),
+        file,
+      );
+    const script = (await receiver.attach(new Blob(["<script></script>"], { type: "text/html" }))).value;
+    assert.equal(await download(other, script), "17 application/octet-stream");
+    assert.equal(await download(other, { ...script, digest: script.sha256 }), "FileError not-found");
+    await owner.route("**/files/*", (route) => route.abort());
+    assert.equal(await download(owner, part.value), `${3 << 20} image/png`);
+    assert.equal(await download(owner, script), "17 application/octet-stream");
+
+    await other.evaluate(() => window.endpoint.close());
+    const kept = await owner.evaluate(async (url) => {
+      const names = async () => (await indexedDB.databases()).filter(({ name }) => name.endsWith(" files")).length;
+      const before = await names();
+      await window.endpoint.close();
+      await (await import("/client/index.js")).Endpoint.reset({ url, name: "sender" });
+      return [before, await names()];
+    }, url);
+    assert.deepEqual(kept, [1, 0]);
+  });
+
+  test("the page that checks a history is green only when the right file is supplied", async (t) => {
+    const [buyer, seller] = [await inNode(t, "buyer"), await inNode(t, "seller")];
+    const part = await seller.attach(new File(["pay 5"], "contract.pdf", { type: "application/pdf" }));
+    await seller.send(buyer.address, withContext([part], { at: seller.now(), after: null }));
+    await buyer.inbox({ follow: true }).next();
+    const exported = await seller.export(buyer.address, { confirm: true, within: SOON_MS });
+    const file = (name, content) => ({ name, mimeType: "application/octet-stream", buffer: Buffer.from(content) });
+    const history = file("deal.jsonl", await exported.bytes());
+
+    const page = await suite.browser.newPage();
+    await page.goto(`${suite.deployment.url}/verify/`);
+    const verdict = (expected, hasText) => page.locator(`[data-verdict="${expected}"]:focus`, { hasText }).waitFor();
+    await page.getByTestId("file").setInputFiles([file("contract.pdf", "pay 9"), history]);
+    await verdict("intact", "a supplied file is in no message");
+    await page.getByTestId("key").fill(await fingerprintOf(await seller.registryKey()));
+    await page.keyboard.press("Enter");
+    await verdict("partial", "the attached files are not confirmed");
+    assert.match(await page.getByTestId("post").textContent(), /named "contract.pdf"File 1: It was not supplied/);
+    await assertAccessible(page);
+    await page.getByTestId("attached-files").setInputFiles(file("contract.pdf", "pay 5"));
+    await verdict("verified", "The signatures are valid");
+    assert.equal(await page.locator('[data-file="matches"]').count(), 1);
+  });
+});
