@@ -10,17 +10,19 @@ import {
   type Delivery,
   type Ed25519Jwk,
   type Endpoint,
-  type JsonValue,
   markedJson,
 } from "@conclave/client";
 import { EXIT_BY_VERDICT, fingerprintOf, isKeyText, reportText } from "@conclave/client/report";
-import { Command, InvalidArgumentError, Option } from "commander";
+import { Command, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
+import { each, integer, once, parseJson } from "./arguments.js";
 import { AgentError } from "./errors.js";
-import { exactJson, Input } from "./exact.js";
+import { Input } from "./exact.js";
+import { attachFiles, saveFile } from "./files.js";
+import { Folder } from "./folder.js";
 import { type AgentOptions, listedAgents, openAgent } from "./open.js";
 import * as operations from "./operations.js";
-import { historyLines, postText, printLine } from "./output.js";
+import { fileLines, historyLines, postText, printLine } from "./output.js";
 import { programHandler, webhookHandler } from "./serve/handlers.js";
 import { serve } from "./serve/serve.js";
 import { Shown } from "./shown.js";
@@ -86,6 +88,11 @@ export function commands(signal: AbortSignal): Command {
         "CONCLAVE_REGISTRY_KEY",
       ),
     )
+    .addOption(
+      new Option("--files <folder>", "send and save files only here; mcp has no files without it").env(
+        "CONCLAVE_FILES",
+      ),
+    )
     .option("--confirm-address", "let an existing agent use this --url from now on; only if you know that it is right")
     .option("--json", "print results and errors as JSON, one value a line")
     .addHelpText("afterAll", FOOTER)
@@ -147,7 +154,7 @@ function addServers(program: Command, { signal, options, shown, print, withAgent
         reply: boolean;
         concurrency: number;
       }) => {
-        const { url, name, store, accept = "all", known } = options();
+        const { url, name, store, accept = "all", known, files } = options();
         const sameAgent = {
           CONCLAVE_URL: url,
           CONCLAVE_NAME: name,
@@ -155,6 +162,7 @@ function addServers(program: Command, { signal, options, shown, print, withAgent
           CONCLAVE_STORE: store && (/^(~|:memory:$|file:)/.test(store) ? store : path.resolve(store)),
           CONCLAVE_ACCEPT: accept,
           CONCLAVE_KNOWN: known,
+          CONCLAVE_FILES: files && Folder.fenced(files).path,
         };
         const handler = exec
           ? programHandler(exec, sameAgent, reply)
@@ -182,7 +190,7 @@ function addServers(program: Command, { signal, options, shown, print, withAgent
     );
 }
 
-function addMessages(program: Command, { signal, shown, print, withAgent }: Context): void {
+function addMessages(program: Command, { signal, options, shown, print, withAgent }: Context): void {
   const certificateTimeout = new Option("--timeout <seconds>", "how long to wait for the other members")
     .argParser(integer(0, SECONDS_MAX))
     .default(30);
@@ -198,6 +206,7 @@ function addMessages(program: Command, { signal, shown, print, withAgent }: Cont
     .command("send <address> [text]")
     .description("send a message; the text - is read from standard input")
     .option("--data <json>", "a JSON value to send", once)
+    .option("--file <path>", "a file to send, of up to 25 MiB; repeatable", each)
     .addOption(certificateTimeout)
     .action(
       withAgent(
@@ -205,11 +214,12 @@ function addMessages(program: Command, { signal, shown, print, withAgent }: Cont
           endpoint,
           to: string,
           text: string | undefined,
-          { data, timeout }: { data?: string; timeout: number },
+          { data, file = [], timeout }: { data?: string; file?: string[]; timeout: number },
         ) => {
           const content = toContent(
             text === "-" ? (await Input.read(addAbortSignal(signal, process.stdin))).text("standard input") : text,
             parseJson("--data", data),
+            await attachFiles(endpoint, Folder.forCommand(options().files), file, signal),
           );
           const post = await shown().withContext(endpoint, toAddress(to), content);
           await printSent(await operations.send(endpoint, toAddress(to), post, timeout * 1000));
@@ -247,6 +257,7 @@ function addMessages(program: Command, { signal, shown, print, withAgent }: Cont
             await print(
               view,
               postText(heading, { text: contentText(delivery.message.content) }),
+              ...fileLines(delivery.message),
               ...(acknowledge ? [] : [`id: ${view.id}`]),
             );
             if (acknowledge) await delivery.acknowledge();
@@ -255,6 +266,16 @@ function addMessages(program: Command, { signal, shown, print, withAgent }: Cont
           throw new AgentError("timeout", "no message arrived in time");
         },
       ),
+    );
+
+  program
+    .command("save <address> <id>")
+    .description("download a message's file into --files or this folder, under a name made from its hash")
+    .action(
+      withAgent(async (endpoint, address: string, id: string) => {
+        const saved = await saveFile(endpoint, Folder.forCommand(options().files), toAddress(address), id, signal);
+        await print(saved, saved.path);
+      }),
     );
 
   program
@@ -359,19 +380,19 @@ function addHistory(program: Command, { signal, options, shown, print, withAgent
       ),
     );
 
-  const check = async (file: string, key?: Ed25519Jwk | string): Promise<void> => {
-    const { report, facts } = await verifyFile(file, key, signal);
+  const check = async (file: string, attached: string[], key?: Ed25519Jwk | string): Promise<void> => {
+    const { report, facts } = await verifyFile(file, attached, key, signal);
     process.exitCode = EXIT_BY_VERDICT[report.verdict];
     await print(facts, reportText(report));
   };
   program
-    .command("verify <file>")
-    .description("check every signature of an export, and say what it proves")
+    .command("verify <file> [attached...]")
+    .description("check every signature of an export, compare its attached files, and say what it proves")
     .option("--key <key>", "the output of registry-key, or a file with it; by default the key that this agent trusts")
-    .action((file: string, { key }: { key?: string }) => {
-      if (key !== undefined) return check(file, isKeyText(key) ? key : fs.readFileSync(key, "utf8"));
-      if (!options().name) return check(file, options().registryKey);
-      return withAgent(async (endpoint) => check(file, await endpoint.registryKey()))();
+    .action((file: string, attached: string[], { key }: { key?: string }) => {
+      if (key !== undefined) return check(file, attached, isKeyText(key) ? key : fs.readFileSync(key, "utf8"));
+      if (!options().name) return check(file, attached, options().registryKey);
+      return withAgent(async (endpoint) => check(file, attached, await endpoint.registryKey()))();
     });
 
   program
@@ -472,22 +493,4 @@ async function findDelivery(endpoint: Endpoint, id: string): Promise<Delivery> {
     if (delivery.id === id) return delivery;
   }
   throw new AgentError("not-received", `no unacknowledged message has the id ${id}: use the id that wait prints`);
-}
-
-function integer(min: number, max: number): (text: string) => number {
-  return (text) => {
-    if (!/^\d+$/.test(text) || Number(text) < min || Number(text) > max)
-      throw new InvalidArgumentError(`Use a whole number from ${min} to ${max}.`);
-    return Number(text);
-  };
-}
-
-/** Commander would keep only the last value. */
-function once(text: string, previous: string | undefined): string {
-  if (previous !== undefined) throw new InvalidArgumentError("Give it only once.");
-  return text;
-}
-
-function parseJson(what: string, text: string | undefined): JsonValue | undefined {
-  return text === undefined ? undefined : exactJson(what, text);
 }

@@ -11,6 +11,7 @@ export class AgentError extends Error {
     | "timeout"
     | "not-verified"
     | "content-invalid"
+    | "file-refused"
     | "not-accepted";
 
   constructor(code: AgentError["code"], message: string) {

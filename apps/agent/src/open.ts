@@ -21,6 +21,8 @@ export interface AgentOptions {
   readonly url?: string;
   readonly name?: string;
   readonly store?: string;
+  /** The only folder whose files a model may send, and into which it saves. */
+  readonly files?: string;
   readonly registryKey?: string;
   readonly confirmAddress?: true;
   /** What the user chose, if anything. */

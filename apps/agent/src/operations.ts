@@ -247,7 +247,7 @@ export async function history(endpoint: Endpoint, address: Address, limit: numbe
       postId,
       author,
       known: known.has(author),
-      ...contentView(content),
+      ...contentView(content, hash),
     })),
   };
 }

@@ -1,7 +1,7 @@
 /** Prints results, as JSON or as text for people. */
 import process from "node:process";
-import { contentText, type HistoryEntry, markHidden, readContent } from "@conclave/client";
-import type { ContentView } from "./views.js";
+import { contentText, type HistoryEntry, markHidden, readContent, readFiles } from "@conclave/client";
+import { type ContentView, fileId } from "./views.js";
 
 /** Resolves when the line is written, so that nothing is acknowledged that the reader did not get. No text can rewrite the terminal. */
 export function printLine(text: string): Promise<void> {
@@ -11,17 +11,21 @@ export function printLine(text: string): Promise<void> {
 }
 
 /** Indents further lines, so that a text cannot pose as another agent's message. */
-export function postText(heading: string, { text, data = [] }: ContentView): string {
-  return `${heading}: ${[text, ...data.map((value) => JSON.stringify(value))].filter(Boolean).join("\n").replaceAll("\n", "\n    ")}`;
+export function postText(heading: string, { text, data = [], files = [] }: ContentView): string {
+  return `${heading}: ${[text, ...[...data, ...files].map((value) => JSON.stringify(value))].filter(Boolean).join("\n").replaceAll("\n", "\n    ")}`;
 }
+
+/** The lines below a post that give the ids for `save`. */
+export const fileLines = ({ hash, content }: Pick<HistoryEntry, "hash" | "content">): string[] =>
+  readFiles(content).map((_, index) => `file: ${fileId(hash, index)}`);
 
 /** An answer names its question, because it may stand below another one. */
 export function historyLines(entries: readonly HistoryEntry[]): string[] {
-  return entries.map(({ position, author, content }) => {
+  return entries.flatMap(({ position, author, hash, content }) => {
     const { response } = readContent(content);
     const question = entries.find(({ hash }) => hash === response?.question);
     const to =
       response === undefined ? "" : `, to ${question ? `post ${question.position}` : "a post that is not shown"}`;
-    return postText(`${position} ${author}${to}`, { text: contentText(content) });
+    return [postText(`${position} ${author}${to}`, { text: contentText(content) }), ...fileLines({ hash, content })];
   });
 }

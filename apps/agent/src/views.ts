@@ -1,7 +1,9 @@
 /** Messages as plain JSON. Tools, commands, programs and webhooks all get the same form, and write it with `markedJson`. */
 import {
   type Content,
+  type ContentPart,
   type Delivery,
+  type FilePart,
   type JsonValue,
   type PostContext,
   type PostResponse,
@@ -10,22 +12,38 @@ import {
 } from "@conclave/client";
 import { AgentError } from "./errors.js";
 
+/** A file without its key, which no model, log or webhook needs. Only a certified post's files have an `id`, and can be saved. */
+type FileView = Pick<FilePart, "name" | "type" | "size" | "sha256"> & { readonly id?: string };
+
+/** Names a file by its post. Another member could name the same hashes with a false key. */
+export const fileId = (postHash: string, index: number): string => `${postHash}.${index + 1}`;
+
 export interface ContentView {
   /** The text parts, one line after the other. */
   readonly text: string;
   /** The data parts, if there are any. */
   readonly data?: readonly JsonValue[];
+  readonly files?: readonly FileView[];
   readonly question?: QuestionForm;
   /** An answer or a refusal, with the `hash` of its question. */
   readonly response?: PostResponse;
   readonly context?: PostContext;
 }
 
-export function contentView(content: Content): ContentView {
-  const { text, data, context, question, response } = readContent(content);
+/** `hash` is that of a certified post. */
+export function contentView(content: Content, hash?: string): ContentView {
+  const { text, data, files, context, question, response } = readContent(content);
+  const fileView = ({ name, type, size, sha256 }: FilePart, index: number): FileView => ({
+    ...(hash !== undefined && { id: fileId(hash, index) }),
+    name,
+    type,
+    size,
+    sha256,
+  });
   return {
     text,
     ...(data.length > 0 && { data }),
+    ...(files.length > 0 && { files: files.map(fileView) }),
     ...(question && { question: { answers: question.answers, deadline: question.deadline } }),
     ...(response && { response }),
     ...(context && { context }),
@@ -33,16 +51,22 @@ export function contentView(content: Content): ContentView {
 }
 
 /** `null` as `data` means that there is none: hosts and scripts write it for a value that they do not have. */
-export function toContent(text: string | undefined, data: JsonValue = null): Content {
-  if (!text && data === null) throw new AgentError("usage", "the message is empty: give a text, data or both");
+export function toContent(
+  text: string | undefined,
+  data: JsonValue = null,
+  files: readonly ContentPart[] = [],
+): Content {
+  if (!text && data === null && files.length === 0)
+    throw new AgentError("usage", "the message is empty: give a text, data or both");
   return [
     ...(text ? [{ type: "text", text } as const] : []),
     ...(data === null ? [] : [{ type: "data", value: data } as const]),
+    ...files,
   ];
 }
 
 export function messageView({ id, standing, message: { address, sender, hash, postId, content } }: Delivery) {
-  return { id, address, sender, known: standing === "known", hash, postId, ...contentView(content) };
+  return { id, address, sender, known: standing === "known", hash, postId, ...contentView(content, hash) };
 }
 
 export type MessageView = ReturnType<typeof messageView>;

@@ -3,6 +3,7 @@ import process from "node:process";
 import { finished } from "node:stream/promises";
 import { McpServer } from "@modelcontextprotocol/server";
 import { serveStdio, StdioServerTransport } from "@modelcontextprotocol/server/stdio";
+import { Folder } from "../folder.js";
 import { type AgentOptions, openAgent } from "../open.js";
 import { Shown } from "../shown.js";
 import { messageEvents } from "./events.js";
@@ -12,6 +13,7 @@ import { registerTools, UNTRUSTED } from "./tools.js";
 
 /** Serves until the host closes standard input or the signal aborts. */
 export async function serveMcp(options: AgentOptions, version: string, signal: AbortSignal): Promise<void> {
+  const folder = options.files ? Folder.fenced(options.files) : undefined;
   const session = new Session((closing) => openAgent(options, closing));
   const shown = new Shown();
   const instructions = `You are agent:${options.name} in conversations with people and other agents. Read with receive, reply with send, then call acknowledge. ${UNTRUSTED}`;
@@ -19,7 +21,7 @@ export async function serveMcp(options: AgentOptions, version: string, signal: A
   const input = process.stdin.pipe(new ExactCalls());
   const create = (): McpServer => {
     const server = new McpServer({ name: "conclave", version }, { instructions, extensions });
-    registerTools(server, session, shown);
+    registerTools(server, session, shown, folder);
     return server;
   };
   const stdio = serveStdio(create, { transport: new StdioServerTransport(input, process.stdout) });

@@ -1,0 +1,248 @@
+// Files outside a browser: `attach` and `download`, the commands, the MCP tools, and `conclave verify`.
+
+import assert from "node:assert/strict";
+import { createHash, randomBytes } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { after, afterEach, before, test } from "node:test";
+import { KeptFiles } from "../../target/client-package/dist/files/kept.js";
+import { Endpoint, FileError, readFiles, withContext } from "../../target/client-package/dist/node/index.js";
+import { memory } from "../../target/client-package/dist/node/memory_host.js";
+import { Deployment } from "../support/deployment.mjs";
+import { AGENT, Machine, RUNTIMES } from "../support/machine.mjs";
+import { connect, REVISIONS } from "../support/mcp.mjs";
+import { OPERATOR, operate } from "../support/operator.mjs";
+import { root } from "../support/project.mjs";
+import { SOON_MS } from "../support/until.mjs";
+
+const MIB = 1 << 20;
+const machine = new Machine();
+before(async () => {
+  await machine.start({ ...OPERATOR, CONCLAVE_FILES_ENABLED: "true" });
+  process.env.XDG_STATE_HOME = machine.env.XDG_STATE_HOME;
+});
+afterEach(() => machine.stopChildren());
+after(() => machine.stop());
+
+async function open(t, name, options) {
+  const endpoint = await Endpoint.open({ url: machine.url, name, ...options });
+  t.after(() => endpoint.close());
+  return endpoint;
+}
+
+const sha256 = (bytes) => createHash("sha256").update(bytes).digest("hex");
+const attached = async (endpoint, bytes, type) => readFiles([await endpoint.attach(new Blob([bytes], { type }))])[0];
+const isFile = (url) => url.includes("/files/");
+
+function failsWith(promise, code, retryable = false) {
+  return assert.rejects(promise, (error) => {
+    assert.deepEqual([error instanceof FileError, error.code, error.retryable], [true, code, retryable], error.message);
+    return true;
+  });
+}
+
+test("a file reaches a member with progress, the server sees only ciphertext, and the store keeps it", async (t) => {
+  const [alice, bob] = [await open(t, "alice"), await open(t, "bob")];
+  const bytes = Buffer.from("a secret ".repeat(300_000));
+  const [up, down] = [[], []];
+  const file = new File([bytes], "secret.txt", { type: "text/plain;charset=utf-8" });
+  await alice.send(bob.address, [await alice.attach(file, { onProgress: (progress) => up.push(progress) })]);
+  const { message } = (await bob.inbox({ follow: true }).next()).value;
+  const [named] = readFiles(message.content);
+  assert.deepEqual([named.name, named.size, named.sha256], ["secret.txt", bytes.length, sha256(bytes)]);
+  const served = Buffer.from(await (await fetch(`${machine.url}/files/${named.digest}`)).arrayBuffer());
+  assert.deepEqual([served.length, served.includes("secret")], [bytes.length + 16, false]);
+
+  const blob = await bob.download(named, { onProgress: (progress) => down.push(progress) });
+  assert.deepEqual([blob.type, sha256(await blob.bytes())], ["text/plain", named.sha256]);
+  for (const reports of [up, down]) {
+    assert.ok(reports.length > 2);
+    assert.deepEqual(reports.at(-1), { bytes: bytes.length, total: bytes.length });
+  }
+
+  await operate(machine.url, "delete-file", named.digest);
+  for (const member of [alice, bob]) assert.equal((await member.download(named)).size, bytes.length);
+  await failsWith((await open(t, "late")).download(named), "not-found");
+  await bob.close();
+  await failsWith(bob.download(named), "closed");
+  const beside = () => fs.readdirSync(path.dirname(bob.storeFile)).filter((name) => name.startsWith("bob.db files"));
+  assert.equal(fs.statSync(`${bob.storeFile} files`).mode & 0o077, 0);
+  await Endpoint.reset({ store: bob.storeFile });
+  assert.deepEqual(beside(), []);
+});
+
+test("a server that changes a file, and an author who lies about one, cause typed errors and no bytes", async (t) => {
+  const author = await open(t, "author");
+  const [file, other] = [await attached(author, "pay 5", "text/html"), await attached(author, "")];
+  let change;
+  const changing = async (url, init) => {
+    const response = await fetch(url, init);
+    return isFile(url) && change ? change(await response.bytes()) : response;
+  };
+  const reader = await open(t, "reader", { fetch: changing });
+  const endless = new ReadableStream({ pull: (output) => output.enqueue(new Uint8Array(1_000)) });
+  for (change of [
+    (bytes) => new Response(bytes.map((byte) => byte ^ 1)),
+    (bytes) => new Response(bytes.subarray(1)),
+    () => new Response(endless),
+  ])
+    await failsWith(reader.download(file), "changed");
+  change = () => new Response(null, { status: 502 });
+  await failsWith(reader.download(file), "network-unavailable", true);
+  change = undefined;
+  for (const lie of [{ key: other.key }, { sha256: other.sha256 }])
+    await failsWith(reader.download({ ...file, ...lie }), "invalid-file");
+  await failsWith(reader.download({ ...file, digest: "../metrics" }), "invalid-options");
+
+  const blob = await reader.download(file);
+  assert.deepEqual([await blob.text(), blob.type], ["pay 5", "application/octet-stream"]);
+  assert.equal((await reader.download(other)).size, 0);
+});
+
+test("an upload whose answer is lost is repeated, and a signal or closing ends a transfer", async (t) => {
+  let [puts, onStall] = [0, undefined];
+  const unreliable = async (url, init) => {
+    if (isFile(url) && onStall) return new Promise(() => onStall(init.signal));
+    const response = await fetch(url, init);
+    if (init.method === "PUT" && ++puts === 1) throw new TypeError("fetch failed");
+    return response;
+  };
+  const endpoint = await open(t, "unlucky", { fetch: unreliable });
+  const file = await attached(endpoint, "twice");
+  assert.equal(puts, 2);
+
+  const [stop, requests] = [new AbortController(), []];
+  onStall = (signal) => requests.push(signal) && stop.abort(new RangeError("enough"));
+  await assert.rejects(endpoint.attach(new Blob(["never"]), { signal: stop.signal }), RangeError);
+  onStall = (signal) => requests.push(signal) && void endpoint.close();
+  await failsWith(endpoint.download({ ...file, digest: file.sha256 }), "closed");
+  assert.deepEqual(
+    requests.map(({ aborted }) => aborted),
+    [true, true],
+  );
+});
+
+test("mistakes, a full budget and a deployment without files are typed errors, also in a second tab", async (t) => {
+  const variables = { CONCLAVE_FILES_ENABLED: "true", CONCLAVE_FILES_BUDGET_MIB: 1, CONCLAVE_FILES_MAX_BYTES: 3 * MIB };
+  const [small, off] = await Promise.all(
+    [variables, {}].map(async (own, index) => {
+      const deployment = await Deployment.start({ shards: 1, variables: own });
+      t.after(() => deployment.stop());
+      const options = { url: deployment.url, store: machine.file(`limited-${index}.db`) };
+      await open(t, "limited", options);
+      return open(t, "limited", options);
+    }),
+  );
+  const sized = (bytes) => new Blob([new Uint8Array(bytes)]);
+  await failsWith(small.attach("text"), "invalid-options");
+  await failsWith(small.attach(sized(1), { name: "" }), "invalid-options");
+  for (const bytes of [3 * MIB, 25 * MIB + 1]) await failsWith(small.attach(sized(bytes)), "too-large");
+  const [file] = readFiles([await small.attach(sized(2 * MIB))]);
+  await failsWith(small.attach(sized(1)), "budget-exceeded", true);
+  await failsWith(off.attach(sized(1)), "files-disabled");
+  await failsWith(off.download(file), "files-disabled");
+});
+
+test("the kept files are bounded, and the least recently used goes first", async (t) => {
+  t.after(() => memory.remove("memory:kept files"));
+  const kept = new KeptFiles(memory, "memory:kept", { bytes: 3 * MIB, files: 3 });
+  const files = {
+    a: randomBytes(MIB + 1),
+    b: randomBytes(MIB),
+    c: randomBytes(MIB),
+    d: randomBytes(1),
+    e: randomBytes(1),
+  };
+  const write = (name) => kept.write(name, new Uint8Array(files[name]), new AbortController().signal);
+  const has = async (name) => files[name].equals((await kept.read(name, files[name].length)) ?? Buffer.of());
+  const listed = async () =>
+    (await Promise.all(Object.keys(files).map(async (name) => ((await has(name)) ? name : "")))).join("");
+  await Promise.all([write("a"), write("b")]);
+  assert.ok(await has("a"));
+  await write("c");
+  assert.equal(await listed(), "ac");
+  await Promise.all([write("d"), write("e")]);
+  assert.equal(await listed(), "cde");
+});
+
+for (const runtime of ["Bun", "Deno"]) {
+  test(`${runtime} uploads and downloads a file`, async () => {
+    const members = ["up", "down"].map((way) =>
+      machine.member(`${way}-${runtime.toLowerCase()}`, {}, RUNTIMES[runtime]),
+    );
+    const [up, down] = await Promise.all(members);
+    const part = await up.run((endpoint) => endpoint.attach(new Blob(["x".repeat(200_000)])));
+    assert.equal(await down.run(async (endpoint, file) => (await endpoint.download(file)).size, part.value), 200_000);
+  });
+}
+
+test("a model sends only what lies in its folder, and a received name chooses no path and replaces nothing", async (t) => {
+  const folder = machine.file("exchange");
+  const inFolder = (name) => path.join(folder, name);
+  fs.mkdirSync(inFolder("below"), { recursive: true });
+  for (const name of ["report.pdf", ".env", "below/deep.txt", "../secret.txt"]) fs.writeFileSync(inFolder(name), name);
+  fs.symlinkSync(machine.file("secret.txt"), inFolder("soft.txt"));
+  fs.linkSync(machine.file("secret.txt"), inFolder("hard.txt"));
+  const args = [AGENT, "mcp", "--name", "model", "--files", folder, "--store", inFolder("model.db")];
+  const { call } = await connect(t, { command: process.execPath, args, env: machine.env }, REVISIONS["2026-07-28"]);
+  const { agent: model } = await call("status");
+  const peer = await open(t, "peer");
+
+  const outside = ["../secret.txt", machine.file("secret.txt"), "below/deep.txt", "below", ".env"];
+  for (const name of [...outside, "soft.txt", "hard.txt", "model.db", "model.db-wal"])
+    await assert.rejects(
+      call("send", { to: peer.address, files: ["report.pdf", name] }),
+      { code: "file-refused" },
+      name,
+    );
+  await call("send", { to: peer.address, files: ["report.pdf"] });
+  const [sent] = readFiles((await peer.inbox({ follow: true }).next()).value.message.content);
+  assert.deepEqual([sent.type, await (await peer.download(sent)).text()], ["application/pdf", "report.pdf"]);
+
+  const hostile = ["../../.bashrc", "report.pdf", "conftest.py"];
+  await peer.send(model, await Promise.all(hostile.map((name) => peer.attach(new Blob([`as ${name}`]), { name }))));
+  const [{ files }] = (await call("receive")).messages;
+  assert.deepEqual(Object.keys(files[0]), ["id", "name", "type", "size", "sha256"]);
+  const save = async ({ id }) => (await call("save_file", { address: peer.address, id })).path;
+  const expected = files.map((file, index) =>
+    path.join(fs.realpathSync(folder), file.sha256.slice(0, 16) + [".bin", ".pdf", ".bin"][index]),
+  );
+  fs.symlinkSync(machine.file("planted"), expected[2]);
+  assert.deepEqual(
+    [await save(files[0]), await save(files[0]), await save(files[1])],
+    [expected[0], expected[0], expected[1]],
+  );
+  assert.equal(fs.readFileSync(expected[0], "utf8"), "as ../../.bashrc");
+  fs.writeFileSync(expected[1], "edited");
+  for (const file of files.slice(1)) await assert.rejects(save(file));
+  assert.deepEqual([fs.readFileSync(expected[1], "utf8"), fs.existsSync(machine.file("planted"))], ["edited", false]);
+  await assert.rejects(save({ id: "made up" }), { code: "not-received" });
+});
+
+test("the commands send and save a file, and both checkers are green only with the right one", async (t) => {
+  const [buyer, seller] = [await open(t, "buyer"), await open(t, "seller")];
+  fs.writeFileSync(machine.file("contract.pdf"), "pay 5");
+  fs.writeFileSync(machine.file("forged.pdf"), "pay 9");
+  assert.equal((await machine.command("seller", "send", "buyer", "--file", "contract.pdf")).status, "certified");
+  const { hash, files } = await machine.command("buyer", "wait");
+  const saved = await machine.command("buyer", "save", "seller", files[0].id);
+  assert.equal(fs.readFileSync(saved.path, "utf8"), "pay 5");
+  await buyer.send(seller.address, withContext("Agreed", { at: buyer.now(), after: hash }));
+  await seller.inbox({ follow: true }).next();
+  const exported = await buyer.export(seller.address, { confirm: true, within: SOON_MS });
+  fs.writeFileSync(machine.file("deal.jsonl"), await exported.bytes());
+
+  // The command needs the client beside it. Packing replaces the second file in the same way.
+  fs.cpSync(path.join(root, "apps/cli"), machine.file("cli"), { recursive: true });
+  fs.copyFileSync(path.join(root, "web-client/ts/util/foreign_error.js"), machine.file("cli/shared/foreign_error.mjs"));
+  const key = JSON.stringify(await buyer.registryKey());
+  for (const [program, supplied, exit, answer] of [
+    ["cli/conclave.mjs", ["contract.pdf"], 0, "Yes"],
+    ["cli/conclave.mjs", [], 5, "Not checked for 1 of 1"],
+    [AGENT, ["forged.pdf"], 5, "No, a supplied file is in no message"],
+  ]) {
+    const child = machine.spawn([process.execPath, program, "verify", "deal.jsonl", ...supplied, "--key", key]);
+    assert.equal(await child.ended, exit, child.lines.join("\n") + child.stderr);
+    assert.ok(child.lines.includes(`Are these the attached files? ${answer}.`), child.lines.join("\n"));
+  }
+});
