@@ -85,19 +85,23 @@ impl Call {
 }
 
 /// Asks Cloudflare's counter, which all isolates of a location share. If the counter fails, the call is served.
-    pub(crate) async fn check_location_limit(platform: &WorkerPlatform, caller: &Caller, settings: &Settings) -> Result<(), Status> {
-        if settings.backend.limit_scale.is_enabled
-            && let Some(account) = caller.account()
-            && let Ok(limiter) = platform.env.rate_limiter(LOCATION_LIMITER)
-            && limiter
-                .limit(account.whole_site().to_string())
-                .await
-                .is_ok_and(|outcome| !outcome.success)
-        {
-            return Err(rate_limited("location", LOCATION_DELAY_MS));
-        }
-        Ok(())
+pub(crate) async fn check_location_limit(
+    platform: &WorkerPlatform,
+    caller: &Caller,
+    settings: &Settings,
+) -> Result<(), Status> {
+    if settings.backend.limit_scale.is_enabled
+        && let Some(account) = caller.account()
+        && let Ok(limiter) = platform.env.rate_limiter(LOCATION_LIMITER)
+        && limiter
+            .limit(account.whole_site().to_string())
+            .await
+            .is_ok_and(|outcome| !outcome.success)
+    {
+        return Err(rate_limited("location", LOCATION_DELAY_MS));
     }
+    Ok(())
+}
 
 /// Checks that the deployment serves the machine and the page that sent a request.
 pub(crate) fn check_arrival(head: &Head, settings: &Settings) -> Result<(), Status> {

@@ -13,7 +13,7 @@ import { AGENT, Machine, RUNTIMES } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { root } from "../support/project.mjs";
-import { SOON_MS } from "../support/until.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
 
 const MIB = 1 << 20;
 const machine = new Machine();
@@ -120,6 +120,26 @@ test("an upload whose answer is lost is repeated, and a signal or closing ends a
     requests.map(({ aborted }) => aborted),
     [true, true],
   );
+});
+
+test("four transfers run at once, and one that is given up while it waits is never sent", async (t) => {
+  const [held, stop] = [Promise.withResolvers(), new AbortController()];
+  t.after(() => held.resolve());
+  let [puts, running, most] = [0, 0, 0];
+  const counting = async (url, init) => {
+    if (!isFile(url)) return fetch(url, init);
+    [puts, most] = [puts + 1, Math.max(most, ++running)];
+    await held.promise;
+    return fetch(url, init).finally(() => running--);
+  };
+  const endpoint = await open(t, "busy", { fetch: counting });
+  const attach = (_, index) => endpoint.attach(new Blob(["x"]), index === 5 ? { signal: stop.signal } : {});
+  const settled = Promise.allSettled(Array.from({ length: 9 }, attach));
+  await until("four uploads", () => puts >= 4);
+  stop.abort();
+  held.resolve();
+  const failed = (await settled).flatMap(({ status }, index) => (status === "rejected" ? [index] : []));
+  assert.deepEqual({ failed, puts, most }, { failed: [5], puts: 8, most: 4 });
 });
 
 test("mistakes, a full budget and a deployment without files are typed errors, also in a second tab", async (t) => {

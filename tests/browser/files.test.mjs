@@ -22,12 +22,12 @@ describe("files", () => {
   test("a second tab attaches to another origin with progress, and every tab has the file until the store is reset", async (t) => {
     const url = suite.deployment.url.replace("127.0.0.1", "localhost");
     const [owner, other] = await tabs(2, "sender", { url });
+    await other.route("**/files/*", () => other.evaluate(() => window.giveUp()), { times: 1 });
     const { part, progress, cancelled } = await other.evaluate(async () => {
       const [file, progress] = [new File([new Uint8Array(3 << 20).fill(7)], "sevens.png", { type: "image/png" }), []];
       const stop = new AbortController();
-      const attaching = window.endpoint.attach(file, { signal: stop.signal });
-      stop.abort(new RangeError("enough"));
-      const cancelled = await attaching.catch(String);
+      window.giveUp = () => stop.abort(new RangeError("enough"));
+      const cancelled = await window.endpoint.attach(new Blob(["held"]), { signal: stop.signal }).catch(String);
       const part = await window.endpoint.attach(file, { onProgress: (report) => progress.push(report) });
       return { part, progress, cancelled };
     });

@@ -65,7 +65,12 @@ export class Deployment {
     trustedProxies,
   } = {}) {
     const flags = ["--port", String(port), "--worker", testBuild ? "target/worker-test" : "target/worker"];
-    for (const [name, value] of Object.entries({ ...variables, CONCLAVE_SHARDS: shards }))
+    // The local server turns files on, and a deployment does not.
+    for (const [name, value] of Object.entries({
+      CONCLAVE_FILES_ENABLED: false,
+      ...variables,
+      CONCLAVE_SHARDS: shards,
+    }))
       flags.push("--var", `${name}=${value}`);
     if (state) flags.push("--state", state);
     if (!direct) flags.push("--gateway", GATEWAY);

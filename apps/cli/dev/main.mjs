@@ -54,7 +54,6 @@ export const main = defineCommand(
       const variables = {
         ...(identifier && { CONCLAVE_IDENTIFIER: identifier }),
         CONCLAVE_OPERATOR_TOKEN: newSecret(),
-        CONCLAVE_FILES_ENABLED: "true",
         ...host.variablesToServe(own),
         ...own,
       };

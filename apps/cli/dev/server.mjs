@@ -81,7 +81,8 @@ export class Server {
   /** Serves another build on the same port and state. After a failure, the earlier build is still served. */
   load(/** @type {Backend} */ backend) {
     // The line for each request would hide the output that a developer needs.
-    return this.#runtime.load({ ...backend, variables: { CONCLAVE_REQUEST_LOGGER: "false", ...backend.variables } });
+    const defaults = { CONCLAVE_REQUEST_LOGGER: "false", CONCLAVE_FILES_ENABLED: "true" };
+    return this.#runtime.load({ ...backend, variables: { ...defaults, ...backend.variables } });
   }
 
   /** Ends the server, as Ctrl-C does. */

@@ -17,6 +17,7 @@ import { isBlob } from "../util/kinds.js";
 import { type Bytes, decrypt, encrypt, newKey, sha256, TAG_BYTES } from "./cipher.js";
 import { FileHttp, type Transfer } from "./http.js";
 import { KeptFiles } from "./kept.js";
+import { Turns } from "./turns.js";
 
 /** How far an upload or a download has come. After a retry, `bytes` begins again at 0. */
 export interface FileProgress {
@@ -39,6 +40,9 @@ export interface AttachOptions extends DownloadOptions {
   readonly name?: string | undefined;
 }
 
+/** More would only share the same link and take more memory, and the deployment would refuse some. */
+const TRANSFERS_AT_ONCE = 4;
+
 const UNKNOWN_TYPE = "application/octet-stream";
 
 /** The types that run no script when a `blob:` address is opened. That would happen in the app's origin, which holds the agent's key. */
@@ -55,6 +59,7 @@ export class Files {
   readonly #client: EndpointClient;
   readonly #http: FileHttp;
   readonly #kept: KeptFiles;
+  readonly #turns = new Turns(TRANSFERS_AT_ONCE);
   /** Aborts when the endpoint has ended. */
   readonly #lifetime = new AbortController();
 
@@ -125,8 +130,10 @@ export class Files {
       }
     };
     try {
-      signal.throwIfAborted();
-      const result = await abortable(run({ signal, onBytes }), signal);
+      const result = await abortable(
+        this.#turns.run(signal, () => run({ signal, onBytes })),
+        signal,
+      );
       onProgress?.({ bytes: total, total });
       return result;
     } finally {

@@ -11,17 +11,17 @@ const CREATE_UPLOAD = {
   response: { fields: { headers: [3, { fields: { name: [1, "string"], value: [2, "string"] } }, "repeated"] } },
 } as const;
 
-/** Somebody waits for the upload, so a longer wait for a limit is an error. */
-const LIMIT_WAIT_MS_MAX = 5_000;
+/** Somebody waits for the upload, so waiting longer for limits, in all, is an error. */
+const LIMIT_WAIT_MS_MAX = 10_000;
 
 /** Ends the connection's wait for a limit, which has no other end in a running endpoint. */
-function refuseLongWait(category: string, delayMs: number): void {
+function refuseLongWait(category: string, delayMs: number, waitedMs: number): void {
   const [retry, options] = [`retry in ${Math.ceil(delayMs / 1000)} s`, { retryable: true }];
   if (category === "file_storage")
     throw new FileError("budget-exceeded", `this caller has used up its budget for files; ${retry}`, options);
   if (category === "file_capacity")
     throw new FileError("storage-full", "the deployment has no room for more files", options);
-  if (delayMs > LIMIT_WAIT_MS_MAX)
+  if (waitedMs + delayMs > LIMIT_WAIT_MS_MAX)
     throw new FileError("rate-limited", `this caller has made too many calls; ${retry}`, options);
 }
 
@@ -38,8 +38,10 @@ export async function createUpload(
 ): Promise<Record<string, string>> {
   const contentDigest = Uint8Array.from(digest.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
   try {
-    const options = { signal, onLimit: refuseLongWait };
-    const answer = await callOnce(connection, CREATE_UPLOAD, { contentDigest, contentLength }, options);
+    const beganMs = performance.now();
+    const onLimit = (category: string, delayMs: number) =>
+      refuseLongWait(category, delayMs, performance.now() - beganMs);
+    const answer = await callOnce(connection, CREATE_UPLOAD, { contentDigest, contentLength }, { signal, onLimit });
     const { headers } = answer as { headers: { name: string; value: string }[] };
     return Object.fromEntries(headers.map(({ name, value }) => [name, value]));
   } catch (cause) {

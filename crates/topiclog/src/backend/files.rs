@@ -47,7 +47,7 @@ pub struct Download<P: Platform> {
     digest: Digest,
     length: u64,
     sent: u64,
-    /// Counts the latest bytes until the next are asked for.
+    /// Counts the bytes of one step.
     memory: Lease,
 }
 
@@ -61,14 +61,13 @@ impl<P: Platform> Download<P> {
     /// Returns the next bytes, or `None` after the last. Call it when the client has taken the earlier ones.
     ///
     /// # Errors
-    /// The file was deleted meanwhile, the storage fails, or the caller has too many transfers under way.
+    /// The file was deleted meanwhile, or the storage fails or stays busy.
     pub async fn read(&mut self) -> Result<Option<P::Passed>, Status> {
-        self.memory = Lease::default();
         if self.sent >= self.length {
             return Ok(None);
         }
         let (backend, context) = (&self.backend, &self.context);
-        let (memory, length) = backend.borrow_step(self.length - self.sent, context).await?;
+        let length = next_step(&mut self.memory, self.length - self.sent);
         let range = Range {
             digest: self.digest.to_bytes(),
             start: self.sent,
@@ -78,7 +77,6 @@ impl<P: Platform> Download<P> {
         let call = || backend.call_passing(ObjectName::Files, calls::READ, range.encode_to_vec(), context);
         let bytes = backend.with_retries(call).await?;
         self.sent += bytes.length() as u64;
-        self.memory = memory;
         Ok(Some(bytes))
     }
 }
@@ -186,7 +184,7 @@ impl<P: Platform> Backend<P> {
     pub async fn get_file(self, digest: Digest, context: CallContext) -> Result<Download<P>, Status> {
         let length = self.file_length(digest, &context).await?;
         // Memory comes first, so that a caller who is refused for it has paid nothing.
-        let (memory, _) = self.borrow_step(length, &context).await?;
+        let memory = self.borrow_for_transfer(length, &context).await?;
         self.meter(&context.caller)
             .spend(Category::Download, length.div_ceil(1_024) as usize)?;
         Ok(Download {
@@ -209,8 +207,9 @@ impl<P: Platform> Backend<P> {
     ) -> Result<(), Status> {
         let wrong_length = || Status::invalid_argument(format!("the body does not have {length} bytes"));
         let (mut hash, mut rest) = (Sha256::new(), length);
+        let mut memory = self.borrow_for_transfer(length, context).await?;
         while rest > 0 {
-            let (_memory, bytes) = self.borrow_step(rest, context).await?;
+            let bytes = next_step(&mut memory, rest);
             let data = read(bytes as usize).await?;
             if data.len() as u64 != bytes {
                 return Err(wrong_length());
@@ -233,19 +232,12 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// Borrows the memory for the next step of a transfer with `rest` bytes to go. Also returns the step's length.
-    async fn borrow_step(&self, rest: u64, context: &CallContext) -> Result<(Lease, u64), Status> {
-        // A piece is copied on its way.
-        let cost = |step: u64| 2 * rest.min(step).max(COUNTED_BYTES_MIN);
-        let mut lease = self.file_memory(context);
-        if lease.try_resize(cost(STEP_BYTES), 0) {
-            return Ok((lease, rest.min(STEP_BYTES)));
-        }
-        let lease = self.wait_for(lease, cost(SMALL_STEP_BYTES), 0, context).await;
-        Ok((
-            lease.ok_or_else(|| crate::status::busy(calls::BUSY))?,
-            rest.min(SMALL_STEP_BYTES),
-        ))
+    /// Borrows the memory for a small step. A transfer keeps that much to its end, so it never fails halfway for lack of it.
+    async fn borrow_for_transfer(&self, length: u64, context: &CallContext) -> Result<Lease, Status> {
+        let bytes = memory_for(length.min(SMALL_STEP_BYTES));
+        self.wait_for(self.file_memory(context), bytes, 0, context)
+            .await
+            .ok_or_else(|| crate::status::busy(calls::BUSY))
     }
 
     async fn ask_files<R: Message + Default>(
@@ -280,4 +272,20 @@ impl<P: Platform> Backend<P> {
             .filter(|settings| settings.is_enabled)
             .ok_or_else(|| Status::unimplemented("this deployment stores no files"))
     }
+}
+
+/// A piece is copied on its way.
+fn memory_for(step_bytes: u64) -> u64 {
+    2 * step_bytes.max(COUNTED_BYTES_MIN)
+}
+
+/// Returns the length of a transfer's next step, with `rest` bytes to go, and fits its `memory` to it.
+fn next_step(memory: &mut Lease, rest: u64) -> u64 {
+    let large = rest.min(STEP_BYTES);
+    if memory.try_resize(memory_for(large), 0) {
+        return large;
+    }
+    let small = rest.min(SMALL_STEP_BYTES);
+    memory.resize(memory_for(small));
+    small
 }

@@ -323,6 +323,12 @@ fn strangers_whose_uploads_never_end_hold_little_memory_and_stop_nobody() {
             isolate,
         ))
     };
+    let earlier = File::new(2, 2 * MIB);
+    world.upload("a", &earlier).expect("stored");
+    let downloader = Backend::in_isolate(world.worker(), world.configuration(), Rc::clone(&isolate));
+    let mut running = world
+        .run(downloader.get_file(earlier.digest, by("x")))
+        .expect("begun");
     let mut uploads = Vec::new();
     for name in ["x", "y", "z", "w"] {
         let head = file.head(&world.ticket(name, &file).expect("a ticket"));
@@ -340,10 +346,12 @@ fn strangers_whose_uploads_never_end_hold_little_memory_and_stop_nobody() {
     );
     assert!(backend().memory(&by("x")).room() >= 16 * MIB as u64);
 
+    let step = world.run(async move { (running.read().await, running) });
+    assert!(step.0.is_ok(), "a transfer that has begun goes on");
     let head = file.head(&world.ticket("honest", &file).expect("a ticket"));
     let sent = world.run(send(backend(), head, file.bytes.clone(), false, by("honest")));
     assert_eq!(sent, Ok(()));
-    assert_eq!(world.calls(FILES, "put"), 17, "it went in small steps");
+    assert_eq!(world.calls(FILES, "put"), 2 + 17, "it went in small steps");
     assert!(world.download_in(&isolate, "honest", &file).expect("served") == file.bytes);
 }
 
