@@ -209,7 +209,7 @@ async fn log_of(client: &Client, place: Place) -> Vec<EnvelopeMeta> {
     client.read_to_end(vec![(place.topic(), 0)], 100).await
 }
 
-/// Publishes in both halves of the seed. It never retries, so nothing but the alarm wakes a shard that has crashed.
+/// Publishes in both halves of the seed. It never retries, because a retry would wake a shard that has crashed.
 async fn publish(client: &Client, plan: &Plan) {
     let world = &client.world;
     for pause_ms in [0, QUIET_MS - 15_000] {
