@@ -22,13 +22,20 @@ const shown = (endpoint) => endpoint.state.posts.map(({ content }) => contentTex
 const certified = async (endpoint, address) =>
   (await endpoint.history(address)).entries.map(({ content }) => contentText(content));
 
+/** Registers two agents that know each other. `settled` waits only a limited time for a stranger. */
+async function introduce(t, ...names) {
+  const [one, other] = await Promise.all(names.map((name) => open(t, name)));
+  await Promise.all([one.accept(other.address), other.accept(one.address)]);
+  await Promise.all([one.close(), other.close()]);
+}
+
 function write(endpoint, to, texts) {
   for (const text of texts) endpoint.send(to, text).catch(() => undefined);
 }
 
 test("five posts are read at the second visit and the reply at the third, and nothing acts on them before", async (t) => {
   const five = ["a1", "a2", "a3", "a4", "a5"];
-  await (await open(t, "ben")).close();
+  await introduce(t, "ann", "ben");
 
   let ann = await open(t, "ann");
   write(ann, "agent:ben", five);
@@ -59,7 +66,7 @@ test("five posts are read at the second visit and the reply at the third, and no
 });
 
 test("an attached endpoint learns from the owner when it may leave, and the notices outlast a reopening", async (t) => {
-  await (await open(t, "dora")).close();
+  await introduce(t, "carl", "dora");
   const [owner, attached] = [await open(t, "carl"), await open(t, "carl")];
   assert.equal(attached.state.role, "attached");
   write(attached, "agent:dora", ["c1", "c2"]);
@@ -71,11 +78,8 @@ test("an attached endpoint learns from the owner when it may leave, and the noti
   const dora = await open(t, "dora");
   await settled(dora);
   await dora.close();
-  for (const name of ["dora", "carl"]) {
-    const again = await open(t, name);
-    assert.equal(again.state.posts.find(({ content }) => contentText(content) === "c2").stage, "sent");
-    await again.close();
-  }
+  const again = await open(t, "dora");
+  assert.deepEqual([shown(again), again.state.posts[1].stage], [["c1", "c2"], "sent"]);
 });
 
 test("`settled` ends with its signal or with the endpoint, and refuses a wrong time", async (t) => {

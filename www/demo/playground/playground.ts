@@ -88,7 +88,7 @@ export class Playground {
     try {
       await this.leave(role);
       // Outside the worker, whose link is cut.
-      const options = { ...deployment(), name: nameFor(role), storageName: storeFor(role), worker: false };
+      const options = { ...deployment(), name: nameFor(role), storageName: storeFor(role), worker: false } as const;
       const endpoint = await Endpoint.open(options);
       // Closing rejects these calls, but the posts stay.
       for (const text of texts) say(endpoint, roomAddress(), text, null).catch(() => undefined);
