@@ -10,8 +10,8 @@ import { isQuick, report } from "./support/figures.mjs";
 import { RAISED_LIMITS } from "./support/load.mjs";
 
 const POSTS = isQuick ? 200 : 1_000;
-const ENVELOPES_A_POST = 14;
-const BODY_BYTES = Math.round((75 * 1024) / ENVELOPES_A_POST);
+const ENVELOPES_A_POST = 10;
+const BODY_BYTES = Math.round((18 * 1024) / ENVELOPES_A_POST);
 const ENVELOPES_A_DAY = 50_000 * ENVELOPES_A_POST;
 const envelopeCount = POSTS * ENVELOPES_A_POST;
 

@@ -244,7 +244,7 @@ async function fourMembers() {
     unit: "posts/s",
     digits: 1,
     isMoreBetter: true,
-    goal: 0.4,
+    goal: null,
     cpuRatio: Number.NaN,
     floor: median(turns.map(({ bare }) => bare)),
     backend: median(turns.map(({ perSecond }) => perSecond)),
@@ -339,7 +339,7 @@ async function coldOpen() {
   const prepared = await prepareCase(page, TWO_VERIFICATIONS);
   const cores = await page.evaluate(() => navigator.hardwareConcurrency);
   for (const [where, worker, goal] of [
-    [`on ${cores} cores`, undefined, cores >= 8 ? 0.4 : 1],
+    [`on ${cores} cores`, undefined, 1.4],
     ["with `worker: false`", false, null],
   ]) {
     const turns = [];

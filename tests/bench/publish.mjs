@@ -62,8 +62,8 @@ try {
       // The busiest row comes first, because it warms up the code fastest.
       for (const [inFlight, goal] of isDefault
         ? [
-            [64, 1.1],
-            [1, 0.65],
+            [64, 0.65],
+            [1, 0.38],
           ]
         : [[64, null]]) {
         await compare(`publish, ${inFlight} in flight${where}`, {

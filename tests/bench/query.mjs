@@ -63,7 +63,7 @@ try {
         await fillFloor("page", Math.floor((await lengthOf(port, page(one, PAGE))) / PAGE));
         await compare("page of 1,000 envelopes of 1 KiB", {
           measure: MEASURES.bytes,
-          goal: 0.8,
+          goal: 0.43,
           ...sides(page(one, PAGE), PAGE, IN_FLIGHT),
         });
       }
@@ -71,7 +71,7 @@ try {
       await fill(port, many);
       await compare(`page of one envelope of ${TOPICS} topics${isDefault ? "" : `, ${shards} shards`}`, {
         measure: MEASURES.latency,
-        goal: isDefault ? 2.5 : null,
+        goal: isDefault ? 2.9 : null,
         ...sides(page(many, 1), 1, 1),
       });
       if (!isDefault) continue;

@@ -10,7 +10,7 @@ import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
 import { frame, headFrame } from "../support/raw.mjs";
 import { encode } from "../support/wire.mjs";
 import { cpuMs } from "./support/cpu.mjs";
-import { TURNS, TURN_MS, WARM_UP_MS, isQuick, report } from "./support/figures.mjs";
+import { TURNS, TURN_MS, WARM_UP_MS, isQuick, reportTurns } from "./support/figures.mjs";
 import { startFloor } from "./support/floor.mjs";
 import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
 import { profile } from "./support/profile.mjs";
@@ -19,11 +19,11 @@ const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
 const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const HEAD_FLAG = 0x40;
 const ENVELOPE_BYTES = 1024;
-/** A post is 14 envelopes in 9 publishes. Each row is one trip, with the number of envelopes that each member publishes. */
+/** A post is 10 envelopes in 9 publishes. Each row is one trip, with the number of envelopes that each member publishes. */
 const POST = [
   [2, 0, 0, 0],
   [0, 1, 1, 1],
-  [2, 2, 2, 2],
+  [1, 1, 1, 1],
   [1, 0, 0, 0],
 ];
 const IDLE_STREAMS = 300;
@@ -103,12 +103,6 @@ async function post(members, pid, milliseconds) {
   for (; performance.now() < end; posts += 1)
     for (const trip of POST) await Promise.all(trip.map((count, at) => count > 0 && members[at].publish(count)));
   return (cpuMs(pid) - before) / posts;
-}
-
-function reportTurns(what, turns, unit, goal) {
-  const [floor, backend] = [0, 1].map((side) => median(turns.map((turn) => turn[side])));
-  const ratio = median(turns.map(([first, second]) => second / first));
-  report({ what, floor, backend, ratio, goal, isMoreBetter: false, unit, digits: 1 });
 }
 
 async function measurePosts(deployment, floor) {

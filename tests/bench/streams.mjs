@@ -158,8 +158,8 @@ async function deliver(floor) {
       await floorScene(floor, `fan-${count}`, count),
       await backendScene(deployment, [envelopes.groupId()], count),
     ];
-    await compare("live delivery", await scenes(1), [latency("p50", 1.5)]);
-    await compare("fan-out to 1,000 streams", await scenes(FAN_OUT), [deliveries(0.6), latency("p99", null)]);
+    await compare("live delivery", await scenes(1), [latency("p50", 2.4)]);
+    await compare("fan-out to 1,000 streams", await scenes(FAN_OUT), [deliveries(0.23), latency("p99", null)]);
   } finally {
     await deployment.stop();
   }

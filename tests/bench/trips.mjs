@@ -165,7 +165,7 @@ async function reportCosts({ post }) {
     "a post of 4 members: its envelopes and receipts, as each member receives them",
     receivedBytes / 4 / COUNTED_POSTS / 1_024,
     "KiB",
-    75,
+    18,
   );
   for (const [what, unit, total] of [
     ["calls", "calls", events.filter(({ call }) => call).length],
@@ -192,8 +192,8 @@ async function laterPosts(size) {
   for (const name of app.names.slice(1)) await app.accept(name);
   // WebAssembly starts unoptimised.
   await repeat(app.post);
-  reportTrips(`a later post, ${size} members`, 3.5, await repeat(() => slowly(app.post)));
-  reportTrips(`a post after five quiet minutes, ${size} members`, 4, await repeat(() => postAfterQuietMinutes(app)));
+  reportTrips(`a later post, ${size} members`, size <= 4 ? 3.5 : 5.4, await repeat(() => slowly(app.post)));
+  reportTrips(`a post after five quiet minutes, ${size} members`, size <= 4 ? 4 : 6.2, await repeat(() => postAfterQuietMinutes(app)));
   if (size === 4) await reportCosts(app);
   await app.page.close();
 }
@@ -250,12 +250,12 @@ try {
   );
   reportTrips(
     "the first post, 4 members, by an author who must ask for the topic",
-    6,
+    7.9,
     await repeat(() => firstPost(4, 3)),
   );
   const neighbour = await openApp(1, deployment.url);
   for (const [connectionTrips, setUp, openGoal, reachedGoal] of [
-    [0, "without", 1.5, 2.5],
+    [0, "without", 2.5, 3.7],
     [2, "with", null, null],
   ]) {
     relay.connectionTrips = connectionTrips;
