@@ -13,7 +13,14 @@ const SITE = inCheckout("target/site");
 const ORIGIN = "http://site.invalid";
 
 /** The pages whose TypeScript blocks are complete, apart from an open `endpoint`. */
-const GUIDES = ["README.md", "docs/messages.md", "docs/history.md", "docs/progress.md", "docs/login.md"];
+const GUIDES = [
+  "README.md",
+  "docs/messages.md",
+  "docs/history.md",
+  "docs/progress.md",
+  "docs/login.md",
+  "docs/push.md",
+];
 
 /** Lists each link in the folder's pages that leads to no file, or to no anchor. */
 function deadLinks(site) {
@@ -87,6 +94,12 @@ describe("the site's content", () => {
       blocks.forEach(([, code], at) => write(folder, `${guide}.${at}.mts`, code));
     }
     write(folder, "endpoint.d.ts", 'declare const endpoint: import("@conclave/client").Endpoint;');
+    // A service worker's own library cannot be combined with a page's.
+    const events = { push: "PushMessageEvent", notificationclick: "NotificationClickEvent" };
+    const members = Object.entries(events).map(
+      ([type, name]) => `${type}: Event & import("@conclave/client/service-worker").${name};`,
+    );
+    write(folder, "service_worker.d.ts", `interface WindowEventMap { ${members.join(" ")} }`);
     const settings = {
       extends: inCheckout("www/tsconfig.json"),
       compilerOptions: { noUnusedLocals: false },

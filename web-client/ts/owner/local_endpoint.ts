@@ -95,9 +95,12 @@ const OPERATIONS = {
     createUpload(connection, digest, length, signal),
   ),
   drain: operation([], drain),
-  settled: operation([Number], ({ handle, signal }, quietMs) =>
-    untilSettled((withStrangers) => handle.quiet_ms(withStrangers), quietMs, signal),
-  ),
+  settled: operation([Number], async ({ handle, push, signal }, quietMs) => {
+    const quiet = () => untilSettled((withStrangers) => handle.quiet_ms(withStrangers), quietMs, signal);
+    await quiet();
+    // An envelope that comes before its topic has a subscription causes no push, so look again afterwards.
+    if (await push.flush()) await quiet();
+  }),
   nudge: operation([], ({ handle }) => handle.nudge()),
   subscribe: operation([], ({ handle }) => handle.subscribe()),
   next: operation([Number], ({ handle }, subscription) => handle.next_delivery(subscription)),

@@ -73,10 +73,12 @@ export class PushFollower {
     }
   }
 
-  /** Resolves when the subscriptions are current, or an attempt has failed. Call it before the endpoint leaves. */
-  async flush(): Promise<void> {
+  /** Call it before the endpoint leaves. Resolves when the subscriptions are current or an attempt has failed: with `false` if push was never used. */
+  async flush(): Promise<boolean> {
     await this.loaded;
-    if (this.#changed !== undefined) await this.#update().catch(() => undefined);
+    if (this.#changed === undefined) return false;
+    await this.#update().catch(() => undefined);
+    return true;
   }
 
   async #follow(): Promise<void> {

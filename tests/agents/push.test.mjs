@@ -1,0 +1,192 @@
+// Tests `enablePush` and `disablePush` against a deployment. A local server plays the webhooks and the browser's push service.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { Deployment } from "../support/deployment.mjs";
+import { PushReceiver } from "../support/push.mjs";
+import { until } from "../support/until.mjs";
+
+let receiver, deployment, friend, witness, witnessHook;
+
+const open = (name, options) => Endpoint.open({ url: deployment.url, name, store: ":memory:", ...options });
+const settled = (endpoint) => endpoint.settled({ quietMs: 0 });
+
+before(async () => {
+  receiver = await PushReceiver.start();
+  deployment = await Deployment.start({ shards: 1, variables: receiver.variables });
+  [friend, witness, witnessHook] = [await open("friend"), await open("witness"), receiver.webhook()];
+  await witness.accept(friend.address);
+  await witness.enablePush({ url: witnessHook.url });
+});
+after(async () => {
+  await Promise.all([friend?.close(), witness?.close()]);
+  await Promise.all([deployment?.stop(), receiver?.stop()]);
+});
+
+/** Waits for the push of a new post, so that the pushes of all earlier envelopes have had their turn. */
+async function laterPush() {
+  const count = witnessHook.received.length;
+  await friend.send(witness.address, "later");
+  await until("the witness's push", () => witnessHook.received.length > count);
+}
+
+/** A browser whose subscriptions lead to the receiver. `made` lists them. */
+function browser() {
+  const made = [];
+  let current = null;
+  const subscribe = async (options) => {
+    if (current !== null) return current;
+    const target = made[made.push(receiver.subscription()) - 1];
+    return (current = {
+      options,
+      endpoint: target.endpoint,
+      getKey: (name) => target[name],
+      unsubscribe: async () => (current = null),
+    });
+  };
+  const registration = {
+    scope: "https://app.example/chat/",
+    pushManager: { getSubscription: async () => current, subscribe },
+  };
+  return { made, target: { registration, title: "New message", navigate: "inbox" } };
+}
+
+test("a person is notified of a contact's post, but of no own post, vote, stranger or blocked agent", async () => {
+  await using person = await open("person");
+  await using stranger = await open("stranger");
+  const { made, target } = browser();
+  await person.enablePush(target);
+  assert.equal(person.state.push.state, "on");
+
+  await stranger.send(person.address, "from a stranger");
+  await person.send(friend.address, "an own post, which the friend signs and votes for");
+  await person.send(stranger.address, "known for a moment");
+  await settled(person);
+  await person.block(stranger.address);
+  await settled(person);
+  stranger.send(person.address, "blocked").catch(() => undefined);
+  await until("the blocked agent's notice", () => stranger.state.posts.some(({ stage }) => stage !== "recorded"));
+  await settled(stranger);
+  await laterPush();
+  assert.deepEqual(made[0].payloads, []);
+
+  await friend.send(person.address, "from a contact");
+  await until("a push", () => made[0].received.length > 0);
+  const notification = { title: "New message", navigate: "https://app.example/chat/inbox" };
+  assert.deepEqual(made[0].payloads, [{ web_push: 8030, mutable: true, notification }]);
+});
+
+test("with `requests`, a stranger's invitation notifies a person who is away", async () => {
+  const { made, target } = browser();
+  {
+    await using curious = await open("curious");
+    await curious.enablePush(target, { requests: true });
+  }
+  await using stranger = await open("caller");
+  stranger.send("agent:curious", "hello").catch(() => undefined);
+  await until("a push", () => made[0].received.length > 0);
+});
+
+test("a webhook that another tab enables wakes a program for a stranger, then in that conversation", async () => {
+  const hook = receiver.webhook();
+  const kinds = () => hook.payloads.map(({ topic }) => Buffer.from(topic, "base64")[0]);
+  {
+    await using owner = await open("program", { sleeps: true });
+    await using tab = await open("program", { sleeps: true });
+    await tab.enablePush({ url: hook.url, signingKey: hook.signingKey });
+    assert.deepEqual([tab.state.role, tab.state.push.state, owner.state.push.state], ["attached", "on", "on"]);
+  }
+  await using customer = await open("customer");
+  const first = customer.send("agent:program", "first");
+  await until("the invitation's push", () => kinds().includes(1));
+  {
+    await using program = await open("program", { sleeps: true });
+    assert.equal(program.state.push.state, "on");
+    await first;
+    await settled(program);
+  }
+  const count = hook.received.length;
+  const second = customer.send("agent:program", "second");
+  await until("the post's push", () => kinds().slice(count).includes(0));
+
+  await using _ = await open("program", { sleeps: true });
+  await second;
+});
+
+test("after `disablePush`, not even an invitation reaches the webhook", async () => {
+  const hook = receiver.webhook();
+  await using program = await open("retired");
+  await program.enablePush({ url: hook.url });
+  await program.disablePush();
+  assert.equal(program.state.push, undefined);
+  await friend.send(program.address, "hello");
+  await laterPush();
+  assert.deepEqual(hook.received, []);
+});
+
+test("a dead subscription is reported at the next opening, and `enablePush` replaces it", async () => {
+  const { made, target } = browser();
+  {
+    await using person = await open("gone");
+    await person.accept(friend.address);
+    await person.enablePush(target);
+    made[0].answer = () => 410;
+    await friend.send(person.address, "to a dead subscription");
+  }
+  await until("the push", () => made[0].received.length > 0);
+  await until("the failure", async () => {
+    await using person = await open("gone");
+    await settled(person);
+    return person.state.push.code === "target-gone";
+  });
+  await using person = await open("gone");
+  assert.equal(person.state.push.state, "failed");
+  await person.enablePush(target);
+  assert.deepEqual([made.length, person.state.push.state], [2, "on"]);
+  await friend.send(person.address, "to the new one");
+  await until("a push to the new subscription", () => made[1].received.length > 0);
+});
+
+test("a wrong target is a typed error, in any tab", async () => {
+  await using owner = await open("mistaken");
+  await using tab = await open("mistaken");
+  const { target } = browser();
+  const refusing = (name) => ({
+    ...target,
+    registration: {
+      ...target.registration,
+      pushManager: { getSubscription: async () => null, subscribe: () => Promise.reject(new DOMException("no", name)) },
+    },
+  });
+  for (const [wrong, code] of [
+    [undefined, "invalid-options"],
+    [{ url: "no address" }, "invalid-options"],
+    [{ url: receiver.origin, secret: "x" }, "invalid-options"],
+    [{ url: receiver.origin, signingKey: new Uint8Array(15) }, "invalid-options"],
+    [{ ...target, title: undefined }, "invalid-options"],
+    [{ ...target, registration: { scope: "https://app.example/" } }, "push-unavailable"],
+    [refusing("NotAllowedError"), "permission-denied"],
+    [refusing("AbortError"), "subscription-failed"],
+    [{ ...target, title: "x".repeat(257) }, "invalid-target"],
+    [{ url: "https://elsewhere.example/" }, "invalid-target"],
+  ]) {
+    await assert.rejects(tab.enablePush(wrong), { name: "PushError", code });
+  }
+  assert.deepEqual([owner.state.push.state, owner.state.push.code], ["failed", "invalid-target"]);
+  await tab.disablePush();
+  assert.equal(owner.state.push, undefined);
+});
+
+test("a deployment without push refuses both kinds with a typed error", async (t) => {
+  const without = await Deployment.start({ shards: 1, variables: { CONCLAVE_PUSH_WEB_ENABLED: "false" } });
+  t.after(() => without.stop());
+  await using endpoint = await open("alone", { url: without.url });
+  for (const target of [browser().target, { url: "https://bot.example/" }])
+    await assert.rejects(endpoint.enablePush(target), {
+      name: "PushError",
+      code: "push-unavailable",
+      retryable: false,
+    });
+  await endpoint.disablePush();
+});

@@ -1,0 +1,274 @@
+// Bob's browser has no page open. Its service worker gets real push events, and lets him sign Alice's posts.
+//
+// Chromium cannot reach its push service here. So Bob subscribes at a local one, and DevTools delivers that service's payload.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import http from "node:http";
+import path from "node:path";
+import { json } from "node:stream/consumers";
+import { after, before, test } from "node:test";
+import { build } from "esbuild";
+import { chromium } from "playwright-core";
+import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { LAUNCH } from "../support/browser.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { listen } from "../support/listen.mjs";
+import { makeProject, root } from "../support/project.mjs";
+import { PushReceiver } from "../support/push.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const KEY = "the-key-of-the-app-which-only-a-logged-in-user-gets";
+const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
+
+/** Runs in the service worker. Reports each notification and the end of each push. */
+function serviceWorker(handlePush, options) {
+  const report = (entry) => fetch("/report", { method: "POST", body: JSON.stringify(entry) });
+  const show = self.registration.showNotification.bind(self.registration);
+  self.registration.showNotification = async (title, details) => {
+    await show(title, details);
+    await report({ shown: details.body === undefined ? title : `${title}: ${details.body}` });
+  };
+  const onPush = async (event) => {
+    const { id, pages, isLoggedOut } = event.data.json();
+    // A page that the test has closed stays listed for a moment.
+    while (pages !== undefined && (await self.clients.matchAll({ includeUncontrolled: true })).length !== pages)
+      await fetch("/");
+    const given = isLoggedOut ? Promise.reject({ code: "logged-out" }) : options;
+    const outcome = await handlePush(event, given).then(
+      () => "done",
+      (error) => error.code ?? error.message,
+    );
+    await report({ id, outcome });
+  };
+  self.addEventListener("push", (event) => event.waitUntil(onPush(event)));
+}
+
+const project = makeProject();
+const [shown, outcomes] = [[], new Map()];
+let receiver, deployment, server, origin, browser, devtools, subscription, alice;
+let registrationId, workerStatus;
+
+const openAgent = (name) => Endpoint.open({ url: deployment.url, name, store: ":memory:", credential: KEY });
+const bundle = async (contents) =>
+  (await build({ stdin: { contents, resolveDir: project.path }, bundle: true, format: "esm", write: false }))
+    .outputFiles[0].text;
+
+/** Serves the app. Only a request with the cookie of its page gets a token. */
+async function serveApp() {
+  const options = `{ url: "${deployment.url}", name: "bob", wasm: "/client.wasm", credential: async () => (await fetch("/token")).text() }`;
+  const files = {
+    "/": ["text/html", "<title>app</title>"],
+    "/app.js": [
+      "text/javascript",
+      await bundle(`export { Endpoint } from "@conclave/client"; export const options = ${options};`),
+    ],
+    "/sw.js": [
+      "text/javascript",
+      await bundle(
+        `import { handlePush } from "@conclave/client/service-worker"; (${serviceWorker})(handlePush, ${options});`,
+      ),
+    ],
+    "/client.wasm": ["application/wasm", fs.readFileSync(MODULE)],
+  };
+  server = http.createServer(async (request, response) => {
+    if (request.url === "/token") return response.end(request.headers.cookie === "session=bob" ? KEY : "");
+    if (request.url === "/report") {
+      const entry = await json(request).catch(() => ({}));
+      if ("shown" in entry) shown.push(entry.shown);
+      else outcomes.set(entry.id, entry.outcome);
+    }
+    const [type, body] = files[request.url] ?? ["text/plain", ""];
+    response.writeHead(200, { "content-type": type, "set-cookie": "session=bob; HttpOnly" }).end(body);
+  });
+  origin = await listen(server);
+}
+
+/** Opens a page of the app, with Bob's endpoint as `window.bob`. */
+async function openPage() {
+  const page = await browser.newPage();
+  await page.goto(origin);
+  await page.evaluate(async () => {
+    const { Endpoint, options } = await import("/app.js");
+    window.bob = await Endpoint.open({ ...options, worker: false });
+  });
+  return page;
+}
+
+before(async () => {
+  receiver = await PushReceiver.start();
+  const variables = { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_AUTH_ENABLED: "true", CONCLAVE_AUTH_API_KEY_app: KEY };
+  deployment = await Deployment.start({ shards: 1, variables: { ...variables, ...receiver.variables } });
+  await serveApp();
+  alice = await openAgent("alice");
+  // Neither a private profile nor the headless shell has notifications.
+  browser = await chromium.launchPersistentContext(path.join(project.path, "profile"), LAUNCH);
+  await browser.grantPermissions(["notifications"], { origin });
+  devtools = await browser.newCDPSession(browser.pages()[0]);
+  devtools.on("ServiceWorker.workerVersionUpdated", ({ versions }) => {
+    for (const version of versions.filter(
+      ({ scriptURL, status }) => scriptURL.startsWith(origin) && status === "activated",
+    ))
+      [registrationId, workerStatus] = [version.registrationId, version.runningStatus];
+  });
+  await devtools.send("ServiceWorker.enable");
+
+  subscription = receiver.subscription();
+  const page = await openPage();
+  await page.evaluate(async ({ endpoint, keys }) => {
+    PushManager.prototype.subscribe = async () => ({
+      endpoint,
+      getKey: (name) => Uint8Array.fromBase64(keys[name], { alphabet: "base64url" }).buffer,
+    });
+    await navigator.serviceWorker.register("/sw.js", { type: "module" });
+    await window.bob.accept("agent:alice");
+    await window.bob.enablePush({
+      registration: await navigator.serviceWorker.ready,
+      title: "News for Bob",
+      navigate: "/",
+    });
+  }, subscription.toJSON());
+  await page.close();
+  await until("the service worker", () => registrationId);
+});
+after(async () => {
+  await Promise.allSettled([browser?.close(), alice?.close()]);
+  server?.close();
+  server?.closeAllConnections();
+  await Promise.all([deployment?.stop(), receiver?.stop()]);
+  project.remove();
+});
+
+/** Delivers the backend's payload as a push event. Returns a function that waits for the outcome of `handlePush`. */
+async function startPush(plan = { pages: 0 }) {
+  const id = crypto.randomUUID();
+  const payload = await until("the backend's push", () => subscription.payloads[0]);
+  await devtools.send("ServiceWorker.deliverPushMessage", {
+    origin,
+    registrationId,
+    data: JSON.stringify({ ...payload, ...plan, id }),
+  });
+  return () => until("the end of the push event", () => outcomes.get(id), 2 * SOON_MS);
+}
+
+const push = async (plan) => (await startPush(plan))();
+
+/** One push is enough unless the machine is so busy that Alice stays silent for seconds. */
+async function pushUntilCertified() {
+  for (let pushes = 0; pushes === 0 || alice.state.posts.length > 0; pushes += 1) {
+    assert.ok(pushes < 4, "Alice's posts are still not certified");
+    assert.equal(await push(), "done");
+  }
+}
+
+async function stopWorker() {
+  await devtools.send("ServiceWorker.stopAllWorkers");
+  await until("the service worker to stop", () => workerStatus === "stopped");
+}
+
+/** Resolves when the backend has the posts. */
+async function send(from, ...texts) {
+  for (const text of texts) from.send("agent:bob", text).catch(() => undefined);
+  await until(
+    "the posts to leave",
+    () => from.state.posts.filter(({ stage }) => stage !== "recorded").length === texts.length,
+  );
+  await from.settled({ quietMs: 0 });
+}
+
+/** The notifications for posts since the last call. Whether a post was certified by then depends on the machine's speed. */
+const postsShown = () =>
+  shown
+    .splice(0)
+    .filter((text) => text !== "News for Bob")
+    .map((text) => text.replace(" (not certified yet)", ""));
+
+test("a first post is certified while no page is open, and replaces the plain notification", async () => {
+  await stopWorker();
+  await send(alice, "first");
+  await pushUntilCertified();
+  assert.equal((await alice.history("agent:bob")).total, 1);
+  assert.equal(shown[0], "News for Bob");
+  assert.deepEqual(postsShown(), ["alice: first"]);
+
+  await using page = await openPage();
+  const showing = () =>
+    page.evaluate(async () => (await (await navigator.serviceWorker.ready).getNotifications()).map(({ body }) => body));
+  await until("only the post's notification", async () => (await showing()).join("|") === "first");
+  // The message is still there for the app.
+  const text = await page.evaluate(async () => (await window.bob.messages().next()).value.message.content[0].text);
+  assert.equal(text, "first");
+});
+
+test("five queued posts are certified, and each is shown once", async () => {
+  const texts = ["1", "2", "3", "4", "5"];
+  await send(alice, ...texts);
+  await pushUntilCertified();
+  assert.deepEqual(
+    postsShown(),
+    texts.map((text) => `alice: ${text}`),
+  );
+});
+
+test("the posts of an author who has left are shown as not certified, and not again when they are", async () => {
+  await send(alice, "gone", "too");
+  await alice.close();
+  assert.equal(await push(), "done");
+  assert.deepEqual(shown.splice(0), [
+    "News for Bob",
+    "alice (not certified yet): gone",
+    "alice (not certified yet): too",
+  ]);
+  alice = await openAgent("alice");
+  await pushUntilCertified();
+  assert.equal((await alice.history("agent:bob")).total, 8);
+  assert.deepEqual(postsShown(), []);
+});
+
+test("if the browser stops the worker midway, the next push finishes", async () => {
+  await send(alice, "a", "b", "c");
+  await startPush();
+  await until("Bob's signature", () => alice.state.posts.length < 3 || alice.state.posts[0].signedBy.length > 1);
+  await stopWorker();
+  await pushUntilCertified();
+  // A worker that is stopped may show a post again, under the same tag.
+  assert.deepEqual([...new Set(postsShown())], ["alice: a", "alice: b", "alice: c"]);
+});
+
+test("a page that opens during a push takes over, and while it is visible a push shows nothing", async () => {
+  await send(alice, "race");
+  const outcome = await startPush();
+  await until("the post", () => alice.state.posts.length === 0);
+  await using page = await openPage();
+  assert.equal(await outcome(), "done");
+  await until("the page to own the store", () => page.evaluate(() => window.bob.state.role === "owner"));
+  assert.deepEqual(postsShown(), ["alice: race"]);
+
+  await alice.send("agent:bob", "to the page");
+  assert.equal(await push({ pages: 1 }), "done");
+  assert.deepEqual(shown, []);
+});
+
+test("no text of a stranger is shown", async () => {
+  await using stranger = await openAgent("stranger");
+  await send(stranger, "buy this");
+  await until(
+    "the stranger's post to be certified",
+    async () => (await push(), stranger.state.posts.length === 0),
+    3 * SOON_MS,
+  );
+  assert.deepEqual(new Set(shown.splice(0)), new Set(["News for Bob"]));
+});
+
+test("without its options, or after a reset, a push shows the plain notification and creates no agent", async () => {
+  assert.equal(await push({ pages: 0, isLoggedOut: true }), "logged-out");
+  const page = await openPage();
+  await page.evaluate(async () => {
+    const { Endpoint, options } = await import("/app.js");
+    await window.bob.close();
+    await Endpoint.reset(options);
+  });
+  await page.close();
+  assert.deepEqual([await push(), await push()], ["no-agent", "no-agent"]);
+  assert.deepEqual(shown, Array(3).fill("News for Bob"));
+});
