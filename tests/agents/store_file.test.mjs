@@ -8,7 +8,7 @@ import { SqliteDatabase } from "../../target/client-package/dist/node/database.j
 import { inFile } from "../../target/client-package/dist/node/medium.js";
 import { files } from "../../target/client-package/dist/node/host.js";
 import { Endpoint } from "../../target/client-package/dist/node/index.js";
-import { decodeKey, encodeKey } from "../../target/client-package/dist/node/keys.js";
+import { decodeKey, encodeKey } from "../../target/client-package/dist/host/sql_keys.js";
 import * as suite from "../../target/store-suite/index.js";
 import { launch } from "../support/browser.mjs";
 import { Machine, send, take, texts } from "../support/machine.mjs";

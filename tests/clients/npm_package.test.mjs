@@ -40,8 +40,9 @@ describe("the npm package", () => {
     const { exports } = JSON.parse(
       fs.readFileSync(path.join(project.path, "node_modules/@conclave/client/package.json"), "utf8"),
     );
+    // The entry for Cloudflare needs that runtime and its types. tests/agents/agent_object.test.mjs has both.
     entries = Object.entries(exports)
-      .filter(([, target]) => typeof target === "object")
+      .filter(([name, target]) => typeof target === "object" && name !== "./cloudflare")
       .map(([name]) => name.slice(1));
   });
   after(() => project?.remove());

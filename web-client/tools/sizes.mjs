@@ -46,6 +46,8 @@ async function scriptsOf(entry) {
     format: "esm",
     write: false,
     metafile: true,
+    // The module is counted apart.
+    external: ["cloudflare:workers", "*.wasm"],
     absWorkingDir: package_,
     outdir: "unused",
     logLevel: "error",

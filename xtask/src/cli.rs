@@ -285,6 +285,8 @@ pub(crate) enum Family {
     Trips,
     /// Endpoints in Node: the CPU time and bytes of a post, missed posts, a broadcast, and the start with a long history.
     Node,
+    /// Opening an agent in a Durable Object with up to ten thousand posts. Linux only; takes several minutes.
+    Objects,
     /// Installing the release and starting it, with only Node.
     Start,
     /// Endpoints in Chromium. Takes many minutes: it writes ten thousand posts.

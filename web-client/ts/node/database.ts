@@ -2,8 +2,8 @@
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { setImmediate } from "node:timers/promises";
 import { StoreError } from "../errors.js";
-import type { Change, Database, Decide, Lookup, Row } from "../host/host.js";
-import { beyond, decodeKey, encodeKey } from "./keys.js";
+import type { Change, Database, Decide, Lookup } from "../host/host.js";
+import { createTable, readTable, type RunSql, writeTable } from "../host/sql_tables.js";
 import type { Medium } from "./medium.js";
 import { storeError } from "./sqlite.js";
 
@@ -24,6 +24,7 @@ export class SqliteDatabase implements Database {
   #sqlite: DatabaseSync | undefined;
   /** At most six statements for each table. */
   readonly #statements = new Map<string, StatementSync>();
+  readonly #run: RunSql = (statement, ...values) => this.#prepare(statement).all(...values);
   #fence = "";
   #hasWritten = false;
 
@@ -68,10 +69,7 @@ export class SqliteDatabase implements Database {
       database.#transaction(true, () => {
         if (database.#pragma("user_version") >= version) throw database.#overtaken();
         sqlite.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${version}`);
-        for (const table of tables)
-          sqlite.exec(
-            `CREATE TABLE IF NOT EXISTS ${quoted(table)} (key BLOB PRIMARY KEY NOT NULL, value BLOB NOT NULL)`,
-          );
+        for (const table of tables) sqlite.exec(createTable(table));
         return changes;
       });
     });
@@ -85,7 +83,7 @@ export class SqliteDatabase implements Database {
   ): Promise<void> {
     this.#transaction(isWrite, () => {
       if (isWrite && this.#readFence() !== this.#fence) throw this.#overtaken();
-      return decide(lookups.map((lookup) => this.#read(lookup))) ?? [];
+      return decide(lookups.map((lookup) => readTable(this.#run, lookup))) ?? [];
     });
     // SQLite is synchronous. Without this, reading a long history would block the event loop.
     await setImmediate();
@@ -120,7 +118,7 @@ export class SqliteDatabase implements Database {
       if (isWrite && !this.#hasWritten) this.#medium.protect();
       this.#hasWritten ||= isWrite;
       const changes = work();
-      for (const change of changes) this.#write(change);
+      for (const change of changes) writeTable(this.#run, change);
       sqlite.exec("COMMIT");
       // A name is registered for good, so its key must not depend on the write-ahead log, which people take for a temporary file.
       if (changes.some(isIdentity)) this.#medium.consolidate(sqlite);
@@ -132,29 +130,6 @@ export class SqliteDatabase implements Database {
       }
       throw storeError(this.#medium.name, thrown);
     }
-  }
-
-  #read([table, kind, key, limit]: Lookup): Row[] {
-    if (kind === "at") {
-      return this.#prepare(`SELECT value FROM ${quoted(table)} WHERE key = ?`)
-        .all(encodeKey(key))
-        .map(({ value }) => [key, value]);
-    }
-    const [comparison, end] = kind === "below" ? [">=", beyond(key)] : [">", beyond([])];
-    // Some runtimes bind an empty blob as NULL.
-    const range = this.#prepare(
-      `SELECT key, value FROM ${quoted(table)} WHERE key ${comparison} ifnull(?, x'') AND key < ? ORDER BY key LIMIT ?`,
-    );
-    return range.all(encodeKey(key), end, limit).map((row) => [decodeKey(row["key"]), row["value"]]);
-  }
-
-  #write([table, key, value]: Change): void {
-    if (key === undefined) this.#prepare(`DELETE FROM ${quoted(table)}`).run();
-    else if (value === undefined) this.#prepare(`DELETE FROM ${quoted(table)} WHERE key = ?`).run(encodeKey(key));
-    else
-      this.#prepare(
-        `INSERT INTO ${quoted(table)} VALUES (?, ifnull(?, x'')) ON CONFLICT (key) DO UPDATE SET value = excluded.value`,
-      ).run(encodeKey(key), value as Uint8Array);
   }
 
   #pragma(name: string): number {
@@ -171,9 +146,4 @@ export class SqliteDatabase implements Database {
     if (this.#sqlite === undefined) throw new StoreError("closed", "the store is closed");
     return this.#sqlite;
   }
-}
-
-/** The file of a moved agent names its tables, so a name is untrusted. */
-function quoted(table: string): string {
-  return `"${table.replaceAll('"', '""')}"`;
 }

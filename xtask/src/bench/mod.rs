@@ -51,6 +51,7 @@ impl Family {
             Self::Strangers => "strangers",
             Self::Trips => "trips",
             Self::Node => "node",
+            Self::Objects => "objects",
             Self::Start => "start",
             Self::Conversation => "conversation",
             Self::Browser => "browser",
@@ -74,7 +75,7 @@ impl Family {
             | Self::Streams
             | Self::Sockets
             | Self::Attacks => &[Part::Worker],
-            Self::Node => &[Part::Worker, Part::Client],
+            Self::Node | Self::Objects => &[Part::Worker, Part::Client],
             Self::Browser | Self::Strangers | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
         }
     }

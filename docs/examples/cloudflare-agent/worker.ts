@@ -1,0 +1,35 @@
+// Agents that sleep in Durable Objects. Each one counts the words that it is sent. See docs/cloudflare-agents.md.
+
+import { contentText, type Message } from "@conclave/client";
+import { AgentObject } from "@conclave/client/cloudflare";
+
+interface Env {
+  readonly COUNTER: DurableObjectNamespace<Counter>;
+  /** The deployment's address. */
+  readonly CONCLAVE_URL: string;
+  /** This Worker's own address. */
+  readonly PUBLIC_URL: string;
+}
+
+/** Anybody can call this Worker, so it serves a fixed list of agents. */
+const AGENTS = ["counter"];
+
+export class Counter extends AgentObject<Env> {
+  protected options(name: string) {
+    return { url: this.env.CONCLAVE_URL, name, webhook: `${this.env.PUBLIC_URL}/${name}/webhook` };
+  }
+
+  protected onMessage({ content }: Message) {
+    return `${contentText(content).match(/\S+/g)?.length ?? 0} words`;
+  }
+}
+
+export default {
+  async fetch(request, env) {
+    const [, name = "", action] = new URL(request.url).pathname.split("/");
+    if (request.method !== "POST" || !AGENTS.includes(name)) return new Response(null, { status: 404 });
+    const agent = env.COUNTER.getByName(name);
+    // Each start keeps the agent awake for ten seconds. In production, put this behind your login.
+    return action === "start" ? new Response(await agent.start()) : agent.fetch(request);
+  },
+} satisfies ExportedHandler<Env>;

@@ -1,0 +1,198 @@
+// Tests `AgentObject` in workerd, with the deployment's real webhooks. An agent stays open for ten seconds, so the tests run side by side.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, describe, test } from "node:test";
+import { Webhook } from "standardwebhooks";
+import { contentText, Endpoint } from "../../target/client-package/dist/node/index.js";
+import { verify } from "../../target/client-package/dist/verify.js";
+import { AgentObjects } from "../support/agent_objects.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { makeProject, root, tool } from "../support/project.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const EXAMPLE = "docs/examples/cloudflare-agent";
+const HOUR_MS = 3_600_000;
+
+/** Waits through at least one quiet time of an agent. */
+const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 100);
+const texts = (endpoint, name) =>
+  Array.fromAsync(endpoint.history(`agent:${name}`), ({ content }) => contentText(content));
+const hasText = (endpoint, name, text) =>
+  eventually(`"${text}" of ${name}`, async () => (await texts(endpoint, name)).includes(text));
+
+describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON_MS }, () => {
+  /** Three runtimes: one for most tests, one that is killed, and one for the example. */
+  const [objects, killed, example] = [new AgentObjects(), new AgentObjects(), new AgentObjects()];
+  let deployment;
+
+  before(async () => {
+    const origins = await Promise.all([objects, killed, example].map(async (one) => (await one.listen()).url));
+    const variables = { CONCLAVE_PUSH_LOCAL_ORIGINS: origins.join(), CONCLAVE_LIMITS_FACTOR: 100 };
+    deployment = await Deployment.start({ shards: 1, variables });
+    await objects.start(deployment.url);
+    await killed.start(deployment.url);
+    await example.start(deployment.url, `${EXAMPLE}/worker.ts`, "Counter");
+  });
+  after(() => Promise.all([objects, killed, example, deployment].map((one) => one?.stop())));
+
+  async function person(t, name) {
+    const endpoint = await Endpoint.open({ url: deployment.url, name, store: ":memory:" });
+    t.after(() => endpoint.close());
+    return endpoint;
+  }
+
+  /** Waits until the agent has closed with nothing left to do. */
+  const asleep = (name) =>
+    eventually(`${name} to sleep`, async () => (await objects.call(name, "stored")).alarm > Date.now() + 20 * HOUR_MS);
+
+  test("sleeps with one alarm a day, and wakes for a first post and for a later one", async (t) => {
+    const alice = await person(t, "alice");
+    assert.equal(await objects.call("sleeper", "start"), "agent:sleeper");
+    for (const text of ["first", "later"]) {
+      await asleep("sleeper");
+      await alice.send("agent:sleeper", text);
+      await hasText(alice, "sleeper", `re: ${text}`);
+    }
+    const { handled, errors } = await objects.call("sleeper", "log");
+    assert.deepEqual({ handled, errors }, { handled: ["first", "later"], errors: [] });
+  });
+
+  test("leaves memory while it sleeps", async () => {
+    await objects.call("evicted", "start");
+    // The runtime evicts an object after ten idle seconds. Each look begins them again, so the looks are rare.
+    const isNewInstance = async () =>
+      (await objects.call("evicted", "stored")) && (await objects.call("evicted", "log")).instances > 1;
+    await until("the object to be evicted", isNewInstance, 4 * SOON_MS, 13_000);
+  });
+
+  test("is woken only by a recent request with the deployment's signature", async () => {
+    const post = (name, headers, body = "{}") =>
+      fetch(`${objects.url}/${name}/webhook`, { method: "POST", headers, body }).then(({ status }) => status);
+    assert.equal(await post("nobody", {}), 404);
+    assert.deepEqual(await objects.call("nobody", "stored"), { alarm: null, keys: 0 });
+
+    await objects.call("guarded", "start");
+    await asleep("guarded");
+    const before = await objects.call("guarded", "stored");
+    const signed = (key, body = "{}", ageMs = 0) => {
+      const time = new Date(Date.now() - ageMs);
+      const signature = new Webhook(Buffer.from(key).toString("base64")).sign("id", time, body);
+      return { "webhook-id": "id", "webhook-timestamp": Math.floor(time / 1000), "webhook-signature": signature };
+    };
+    const [key, long] = [before.signingKey, "x".repeat(5_000)];
+    for (const [headers, body] of [
+      [{}],
+      [signed(key.toReversed())],
+      [signed(key), "{ }"],
+      [signed(key, "{}", HOUR_MS)],
+      [signed(key, long), long],
+      [{ ...signed(key), "webhook-id": "other" }],
+    ])
+      assert.equal(await post("guarded", headers, body), 401);
+    assert.deepEqual(await objects.call("guarded", "stored"), before);
+    const { openings } = await objects.call("guarded", "log");
+    assert.equal(await post("guarded", signed(key)), 204);
+    await eventually("an opening", async () => (await objects.call("guarded", "log")).openings > openings);
+  });
+
+  test("replies once to each post, whichever commit a reset follows", async (t) => {
+    const [bob, expected] = [await person(t, "bob"), []];
+    await objects.call("fragile", "start");
+    const resets = async () => (await objects.call("fragile", "log")).resets;
+    for (let round = 0; round < 10; round += 1) {
+      await eventually("the fault", () =>
+        objects.call("fragile", "resetAfter", 1 + (round >> 1) * 2 + (round % 2), round % 2 === 0).then(() => true),
+      );
+      // Both post at once. If the object's proposal left before its store had the post, it would end with `key-used-elsewhere`.
+      for (let turn = 0; (await resets()) === round; turn += 1) {
+        const [own, theirs] = [`own ${round}.${turn}`, `post ${round}.${turn}`];
+        expected.push(own, theirs, `re: ${theirs}`);
+        const said = eventually("its own post", () =>
+          objects.call("fragile", "say", "agent:bob", own).then(() => true),
+        );
+        await Promise.all([said, bob.send("agent:fragile", theirs)]);
+        await eventually(
+          "the reply or the reset",
+          async () => (await resets()) > round || (await texts(bob, "fragile")).includes(`re: ${theirs}`),
+        );
+      }
+    }
+    await eventually("all posts", async () => (await texts(bob, "fragile")).length >= expected.length);
+    await asleep("fragile");
+    const history = await texts(bob, "fragile");
+    assert.deepEqual(history.toSorted(), expected.toSorted());
+    assert.deepEqual(await objects.call("fragile", "texts", "agent:bob"), history);
+    assert.equal((await verify(await bob.export("agent:fragile"), await bob.registryKey())).verified, true);
+  });
+
+  test("is not held up by a neighbour that is reset inside a commit", async (t) => {
+    const [carol, names] = [await person(t, "carol"), ["left", "middle", "right"]];
+    for (const name of names) await objects.call(name, "start");
+    await objects.call("middle", "resetAfter", 3, true);
+    await Promise.all(names.flatMap((name) => ["one", "two"].map((text) => carol.send(`agent:${name}`, text))));
+    for (const name of names) await hasText(carol, name, "re: two");
+    const logs = await Promise.all(names.map((name) => objects.call(name, "log")));
+    assert.deepEqual(
+      logs.map(({ resets }) => resets),
+      [0, 1, 0],
+    );
+  });
+
+  test("finishes a post by its alarm alone after the process is killed", async (t) => {
+    await (await person(t, "dave")).close();
+    await killed.call("phoenix", "start");
+    killed.lost.add("/phoenix/webhook");
+    await killed.call("phoenix", "hold");
+    await killed.call("phoenix", "say", "agent:dave", "are you there?");
+    await killed.restart();
+    const dave = await person(t, "dave");
+    await hasText(dave, "phoenix", "are you there?");
+  });
+
+  test("keeps a message whose handler fails, goes on with other conversations, and tries again by itself", async (t) => {
+    const [erin, frank] = [await person(t, "erin"), await person(t, "frank")];
+    await objects.call("picky", "start");
+    await erin.send("agent:picky", "refused");
+    await erin.send("agent:picky", "behind it");
+    await eventually("the failure", async () =>
+      (await objects.call("picky", "log")).errors.includes("refused by the app"),
+    );
+    await frank.send("agent:picky", "other");
+    await hasText(frank, "picky", "re: other");
+    assert.deepEqual(await texts(erin, "picky"), ["refused", "behind it"]);
+    await objects.call("picky", "mend");
+    await hasText(erin, "picky", "re: behind it");
+    assert.deepEqual((await texts(erin, "picky")).slice(2), ["re: refused", "re: behind it"]);
+  });
+
+  test("wakes another object at its daily alarm if a webhook was lost", async () => {
+    for (const name of ["caller", "callee"]) await objects.call(name, "start");
+    await objects.call("caller", "say", "agent:callee", "hello");
+    await eventually("the reply", async () => (await objects.call("caller", "log")).handled.includes("re: hello"));
+    await asleep("callee");
+    objects.lost.add("/callee/webhook");
+    await objects.call("caller", "say", "agent:callee", "again");
+    await asleep("caller");
+    objects.lost.delete("/callee/webhook");
+    await objects.call("caller", "skipDay");
+    await eventually("the reply", async () => (await objects.call("caller", "log")).handled.includes("re: again"));
+  });
+
+  test("of the example has the right types, and counts words", async (t) => {
+    const read = (file) => fs.readFileSync(path.join(root, EXAMPLE, file));
+    const files = ["worker.ts", "tsconfig.json", "../tsconfig.json"];
+    const project = makeProject(Object.fromEntries(files.map((file) => [`agent/${file}`, read(file)])));
+    t.after(() => project.remove());
+    fs.symlinkSync(path.join(root, "node_modules/@cloudflare"), path.join(project.path, "node_modules/@cloudflare"));
+    const { status, stdout } = spawnSync(tool("tsc"), ["--project", "agent"], { cwd: project.path, encoding: "utf8" });
+    assert.equal(status, 0, stdout);
+
+    const started = await fetch(`${example.url}/counter/start`, { method: "POST" });
+    const grace = await person(t, "grace");
+    await grace.send(await started.text(), "count these words");
+    await hasText(grace, "counter", "3 words");
+  });
+});

@@ -1,0 +1,119 @@
+// Runs a Worker with `AgentObject`s in its own workerd, behind an address that stays the same when workerd is killed.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import http from "node:http";
+import path from "node:path";
+import { createInterface } from "node:readline";
+import { build } from "esbuild";
+import { writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
+import { temporaryFolder } from "./deployment.mjs";
+import { root } from "./project.mjs";
+
+const PACKAGE = path.join(root, "target/client-package/dist");
+
+export class AgentObjects {
+  #folder = temporaryFolder();
+  #front = http.createServer((request, response) => this.#forward(request, response));
+  #config = "";
+  #port = 0;
+  /** @type {import("node:child_process").ChildProcess | undefined} */
+  #runtime;
+  url = "";
+  log = "";
+  /** The paths whose requests are dropped, like a lost webhook. @type {Set<string>} */
+  lost = new Set();
+
+  /** Chooses the address. A deployment needs it before the Worker can know the deployment's. */
+  async listen() {
+    await once(this.#front.listen(0, "127.0.0.1"), "listening");
+    this.url = `http://127.0.0.1:${/** @type {import("node:net").AddressInfo} */ (this.#front.address()).port}`;
+    return this;
+  }
+
+  /**
+   * Bundles and starts the Worker. It gets the variables `CONCLAVE_URL` and `PUBLIC_URL`.
+   * @param {string} deploymentUrl @param {string} [entry] A path in the checkout. @param {string} [className]
+   */
+  async start(deploymentUrl, entry = "tests/support/agent_objects/worker.js", className = "Agent") {
+    const [main, state] = ["bundle/worker.js", "state"].map((name) => path.join(this.#folder.path, name));
+    await build({
+      entryPoints: [path.join(root, entry)],
+      outfile: main,
+      bundle: true,
+      format: "esm",
+      external: ["cloudflare:workers"],
+      alias: {
+        "@conclave/client": path.join(PACKAGE, "index.js"),
+        "@conclave/client/cloudflare": path.join(PACKAGE, "cloudflare/index.js"),
+      },
+      loader: { ".wasm": "copy" },
+      logLevel: "error",
+    });
+    fs.mkdirSync(state);
+    const config = {
+      name: "agents",
+      main,
+      compatibility_date: "2026-11-17",
+      durable_objects: { bindings: [{ name: className.toUpperCase(), class_name: className }] },
+      migrations: [{ new_sqlite_classes: [className] }],
+    };
+    const variables = { CONCLAVE_URL: deploymentUrl, PUBLIC_URL: this.url };
+    this.#config = writeRuntime(path.join(this.#folder.path, "runtime"), config, { variables, site: "", state });
+    await this.restart();
+  }
+
+  get pid() {
+    return this.#runtime?.pid;
+  }
+
+  /** Kills workerd with SIGKILL, and starts it on the same storage. */
+  async restart() {
+    await this.#kill();
+    const flags = ["serve", this.#config, "--socket-addr=http=127.0.0.1:0", "--control-fd=3"];
+    const runtime = spawn(path.join(root, "node_modules/workerd/bin/workerd"), flags, {
+      stdio: ["ignore", "pipe", "pipe", "pipe"],
+    });
+    this.#runtime = runtime;
+    for (const output of [runtime.stdout, runtime.stderr]) output?.on("data", (chunk) => (this.log += chunk));
+    const input = /** @type {import("node:stream").Readable} */ (runtime.stdio[3]);
+    for await (const line of createInterface({ input })) {
+      this.#port = JSON.parse(line).port;
+      if (this.#port) return;
+    }
+    throw new Error(`workerd ended before it was ready\n${this.log}`);
+  }
+
+  /**
+   * Calls a method of the object `name` in agent_objects/worker.js.
+   * @param {string} name @param {string} method @param {unknown[]} args
+   */
+  async call(name, method, ...args) {
+    const response = await fetch(`${this.url}/${name}/${method}`, { method: "POST", body: JSON.stringify(args) });
+    if (!response.ok) throw new Error(`${name}.${method}: ${response.status} ${await response.text()}`);
+    return (await response.json()).result;
+  }
+
+  async stop() {
+    await this.#kill();
+    this.#front.close().closeAllConnections();
+    this.#folder.remove();
+  }
+
+  async #kill() {
+    if (this.#runtime?.kill("SIGKILL")) await once(this.#runtime, "exit");
+  }
+
+  /** @param {http.IncomingMessage} request @param {http.ServerResponse} response */
+  #forward(request, response) {
+    const { method, url = "", headers } = request;
+    if (this.lost.has(url)) return void response.writeHead(204).end();
+    const onward = http.request({ host: "127.0.0.1", port: this.#port, method, path: url, headers, agent: false });
+    onward.on("response", (answer) =>
+      answer.on("error", () => response.destroy()).pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+    );
+    onward.on("error", () => response.destroy());
+    request.pipe(onward);
+  }
+}

@@ -1,0 +1,128 @@
+// @ts-nocheck
+// A Worker whose agents answer each text with "re: " and the text. `POST /NAME/METHOD` calls a method of the object NAME.
+
+import { contentText } from "@conclave/client";
+import { AgentObject } from "@conclave/client/cloudflare";
+
+/** The memory of the latest wasm instance. */
+let memory;
+const { instantiate } = WebAssembly;
+WebAssembly.instantiate = async (...args) => {
+  const instance = await instantiate(...args);
+  memory = new WeakRef(instance.exports.memory);
+  return instance;
+};
+
+/** What each object did, by name. It outlives a reset of the object, but not of the process. */
+const logs = new Map();
+const logOf = (name) =>
+  logs.get(name) ?? logs.set(name, { instances: 0, openings: 0, resets: 0, handled: [], errors: [] }).get(name);
+
+export class Agent extends AgentObject {
+  #log = logOf(this.ctx.id.name ?? this.ctx.storage.kv.get("conclave.identity").objectName);
+  /** The planted reset: how many commits are left, and whether it comes in the commit's own turn. */
+  #fault;
+
+  constructor(ctx, env) {
+    super(ctx, env);
+    this.#log.instances += 1;
+    const commit = ctx.storage.transactionSync.bind(ctx.storage);
+    ctx.storage.transactionSync = (work) => {
+      commit(work);
+      if (this.#fault === undefined || (this.#fault.commits -= 1) !== 0) return;
+      if (this.#fault.isInTurn) this.#reset();
+      else setTimeout(() => this.#reset());
+    };
+  }
+
+  #reset() {
+    this.#log.resets += 1;
+    this.ctx.abort("planted");
+  }
+
+  options(name) {
+    this.#log.openings += 1;
+    const shareBytes = { known: 1e9 };
+    return { url: this.env.CONCLAVE_URL, name, webhook: `${this.env.PUBLIC_URL}/${name}/webhook`, shareBytes };
+  }
+
+  onMessage({ content }) {
+    const text = contentText(content);
+    this.#log.handled.push(text);
+    if (text.startsWith("quiet") || text.startsWith("re: ")) return undefined;
+    if (text === "refused" && !this.ctx.storage.kv.get("isMended")) throw new Error("refused by the app");
+    return `re: ${text}`;
+  }
+
+  onError(error) {
+    this.#log.errors.push(error.message);
+    super.onError(error);
+  }
+
+  /** Keeps the agent open until the object ends. */
+  hold() {
+    void this.use(() => new Promise(() => {}));
+  }
+
+  mend() {
+    this.ctx.storage.kv.put("isMended", true);
+  }
+
+  resetAfter(commits, isInTurn) {
+    this.#fault = { commits, isInTurn };
+  }
+
+  /** Resolves when the post is in the store. */
+  say(to, text) {
+    return this.use(async (endpoint) => {
+      endpoint.sendOnce(to, text, text).catch(() => {});
+      while ((await endpoint.findSent(to, text)) === undefined) await scheduler.wait(10);
+    });
+  }
+
+  accept(address) {
+    return this.use((endpoint) => endpoint.accept(address));
+  }
+
+  texts(address) {
+    return this.use((endpoint) => Array.fromAsync(endpoint.history(address), ({ content }) => contentText(content)));
+  }
+
+  /** The bytes of the open agent's wasm memory, if no other agent has opened since, and of its storage. */
+  sizes() {
+    return this.use(() => ({ wasm: memory.deref().buffer.byteLength, storage: this.ctx.storage.sql.databaseSize }));
+  }
+
+  /** Reads the storage without opening the agent. */
+  async stored() {
+    const { kv } = this.ctx.storage;
+    const [alarm, signingKey] = [await this.ctx.storage.getAlarm(), kv.get("conclave.identity")?.signingKey];
+    return {
+      alarm,
+      keys: [...kv.list()].length,
+      signingKey: signingKey && [...signingKey],
+      ...kv.get("conclave.schedule"),
+    };
+  }
+
+  /** Lets a day pass for a sleeping agent. */
+  async skipDay() {
+    const { storage } = this.ctx;
+    storage.kv.put("conclave.schedule", { ...storage.kv.get("conclave.schedule"), dailyAt: Date.now() });
+    await storage.setAlarm(Date.now());
+  }
+}
+
+export default {
+  async fetch(request, env) {
+    const [, name, method] = new URL(request.url).pathname.split("/");
+    if (method === "log") return Response.json({ result: logOf(name) });
+    const agent = env.AGENT.getByName(name);
+    if (method === "webhook") return agent.fetch(request);
+    try {
+      return Response.json({ result: await agent[method](...(await request.json())) });
+    } catch (error) {
+      return new Response(error.message, { status: 500 });
+    }
+  },
+};

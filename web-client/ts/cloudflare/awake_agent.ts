@@ -1,0 +1,122 @@
+/** One opening of an object's agent. It handles messages until nothing has happened for a while, and closes. Start at `#run`. */
+import type { WebhookTarget } from "../api/push.js";
+import type { Endpoint } from "../endpoint.js";
+import { abortable } from "../util/abort.js";
+import { startTimer } from "../util/timer.js";
+import { delay } from "./delay.js";
+import { type Handlers, Responder } from "./responder.js";
+import type { Schedule } from "./schedule.js";
+
+/** How long the agent stays after the last envelope. For half of this time, other members send no second wake-up. */
+const QUIET_MS = 10_000;
+
+/** How long the agent waits for a deployment that is away or refuses it. Waiting costs money, and an alarm does not. */
+const PATIENCE_MS = 60_000;
+
+interface Opened {
+  readonly endpoint: Endpoint;
+  readonly webhook: WebhookTarget;
+}
+
+export class AwakeAgent {
+  /** Resolves when the endpoint is closed and the next alarm is set. */
+  readonly closed: Promise<void>;
+  readonly #opened: Promise<Opened>;
+  readonly #schedule: Schedule;
+  #isClosing = false;
+  /** The calls of `use` that have not ended. */
+  #users = 0;
+  /** The time of the latest webhook or use. */
+  #neededAt = Date.now();
+
+  constructor(open: () => Promise<Opened>, schedule: Schedule, handlers: Handlers) {
+    this.#schedule = schedule;
+    schedule.opening();
+    this.#opened = open();
+    this.closed = this.#run(handlers).then(
+      (hasWorkLeft) => schedule.closed(hasWorkLeft),
+      (error: unknown) => {
+        schedule.closed(true);
+        handlers.onError(error);
+      },
+    );
+  }
+
+  /** A closing agent takes no more work. */
+  get isClosing(): boolean {
+    return this.#isClosing;
+  }
+
+  /** Keeps the agent open for a while longer. */
+  needed(): void {
+    this.#neededAt = Date.now();
+  }
+
+  /** Keeps the agent open until `action` ends. */
+  async use<T>(action: (opened: Opened) => T | Promise<T>): Promise<T> {
+    this.#users += 1;
+    try {
+      return await action(await this.#opened);
+    } finally {
+      this.#users -= 1;
+      this.needed();
+    }
+  }
+
+  /** Returns whether a message is left. */
+  async #run(handlers: Handlers): Promise<boolean> {
+    let opened: Opened | undefined;
+    try {
+      opened = await this.#opened;
+      // The same call before closing reports a failure. Messages are handled meanwhile.
+      opened.endpoint.enablePush(opened.webhook).catch(() => undefined);
+      const responder = new Responder(opened.endpoint, handlers);
+      do await responder.handleAll();
+      while (!((await this.#waitForWork(opened, responder)) === "none" && this.#isIdle()));
+      return responder.hasFailures;
+    } finally {
+      this.#isClosing = true;
+      await opened?.endpoint.close();
+    }
+  }
+
+  /** Resolves with `none` if the agent may close. Throws if it has waited long for the deployment. */
+  async #waitForWork(opened: Opened, responder: Responder): Promise<"none" | "maybe"> {
+    const waiting = new AbortController();
+    const { signal } = waiting;
+    const cancel = startTimer(() => waiting.abort(), PATIENCE_MS);
+    try {
+      const arrival = responder.arrival(signal).then(() => "maybe" as const);
+      return await abortable(Promise.race([arrival, this.#quiet(opened, signal)]), signal);
+    } catch (error) {
+      if (!signal.aborted) throw error;
+      const { connection, limits } = opened.endpoint.state;
+      if (this.#users > 0 || (connection.state === "online" && limits.length === 0)) return "maybe";
+      const why = limits[0] ? `refuses it at the limit ${limits[0].category}` : `is away: ${connection.detail}`;
+      throw new Error(`the agent closes with work left, because the deployment ${why}`);
+    } finally {
+      cancel();
+      waiting.abort();
+    }
+  }
+
+  async #quiet({ endpoint, webhook }: Opened, signal: AbortSignal): Promise<"none" | "maybe"> {
+    await delay(this.#users > 0 ? QUIET_MS : this.#neededAt + QUIET_MS - Date.now(), signal);
+    await endpoint.settled({ quietMs: QUIET_MS, signal });
+    if (!this.#isIdle()) return "maybe";
+    if (this.#schedule.isDailyWorkDue) {
+      // A wake-up for another program may have been lost.
+      await endpoint.nudge();
+      this.#schedule.dailyWorkDone();
+      this.needed();
+      return "maybe";
+    }
+    // Waits until every topic that is read has its subscription.
+    await endpoint.enablePush(webhook);
+    return "none";
+  }
+
+  #isIdle(): boolean {
+    return this.#users === 0 && Date.now() >= this.#neededAt + QUIET_MS;
+  }
+}

@@ -1,0 +1,103 @@
+/** Hands each unacknowledged message to the app, records the reply, and only then acknowledges the message. */
+import type { Standing } from "../api/requests.js";
+import type { Endpoint } from "../endpoint.js";
+import type { Address, Content, Delivery, Message } from "../types.js";
+import { abortable } from "../util/abort.js";
+import { delay } from "./delay.js";
+
+/** How long the app may take for one message. */
+const HANDLING_MS_MAX = 300_000;
+
+/** How long a conversation waits after a failure, if the agent stays open. */
+const RETRY_MS = 60_000;
+
+/** The time between two looks for a reply in the store. It doubles from the first value to the second. */
+const POLL_MS = { first: 5, longest: 1_000 };
+
+/** What `onMessage` learns beside the message. */
+export interface MessageContext {
+  /** The same each time this message is handed over. Use it if something must happen only once. */
+  readonly id: string;
+  /** How this agent regards the sender now. */
+  readonly standing: Standing;
+  /** Aborts when the attempt is over: at the latest after five minutes. */
+  readonly signal: AbortSignal;
+}
+
+/** The reply to a message, or nothing. */
+export type Reply = string | Content | undefined | void;
+
+export interface Handlers {
+  onMessage(message: Message, context: MessageContext): Reply | Promise<Reply>;
+  onError(error: unknown): void;
+}
+
+export class Responder {
+  readonly #endpoint: Endpoint;
+  readonly #handlers: Handlers;
+  /** The `sequence` of the first delivery that was not looked at. */
+  #next = 0;
+  /** The conversations whose oldest message has failed, and when they are tried again. */
+  #waiting: { readonly addresses: Set<Address>; readonly until: number } | undefined;
+
+  constructor(endpoint: Endpoint, handlers: Handlers) {
+    this.#endpoint = endpoint;
+    this.#handlers = handlers;
+  }
+
+  get hasFailures(): boolean {
+    return this.#waiting !== undefined;
+  }
+
+  /** Handles the messages that are there, one at a time. A failure holds back only the messages of its own conversation. */
+  async handleAll(): Promise<void> {
+    if (this.#waiting !== undefined && Date.now() >= this.#waiting.until) [this.#next, this.#waiting] = [0, undefined];
+    for await (const delivery of this.#endpoint.inbox({ from: this.#next })) {
+      const { address } = delivery.message;
+      this.#next = delivery.sequence + 1;
+      if (this.#waiting?.addresses.has(address)) continue;
+      await this.#handle(delivery).catch((error: unknown) => {
+        (this.#waiting ??= { addresses: new Set(), until: Date.now() + RETRY_MS }).addresses.add(address);
+        this.#handlers.onError(error);
+      });
+    }
+  }
+
+  /** Resolves when a new message is there, or when `signal` aborts. */
+  async arrival(signal: AbortSignal): Promise<void> {
+    for await (const _ of this.#endpoint.inbox({ from: this.#next, follow: true, signal })) return;
+  }
+
+  async #handle({ id, standing, message, acknowledge }: Delivery): Promise<void> {
+    const attempt = new AbortController();
+    const { signal } = attempt;
+    const tooLong = () => attempt.abort(new Error(`onMessage took longer than ${HANDLING_MS_MAX} ms`));
+    delay(HANDLING_MS_MAX, signal).then(tooLong, () => undefined);
+    try {
+      // After a reset, the reply may be there already.
+      if (!(await this.#hasReply(message))) {
+        const reply = await abortable(
+          Promise.resolve(this.#handlers.onMessage(message, { id, standing, signal })),
+          signal,
+        );
+        if (reply !== undefined) await this.#record(message, reply, signal);
+      }
+      await acknowledge();
+    } finally {
+      attempt.abort();
+    }
+  }
+
+  /** Waits until the reply is in the store. Its certificate may take days, because a person must come back to sign. */
+  async #record(message: Message, reply: string | Content, signal: AbortSignal): Promise<void> {
+    const recorded = async (): Promise<void> => {
+      for (let pollMs = POLL_MS.first; !(await this.#hasReply(message)); pollMs = Math.min(2 * pollMs, POLL_MS.longest))
+        await delay(pollMs, signal);
+    };
+    await Promise.race([this.#endpoint.sendOnce(message.address, message.hash, reply, { signal }), recorded()]);
+  }
+
+  async #hasReply({ address, hash }: Message): Promise<boolean> {
+    return (await this.#endpoint.findSent(address, hash)) !== undefined;
+  }
+}

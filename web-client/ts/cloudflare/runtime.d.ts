@@ -1,0 +1,16 @@
+// The parts of Cloudflare's runtime that this folder imports. This file is not in the package: an app has the runtime's own types.
+
+declare module "cloudflare:workers" {
+  export abstract class DurableObject<Env> {
+    protected ctx: {
+      readonly id: { readonly name?: string; toString(): string };
+      readonly storage: import("./storage.js").ObjectStorage;
+    };
+    protected env: Env;
+  }
+}
+
+declare module "*_bg.wasm" {
+  const compiled: WebAssembly.Module;
+  export default compiled;
+}

@@ -1,0 +1,33 @@
+/** Reads and writes ordered tables in SQLite: in a file, or in a Durable Object. Each table has the columns `key` and `value`. */
+import type { Change, Lookup, Row } from "./host.js";
+import { beyond, decodeKey, encodeKey } from "./sql_keys.js";
+
+/** Runs one statement and returns its rows. A blob is a `Uint8Array`. */
+export type RunSql = (statement: string, ...values: (Uint8Array | number)[]) => readonly Record<string, unknown>[];
+
+/** The file of a moved agent names its tables, so a name is untrusted. */
+export const quoted = (table: string): string => `"${table.replaceAll('"', '""')}"`;
+
+/** The statement that creates a missing table. */
+export const createTable = (table: string): string =>
+  `CREATE TABLE IF NOT EXISTS ${quoted(table)} (key BLOB PRIMARY KEY NOT NULL, value BLOB NOT NULL)`;
+
+export function readTable(run: RunSql, [table, kind, key, limit]: Lookup): Row[] {
+  if (kind === "at")
+    return run(`SELECT value FROM ${quoted(table)} WHERE key = ?`, encodeKey(key)).map(({ value }) => [key, value]);
+  const [comparison, end] = kind === "below" ? [">=", beyond(key)] : [">", beyond([])];
+  // Some runtimes bind an empty blob as NULL.
+  const range = `SELECT key, value FROM ${quoted(table)} WHERE key ${comparison} ifnull(?, x'') AND key < ? ORDER BY key LIMIT ?`;
+  return run(range, encodeKey(key), end, limit).map((row) => [decodeKey(row["key"]), row["value"]]);
+}
+
+export function writeTable(run: RunSql, [table, key, value]: Change): void {
+  if (key === undefined) run(`DELETE FROM ${quoted(table)}`);
+  else if (value === undefined) run(`DELETE FROM ${quoted(table)} WHERE key = ?`, encodeKey(key));
+  else
+    run(
+      `INSERT INTO ${quoted(table)} VALUES (?, ifnull(?, x'')) ON CONFLICT (key) DO UPDATE SET value = excluded.value`,
+      encodeKey(key),
+      value as Uint8Array,
+    );
+}
