@@ -102,6 +102,26 @@ fn forgeries_ahead_of_the_true_messages_cost_no_message_more() {
 }
 
 #[test]
+fn a_member_that_returns_applies_records_early_with_and_without_a_liar() {
+    for byzantine in [0, 1] {
+        let options = Options {
+            members: Some(4),
+            byzantine: Some(byzantine),
+            faults: "none".parse().expect("the faults are known"),
+            scenario: Some(Scenario::Away),
+            bug: None,
+        };
+        let looks_ahead = |seed| {
+            let report = simulate(seed, &options);
+            assert_holds(&report);
+            let mut counts = report.outcome.counts.iter();
+            counts.any(|(name, count)| name == "records applied early" && *count > 0)
+        };
+        assert!((1..=SEEDS).any(looks_ahead));
+    }
+}
+
+#[test]
 fn a_copied_store_stops_the_endpoint_that_is_out_of_date() {
     run_scenario(Scenario::Copy, 2, 0);
 }

@@ -13,6 +13,7 @@ use crate::store::Transition;
 #[derive(Debug, Default)]
 pub struct Batch {
     step: Step,
+    /// Whether somebody waits for the commit.
     is_hurried: bool,
     /// Whether [`TimerId::Commit`] is set.
     is_held: bool,
@@ -30,7 +31,17 @@ impl Batch {
 
     /// Appends a step.
     pub fn add(&mut self, step: Step) {
-        self.step.transitions.extend(step.transitions);
+        self.is_hurried |= !can_wait(&step);
+        for transition in step.transitions {
+            // A member that is behind moves its cursor over thousands of envelopes that change nothing else.
+            if let (Some(Transition::AdvanceCursor(last)), Transition::AdvanceCursor(next)) =
+                (self.step.transitions.last(), &transition)
+                && last.cursor.feed == next.cursor.feed
+            {
+                self.step.transitions.pop();
+            }
+            self.step.transitions.push(transition);
+        }
         self.step.effects.extend(step.effects);
     }
 
@@ -47,7 +58,7 @@ impl Batch {
     pub fn end(&mut self, engine: &mut Engine, context: Context<'_>) -> Step {
         let (id, at_ms) = (TimerId::Commit, context.now_ms + HOLD_MS);
         self.add(engine.begin(context));
-        if !self.can_wait() {
+        if self.is_hurried || !(1..=HELD_TRANSITIONS_MAX).contains(&self.step.transitions.len()) {
             if self.is_held {
                 self.step.effects.push(Effect::CancelTimer { id });
             }
@@ -67,17 +78,12 @@ impl Batch {
         }
         timers
     }
+}
 
-    fn can_wait(&self) -> bool {
-        let Step {
-            transitions, effects, ..
-        } = &self.step;
-        let is_quiet = |effect| is_timer(effect) || matches!(effect, &Effect::Progress { .. });
-        !self.is_hurried
-            && (1..=HELD_TRANSITIONS_MAX).contains(&transitions.len())
-            && transitions.iter().all(is_intermediate)
-            && effects.iter().all(is_quiet)
-    }
+/// Whether nobody waits for a step's commit.
+fn can_wait(step: &Step) -> bool {
+    let is_quiet = |effect| is_timer(effect) || matches!(effect, &Effect::Progress { .. });
+    step.is_behind || (step.transitions.iter().all(is_intermediate) && step.effects.iter().all(is_quiet))
 }
 
 fn is_timer(effect: &Effect) -> bool {

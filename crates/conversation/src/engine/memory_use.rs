@@ -28,6 +28,8 @@ pub struct MemoryUse {
 pub struct Work {
     /// Decisions whether a conversation is read.
     pub verdicts: u64,
+    /// Attempts to open and verify an outer message.
+    pub opened: u64,
 }
 
 impl Engine {
@@ -35,6 +37,7 @@ impl Engine {
     pub fn work(&self) -> Work {
         Work {
             verdicts: self.contacts.verdicts(),
+            opened: self.opened,
         }
     }
 

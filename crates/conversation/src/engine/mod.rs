@@ -41,6 +41,7 @@
 //! | `run` | dispatches each input and timer, and ends the step |
 //! | `connection` | handles connections and restarts of the Router, and wakes conversations |
 //! | `receiving` | opens delivered envelopes, and passes their content on |
+//! | `look_ahead` | finds missed records in the envelopes that are not delivered yet |
 //! | `invitations` | handles invitations, secrets and topic signatures |
 //! | `sends`, `choices` | handle the owner's posts, and its choices about agents and requests |
 //! | `noticing` | handles notices, and tells `notices` and `nudges` what the protocol did |
@@ -68,6 +69,7 @@ mod entries;
 mod invitations;
 #[cfg(test)]
 mod layers;
+mod look_ahead;
 mod memory_use;
 mod noticing;
 mod publishing;
@@ -117,6 +119,8 @@ pub struct Engine {
     feeds: Feeds,
     places: Places,
     own_post_ids: OwnPostIds,
+    /// See [`Work::opened`].
+    opened: u64,
     /// Sends that wait for the Router, in order.
     waiting: VecDeque<SendRequest>,
 }
@@ -142,6 +146,7 @@ impl Engine {
             announcer: Announcer::default(),
             feeds,
             places: Places::default(),
+            opened: 0,
             waiting: VecDeque::new(),
         };
         for (_, conversation) in &mut engine.conversations {

@@ -269,6 +269,7 @@ impl Engine {
             let statements = message.rebuilt_statements_max(membership.len());
             self.feeds.pace_mut().charge_message(statements, now_ms);
         }
+        self.opened += 1;
         let outer = message.open(membership, &local.card, &local.key, &local.live)?;
         if proves_other_use(&outer, membership, self.conversations.get(&id), &mut self.shared) {
             self.shared.fail(Fatal::KeyUsedElsewhere);

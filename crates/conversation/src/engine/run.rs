@@ -102,7 +102,10 @@ impl Engine {
     fn on_input(&mut self, input: Input, unread: &dyn Unread, builder: &mut StepBuilder<'_>) {
         match input {
             Input::RouterInstance { router_instance_id } => self.attach(router_instance_id, builder),
-            Input::Delivered(delivered) => self.deliver(*delivered, builder),
+            Input::Delivered(delivered) => {
+                self.look_ahead(&delivered, unread, builder);
+                self.deliver(*delivered, builder);
+            }
             Input::FeedGap { conversation_id } => self.on_gap(&conversation_id, builder),
             Input::Rows { read_id, rows } => {
                 if let Some(conversation) = self.conversations.get_mut(&read_id.conversation_id) {
@@ -227,6 +230,7 @@ impl Engine {
 /// Discards the step of a stopped engine, except for its send errors.
 fn stop(reason: Fatal, builder: &mut StepBuilder<'_>) {
     builder.step.transitions.clear();
+    builder.step.is_behind = false;
     if reason == Fatal::KeyUsedElsewhere {
         builder.commit(RetireKey);
     }

@@ -2,7 +2,7 @@
 
 use conclave_conversation::engine::limits::PLACES_MAX;
 use conclave_conversation::engine::timing::{DELIVERY_WAIT_MS, PLACE_MS_MAX, RESEND_POSTPONED_MS_MAX};
-use conclave_conversation::engine::{RequestId, SendError};
+use conclave_conversation::engine::{Engine, RequestId, SendError};
 use conclave_conversation::membership::Membership;
 
 use super::bundles::proposing;
@@ -105,6 +105,24 @@ fn a_signature_for_another_members_post_needs_no_place() {
     broadcast(&mut world, &pairs);
     while world.deliver_one(0) {}
     assert_eq!(publishing(&world, &pairs)[PLACES_MAX..], [CONTACTS - 1]);
+}
+
+#[test]
+fn a_vote_that_leaves_with_the_next_proposal_needs_no_place() {
+    let (mut world, pairs) = contacts();
+    world.send(0, &pairs[0], "first");
+    world.send(0, &pairs[0], "second");
+    work(&mut world, 0);
+    work(&mut world, 1);
+    broadcast(&mut world, &pairs[1..]);
+    // One batch certifies the first post, and proposes the second.
+    while let Some(input) = world.take_unread(0) {
+        let step = world.drive(0, |engine, context| engine.handle(input, context));
+        world.commit(0, step);
+    }
+    let step = world.drive(0, Engine::begin);
+    world.commit(0, step);
+    assert_eq!(publishing(&world, &pairs)[PLACES_MAX..], [0]);
 }
 
 #[test]

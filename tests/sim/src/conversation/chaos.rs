@@ -105,7 +105,7 @@ impl World {
         });
     }
 
-    fn disturb(&mut self, what: &str) {
+    pub(super) fn disturb(&mut self, what: &str) {
         self.history.is_disturbed = true;
         self.history.note(self.now_us, what);
     }

@@ -142,6 +142,8 @@ pub(super) enum Event {
     StaysRetired,
     /// A feed skipped messages that the Router had dropped.
     Gap(Feed),
+    /// The engine applied a record from an envelope that was not yet handed to it.
+    AppliedEarly(RecordHash),
     /// A post was bound.
     Bound {
         request: RequestId,

@@ -68,6 +68,8 @@ pub(super) struct Member {
     pub(super) subscribed: BTreeSet<Topic>,
     /// When it was last opened or handed an envelope.
     pub(super) active_us: u64,
+    /// How many waiting entries of a feed its engine can see.
+    pub(super) page: u64,
     pub(super) timers: BTreeMap<TimerId, (u64, u64)>,
     /// Commits that a planted bug reports as durable too early. `synced` is the store without them.
     pub(super) unsynced: Vec<Vec<Transition>>,
@@ -97,6 +99,7 @@ impl Member {
             readers: BTreeMap::new(),
             subscribed: BTreeSet::new(),
             active_us: 0,
+            page: u64::MAX,
             timers: BTreeMap::new(),
             unsynced: Vec::new(),
             synced: None,

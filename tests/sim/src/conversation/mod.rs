@@ -10,6 +10,7 @@
 //! - `history`: the recorded events; [`checkers`]: the invariants they must satisfy;
 //! - [`simulation`], `end`: runs one seed; `timeline`: formats its history.
 
+mod absence;
 mod adversary;
 mod agents;
 pub mod bugs;

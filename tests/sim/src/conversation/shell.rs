@@ -2,7 +2,7 @@
 //! simulates the host and the timers.
 
 use super::world::{Future, MS, SECOND, World};
-use super::{bugs::Bug, faults::Fault, history::Event};
+use super::{absence::Waiting, bugs::Bug, faults::Fault, history::Event};
 use conclave_conversation::{
     engine::{
         Batch, Choice, Context, ConversationStatus, Effect, Engine, Fatal, Ignored, Input, OpenError,
@@ -112,7 +112,15 @@ impl World {
             now_ms,
             randomness: &mut this.randomness,
         };
-        let step = engine.handle(input, context);
+        // A step for a lie must show what the lie alone costs. A liar's engine gets only what `intercept` has seen.
+        let sees_unread = self.history.honest[member] && this.is_online && !is_junk && !is_forgery;
+        let unread = Waiting {
+            router: &self.router,
+            readers: &this.readers,
+            page: if sees_unread { this.page } else { 0 },
+        };
+        let step = engine.handle_before(input, &unread, context);
+        self.record_early(member, &step);
         if is_forgery {
             self.require_refused(member, &step);
         }

@@ -15,7 +15,7 @@ use super::{
     bugs::Bug,
     checkers, crypto_cache,
     faults::{Fault, FaultSet, Rates},
-    history::{History, Known},
+    history::{Event, Happened, History, Known},
     member::Member,
     router::Router,
     strangers::Strangers,
@@ -68,6 +68,8 @@ pub enum Scenario {
     Visits,
     /// Members are programs that webhooks wake, except perhaps one person. Only like `visits`.
     Sleepers,
+    /// One member is away while the others post. Only with four or more members.
+    Away,
 }
 
 /// When the members of a seed are there.
@@ -75,6 +77,8 @@ pub enum Scenario {
 enum Presence {
     /// Always, except for faults.
     Online,
+    /// The same, but one member is away for a while.
+    Away,
     Visits,
     Sleepers,
 }
@@ -84,12 +88,13 @@ impl Options {
     fn draw_presence(&self, seed: u64, members: usize, byzantine: usize) -> Presence {
         let (random, is_free) = (Random::new(!seed), self.scenario.is_none() && self.bug.is_none());
         let has = |scenario| self.scenario == Some(scenario) || (is_free && self.draws(scenario, &random));
-        if members > SMALL || byzantine > 0 {
-            Presence::Online
-        } else if has(Scenario::Visits) {
+        let may_take_turns = members <= SMALL && byzantine == 0;
+        if may_take_turns && has(Scenario::Visits) {
             Presence::Visits
-        } else if has(Scenario::Sleepers) {
+        } else if may_take_turns && has(Scenario::Sleepers) {
             Presence::Sleepers
+        } else if faults_of(members) > 0 && has(Scenario::Away) {
+            Presence::Away
         } else {
             Presence::Online
         }
@@ -99,7 +104,7 @@ impl Options {
     fn draws(&self, scenario: Scenario, random: &Random) -> bool {
         let thousandths = match scenario {
             Scenario::Steady => 500,
-            Scenario::Together | Scenario::Friends => 350,
+            Scenario::Together | Scenario::Friends | Scenario::Away => 350,
             Scenario::Owners
             | Scenario::Strangers
             | Scenario::Bridge
@@ -168,7 +173,7 @@ fn run(seed: u64, options: &Options) -> Outcome {
     let mut world = build(seed, random, members, byzantine, presence, options);
     world.bug = options.bug;
     let has_ended = match presence {
-        Presence::Online => run_online(&mut world, byzantine, options),
+        Presence::Online | Presence::Away => run_online(&mut world, byzantine, presence, options),
         Presence::Visits => world.visit_in_turn(),
         Presence::Sleepers => world.sleep_and_wake(),
     };
@@ -182,7 +187,10 @@ fn run(seed: u64, options: &Options) -> Outcome {
     }
     let history = world.history;
     let records = history.end.chains.values().map(Vec::len).max().unwrap_or(0);
+    let is_early = |happened: &&Happened| matches!(happened.event, Event::AppliedEarly(_));
+    let early = history.events.iter().filter(is_early).count();
     let mut counts = vec![
+        ("records applied early".to_owned(), early as u64),
         ("records".to_owned(), records as u64),
         ("inputs".to_owned(), world.inputs),
         ("virtual ms".to_owned(), world.now_us / 1_000),
@@ -200,7 +208,7 @@ fn run(seed: u64, options: &Options) -> Outcome {
 }
 
 /// Runs the time of faults and attacks. Returns false if the members take too many inputs.
-fn run_online(world: &mut World, byzantine: usize, options: &Options) -> bool {
+fn run_online(world: &mut World, byzantine: usize, presence: Presence, options: &Options) -> bool {
     if byzantine > 0 {
         world.adversary = Some(Adversary::draw(&world.random));
         if options.draws(Scenario::Bridge, &world.random) {
@@ -217,6 +225,9 @@ fn run_online(world: &mut World, byzantine: usize, options: &Options) -> bool {
     }
     world.forgeries.has_forger = options.draws(Scenario::Forger, &world.random);
     begin(world, options);
+    if presence == Presence::Away {
+        world.plan_absence();
+    }
     let members = world.members.len();
     let longest_s = if members > SMALL { 60 } else { 150 };
     let chaos_us = world.random.between(20, longest_s) * SECOND;
@@ -242,12 +253,12 @@ fn build(
     options: &Options,
 ) -> World {
     let agents = agents(members);
-    let is_online = presence == Presence::Online;
+    let is_online = matches!(presence, Presence::Online | Presence::Away);
     let is_quiet = random.chance(QUIET)
         || options.faults == FaultSet::none()
         || options.scenario == Some(Scenario::Steady);
     let is_steady = is_quiet
-        && is_online
+        && presence == Presence::Online
         && byzantine == 0
         && options.bug.is_none()
         && matches!(options.scenario, None | Some(Scenario::Steady))
@@ -300,7 +311,10 @@ fn build(
             Membership::from_cards(cards, &test_support::history()).expect("agents form a membership")
         })
         .collect();
-    let are_friends = options.draws(Scenario::Friends, &random) && options.scenario != Some(Scenario::Owners);
+    // A stranger's conversation gets no look-ahead.
+    let are_friends = (options.draws(Scenario::Friends, &random)
+        || (presence == Presence::Away && random.chance(600)))
+        && options.scenario != Some(Scenario::Owners);
     let mut policy = Policy::default();
     if !are_friends && !is_steady && is_online && options.draws(Scenario::Owners, &random) {
         policy.accept = Accept::Nobody;

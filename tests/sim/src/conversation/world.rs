@@ -91,6 +91,9 @@ pub(super) enum Future {
     FalseNotice,
     /// The strangers attack.
     Flood,
+    Offline {
+        member: usize,
+    },
     Online {
         member: usize,
     },
@@ -192,8 +195,12 @@ impl World {
 
     /// Stops the fault injector, the strangers and the false notices.
     pub(super) fn drop_chaos(&mut self) {
-        self.queue
-            .retain(|_, future| !matches!(future, Future::Chaos | Future::Flood | Future::FalseNotice));
+        self.queue.retain(|_, future| {
+            !matches!(
+                future,
+                Future::Chaos | Future::Flood | Future::FalseNotice | Future::Offline { .. }
+            )
+        });
     }
 
     /// Whether a publish is on its way to the Router.
@@ -293,6 +300,7 @@ impl World {
             Future::Restart => self.restart_router(),
             Future::FalseNotice => self.lie_in_notice(),
             Future::Flood => self.attack_as_strangers(),
+            Future::Offline { member } => self.go_offline(member),
             Future::Online { member } => self.online(member),
             Future::Mischief { member } => self.mischief(member),
             Future::Tell {

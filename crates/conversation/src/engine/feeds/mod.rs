@@ -5,6 +5,7 @@
 mod backlog;
 mod cursors;
 mod downloads;
+mod lookout;
 mod pace;
 
 use std::collections::VecDeque;
@@ -22,14 +23,16 @@ use crate::engine::io::{Delivered, Effect, Feed, StepBuilder, TimerId, take};
 use crate::store::rows::TransportCursorRow;
 
 pub(crate) use self::downloads::Payer;
+pub(crate) use self::lookout::Lookout;
 
 /// One feed that the shell reads.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 struct Reader {
     /// The number that the shell passes back with each envelope.
     reading: u64,
     /// `None` if the feed's downloads are not limited.
     payer: Option<Payer>,
+    lookout: Lookout,
 }
 
 /// Something that a reader has opened.
@@ -86,6 +89,11 @@ impl Feeds {
         Some(self.readers.get(&feed)?.reading)
     }
 
+    /// The search in the unread envelopes of a feed that is read. It ends with the reader.
+    pub(crate) fn lookout_mut(&mut self, feed: Feed) -> Option<&mut Lookout> {
+        Some(&mut self.readers.get_mut(&feed)?.lookout)
+    }
+
     /// Asks the shell to read a feed after its cursor, unless its payer is paused. A feed that is read keeps its reader.
     pub(crate) fn start(
         &mut self,
@@ -99,7 +107,15 @@ impl Feeds {
             return;
         }
         let reading = self.reading(feed).unwrap_or_else(|| take(&mut self.next_reading));
-        self.readers.insert(feed, Reader { reading, payer });
+        let lookout = self.lookout_mut(feed).map(std::mem::take).unwrap_or_default();
+        self.readers.insert(
+            feed,
+            Reader {
+                reading,
+                payer,
+                lookout,
+            },
+        );
         builder.effect(Effect::Watch {
             feed,
             topic,

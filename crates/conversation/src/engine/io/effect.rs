@@ -22,6 +22,8 @@ pub struct Step {
     pub effects: Vec<Effect>,
     /// Why the delivered envelope was ignored, or a reason for each of its messages that was. Never a local fault.
     pub ignored: Vec<Ignored>,
+    /// Whether the step applied a missed record, and later ones wait unread. Its commit can then wait for theirs.
+    pub is_behind: bool,
 }
 
 /// The mode in which an envelope is sent to the Router.

@@ -145,6 +145,18 @@ pub const SENDS_PER_KEY_MAX: usize = 64;
 /// With this many envelopes in a conversation's outbox, local sends fail. Evidence is still queued.
 pub const PENDING_OUTBOUND_MAX: usize = 4_096;
 
+/// Maximum unread envelopes that one step searches for certified records. Two posts of the largest group have fewer.
+pub const LOOK_AHEAD_ENVELOPES_MAX: usize = 256;
+
+/// One step searches no further envelope after this many bytes.
+pub const LOOK_AHEAD_BYTES_MAX: usize = 2 << 20;
+
+/// One step searches no further envelope after opening this many messages. Without a liar it needs two.
+pub const LOOK_AHEAD_OPENED_MAX: usize = 4;
+
+/// How many records that were applied early are remembered. Messages about an older one are opened.
+pub const EARLY_RECORDS_MAX: usize = 1_024;
+
 /// Maximum proposals that are published and not yet read back. The posts of a broadcast wait for one of these places.
 pub const PLACES_MAX: usize = 16;
 

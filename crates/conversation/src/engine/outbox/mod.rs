@@ -17,7 +17,7 @@ use litemap::LiteMap;
 use self::drain::Queue;
 use self::echoes::Echoes;
 use self::message::Message;
-use crate::binding::{HintedMessage, Publication, PushKey, TopicKeys};
+use crate::binding::{Hint, HintedMessage, Publication, PushKey, TopicKeys};
 use crate::engine::io::limits::BUNDLE_MESSAGES_MAX;
 use crate::engine::io::timing::Trip;
 use crate::engine::io::{AttemptId, Fatal, RouterKind, SendOutcome, StepBuilder, take};
@@ -148,10 +148,14 @@ impl Outbox {
         since_ms.filter(|_| self.is_draining(conversation))
     }
 
-    /// Returns a conversation's claim to a place, unless the Router has been offered its first message before.
+    /// Returns a conversation's claim to a place. It needs none for a retry, or for a message about an earlier post.
     pub(crate) fn applicant(&self, conversation: &ConversationId) -> Option<Applicant> {
         let first = self.queued(conversation).next()?;
-        (!first.is_attempted()).then_some(Applicant {
+        let is_earlier = matches!(
+            first.hinted().hint(),
+            Hint::Signature(_) | Hint::Copy(_) | Hint::Vote(_)
+        );
+        (!first.is_attempted() && !is_earlier).then_some(Applicant {
             conversation_id: *conversation,
             sequence: first.sequence(),
         })

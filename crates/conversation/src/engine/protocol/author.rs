@@ -115,7 +115,7 @@ impl Conversation {
             .proposal
             .as_ref()
             .is_some_and(|open| open.action_hash == action_hash);
-        let lost = self.locked.is_some_and(|locked| locked != action_hash);
+        let lost = self.early.has_head() || self.locked.is_some_and(|locked| locked != action_hash);
         let signed = self
             .locked_action()
             .is_some_and(|own| own.staged || own.action_complete(&self.membership));

@@ -8,6 +8,7 @@ use litemap::LiteMap;
 use super::action_progress::{ActionProgress, record_bytes};
 use super::chain::Chain;
 use super::dormancy::{Dormant, Resume};
+use super::early::EarlyRecords;
 use super::heads::Heads;
 use super::intents::Intent;
 use super::recovery::{Answering, Asked, Candidate, Run};
@@ -100,6 +101,8 @@ pub(crate) struct Conversation {
     pub(super) actions: LiteMap<ActionHash, ActionProgress>,
     /// The certified actions whose progress is still in memory, the head last.
     retained: VecDeque<ActionHash>,
+    /// The latest records, if they were applied before their messages were read.
+    pub(super) early: EarlyRecords,
     /// Every certified post.
     pub(super) posts: BTreeMap<(AgentId, PostId), CertifiedPost>,
     /// The local agent's unfinished posts, oldest first.
@@ -154,6 +157,7 @@ impl Conversation {
             locked: None,
             actions: LiteMap::new(),
             retained: VecDeque::new(),
+            early: EarlyRecords::default(),
             posts: BTreeMap::new(),
             intents: VecDeque::new(),
             send_keys: SendKeys::default(),
@@ -338,6 +342,7 @@ impl Conversation {
         progress.ordinal = Some(self.next_ordinal);
         let record = &progress.record;
         let facts = CertifiedFacts::new(&record.core().to_action(), *record.hash(), *record.anchor_hash());
+        self.early.on_certified(record.hash());
         self.index_record(&facts);
         self.head = Some(action_hash);
         self.locked = None;

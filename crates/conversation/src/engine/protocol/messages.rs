@@ -22,9 +22,8 @@ impl Conversation {
             && match hint {
                 Hint::Copy(record) => self.chain.holds(&record) || is_staged(record),
                 Hint::Head(record) => self.chain.holds(&record),
-                Hint::Proposal(_) | Hint::Signature(_) | Hint::Vote(_) | Hint::Notice(..) | Hint::Other => {
-                    false
-                }
+                Hint::Proposal(_) | Hint::Signature(_) | Hint::Vote(_) => self.early.covers(hint),
+                Hint::Notice(..) | Hint::Other => false,
             }
     }
 

@@ -14,6 +14,7 @@
 //! | `author` | proposes a post, resends it, and proposes it again at a new head |
 //! | `vote` | decides which action to lock and sign |
 //! | `durability` | stages, votes for and certifies records |
+//! | `early` | applies missed records without signing or voting |
 //! | `recovery` | catches up and re-anchors |
 //! | `answer_budget` | limits the bytes of catch-up answers that each agent gets |
 //! | `dormancy` | puts off the work after a restart until the conversation is needed |
@@ -30,6 +31,7 @@ mod conversation;
 mod deliveries;
 mod dormancy;
 mod durability;
+mod early;
 mod facts;
 mod heads;
 mod intents;

@@ -117,6 +117,13 @@ impl Adversary {
 }
 
 impl Adversary {
+    /// Lets their engines' messages through, so that posts are certified while an honest member is away. They still lie.
+    pub(super) fn cooperate(&mut self) {
+        (self.withheld, self.sealed_away, self.holds_back) = (0, 0, false);
+        self.mischief
+            .retain(|kind| !matches!(kind, Mischief::Equivocate | Mischief::SplitLocks));
+    }
+
     /// Whether the Byzantine members may still send extra messages.
     fn speaks(&self) -> bool {
         !self.is_silent && self.pool.said <= MISCHIEF_MAX

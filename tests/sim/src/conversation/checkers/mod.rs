@@ -8,6 +8,7 @@ mod author_order;
 mod cursors;
 mod deliveries;
 mod durable_before_sent;
+mod early_records;
 mod envelopes;
 mod fence;
 mod friends;
@@ -20,6 +21,7 @@ mod message_counts;
 mod named_secrets;
 mod notice_order;
 mod one_genesis;
+mod one_lock;
 mod one_topic;
 mod own_votes;
 mod post_ids;
@@ -64,7 +66,7 @@ const ALWAYS: [(&str, Checker); 15] = [
 ];
 
 /// Checks that apply only with at most `f` Byzantine members.
-const WITHIN_F: [(&str, Checker); 15] = [
+const WITHIN_F: [(&str, Checker); 17] = [
     ("agreement", agreement::check),
     ("thresholds", thresholds::check),
     ("same_history", same_history::check),
@@ -78,6 +80,8 @@ const WITHIN_F: [(&str, Checker); 15] = [
     ("trips", trips::check),
     ("one_topic", one_topic::check),
     ("one_genesis", one_genesis::check),
+    ("one_lock", one_lock::check),
+    ("early_records", early_records::check),
     ("friends", friends::check),
     ("progress", progress::check),
 ];

@@ -39,6 +39,7 @@ use conclave_crypto::AgentId;
 
 use super::conversation::Conversation;
 use super::dormancy::Resume;
+use super::early::EarlyRecords;
 use super::facts::Fact;
 use super::shared::Shared;
 use crate::certificates::{Subject, VerifiedEvidence, verify_evidence};
@@ -75,6 +76,8 @@ impl Conversation {
             shared.outbox.discard(conversation_id, builder);
         }
         self.recovery = Some(Box::new(run));
+        // The head's successor may be among the lost messages.
+        self.early = EarlyRecords::default();
         if is_reanchoring && self.head.is_none() && self.locked.is_none() {
             // No GENESIS can be certified without the local signature, so there is nothing to request.
             return self.settle(shared, builder);

@@ -1,5 +1,6 @@
 //! Tests the checkers with hand-written invalid histories, and one valid history.
 
+mod absence;
 mod privacy;
 mod publishes;
 

@@ -1,0 +1,91 @@
+//! Lets a member that is behind take certified records from its unread envelopes (decision 0057). Start at `look_ahead`.
+//!
+//! It moves no cursor. Every envelope is still handled in the Router's order, but its messages about the records that
+//! are applied here are then dropped by their hints.
+
+use super::Engine;
+use super::feeds::Lookout;
+use super::io::limits::{LOOK_AHEAD_BYTES_MAX, LOOK_AHEAD_ENVELOPES_MAX, LOOK_AHEAD_OPENED_MAX};
+use super::io::{Delivered, Feed, StepBuilder, Unread};
+use super::protocol::{Conversation, Shared};
+use crate::binding::{Hint, HintedMessage, TopicContent, TopicKeys};
+
+impl Engine {
+    /// Applies at most one record from the envelopes behind `delivered`. Call it before `delivered` is handled.
+    ///
+    /// Strangers get no look-ahead, because their envelopes are paced and their posts counted one by one.
+    pub(super) fn look_ahead(
+        &mut self,
+        delivered: &Delivered,
+        unread: &dyn Unread,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let feed @ Feed::Conversation(id) = delivered.feed else {
+            return;
+        };
+        if self.reading(feed) != Some(delivered.reading)
+            || self.shared.instance() != Some(delivered.router_instance_id)
+        {
+            return;
+        }
+        let watched = self.topics.get(&id).filter(|watched| !watched.is_strangers());
+        let (Some(keys), Some(conversation), Some(lookout)) = (
+            watched.and_then(|watched| watched.keys()),
+            self.conversations.get_mut(&id),
+            self.feeds.lookout_mut(feed),
+        ) else {
+            return;
+        };
+        lookout.catch_up(delivered.position, &|hint| conversation.knows(hint));
+        if !conversation.may_apply_early() {
+            return;
+        }
+        let next = |position| unread.after(delivered.reading, position);
+        self.opened += search(lookout, &next, keys, conversation, &mut self.shared) as u64;
+        if let Some((record, successor)) = lookout.pair()
+            && conversation.apply_early(record, successor, &mut self.shared, builder)
+        {
+            builder.step.is_behind = true;
+            // The record may have used up a share, and the envelope must then wait.
+            self.review(builder);
+        }
+    }
+}
+
+/// Searches the `next` envelopes until the lookout has two records, within the limits of one step. Returns how many
+/// messages it opened. An invalid one is left to the usual path, which reports it and charges for it.
+fn search(
+    lookout: &mut Lookout,
+    next: &dyn Fn(u64) -> Option<Delivered>,
+    keys: &TopicKeys,
+    conversation: &Conversation,
+    shared: &mut Shared,
+) -> usize {
+    let (mut envelopes, mut bytes, mut opened) = (0, 0, 0);
+    while envelopes < LOOK_AHEAD_ENVELOPES_MAX
+        && bytes < LOOK_AHEAD_BYTES_MAX
+        && opened < LOOK_AHEAD_OPENED_MAX
+        && let Some(envelope) = lookout.searches_after().and_then(next)
+    {
+        envelopes += 1;
+        bytes += envelope.data.len();
+        let is_new_head = |hint| matches!(hint, Hint::Head(_)) && !conversation.knows(hint);
+        let mut messages = messages_in(&envelope, keys).into_iter();
+        let head = messages.find(|message| is_new_head(message.hint()));
+        lookout.on_searched(envelope.position, head, &mut |head| {
+            opened += 1;
+            conversation.open_certified(head, shared)
+        });
+    }
+    opened
+}
+
+fn messages_in(envelope: &Delivered, keys: &TopicKeys) -> Vec<HintedMessage> {
+    match keys
+        .open(&envelope.data)
+        .and_then(|content| TopicContent::parse(&content))
+    {
+        Ok(TopicContent::Messages(messages)) => messages,
+        _ => Vec::new(),
+    }
+}

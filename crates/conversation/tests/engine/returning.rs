@@ -1,0 +1,320 @@
+//! Tests how member 3 of four reads the posts that it missed (decision 0057).
+
+use conclave_conversation::binding::{Hint, HintedMessage};
+use conclave_conversation::engine::limits::LOOK_AHEAD_OPENED_MAX;
+use conclave_conversation::engine::{Batch, Choice, Feed, Input, Stage, Transmit};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::store::Transition;
+use conclave_conversation::test_support::wire;
+use conclave_conversation::values::{ActionCore, ClosedValue, DirectPacket, EvidenceMessages, RecordHash};
+
+use super::byhand::{certified, post, record_of, signature, vote_for};
+use super::world::World;
+
+const AWAY: usize = 3;
+
+/// Four members with one post. Member 3 has accepted the conversation, and has left.
+fn left() -> (World, Membership) {
+    let mut world = World::new(4);
+    let everyone = world.everyone();
+    assert!(world.post(0, &everyone, "first"));
+    world.choose(AWAY, Choice::Accept(everyone.clone()));
+    world.members[AWAY].sees_unread = true;
+    world.crash(AWAY);
+    (world, everyone)
+}
+
+fn miss(world: &mut World, everyone: &Membership, posts: usize) {
+    for number in 0..posts {
+        assert!(world.post(0, everyone, &format!("post {number}")));
+    }
+}
+
+/// Lets member 3 return, and returns the kinds of the messages that it sends.
+fn come_back(world: &mut World, everyone: &Membership) -> Vec<&'static str> {
+    let before = world.kinds(everyone).len();
+    world.restart(AWAY);
+    while world.deliver_one(AWAY) {}
+    world.settle();
+    let sent = world.kinds(everyone).split_off(before);
+    let own = sent.into_iter().filter(|(sender, _)| *sender == AWAY);
+    own.map(|(_, kind)| kind).collect()
+}
+
+/// Gives member 3 its next envelope of the group, and those of its other feeds before that.
+fn read_one(world: &mut World) {
+    let feed = Feed::Conversation(*world.everyone().conversation_id());
+    let position = world.members[AWAY].feeds[&feed];
+    while world.members[AWAY].feeds[&feed] == position {
+        assert!(world.deliver_one(AWAY));
+    }
+}
+
+/// What a member sends for each of `posts` that take the usual path.
+fn usual(posts: usize) -> Vec<&'static str> {
+    ["signature", "copy", "vote"].repeat(posts)
+}
+
+fn assert_caught_up(world: &mut World, everyone: &Membership) {
+    assert_eq!(world.chain(AWAY, everyone), world.chain(0, everyone));
+    world.check(everyone);
+}
+
+fn inject(world: &mut World, everyone: &Membership, sender: usize, packet: impl Into<DirectPacket>) {
+    let message = world.outer(sender, everyone, &packet.into().encode());
+    world.inject(everyone, message);
+}
+
+fn inject_false_head(world: &mut World, everyone: &Membership, record: RecordHash, salt: u8) {
+    let junk = HintedMessage::new(Hint::Head(record), vec![salt; 200]);
+    let envelope = wire::envelope(&world.keys(everyone), &[junk.clone(), junk]);
+    world.router.append(envelope, None);
+}
+
+#[test]
+fn a_missed_post_costs_one_opened_message_and_nothing_is_sent_but_for_the_last_two() {
+    let opened = [4, 10].map(|posts| {
+        let (mut world, everyone) = left();
+        miss(&mut world, &everyone, posts);
+        assert_eq!(come_back(&mut world, &everyone), usual(2));
+        assert_caught_up(&mut world, &everyone);
+        let texts = (0..posts).map(|number| format!("post {number}"));
+        assert!(world.members[AWAY].texts().ends_with(&Vec::from_iter(texts)));
+        world.engine(AWAY).work().opened
+    });
+    assert_eq!(opened[1] - opened[0], 6);
+}
+
+#[test]
+fn a_member_that_is_one_post_behind_opens_nothing_twice() {
+    let opened = [false, true].map(|sees_unread| {
+        let (mut world, everyone) = left();
+        world.members[AWAY].sees_unread = sees_unread;
+        miss(&mut world, &everyone, 2);
+        assert_eq!(come_back(&mut world, &everyone), usual(2));
+        world.engine(AWAY).work().opened
+    });
+    assert_eq!(opened[0], opened[1]);
+}
+
+#[test]
+fn missed_posts_share_one_commit() {
+    let (mut world, everyone) = left();
+    miss(&mut world, &everyone, 8);
+    world.restart(AWAY);
+    let mut batch = Batch::default();
+    let transitions = loop {
+        let input = world.take_unread(AWAY).unwrap();
+        let unread = world.unread(AWAY);
+        batch.add(world.drive(AWAY, |engine, context| {
+            engine.handle_before(input, &unread, context)
+        }));
+        let step = world.drive(AWAY, |engine, context| batch.end(engine, context));
+        if !step.transitions.is_empty() {
+            break step.transitions;
+        }
+    };
+    let count = |is_it: fn(&Transition) -> bool| transitions.iter().filter(|next| is_it(next)).count();
+    assert_eq!(count(|next| matches!(next, Transition::CertifyRecord(_))), 6);
+    assert!(count(|next| matches!(next, Transition::AdvanceCursor(_))) <= 7);
+    world.members[AWAY].store.apply(&transitions).unwrap();
+    come_back(&mut world, &everyone);
+    assert_caught_up(&mut world, &everyone);
+}
+
+#[test]
+fn a_crash_at_any_envelope_of_the_return_loses_and_repeats_no_post() {
+    for envelopes in [1, 2, 3, 10, 20] {
+        let (mut world, everyone) = left();
+        miss(&mut world, &everyone, 5);
+        world.restart(AWAY);
+        for _ in 0..envelopes {
+            read_one(&mut world);
+        }
+        come_back(&mut world, &everyone);
+        assert_caught_up(&mut world, &everyone);
+    }
+}
+
+#[test]
+fn a_post_of_the_returning_member_is_not_proposed_at_heads_that_have_a_successor() {
+    let (mut world, everyone) = left();
+    miss(&mut world, &everyone, 8);
+    world.restart(AWAY);
+    read_one(&mut world);
+    let request = world.send(AWAY, &everyone, "I am back");
+    world.settle();
+    assert!(world.members[AWAY].sent[&request].is_ok());
+    let kinds = world.kinds(&everyone);
+    let proposals = kinds.iter().filter(|sent| **sent == (AWAY, "proposal"));
+    assert_eq!(proposals.count(), 2, "after each of the last two posts");
+    assert_caught_up(&mut world, &everyone);
+}
+
+/// Member 2 lies. It has the votes of 0 and 1 and its own, which it shows only to member 3, inside the whole record.
+#[test]
+fn a_record_without_a_successor_gets_the_vote_that_the_others_need() {
+    let (mut world, everyone) = left();
+    miss(&mut world, &everyone, 2);
+    world.deviants.push(2);
+    world.crash(2);
+    let request = world.send(0, &everyone, "last");
+    world.settle();
+    let locked = world.engine(0).locked_post(everyone.conversation_id()).unwrap();
+    let mut action = post(&world, &everyone, 0, "last");
+    let ActionCore::Post(core) = &mut action else {
+        unreachable!()
+    };
+    (core.post_intent_hash, core.post_intent) = (locked.intent.hash(), locked.intent.clone());
+    let signature = signature(&world, 2, action.hash());
+    let message = world.outer(2, &everyone, &signature.encoded().to_canonical_bytes());
+    world.inject(&everyone, message);
+    world.settle();
+    let whole: DirectPacket = certified(&world, &everyone, &action, &[0, 1, 2])
+        .to_value()
+        .into();
+    let message = world.outer_sealed_away(2, &everyone, &whole.encode(), &[0, 1]);
+    world.inject(&everyone, message);
+    world.settle();
+    assert!(!world.members[0].sent.contains_key(&request));
+    assert_eq!(come_back(&mut world, &everyone), usual(1));
+    assert!(world.members[0].sent[&request].is_ok());
+    assert_caught_up(&mut world, &everyone);
+}
+
+#[test]
+fn of_two_proposals_that_each_follow_the_head_the_returning_member_signs_the_first() {
+    let (mut world, everyone) = left();
+    miss(&mut world, &everyone, 3);
+    let first = world.send(1, &everyone, "first to arrive");
+    world.send(2, &everyone, "second to arrive");
+    world.settle();
+    assert_eq!(come_back(&mut world, &everyone), usual(2));
+    let post_id = world.members[1].bound[&first];
+    let own = Stage::ActionSigned {
+        by: world.members[AWAY].id(),
+    };
+    assert!(world.members[AWAY].progress.contains(&(post_id, own)));
+    assert_caught_up(&mut world, &everyone);
+}
+
+#[test]
+fn a_record_without_a_quorum_is_neither_applied_nor_a_successor() {
+    let (mut world, everyone) = left();
+    miss(&mut world, &everyone, 2);
+    let action = post(&world, &everyone, 2, "forged");
+    let mut forged = certified(&world, &everyone, &action, &[0, 1, 2]).to_value();
+    let own = vote_for(&world, &everyone, 2, record_of(&everyone, &action));
+    forged.durability_certificate.votes = EvidenceMessages::new(vec![own.encoded().clone()]).unwrap();
+    let last = *world.chain(0, &everyone).last().unwrap();
+    let head = world.history(0, &everyone).pop().unwrap().record_core.to_action();
+    assert_eq!(record_of(&everyone, &head), last);
+    let head = certified(&world, &everyone, &head, &[0, 1, 2]).to_value();
+    inject(&mut world, &everyone, 2, head);
+    inject(&mut world, &everyone, 2, forged);
+    assert_eq!(come_back(&mut world, &everyone), usual(1));
+    assert_eq!(world.chain(AWAY, &everyone).last(), Some(&last));
+}
+
+#[test]
+fn a_false_head_hides_no_true_one_and_costs_one_more_opening() {
+    const FALSE_HEADS: usize = 4;
+    let opened = [false, true].map(|lies| {
+        let (mut world, everyone) = left();
+        for salt in 0..FALSE_HEADS as u8 {
+            miss(&mut world, &everyone, 1);
+            let head = *world.chain(0, &everyone).last().unwrap();
+            if lies {
+                inject_false_head(&mut world, &everyone, head, salt);
+            }
+        }
+        miss(&mut world, &everyone, 3);
+        assert_eq!(come_back(&mut world, &everyone), usual(2));
+        assert_caught_up(&mut world, &everyone);
+        world.engine(AWAY).work().opened
+    });
+    assert_eq!(opened[1] - opened[0], FALSE_HEADS as u64);
+}
+
+#[test]
+fn one_step_opens_few_of_many_false_heads() {
+    let (mut world, everyone) = left();
+    miss(&mut world, &everyone, 1);
+    for salt in 0..40 {
+        inject_false_head(&mut world, &everyone, RecordHash::from_bytes([salt; 32]), salt);
+    }
+    world.restart(AWAY);
+    read_one(&mut world);
+    let opened = world.engine(AWAY).work().opened;
+    // The envelope that was read may have one too.
+    assert!((LOOK_AHEAD_OPENED_MAX..=LOOK_AHEAD_OPENED_MAX + 1).contains(&(opened as usize)));
+}
+
+#[test]
+fn a_missing_head_interrupts_the_look_ahead_and_does_not_end_it() {
+    let (mut world, everyone) = left();
+    miss(&mut world, &everyone, 3);
+    let request = world.send(0, &everyone, "without a head");
+    let transmit = world.answer(0, Transmit::accepted);
+    world.inject(&everyone, transmit.messages[1].clone());
+    world.settle();
+    assert!(world.members[0].sent[&request].is_ok());
+    miss(&mut world, &everyone, 6);
+    assert_eq!(come_back(&mut world, &everyone), usual(2 + 2));
+    assert_caught_up(&mut world, &everyone);
+}
+
+#[test]
+fn a_share_stops_the_look_ahead_where_it_stops_reading() {
+    let records = [false, true].map(|sees_unread| {
+        let (mut world, everyone) = left();
+        world.members[AWAY].sees_unread = sees_unread;
+        miss(&mut world, &everyone, 2);
+        // The share ends with the post that was just made.
+        world.choose(1, Choice::Accept(everyone.clone()));
+        let used_bytes = world.engine(1).contacts().map(|contact| contact.used_bytes).max();
+        world.members[AWAY].policy.contact_bytes = used_bytes.unwrap();
+        miss(&mut world, &everyone, 6);
+        come_back(&mut world, &everyone);
+        assert_eq!(
+            world.engine(AWAY).used_up_by(everyone.conversation_id()),
+            Some(world.members[0].id())
+        );
+        let records = world.chain(AWAY, &everyone).len();
+        while world
+            .engine(AWAY)
+            .used_up_by(everyone.conversation_id())
+            .is_some()
+        {
+            world.choose(AWAY, Choice::Accept(everyone.clone()));
+            world.settle();
+        }
+        assert_caught_up(&mut world, &everyone);
+        records
+    });
+    assert_eq!(records, [3, 3]);
+}
+
+#[test]
+fn a_strangers_conversation_gets_no_look_ahead() {
+    let mut world = World::new(4);
+    let everyone = world.everyone();
+    assert!(world.post(0, &everyone, "first"));
+    world.members[AWAY].sees_unread = true;
+    world.crash(AWAY);
+    miss(&mut world, &everyone, 4);
+    assert_eq!(come_back(&mut world, &everyone), usual(4));
+}
+
+#[test]
+fn a_recovering_member_does_not_look_ahead() {
+    let (mut world, everyone) = left();
+    miss(&mut world, &everyone, 4);
+    world.restart(AWAY);
+    let conversation_id = *everyone.conversation_id();
+    world.handle(AWAY, Input::FeedGap { conversation_id });
+    read_one(&mut world);
+    assert_eq!(world.chain(AWAY, &everyone).len(), 1);
+    world.run_out();
+    assert_caught_up(&mut world, &everyone);
+}

@@ -1,0 +1,29 @@
+//! Checks that a member applies a record early only after an honest member has stored a successor of it.
+//! Without such a successor, the others may still need the vote that it leaves out.
+
+use std::collections::BTreeSet;
+
+use conclave_conversation::store::Transition;
+
+use super::honest_events;
+use crate::conversation::history::{Event, History, short};
+
+pub(super) fn check(history: &History) -> Vec<String> {
+    let (mut found, mut extended) = (Vec::new(), BTreeSet::new());
+    for happened in honest_events(history) {
+        match &happened.event {
+            Event::Durable(transitions) => {
+                extended.extend(transitions.iter().filter_map(|transition| match transition {
+                    Transition::StageRecord(stage) => stage.record.previous_record_hash,
+                    _ => None,
+                }));
+            }
+            Event::AppliedEarly(record) if !extended.contains(record) => {
+                let (member, record) = (happened.member, short(record));
+                found.push(format!("{member} applies {record} early, which has no successor"));
+            }
+            _ => {}
+        }
+    }
+    found
+}

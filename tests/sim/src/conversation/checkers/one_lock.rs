@@ -1,0 +1,30 @@
+//! Checks that all members sign the same proposal after a record, because all read the proposals in the Router's order.
+//! Only a liar or a recovery can make them differ.
+
+use std::collections::BTreeMap;
+
+use crate::conversation::history::{Event, History, Said, short};
+
+pub(super) fn check(history: &History) -> Vec<String> {
+    let is_recovery = |event: &Event| matches!(event, Event::Gap(_) | Event::Fenced { is_fenced: true, .. });
+    if history.byzantine() > 0 || history.events.iter().any(|happened| is_recovery(&happened.event)) {
+        return Vec::new();
+    }
+    let (mut found, mut signed) = (Vec::new(), BTreeMap::new());
+    for happened in &history.events {
+        if let Event::Left {
+            said: Said::Signature { action, .. },
+            ..
+        } = &happened.event
+            && let Some(known) = history.actions.get(action)
+            && known.place.previous.is_some()
+        {
+            let first = *signed.entry(known.place).or_insert(action);
+            if first != action {
+                let (member, action, first) = (happened.member, short(action), short(first));
+                found.push(format!("{member} signs {action}, and another member {first}"));
+            }
+        }
+    }
+    found
+}

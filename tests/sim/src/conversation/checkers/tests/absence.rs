@@ -1,0 +1,47 @@
+//! Tests the checkers of the look-ahead.
+
+use conclave_conversation::store::{rows::ObligationRow, transition::StageRecord};
+
+use super::*;
+
+#[test]
+fn a_record_is_applied_early_only_after_its_successor_was_stored() {
+    let mut history = quiet(4);
+    let successor = StageRecord {
+        record: StagedRecordRow {
+            conversation_id: CONVERSATION,
+            record_hash: record(11),
+            previous_record_hash: Some(record(10)),
+            membership_hash: MembershipHash::from_bytes([0; 32]),
+            anchor_hash: ANCHOR,
+            action_hash: action(11),
+            author_agent_id: history.agents[0],
+            post_id: post(11),
+            canonical_record_core: String::new(),
+        },
+        obligation: ObligationRow {
+            conversation_id: CONVERSATION,
+            record_hash: record(11),
+            obligation_sequence: 0,
+            outbound_id: None,
+        },
+    };
+    history.makes_durable(0, successor.into());
+    history.push(0, 3, Event::AppliedEarly(record(10)));
+    assert!(!refuses(early_records::check, &history));
+    history.push(0, 3, Event::AppliedEarly(record(11)));
+    assert!(refuses(early_records::check, &history));
+}
+
+#[test]
+fn members_sign_different_proposals_only_with_a_liar() {
+    let mut history = quiet(4);
+    for (member, number) in [(0, 11), (3, 12)] {
+        history.knows(number, member, Some(10));
+        let (signer, action) = (history.agents[member], action(number));
+        history.says(member, Said::Signature { signer, action });
+    }
+    assert!(refuses(one_lock::check, &history));
+    history.honest[1] = false;
+    assert!(!refuses(one_lock::check, &history));
+}
