@@ -167,12 +167,27 @@ pub(crate) fn run(what: &str, command: &mut Command) -> anyhow::Result<()> {
 
 /// Runs `command` to completion and returns its exit status. Fails if it cannot start.
 pub(crate) fn finish(what: &str, command: &mut Command) -> anyhow::Result<ExitStatus> {
+    finish_within(what, command, Duration::MAX)
+}
+
+/// As [`finish`], but kills the command and fails once it has run for `limit`.
+pub(crate) fn finish_within(
+    what: &str,
+    command: &mut Command,
+    limit: Duration,
+) -> anyhow::Result<ExitStatus> {
     let mut child = start(command).with_context(|| format!("{what} failed"))?;
-    let mut said = Instant::now();
+    let began = Instant::now();
+    let mut said = began;
     loop {
         if let Some(status) = child.try_wait().with_context(|| format!("waiting for {what}"))? {
             return Ok(status);
         }
+        anyhow::ensure!(
+            began.elapsed() < limit,
+            "{what} did not end within {} s",
+            limit.as_secs()
+        );
         if said.elapsed() >= STILL_RUNNING {
             said = Instant::now();
             crate::progress::step(format_args!("still running: {what}"));
@@ -204,6 +219,13 @@ mod tests {
     use std::os::unix::process::ExitStatusExt as _;
 
     use super::*;
+
+    #[test]
+    fn a_command_that_hangs_fails_at_its_limit() {
+        let error =
+            finish_within("a sleeper", Command::new("sleep").arg("600"), Duration::ZERO).expect_err("no end");
+        assert_eq!(error.to_string(), "a sleeper did not end within 0 s");
+    }
 
     #[test]
     fn a_child_is_killed_when_the_pipe_from_this_process_closes() -> anyhow::Result<()> {

@@ -4,6 +4,7 @@ use std::{
     num::NonZero,
     sync::atomic::{AtomicUsize, Ordering},
     thread,
+    time::Duration,
 };
 
 use fs_err as fs;
@@ -13,6 +14,9 @@ use crate::{children, workspace::Workspace};
 
 /// How long one test may take before it counts as hung, in milliseconds.
 const TEST_TIMEOUT_MS: u32 = 300_000;
+
+/// How long a file may take. A failed test can leave a timer or a process behind, and its file then never ends.
+const FILE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Each file may run a browser and a deployment, so memory limits their number on a machine with many cores.
 const FILES_AT_ONCE_MAX: usize = 6;
@@ -66,11 +70,12 @@ fn run_file(
         .arg(format!("--test-reporter-destination={}", report.display()))
         .args(filter.map(|text| format!("--test-name-pattern={}", literal_pattern(text))))
         .arg(file.path());
-    let status = children::finish(&file.path(), node.stdout(output.try_clone()?).stderr(output))?;
+    node.stdout(output.try_clone()?).stderr(output);
+    let status = children::finish_within(&file.path(), &mut node, FILE_TIMEOUT);
     let log = String::from_utf8_lossy(&fs::read(log)?).into_owned();
     eprint!("{log}");
     let outcome = Outcome::of_tap(file.name(), &fs::read_to_string(report)?);
-    Ok(outcome.explained_by(&log).ended(status.success()))
+    Ok(outcome.explained_by(&log).ended(status?.success()))
 }
 
 /// Escapes `text` for a regular expression.
