@@ -193,7 +193,11 @@ async function laterPosts(size) {
   // WebAssembly starts unoptimised.
   await repeat(app.post);
   reportTrips(`a later post, ${size} members`, size <= 4 ? 3.5 : 5.4, await repeat(() => slowly(app.post)));
-  reportTrips(`a post after five quiet minutes, ${size} members`, size <= 4 ? 4 : 6.2, await repeat(() => postAfterQuietMinutes(app)));
+  reportTrips(
+    `a post after five quiet minutes, ${size} members`,
+    size <= 4 ? 4 : 6.2,
+    await repeat(() => postAfterQuietMinutes(app)),
+  );
   if (size === 4) await reportCosts(app);
   await app.page.close();
 }
