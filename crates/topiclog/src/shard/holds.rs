@@ -1,6 +1,6 @@
 //! In-memory locks ("holds") on the topics and claims of prepared cross-shard publishes.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use bytes::Bytes;
 use conclave_proto::conclave::internal::v1::TransactionId;
@@ -60,6 +60,7 @@ impl Transaction {
 #[derive(Debug, Default)]
 pub(super) struct Holds {
     holder_by_key: HashMap<Key, Transaction>,
+    holders: HashSet<Transaction>,
 }
 
 impl Holds {
@@ -68,10 +69,17 @@ impl Holds {
             let holder = self.holder_by_key.insert(key, transaction);
             assert!(holder.is_none(), "two publishes must not hold the same key");
         }
+        self.holders.insert(transaction);
     }
 
     pub(super) fn release(&mut self, transaction: Transaction) {
         self.holder_by_key.retain(|_, holder| *holder != transaction);
+        self.holders.remove(&transaction);
+    }
+
+    /// Whether the transaction has taken its locks, and not released them yet.
+    pub(super) fn has_holder(&self, transaction: Transaction) -> bool {
+        self.holders.contains(&transaction)
     }
 
     pub(super) fn is_held(&self, key: &Key) -> bool {

@@ -149,8 +149,15 @@ impl<P: ObjectPlatform> Shard<P> {
             };
             found.push(Found { stored });
         }
-        if self.participant.prepared.borrow().contains_key(&transaction) {
-            return Ok(self.prepared_answer(found, true));
+        if self.commit.holds.borrow().has_holder(transaction) {
+            // A duplicate's topic is not locked. A decision that counts a deleted one as new could never be applied.
+            let (kept, _) = prepared::read(sql, transaction).map_err(from_sql_error)?;
+            return match kept.len() == fresh.len() {
+                true => Ok(self.prepared_answer(found, true)),
+                false => Err(Status::unavailable(
+                    "an envelope of the publish was deleted meanwhile; nothing was stored",
+                )),
+            };
         }
         let topics = topics_of(&fresh);
         if let Some(refusal) = conditions::check(sql, &content, &topics).map_err(from_sql_error)? {

@@ -315,10 +315,10 @@ impl Queue {
     }
 
     fn is_free(&self, entry: &Entry, holds: &Holds) -> bool {
-        !entry
-            .keys
-            .iter()
-            .any(|key| holds.is_held(key) || self.wanted.contains(key))
+        // A repeated prepare writes nothing. It must not wait for its own locks, because its coordinator may wait for it.
+        let is_repeated = matches!(&entry.item, Item::Prepare(one) if holds.has_holder(one.transaction));
+        let is_taken = |key: &Key| holds.is_held(key) || self.wanted.contains(key);
+        is_repeated || !entry.keys.iter().any(is_taken)
     }
 
     fn park(&mut self, entry: Entry) {

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::{
     client::*,
-    world::{CallFate, World},
+    world::{CallFate, World, with_shards},
 };
 
 fn say_everywhere(world: &World, text: &str) -> Vec<u64> {
@@ -102,16 +102,16 @@ fn a_restore_that_breaks_off_at_any_call_mixes_no_states_and_can_run_again() {
 
 #[test]
 fn every_step_of_a_backup_and_a_restore_may_arrive_twice() {
-    let world = World::new(2);
-    say_everywhere(&world, "kept");
-    world.on_call(|_, _| CallFate::Repeat);
-    let backup = world.back_up();
-    // A publish whose calls are repeated may have to wait for an alarm.
-    world.without_faults();
-    say_everywhere(&world, "lost");
-    world.on_call(|_, _| CallFate::Repeat);
-    world.restore(&backup).expect("restored");
-    assert_eq!(counts(&world), [1, 1]);
+    // The seed decides which copy of a call runs first.
+    for seed in 1..=8 {
+        let world = World::seeded(with_shards(2), seed);
+        say_everywhere(&world, "kept");
+        world.on_call(|_, _| CallFate::Repeat);
+        let backup = world.back_up();
+        say_everywhere(&world, "lost");
+        world.restore(&backup).expect("restored");
+        assert_eq!(counts(&world), [1, 1], "seed {seed}");
+    }
 }
 
 #[test]

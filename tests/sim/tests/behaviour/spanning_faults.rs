@@ -1,7 +1,17 @@
 //! Tests that cross-shard publishes are atomic, stored once and always finish, despite crashes and lost calls.
 
-use conclave_proto::xmtp::backend::v1::ClientEnvelope;
-use conclave_topiclog::platform::ObjectName;
+use conclave_grpc_web::Code;
+use conclave_proto::{
+    conclave::internal::v1::{NewEnvelope, PrepareRequest, TransactionId},
+    xmtp::backend::v1::ClientEnvelope,
+};
+use conclave_topiclog::{
+    answer,
+    platform::{ObjectName, Platform as _},
+};
+use prost::Message as _;
+use serde_json::json;
+use sha2::{Digest as _, Sha256};
 
 use super::{
     client::*,
@@ -175,6 +185,45 @@ fn every_call_may_be_lost_lose_its_answer_or_run_twice() {
                 );
             }
         }
+    }
+}
+
+// API-220
+#[test]
+fn a_repeated_prepare_gets_the_same_answer_at_once_unless_a_duplicate_was_deleted() {
+    for wait in [false, true] {
+        let world = World::new(2);
+        let [old, new] = [1, 2].map(|number| group_on(&world, 1, number));
+        world.say(&old, "x");
+        let envelopes = [old, new].map(|group| {
+            let body = message(&group, "x").encode_to_vec();
+            NewEnvelope {
+                topic: group_topic(&group).into(),
+                hash: Sha256::digest(&body).to_vec().into(),
+                body: body.into(),
+                ..NewEnvelope::default()
+            }
+        });
+        let request = PrepareRequest {
+            transaction: Some(TransactionId::default()),
+            envelopes: envelopes.into(),
+            wait,
+            ..PrepareRequest::default()
+        };
+        let prepare = || {
+            let (worker, request) = (world.worker(), request.encode_to_vec());
+            let call = async move { worker.call(ObjectName::Shard(1), "prepare", request, 5_000).await };
+            answer::decode(world.run(call).expect("answered")).result
+        };
+        let first = prepare().expect("prepared");
+        assert_eq!(prepare(), Ok(first));
+        world
+            .operate(
+                "delete-topic",
+                &json!({ "topic": hex::encode(group_topic(&old)) }),
+            )
+            .expect("deleted");
+        assert_eq!(prepare().map_err(|status| status.code), Err(Code::Unavailable));
     }
 }
 
