@@ -113,7 +113,9 @@ describe("an invented next release", () => {
   // CONV-G14
   test("a store with a forged post is refused, and restored to its old layout", async () => {
     const store = recordedFile("forged.db", (stores) => {
-      for (const row of Object.values(stores).flat()) row[1] = row[1].replace("three", "THREE");
+      const third = Buffer.from(stores.certified_records[2][1], "base64url");
+      third.write("THREE", third.indexOf("three"));
+      stores.certified_records[2][1] = third.toString("base64url");
     });
     await assert.rejects(
       openOffline(store, Next),

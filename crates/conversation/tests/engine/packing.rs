@@ -17,7 +17,7 @@ fn size(rows: &Snapshot) -> (usize, usize) {
 }
 
 #[test]
-fn a_post_of_100_bytes_leaves_one_row_of_300_bytes_and_130_for_each_member() {
+fn a_post_of_100_bytes_leaves_one_row_of_at_most_310_bytes_and_130_for_each_member() {
     for members in [2, 4] {
         let mut world = World::new(members);
         let everyone = world.everyone();
