@@ -97,6 +97,7 @@ describe("the store in a browser", () => {
             name: "alice",
             storageName,
             worker: false,
+            confirmAddress: true,
             signal: controller.signal,
             onOpening: ({ phase, done, total }) => {
               if (phase !== "verifying") return;
