@@ -1,5 +1,7 @@
 //! Tests how many bytes a post leaves at the backend. Every member downloads them.
 
+use conclave_conversation::binding::Wakes;
+
 use super::world::World;
 
 /// What the backend adds to an envelope that it delivers: its id, time, topic, hash and expiry.
@@ -27,6 +29,19 @@ fn a_post_among_two_four_and_ten_takes_at_most_9_18_and_55_kib() {
     for (members, kib) in [(2, 9), (4, 18), (10, 55)] {
         assert_later_posts_take_at_most(members, kib);
     }
+}
+
+#[test]
+fn a_notice_adds_at_most_a_quarter_to_a_post_among_four() {
+    let mut world = World::new(4);
+    let [_, _, all] = [post(&mut world), post(&mut world), post(&mut world)];
+    let mut log = world.router.log.iter();
+    let notice = log
+        .rfind(|ordered| ordered.envelope.wakes != Wakes::Nobody)
+        .unwrap();
+    let bytes = notice.envelope.data.len() + METADATA_BYTES;
+    println!("the notice: {bytes} of {all} bytes");
+    assert!(4 * bytes <= all - bytes, "{bytes} of {all} bytes");
 }
 
 #[test]

@@ -93,15 +93,7 @@ impl List {
     /// A post waits only for posts that existed before it, so nobody waits in a circle.
     pub(super) fn hold(&self) -> Option<Hold> {
         let mut notices = self.notices.iter();
-        let earlier = notices.find(|notice| {
-            matches!(
-                notice.state,
-                State::Received {
-                    is_passed_over: false,
-                    ..
-                }
-            )
-        })?;
+        let earlier = notices.find(|notice| notice.holds_back())?;
         let own = notices.find(|notice| notice.received_post().is_none())?;
         Some(Hold {
             post_id: own.post_id,

@@ -111,6 +111,11 @@ impl Notice {
         matches!(self.state, State::Due)
     }
 
+    /// Whether the local posts behind this notice wait for it.
+    pub(super) fn holds_back(&self) -> bool {
+        matches!(self.state, State::Received { is_passed_over, .. } if !is_passed_over)
+    }
+
     /// Another member's post; `None` for a local notice.
     pub(super) fn received_post(&self) -> Option<&PostIntent> {
         match &self.state {
@@ -131,13 +136,7 @@ impl Notice {
                 State::Queued(number) => Some(number),
                 _ => None,
             },
-            is_passed_over: matches!(
-                self.state,
-                State::Received {
-                    is_passed_over: true,
-                    ..
-                }
-            ),
+            is_passed_over: self.received_post().is_some() && !self.holds_back(),
         }
     }
 }
