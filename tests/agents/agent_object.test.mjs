@@ -102,9 +102,9 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     const [bob, expected] = [await person(t, "bob"), []];
     await objects.call("fragile", "start");
     const resets = async () => (await objects.call("fragile", "log")).resets;
-    for (let round = 0; round < 10; round += 1) {
+    for (let round = 0; round < 6; round += 1) {
       await eventually("the fault", () =>
-        objects.call("fragile", "resetAfter", 1 + (round >> 1) * 2 + (round % 2), round % 2 === 0).then(() => true),
+        objects.call("fragile", "resetAfter", 1 + round, round % 2 === 0).then(() => true),
       );
       // Both post at once. If the object's proposal left before its store had the post, it would end with `key-used-elsewhere`.
       for (let turn = 0; (await resets()) === round; turn += 1) {

@@ -20,8 +20,6 @@ const logOf = (name) =>
 
 export class Agent extends AgentObject {
   #log = logOf(this.ctx.id.name ?? this.ctx.storage.kv.get("conclave.identity").objectName);
-  /** The planted reset: how many commits are left, and whether it comes in the commit's own turn. */
-  #fault;
 
   constructor(ctx, env) {
     super(ctx, env);
@@ -29,8 +27,8 @@ export class Agent extends AgentObject {
     const commit = ctx.storage.transactionSync.bind(ctx.storage);
     ctx.storage.transactionSync = (work) => {
       commit(work);
-      if (this.#fault === undefined || (this.#fault.commits -= 1) !== 0) return;
-      if (this.#fault.isInTurn) this.#reset();
+      if (this.#log.fault === undefined || (this.#log.fault.commits -= 1) !== 0) return;
+      if (this.#log.fault.isInTurn) this.#reset();
       else setTimeout(() => this.#reset());
     };
   }
@@ -68,8 +66,9 @@ export class Agent extends AgentObject {
     this.ctx.storage.kv.put("isMended", true);
   }
 
+  /** Plants a reset, in the turn of a later commit or just after it. An eviction does not undo this. */
   resetAfter(commits, isInTurn) {
-    this.#fault = { commits, isInTurn };
+    this.#log.fault = { commits, isInTurn };
   }
 
   /** Resolves when the post is in the store. */

@@ -56,7 +56,9 @@ export class AwakeAgent {
   async use<T>(action: (opened: Opened) => T | Promise<T>): Promise<T> {
     this.#users += 1;
     try {
-      return await action(await this.#opened);
+      const result = await action(await this.#opened);
+      this.#schedule.provedStable();
+      return result;
     } finally {
       this.#users -= 1;
       this.needed();
@@ -70,7 +72,7 @@ export class AwakeAgent {
       opened = await this.#opened;
       // The same call before closing reports a failure. Messages are handled meanwhile.
       opened.endpoint.enablePush(opened.webhook).catch(() => undefined);
-      const responder = new Responder(opened.endpoint, handlers);
+      const responder = new Responder(opened.endpoint, handlers, () => this.#schedule.provedStable());
       do await responder.handleAll();
       while (!((await this.#waitForWork(opened, responder)) === "none" && this.#isIdle()));
       return responder.hasFailures;

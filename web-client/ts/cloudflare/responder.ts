@@ -35,14 +35,16 @@ export interface Handlers {
 export class Responder {
   readonly #endpoint: Endpoint;
   readonly #handlers: Handlers;
+  readonly #onAcknowledged: () => void;
   /** The `sequence` of the first delivery that was not looked at. */
   #next = 0;
   /** The conversations whose oldest message has failed, and when they are tried again. */
   #waiting: { readonly addresses: Set<Address>; readonly until: number } | undefined;
 
-  constructor(endpoint: Endpoint, handlers: Handlers) {
+  constructor(endpoint: Endpoint, handlers: Handlers, onAcknowledged: () => void) {
     this.#endpoint = endpoint;
     this.#handlers = handlers;
+    this.#onAcknowledged = onAcknowledged;
   }
 
   get hasFailures(): boolean {
@@ -83,6 +85,7 @@ export class Responder {
         if (reply !== undefined) await this.#record(message, reply, signal);
       }
       await acknowledge();
+      this.#onAcknowledged();
     } finally {
       attempt.abort();
     }

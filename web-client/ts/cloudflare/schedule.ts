@@ -19,7 +19,7 @@ const AFTER_RESET = { first: 2_000, longest: 3_600_000 };
 const AFTER_FAILURE = { first: 10_000, longest: DAY_MS };
 
 interface Stored {
-  /** The openings in a row that never closed. */
+  /** The openings in a row that neither closed nor finished any work. */
   readonly unclosed: number;
   /** The openings in a row that closed with work left. */
   readonly failures: number;
@@ -64,9 +64,11 @@ export class Schedule {
     this.#setAlarm(Date.now() + delayMs(AFTER_RESET, this.#read().unclosed));
   }
 
-  /** The agent has been open for minutes, so it does not crash by itself. */
+  /** The open agent has finished some work, or has lived for minutes. So the earlier resets were no loop of crashes. */
   provedStable(): void {
+    if (this.#read().unclosed <= 1) return;
     this.#write({ unclosed: 1 });
+    this.stillOpen();
   }
 
   closed(hasWorkLeft: boolean): void {
