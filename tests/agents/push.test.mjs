@@ -165,6 +165,7 @@ test("a wrong target is a typed error, in any tab", async () => {
     [{ url: receiver.origin, secret: "x" }, "invalid-options"],
     [{ url: receiver.origin, signingKey: new Uint8Array(15) }, "invalid-options"],
     [{ ...target, title: undefined }, "invalid-options"],
+    [{ ...target, navigate: "https://app.example.org/" }, "invalid-options"],
     [{ ...target, registration: { scope: "https://app.example/" } }, "push-unavailable"],
     [refusing("NotAllowedError"), "permission-denied"],
     [refusing("AbortError"), "subscription-failed"],

@@ -238,7 +238,8 @@ test("if the browser stops the worker midway, the next push finishes", async () 
 test("a page that opens during a push takes over, and while it is visible a push shows nothing", async () => {
   await send(alice, "race");
   const outcome = await startPush();
-  await until("the post", () => alice.state.posts.length === 0);
+  // A visit may end before the post is certified, if Alice is slow. The page then finishes it.
+  await until("Bob's signature", () => alice.state.posts.every(({ signedBy }) => signedBy.length > 1));
   await using page = await openPage();
   assert.equal(await outcome(), "done");
   await until("the page to own the store", () => page.evaluate(() => window.bob.state.role === "owner"));

@@ -42,7 +42,10 @@ export interface NotificationClickEvent {
   waitUntil(promise: Promise<unknown>): void;
 }
 
-/** Words the notification for a post. A `PostEvent` is signed by its author, but not certified yet. */
+/**
+ * Words the notification for a post. A `PostEvent` is signed by its author, but not certified yet. If it throws, the error is
+ * reported as uncaught, and that post gets no notification of its own.
+ */
 export type DescribePost = (post: PostEvent | Message) => { readonly title: string; readonly body: string };
 
 /**
@@ -97,12 +100,7 @@ async function handle(
       await endpoint.settled({ ...quiet, signal }).catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       });
-      await unseenPosts(endpoint, (posts, hasOthers) =>
-        tray.add(
-          posts.map((post) => [post, describe(post)]),
-          hasOthers,
-        ),
-      );
+      await unseenPosts(endpoint, (posts, hasOthers) => tray.add(posts, describe, hasOthers));
     };
     await visit({});
     if (endpoint.state.posts.length > 0) await visit({ quietMs: UNFINISHED_QUIET_MS });

@@ -13,7 +13,7 @@ export interface BrowserTarget {
   readonly registration: ServiceWorkerRegistration;
   /** The title of the notification that shows until the post is read, such as "New message". 1 to 256 bytes. */
   readonly title: string;
-  /** The page that a click opens. It may be relative to the registration's scope. */
+  /** The page that a click opens, in the registration's origin. It may be relative to its scope. */
   readonly navigate: string | URL;
 }
 
@@ -52,6 +52,8 @@ export async function enablePush(
   if (typeof registration?.scope !== "string") throw invalid("`registration` is not a ServiceWorkerRegistration");
   if (typeof title !== "string") throw invalid("`title` is not a string");
   const navigate = addressOf("navigate", relative, registration.scope);
+  if (!navigate.startsWith(addressOf("registration", "/", registration.scope)))
+    throw invalid("`navigate` is not in the service worker's origin");
   if (!registration.pushManager)
     throw new PushError(
       "push-unavailable",

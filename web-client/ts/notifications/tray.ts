@@ -1,6 +1,5 @@
 /** The notifications of one push. The browsers' rules differ, and all of them are here. Start at `Tray.open`. */
 import type { DescribePost, PushMessageEvent } from "../service_worker.js";
-import type { Message } from "../types.js";
 
 /** The tag of the plain notification, and the start of every post's tag. */
 const TAG = "conclave";
@@ -22,6 +21,8 @@ const scope = globalThis as unknown as {
     openWindow(url: string): Promise<unknown>;
   };
 };
+
+const isOfPost = ({ tag }: Notification): boolean => tag.startsWith(`${TAG} `);
 
 const windows = () => scope.clients.matchAll({ type: "window", includeUncontrolled: true });
 
@@ -55,7 +56,7 @@ export class Tray {
 
   /** Follows a click on a notification. */
   static async follow(notification: Notification): Promise<void> {
-    if (!notification.tag.startsWith(TAG)) return;
+    if (notification.tag !== TAG && !isOfPost(notification)) return;
     notification.close();
     const { navigate } = notification.data as Plain;
     const open = (await windows()).find(({ url }) => url.split("#")[0] === navigate.split("#")[0]);
@@ -63,25 +64,26 @@ export class Tray {
   }
 
   /** Shows posts in place of the plain notification. `hasOthers` keeps the plain one if there is no post to show. */
-  async add(
-    posts: readonly [Pick<Message, "hash" | "address">, ReturnType<DescribePost>][],
-    hasOthers: boolean,
-  ): Promise<void> {
+  async add(posts: readonly Parameters<DescribePost>[0][], describe: DescribePost, hasOthers: boolean): Promise<void> {
     if (this.#state === "hidden") return;
-    for (const [{ hash, address }, { title, body }] of posts) {
-      await this.#show(title, { tag: `${TAG} ${hash}`, body: body.slice(0, BODY_LENGTH_MAX), silent: true }, address);
+    let shown = 0;
+    for (const post of posts) {
+      const words = wordsFor(post, describe);
+      if (words === undefined) continue;
+      await this.#show(words.title, { tag: `${TAG} ${post.hash}`, body: words.body, silent: true }, post.address);
+      shown += 1;
     }
-    if (posts.length > 0) {
+    if (shown > 0) {
       this.#state = "replaced";
       await this.tidy();
-    } else if (hasOthers && this.#state === "plain") this.#state = "wanted";
+    } else if ((hasOthers || posts.length > 0) && this.#state === "plain") this.#state = "wanted";
   }
 
   /** Closes the plain notification if a post's is showing. A push may come for a post that the previous push has already found. */
   async tidy(): Promise<void> {
     if (this.#state === "hidden" || this.#state === "wanted") return;
     const showing = await scope.registration.getNotifications();
-    if (showing.some(({ tag }) => tag.startsWith(`${TAG} `))) showing.find(({ tag }) => tag === TAG)?.close();
+    if (showing.some(isOfPost)) showing.find(({ tag }) => tag === TAG)?.close();
   }
 
   /** Ends the browser's subscription. The backend drops the recipient at its next push. */
@@ -100,6 +102,17 @@ export class Tray {
   }
 }
 
+/** A member chooses a post's content. One that the app's function cannot word must not hide all later posts. */
+function wordsFor(post: Parameters<DescribePost>[0], describe: DescribePost): ReturnType<DescribePost> | undefined {
+  try {
+    const { title, body } = describe(post);
+    return { title, body: body.slice(0, BODY_LENGTH_MAX) };
+  } catch (thrown) {
+    reportError(thrown);
+    return undefined;
+  }
+}
+
 /** Any payload gives a notification. */
 function plainOf({ notification, data }: PushMessageEvent): Plain {
   let declared: Partial<Record<keyof Plain, unknown>> | undefined;
@@ -109,8 +122,11 @@ function plainOf({ notification, data }: PushMessageEvent): Plain {
     // A push from the browser's developer tools has any text.
   }
   const { title, navigate } = declared ?? {};
+  const home = scope.registration.scope;
+  // The deployment writes the payload. It must not put a link to another site under a friend's words.
+  const isOwnPage = typeof navigate === "string" && navigate.startsWith(`${new URL(home).origin}/`);
   return {
     title: typeof title === "string" ? title : "New message",
-    navigate: typeof navigate === "string" ? navigate : scope.registration.scope,
+    navigate: isOwnPage ? navigate : home,
   };
 }

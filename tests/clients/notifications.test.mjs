@@ -1,0 +1,53 @@
+// Tests the notifications of a push against a model of a service worker's scope.
+
+import assert from "node:assert/strict";
+import { beforeEach, test } from "node:test";
+import { Tray } from "../../target/client-package/dist/notifications/tray.js";
+
+const HOME = "https://app.example/chat/";
+
+/** The notifications by tag, the pages that were opened, and the uncaught errors. */
+let showing, opened, reported;
+
+beforeEach(() => {
+  [showing, opened, reported] = [new Map(), [], []];
+  globalThis.reportError = (error) => reported.push(error.name);
+  globalThis.clients = { matchAll: async () => [], openWindow: async (url) => opened.push(url) };
+  globalThis.registration = {
+    scope: HOME,
+    getNotifications: async () => [...showing.values()],
+    showNotification: async (title, options) =>
+      showing.set(options.tag, { title, ...options, close: () => showing.delete(options.tag) }),
+  };
+});
+
+const push = (navigate) =>
+  Tray.open({ data: { text: () => JSON.stringify({ notification: { title: "News", navigate } }) } });
+const post = (hash, text) => ({ hash, address: "agent:alice", content: [{ text }] });
+const careless = ({ content }) => ({ title: content[0].text.trim(), body: "" });
+const titles = () => Array.from(showing.values(), ({ title }) => title);
+
+test("a click opens only a page of the app, whatever address the deployment has pushed", async () => {
+  const foreign = ["https://evil.example/", "https://app.example.org/", "https://app.example@evil.example/", "//a/", 7];
+  for (const navigate of ["https://app.example/inbox", ...foreign]) {
+    await (await push(navigate)).add([post("a", "hello")], careless, false);
+    await Tray.follow(showing.get("conclave a"));
+  }
+  assert.deepEqual(opened, ["https://app.example/inbox", ...foreign.map(() => HOME)]);
+});
+
+test("a click on the app's own notification is left to the app, also if its tag begins like ours", async () => {
+  await registration.showNotification("Update", { tag: "conclave-update", data: null });
+  await Tray.follow(showing.get("conclave-update"));
+  assert.deepEqual([titles(), opened], [["Update"], []]);
+});
+
+test("a post that the app cannot word keeps the plain notification, and hides no other post", async () => {
+  await (await push(HOME)).add([post("a", undefined), post("b", "hello")], careless, false);
+  assert.deepEqual([titles(), reported], [["hello"], ["TypeError"]]);
+
+  const tray = await push(HOME);
+  await tray.add([post("c", undefined)], careless, false);
+  await tray.tidy();
+  assert.deepEqual(titles(), ["hello", "News"]);
+});
