@@ -176,6 +176,11 @@ impl Engine {
     pub(super) fn on_receipt(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         self.shared.outbox_mut().complete(id, builder);
         self.notices.on_receipt(id, self.shared.outbox(), builder);
+        if self.nudges.is_overdue(*id, builder.now_ms)
+            && let Some(watched) = self.topics.get_mut(id)
+        {
+            self.announcer.nudge(watched);
+        }
         if let Some(conversation) = self.conversations.get_mut(id) {
             conversation.resume_resends(builder);
         }

@@ -31,10 +31,13 @@ impl Engine {
         conversation.into_iter().flat_map(Conversation::unfinished_posts)
     }
 
-    /// The posts of all members that are announced and not certified, in the order in which this store met them.
+    /// The posts of all members that are announced and not certified, in the order in which this store met them. Those
+    /// of a blocked author are left out: it may never propose them, and they would then show for ever.
     pub fn open_posts(&self, conversation_id: &ConversationId) -> impl Iterator<Item = OpenPost<'_>> {
         let conversation = self.conversations.get(conversation_id).into_iter();
-        conversation.flat_map(|conversation| self.notices.posts(conversation))
+        conversation
+            .flat_map(|conversation| self.notices.posts(conversation))
+            .filter(|open| self.standing(&open.intent.author_agent_id) != Standing::Blocked)
     }
 
     /// The local post that was sent to a conversation under this key, certified or not.

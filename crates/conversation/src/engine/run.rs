@@ -202,6 +202,8 @@ impl Engine {
             self.feeds.cursors().store(Feed::Conversation(id), builder);
         }
         self.review(builder);
+        // The review may have woken a conversation, whose recovery discards its queued notices.
+        self.follow_facts(builder);
         // Junk causes no commit, but its cursor is stored with any other change.
         if !builder.step.transitions.is_empty() {
             self.feeds.cursors_mut().store_invitations(builder);

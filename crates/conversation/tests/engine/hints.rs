@@ -86,6 +86,27 @@ fn a_copy_is_dropped_unopened_once_its_record_is_staged_and_a_head_once_it_is_ce
 }
 
 #[test]
+fn a_member_takes_a_needed_signature_from_an_honest_copy_whatever_a_liar_sent_under_its_hint() {
+    let (mut world, everyone) = founded(4);
+    world.crash(3);
+    let action = byhand::post(&world, &everyone, 3, "second");
+    let record = byhand::record_of(&everyone, &action);
+    let lie = HintedMessage::new(Hint::Copy(record), Vec::new());
+    let proposal = sealed(&mut world, &everyone, 3, &byhand::proposal(&action));
+    assert_eq!(show(&mut world, &everyone, &[proposal, lie]), [OPENED]);
+    // Member 1 cannot stage without the author's signature, and the others have no quorum without its vote.
+    let signature = byhand::signature(&world, 3, action.hash());
+    let hidden = world.outer_sealed_away(3, &everyone, &signature.encoded().to_canonical_bytes(), &[1]);
+    world.inject(&everyone, hidden);
+    world.settle();
+    for member in 0..3 {
+        assert_eq!(world.chain(member, &everyone)[1..], [record]);
+    }
+    let signatures = &world.history(1, &everyone)[1].action_signatures;
+    assert!(signatures.contains_key(&world.members[3].id()));
+}
+
+#[test]
 fn nothing_is_dropped_during_recovery() {
     let (mut world, everyone) = founded(3);
     let head = world.chain(0, &everyone)[0];

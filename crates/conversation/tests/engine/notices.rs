@@ -378,7 +378,39 @@ fn a_blocked_members_notices_are_not_kept() {
     world.choose(0, Choice::Block(world.members[1].agent.card.clone()));
     visit(&mut world, 1, &everyone, &["a1", "a2"]);
     visit(&mut world, 0, &everyone, &[]);
+    assert_eq!(rows::<NoticeRow>(&world, 0), []);
+}
+
+#[test]
+fn a_block_hides_the_notices_that_came_before_it() {
+    let (mut world, everyone) = founded(4);
+    visit(&mut world, 1, &everyone, &["a1", "a2"]);
+    visit(&mut world, 0, &everyone, &[]);
+    let author = world.members[1].agent.card.clone();
+    world.choose(0, Choice::Block(author.clone()));
+    world.restart(0);
     assert_eq!(open_texts(&world, 0, &everyone), [""; 0]);
+    world.choose(0, Choice::Unblock(author));
+    assert_eq!(open_texts(&world, 0, &everyone), ["a1", "a2"]);
+}
+
+#[test]
+fn a_notice_that_is_discarded_when_its_conversation_is_read_again_does_not_count_as_sent() {
+    let (mut world, pair) = founded(2);
+    world.crash(1);
+    world.send(0, &pair, "never left");
+    let peer = world.members[1].agent.card.clone();
+    world.choose(0, Choice::Block(peer.clone()));
+    world.restart_router(1);
+    while world.transmit_one(0) {}
+    let before = world.members[0].progress.len();
+    world.choose(0, Choice::Unblock(peer));
+    while world.transmit_one(0) {}
+    let stages = &world.members[0].progress[before..];
+    assert!(stages.iter().all(|(_, stage)| *stage != Stage::Sent));
+    world.restart(1);
+    world.run_out();
+    assert_eq!(certified_texts(&world, 1, &pair), ["genesis", "never left"]);
 }
 
 #[test]

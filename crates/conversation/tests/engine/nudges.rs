@@ -54,6 +54,21 @@ fn a_signature_gets_a_nudge_unless_the_notice_is_recent() {
 }
 
 #[test]
+fn a_nudge_follows_a_signature_that_counted_on_a_recent_notice_and_was_stored_late() {
+    for (delay_ms, expected) in [(AWAKE_MS - 1, 0), (AWAKE_MS, 1)] {
+        // Member 2 stays away, so no vote follows that could bring a nudge.
+        let (mut world, _) = left_behind(3, true);
+        world.restart(1);
+        while world.deliver_one(1) {}
+        let signature = &world.members[1].transmits[0];
+        assert!(signature.envelopes.iter().all(|sent| sent.wakes == Wakes::Nobody));
+        world.now_ms += delay_ms;
+        world.settle();
+        assert_eq!(nudges(&world), expected, "{delay_ms}");
+    }
+}
+
+#[test]
 fn a_program_that_only_repeats_itself_wakes_nobody_and_a_person_does() {
     for (sleeps, expected) in [(true, 0), (false, 1)] {
         let (mut world, _) = left_behind(3, sleeps);

@@ -20,6 +20,15 @@ struct Topic {
     news_below: u64,
     /// The nudges without a new message, since the latest new one.
     repeats: u32,
+    /// When the current bundle was cut, if it has a new message and got no nudge because the programs were awake.
+    spared_ms: Option<u64>,
+}
+
+impl Topic {
+    fn is_awake(&self, now_ms: u64) -> bool {
+        self.woken_ms
+            .is_some_and(|woken_ms| (woken_ms..woken_ms + AWAKE_MS).contains(&now_ms))
+    }
 }
 
 /// The state of all stored conversations' topics. It is not stored: a restart costs at most a needless nudge.
@@ -59,11 +68,16 @@ impl Nudges {
     pub(crate) fn is_needed(&mut self, id: ConversationId, outbox: &Outbox, now_ms: u64) -> bool {
         let sleeps = self.sleeps;
         let topic = self.topic(id);
-        let is_awake = |woken_ms: u64| (woken_ms..woken_ms + AWAKE_MS).contains(&now_ms);
-        if outbox.has_notice(&id) || topic.woken_ms.is_some_and(is_awake) {
+        topic.spared_ms = None;
+        if outbox.has_notice(&id) {
             return false;
         }
-        if !outbox.has_below(&id, topic.news_below) {
+        let has_news = outbox.has_below(&id, topic.news_below);
+        if topic.is_awake(now_ms) {
+            topic.spared_ms = has_news.then_some(now_ms);
+            return false;
+        }
+        if !has_news {
             // A woken program's catch-up request restarts our retries, so these nudges need a bound too.
             if sleeps || topic.repeats >= NUDGED_REPEATS_MAX {
                 return false;
@@ -74,11 +88,27 @@ impl Nudges {
         true
     }
 
+    /// Decides whether a nudge must follow a bundle that the Router has just stored. It must if the bundle counted on the
+    /// programs being awake, and then took so long that they may have left.
+    pub(crate) fn is_overdue(&mut self, id: ConversationId, now_ms: u64) -> bool {
+        let topic = self.topic(id);
+        let is_late = topic
+            .spared_ms
+            .take()
+            .is_some_and(|cut_ms| now_ms >= cut_ms + AWAKE_MS);
+        if !is_late || topic.is_awake(now_ms) {
+            return false;
+        }
+        topic.woken_ms = Some(now_ms);
+        true
+    }
+
     fn topic(&mut self, id: ConversationId) -> &mut Topic {
         self.topics.entry(id).or_insert(Topic {
             woken_ms: None,
             news_below: self.restored_below,
             repeats: 0,
+            spared_ms: None,
         })
     }
 }
