@@ -41,8 +41,8 @@ pub(super) async fn verify_store(
     local: Local,
     observer: &Observer,
 ) -> Result<(Engine, Step), Unverified> {
-    let (rows, page) = join(store.load(), store.records_after(None)).await;
-    let (rows, mut page) = (rows?, page?);
+    let rows = store.load().await?;
+    let mut page = store.records_after(None).await?;
     let mut verification = Verification {
         startup: Startup::begin(local, &rows)?,
         observer,

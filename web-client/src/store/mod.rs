@@ -93,8 +93,12 @@ impl HostStore {
     /// Reads the engine's rows except the certified records, and keeps a copy. Call it before the first batch.
     pub(crate) async fn load(&self) -> Result<Snapshot, StoreFailure> {
         let mut tables = Table::ALL.map(Table::name).to_vec();
-        tables.retain(|table| *table != Table::CertifiedRecords.name());
-        let live = LiveRows::new(snapshot_of(read_tables(&self.connection, tables).await?))?;
+        let recent = Table::RecentChanges.name();
+        tables.retain(|table| ![recent, Table::CertifiedRecords.name()].contains(table));
+        // Each table is read in its own transaction. The fence comes first, so that it shows any commit made meanwhile.
+        let mut read = read_tables(&self.connection, vec![recent]).await?;
+        read.extend(read_tables(&self.connection, tables).await?);
+        let live = LiveRows::new(snapshot_of(read))?;
         let rows = live.rows().clone();
         self.live.replace(live);
         Ok(rows)
