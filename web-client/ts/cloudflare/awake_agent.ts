@@ -34,9 +34,9 @@ export class AwakeAgent {
     schedule.opening();
     this.#opened = open();
     this.closed = this.#run(handlers).then(
-      (hasWorkLeft) => schedule.closed(hasWorkLeft),
+      (failed) => schedule.closed(failed),
       (error: unknown) => {
-        schedule.closed(true);
+        schedule.closed("endpoint");
         handlers.onError(error);
       },
     );
@@ -65,8 +65,8 @@ export class AwakeAgent {
     }
   }
 
-  /** Returns whether a message is left. */
-  async #run(handlers: Handlers): Promise<boolean> {
+  /** Returns the `sequence` of the newest delivery that failed, if one is left. */
+  async #run(handlers: Handlers): Promise<number | undefined> {
     let opened: Opened | undefined;
     try {
       opened = await this.#opened;
@@ -75,7 +75,7 @@ export class AwakeAgent {
       const responder = new Responder(opened.endpoint, handlers, () => this.#schedule.provedStable());
       do await responder.handleAll();
       while (!((await this.#waitForWork(opened, responder)) === "none" && this.#isIdle()));
-      return responder.hasFailures;
+      return responder.newestFailure;
     } finally {
       this.#isClosing = true;
       await opened?.endpoint.close();

@@ -38,8 +38,8 @@ export class Responder {
   readonly #onAcknowledged: () => void;
   /** The `sequence` of the first delivery that was not looked at. */
   #next = 0;
-  /** The conversations whose oldest message has failed, and when they are tried again. */
-  #waiting: { readonly addresses: Set<Address>; readonly until: number } | undefined;
+  /** The conversations whose oldest message has failed, with its `sequence`, and when they are tried again. */
+  #waiting: { readonly addresses: Map<Address, number>; readonly until: number } | undefined;
 
   constructor(endpoint: Endpoint, handlers: Handlers, onAcknowledged: () => void) {
     this.#endpoint = endpoint;
@@ -47,8 +47,9 @@ export class Responder {
     this.#onAcknowledged = onAcknowledged;
   }
 
-  get hasFailures(): boolean {
-    return this.#waiting !== undefined;
+  /** The `sequence` of the newest delivery that waits after a failure. */
+  get newestFailure(): number | undefined {
+    return this.#waiting && Math.max(...this.#waiting.addresses.values());
   }
 
   /** Handles the messages that are there, one at a time. A failure holds back only the messages of its own conversation. */
@@ -59,7 +60,8 @@ export class Responder {
       this.#next = delivery.sequence + 1;
       if (this.#waiting?.addresses.has(address)) continue;
       await this.#handle(delivery).catch((error: unknown) => {
-        (this.#waiting ??= { addresses: new Set(), until: Date.now() + RETRY_MS }).addresses.add(address);
+        this.#waiting ??= { addresses: new Map(), until: Date.now() + RETRY_MS };
+        this.#waiting.addresses.set(address, delivery.sequence);
         this.#handlers.onError(error);
       });
     }

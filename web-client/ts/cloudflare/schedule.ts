@@ -5,7 +5,7 @@
  * |---|---|
  * | is open | in seconds; it opens the agent again if the object is reset |
  * | has closed, and a webhook has come since | now |
- * | has closed with work left | after a delay that doubles |
+ * | has closed with work left | after a delay that doubles while the obstacle stays the same |
  * | has closed with nothing left | a day after the last daily one |
  */
 import type { ObjectStorage } from "./storage.js";
@@ -18,10 +18,15 @@ const DAY_MS = 86_400_000;
 const AFTER_RESET = { first: 2_000, longest: 3_600_000 };
 const AFTER_FAILURE = { first: 10_000, longest: DAY_MS };
 
+/** Why work is left: the endpoint has failed, or the app has failed at the delivery with this `sequence` and at no later one. */
+export type Obstacle = "endpoint" | number;
+
 interface Stored {
   /** The openings in a row that neither closed nor finished any work. */
   readonly unclosed: number;
-  /** The openings in a row that closed with work left. */
+  /** What the last opening left undone. */
+  readonly obstacle?: Obstacle | undefined;
+  /** The openings in a row that closed with that obstacle. */
   readonly failures: number;
   /** When the daily work is due, in milliseconds since the epoch. */
   readonly dailyAt: number;
@@ -71,9 +76,12 @@ export class Schedule {
     this.stillOpen();
   }
 
-  closed(hasWorkLeft: boolean): void {
-    const { failures, dailyAt } = this.#write({ unclosed: 0, failures: hasWorkLeft ? this.#read().failures + 1 : 0 });
-    const dueAt = hasWorkLeft ? Date.now() + delayMs(AFTER_FAILURE, failures) : dailyAt;
+  /** A new obstacle gets the first delay. Otherwise a stranger's message that always fails would delay every other retry by a day. */
+  closed(obstacle: Obstacle | undefined): void {
+    const before = this.#read();
+    const failures = obstacle === undefined ? 0 : obstacle === before.obstacle ? before.failures + 1 : 1;
+    this.#write({ unclosed: 0, obstacle, failures });
+    const dueAt = obstacle === undefined ? before.dailyAt : Date.now() + delayMs(AFTER_FAILURE, failures);
     this.#setAlarm(this.#isCalled ? Date.now() : dueAt);
   }
 
