@@ -17,7 +17,7 @@ const EXAMPLE = "docs/examples/cloudflare-agent";
 const HOUR_MS = 3_600_000;
 
 /** Waits through at least one quiet time of an agent. */
-const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 100);
+const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 250);
 const texts = (endpoint, name) =>
   Array.fromAsync(endpoint.history(`agent:${name}`), ({ content }) => contentText(content));
 const hasText = (endpoint, name, text) =>
@@ -103,9 +103,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     await objects.call("fragile", "start");
     const resets = async () => (await objects.call("fragile", "log")).resets;
     for (let round = 0; round < 6; round += 1) {
-      await eventually("the fault", () =>
-        objects.call("fragile", "resetAfter", 1 + round, round % 2 === 0).then(() => true),
-      );
+      await objects.call("fragile", "resetAfter", 1 + round, round % 2 === 0);
       // Both post at once. If the object's proposal left before its store had the post, it would end with `key-used-elsewhere`.
       for (let turn = 0; (await resets()) === round; turn += 1) {
         const [own, theirs] = [`own ${round}.${turn}`, `post ${round}.${turn}`];
@@ -141,13 +139,17 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     );
   });
 
-  test("finishes a post by its alarm alone after the process is killed", async (t) => {
+  test("is opened by its alarm alone after the process is killed, and finishes its post", async (t) => {
     await (await person(t, "dave")).close();
     await killed.call("phoenix", "start");
     killed.lost.add("/phoenix/webhook");
     await killed.call("phoenix", "hold");
     await killed.call("phoenix", "say", "agent:dave", "are you there?");
     await killed.restart();
+    // Reading the log does not touch the object.
+    await eventually("the alarm", async () => (await killed.call("phoenix", "log")).openings > 0);
+    // Without webhooks, nothing would open it again if Dave took ten seconds.
+    await killed.call("phoenix", "hold");
     const dave = await person(t, "dave");
     await hasText(dave, "phoenix", "are you there?");
   });
@@ -181,18 +183,21 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     await eventually("the reply", async () => (await objects.call("caller", "log")).handled.includes("re: again"));
   });
 
-  test("of the example has the right types, and counts words", async (t) => {
-    const read = (file) => fs.readFileSync(path.join(root, EXAMPLE, file));
-    const files = ["worker.ts", "tsconfig.json", "../tsconfig.json"];
-    const project = makeProject(Object.fromEntries(files.map((file) => [`agent/${file}`, read(file)])));
-    t.after(() => project.remove());
-    fs.symlinkSync(path.join(root, "node_modules/@cloudflare"), path.join(project.path, "node_modules/@cloudflare"));
-    const { status, stdout } = spawnSync(tool("tsc"), ["--project", "agent"], { cwd: project.path, encoding: "utf8" });
-    assert.equal(status, 0, stdout);
-
+  test("of the example counts words", async (t) => {
     const started = await fetch(`${example.url}/counter/start`, { method: "POST" });
     const grace = await person(t, "grace");
     await grace.send(await started.text(), "count these words");
     await hasText(grace, "counter", "3 words");
   });
+});
+
+// Not beside the others: the compiler blocks this process, and after ten such seconds their sends end with `delivery-pending`.
+test("the example has the right types", (t) => {
+  const read = (file) => fs.readFileSync(path.join(root, EXAMPLE, file));
+  const files = ["worker.ts", "tsconfig.json", "../tsconfig.json"];
+  const project = makeProject(Object.fromEntries(files.map((file) => [`agent/${file}`, read(file)])));
+  t.after(() => project.remove());
+  fs.symlinkSync(path.join(root, "node_modules/@cloudflare"), path.join(project.path, "node_modules/@cloudflare"));
+  const { status, stdout } = spawnSync(tool("tsc"), ["--project", "agent"], { cwd: project.path, encoding: "utf8" });
+  assert.equal(status, 0, stdout);
 });

@@ -158,6 +158,8 @@ describe("live state", () => {
     });
     const [alice, bob] = await pair();
     await bob.leave();
+    // Nothing of the first post may be counted below. A nudge follows a publish that was slow.
+    await alice.call(alice.name, "settled", { quietMs: 0 });
     // Only the page's clock jumps, so the deployment would refuse a proof that is signed after a jump.
     let headers;
     await alice.page.route("**/Publish", (route) =>

@@ -68,6 +68,8 @@ describe("the store of an open endpoint", () => {
       window.endpoint = await Endpoint.open({ url: location.origin, name: agent, storageName: agent, worker: false });
       window.ended = window.endpoint.closed.then((error) => error && [error.name, error.code, error.retryable]);
     }, name);
+  /** A send can end before its author's vote or a nudge has left. Those must not count as sent after a later fault. */
+  const settled = (opened) => opened.evaluate(() => window.endpoint.settled({ quietMs: 0 }));
   /** Two agents that have talked, each on a page of its own. */
   const pair = async () => {
     names += 1;
@@ -76,6 +78,7 @@ describe("the store of an open endpoint", () => {
     await open(pages[0], author);
     await open(pages[1], other);
     await pages[0].evaluate((to) => window.endpoint.send(`agent:${to}`, "begin"), other);
+    await settled(pages[0]);
     return { pages, author, other };
   };
   const texts = (opened, address) =>
@@ -122,6 +125,7 @@ describe("the store of an open endpoint", () => {
       await until("nothing to be under way any more", () =>
         opened.evaluate(() => window.endpoint.state.posts.length === 0),
       );
+      await settled(opened);
       const found = await texts(opened, `agent:${other}`);
       const isRecorded = found.length > before.length;
       recorded += isRecorded ? 1 : 0;

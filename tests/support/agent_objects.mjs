@@ -15,7 +15,8 @@ const PACKAGE = path.join(root, "target/client-package/dist");
 
 export class AgentObjects {
   #folder = temporaryFolder();
-  #front = http.createServer((request, response) => this.#forward(request, response));
+  /** It closes no idle connection, so no request can meet one that is just closing. */
+  #front = http.createServer({ keepAliveTimeout: 0 }, (request, response) => this.#forward(request, response));
   #config = "";
   #port = 0;
   /** @type {import("node:child_process").ChildProcess | undefined} */

@@ -66,16 +66,12 @@ export class Agent extends AgentObject {
     this.ctx.storage.kv.put("isMended", true);
   }
 
-  /** Plants a reset, in the turn of a later commit or just after it. An eviction does not undo this. */
-  resetAfter(commits, isInTurn) {
-    this.#log.fault = { commits, isInTurn };
-  }
-
   /** Resolves when the post is in the store. */
   say(to, text) {
     return this.use(async (endpoint) => {
-      endpoint.sendOnce(to, text, text).catch(() => {});
-      while ((await endpoint.findSent(to, text)) === undefined) await scheduler.wait(10);
+      const sent = endpoint.sendOnce(to, text, text);
+      sent.catch(() => {});
+      while ((await endpoint.findSent(to, text)) === undefined) await Promise.race([sent, scheduler.wait(10)]);
     });
   }
 
@@ -116,6 +112,12 @@ export default {
   async fetch(request, env) {
     const [, name, method] = new URL(request.url).pathname.split("/");
     if (method === "log") return Response.json({ result: logOf(name) });
+    if (method === "resetAfter") {
+      // Plants a reset, in the turn of a later commit or just after it. Not through the object: the reset could lose the answer.
+      const [commits, isInTurn] = await request.json();
+      logOf(name).fault = { commits, isInTurn };
+      return Response.json({});
+    }
     const agent = env.AGENT.getByName(name);
     if (method === "webhook") return agent.fetch(request);
     try {
