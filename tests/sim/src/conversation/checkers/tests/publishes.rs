@@ -1,6 +1,9 @@
 //! Tests the checkers of receipts and trips.
 
-use conclave_conversation::store::transition::CompleteOutbound;
+use conclave_conversation::store::{
+    rows::NoticeRow,
+    transition::{CompleteOutbound, KeepNotice},
+};
 
 use super::*;
 use crate::conversation::world::SECOND;
@@ -23,8 +26,8 @@ fn a_message_is_completed_only_after_the_router_accepted_it() {
 }
 
 #[test]
-fn a_later_post_may_not_take_another_trip_publish_or_commit() {
-    let is_refused = |trips: u64, publishes, commits| {
+fn a_later_post_may_not_take_another_trip_publish_or_commit_and_is_shown_after_one_trip() {
+    let is_refused = |trips: u64, publishes, commits, shown_trips: u64| {
         let (mut history, request) = (quiet(2), RequestId(1));
         history.trip_us = Some(SECOND);
         history.knows(11, 0, Some(10));
@@ -38,7 +41,19 @@ fn a_later_post_may_not_take_another_trip_publish_or_commit() {
             },
         );
         (0..publishes).for_each(|_| history.push(0, 0, Event::Published));
-        (0..commits).for_each(|_| history.push(0, 1, Event::Durable(Vec::new())));
+        (1..commits).for_each(|_| history.push(0, 1, Event::Durable(Vec::new())));
+        for (member, at_us) in [(0, 0), (1, shown_trips * SECOND)] {
+            let notice = NoticeRow {
+                conversation_id: CONVERSATION,
+                notice_sequence: 0,
+                author_agent_id: history.agents[0],
+                post_id: post(11),
+                canonical_intent: None,
+                outbound_sequence: None,
+                is_passed_over: false,
+            };
+            history.push(at_us, member, Event::Durable(vec![KeepNotice { notice }.into()]));
+        }
         let result = Ok(SentPost {
             conversation_id: CONVERSATION,
             post_id: post(11),
@@ -48,6 +63,7 @@ fn a_later_post_may_not_take_another_trip_publish_or_commit() {
         history.exact_until = history.events.len();
         refuses(trips::check, &history)
     };
-    assert!(!is_refused(3, 5, 5));
-    assert!(is_refused(4, 5, 5) && is_refused(3, 6, 5) && is_refused(3, 5, 6));
+    assert!(!is_refused(3, 5, 5, 1));
+    assert!(is_refused(4, 5, 5, 1) && is_refused(3, 6, 5, 1) && is_refused(3, 5, 6, 1));
+    assert!(is_refused(3, 5, 5, 2));
 }
