@@ -1,6 +1,6 @@
 /** Receives the wasm module's callbacks, which `src/observer.rs` declares, and passes its events to the tabs. */
 import { fromCore } from "../core_errors.js";
-import { type ConclaveError } from "../errors.js";
+import type { ConclaveError } from "../errors.js";
 import type { ConnectionEvent, EndpointEvent } from "../events.js";
 import type { Host } from "../host/host.js";
 import { KnownKeys } from "../host/keys/known_keys.js";
