@@ -6,16 +6,15 @@
 mod frequent;
 mod multiples;
 
-use crate::key::{PublicKey, Signature};
+use crate::key::PublicKey;
 use curve25519_dalek::{
     constants::ED25519_BASEPOINT_POINT,
-    edwards::{CompressedEdwardsY, EdwardsBasepointTable, EdwardsPoint},
+    edwards::{EdwardsBasepointTable, EdwardsPoint},
     scalar::Scalar,
     traits::BasepointTable,
 };
 use frequent::Frequent;
 use multiples::Multiples;
-use sha2::{Digest, Sha512};
 use std::{cell::RefCell, rc::Rc};
 use zeroize::Zeroizing;
 
@@ -32,15 +31,8 @@ thread_local! {
     static SEALING: RefCell<Frequent<SealingTable>> = const { RefCell::new(Frequent::new(AGREEMENTS_BEFORE_TABLE)) };
 }
 
-fn point_of(key: &PublicKey) -> Option<EdwardsPoint> {
-    CompressedEdwardsY(*key.as_bytes()).decompress()
-}
-
-/// Verifies the signatures of one key. It takes 80 KiB.
-pub(crate) struct VerifyingTable {
-    key: PublicKey,
-    negated_key: Multiples,
-}
+/// The multiples of one negated key, to verify its signatures. It takes 80 KiB.
+pub(crate) struct VerifyingTable(Multiples);
 
 impl VerifyingTable {
     /// Counts a use of `key`, and returns its table if it has one.
@@ -49,24 +41,12 @@ impl VerifyingTable {
     }
 
     fn new(key: &PublicKey) -> Option<Self> {
-        Some(Self {
-            key: *key,
-            negated_key: Multiples::new(-point_of(key)?, 4),
-        })
+        Some(Self(Multiples::new(-key.point()?, 4)))
     }
 
-    /// Whether `[S]B - [k]A` is encoded as `R`: the equation of RFC 8032, section 5.1.7, without the cofactor.
-    pub(crate) fn accepts(&self, message: &[u8], signature: &Signature) -> bool {
-        let signature = ed25519_dalek::Signature::from_bytes(signature.as_bytes());
-        let hash = Sha512::new()
-            .chain_update(signature.r_bytes())
-            .chain_update(self.key.as_bytes())
-            .chain_update(message);
-        let challenge = Scalar::from_bytes_mod_order_wide(&hash.finalize().into());
-        // A `Signature` has a reduced `S`, so nothing is reduced here.
-        let response = Scalar::from_bytes_mod_order(*signature.s_bytes());
-        let point = BASE_POINT.with(|base| base.times(&response)) + self.negated_key.times(&challenge);
-        point.compress().as_bytes() == signature.r_bytes()
+    /// `[S]B - [k]A`, for the response `S` and the challenge `k`.
+    pub(crate) fn combine(&self, response: &Scalar, challenge: &Scalar) -> EdwardsPoint {
+        BASE_POINT.with(|base| base.times(response)) + self.0.times(challenge)
     }
 }
 
@@ -83,7 +63,7 @@ impl SealingTable {
     }
 
     fn new(key: &PublicKey) -> Option<Self> {
-        let point = point_of(key)?;
+        let point = key.point()?;
         Some(Self {
             x25519_key: point.to_montgomery().to_bytes(),
             multiples: EdwardsBasepointTable::create(&point),

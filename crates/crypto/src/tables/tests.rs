@@ -1,10 +1,11 @@
 //! Compares the tables with the library and with Wycheproof.
 
 use super::*;
-use crate::{AgentKey, x25519};
+use crate::{AgentKey, Signature, x25519};
 use curve25519_dalek::constants::EIGHT_TORSION;
 use ed25519_dalek::{Verifier, VerifyingKey};
 use proptest::prelude::*;
+use sha2::{Digest, Sha512};
 use wycheproof::{TestResult, eddsa};
 
 /// A key with a part of small order, unless `torsion` is 0.
@@ -30,7 +31,7 @@ fn wycheproof_agrees_on_every_signature() {
             let is_accepted = <[u8; 64]>::try_from(test.sig.as_ref())
                 .ok()
                 .and_then(|signature| Signature::from_bytes(signature).ok())
-                .is_some_and(|signature| table.accepts(&test.msg, &signature));
+                .is_some_and(|signature| key.accepts(&test.msg, &signature, Some(&table)));
             assert_eq!(is_accepted, test.result == TestResult::Valid, "{}", test.tc_id);
             tests += 1;
         }
@@ -72,7 +73,7 @@ proptest! {
 
     /// With a part of small order in the key or in `R`, the equation holds only for some messages.
     #[test]
-    fn a_table_accepts_exactly_what_the_library_accepts(secret in scalar(), nonce in scalar(), torsion in 0_usize..8) {
+    fn a_key_accepts_exactly_what_the_library_accepts_with_and_without_its_table(secret in scalar(), nonce in scalar(), torsion in 0_usize..8) {
         let key = mixed_key(&secret, torsion);
         let (table, library) = (VerifyingTable::new(&key).unwrap(), VerifyingKey::from_bytes(key.as_bytes()).unwrap());
         for (message, small) in EIGHT_TORSION.iter().enumerate() {
@@ -81,8 +82,10 @@ proptest! {
             let hash = Sha512::new().chain_update(point).chain_update(key.as_bytes()).chain_update(message);
             let response = nonce + Scalar::from_bytes_mod_order_wide(&hash.finalize().into()) * secret;
             let signature = ed25519_dalek::Signature::from_components(point, response.to_bytes());
-            let is_accepted = table.accepts(&message, &Signature::from_bytes(signature.to_bytes()).unwrap());
-            prop_assert_eq!(is_accepted, library.verify(&message, &signature).is_ok());
+            let ours = Signature::from_bytes(signature.to_bytes()).unwrap();
+            for table in [Some(&table), None] {
+                prop_assert_eq!(key.accepts(&message, &ours, table), library.verify(&message, &signature).is_ok());
+            }
         }
     }
 
