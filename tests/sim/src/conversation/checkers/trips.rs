@@ -4,7 +4,10 @@
 use std::collections::BTreeMap;
 
 use conclave_conversation::{
-    engine::{SentPost, timing::HOLD_MS},
+    engine::{
+        SentPost,
+        timing::{HOLD_MS, RESEND_BASE_MS},
+    },
     store::Transition,
 };
 
@@ -81,7 +84,9 @@ fn check_post(history: &History, post: &Post, trip_us: u64) -> Vec<String> {
         // The invited members subscribe before they sign.
         (true, 0 | 1) => (4, 0),
         // The author first asks for the secret, and each of the first two answers.
-        (true, _) => (5, 3),
+        (true, _) if 2 * trip_us < RESEND_BASE_MS * MS => (5, 3),
+        // A late receipt takes two trips. An author that has measured no trip yet asks again before it comes.
+        (true, _) => (5, 6),
     };
     let (taken_ms, expected_ms) = ((post.sent_us - post.bound_us) / MS, trips * trip_us / MS);
     if taken_ms != expected_ms {
