@@ -18,12 +18,13 @@ const SOURCES: [&str; 3] = [
 ];
 
 /// The events that TypeScript makes itself.
-const NOT_FROM_RUST: [&str; 5] = [
+const NOT_FROM_RUST: [&str; 6] = [
     "ConnectionEvent",
     "LimitEvent",
     "KeyChangeEvent",
     "StorageUseEvent",
     "RoleEvent",
+    "PushStateEvent",
 ];
 
 /// Returns the text between `start` and the next `end`, without comments.

@@ -54,7 +54,11 @@ const partOf = ({ name, type, size, sha256, digest, key }: FilePart): ContentPar
   value: { conclave: "file", name, type, size, sha256, digest, key },
 });
 
-/** One tab's transfers for one agent. */
+/**
+ * One tab's transfers for one agent.
+ *
+ * @internal
+ */
 export class Files {
   readonly #client: EndpointClient;
   readonly #http: FileHttp;
