@@ -61,7 +61,8 @@ afterEach(() => mock.timers.reset());
 for (const method of ["newest", "subscribe"]) {
   test(`${method} waits as long as it is told, even when the page wakes up`, async () => {
     const backend = await Backend.connect({ url, fetch });
-    answers = [waitOneMinute];
+    // The usual answer is no stream, so a subscription would go on trying.
+    answers = method === "subscribe" ? [waitOneMinute, waitOneMinute] : [waitOneMinute];
     const result = backend[method](TOPIC);
     await pass(59_999);
     backend.reconnect();
