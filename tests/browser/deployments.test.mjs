@@ -76,6 +76,8 @@ describe("the deployment of a store", () => {
   test("a store of an older layout that is named after the address is refused as pre-reset until it is reset", async () => {
     const page = await tab(await suite.browser.newContext());
     const older = recordedStore();
+    // That layout did not remember addresses.
+    older.stores.local = older.stores.local.filter(([[key]]) => key !== "addresses");
     older.stores.schema_meta = [
       [[1], JSON.stringify({ singleton: 1, version: 2, baseline: 1, store_id: "an id", migrated_from: null })],
     ];
