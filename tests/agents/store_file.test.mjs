@@ -53,11 +53,15 @@ describe("the store suite over a file", () => {
   for (const name of suite.storeSuiteCases()) {
     test(name.replaceAll("_", " "), async (t) => {
       globalThis.fillDiskForNextBatch = () => {
-        const { mock } = t.mock.method(process.getBuiltinModule("node:sqlite").StatementSync.prototype, "run");
-        mock.mockImplementationOnce(() => {
+        const { prototype } = process.getBuiltinModule("node:sqlite").StatementSync;
+        const { all } = prototype;
+        let rows = 0;
+        // Throws once, at the second row of the next batch.
+        const { mock } = t.mock.method(prototype, "all", function (...values) {
+          if (!this.sourceSQL.startsWith("INSERT") || (rows += 1) < 2) return all.apply(this, values);
           mock.restore();
           throw new Error("database or disk is full");
-        }, 1);
+        });
       };
       assert.equal(await suite.runStoreSuiteCase(name), true);
     });
