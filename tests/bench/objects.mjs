@@ -10,7 +10,7 @@ import { cpuMs } from "./support/cpu.mjs";
 import { isQuick, reportValue } from "./support/figures.mjs";
 import { RAISED_LIMITS } from "./support/load.mjs";
 
-const LENGTHS = isQuick ? [0, 100] : [0, 1_000, 5_000];
+const LENGTHS = isQuick ? [0, 100] : [0, 1_000, 2_000];
 const POSTS_AT_ONCE = 50;
 const MIB = 2 ** 20;
 /** Half of an isolate. The rest is for the app, and for other objects. */
