@@ -30,7 +30,7 @@ const IDLE_STREAMS = 300;
 const TOPICS_A_STREAM = 10;
 /** The runtime lets an object sleep after ten seconds. */
 const SLEEP_MS = 12_000;
-const SLEEPS = isQuick ? 1 : 5;
+const SLEEPS = isQuick ? 1 : 3;
 /** The pause before a publish to a shard that is awake. Without one, it would find warm processor caches. */
 const PAUSE_MS = 500;
 
