@@ -1,13 +1,17 @@
 // The start of a new process with a long history, against one with none.
 
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { launch } from "../../support/browser.mjs";
+import { writeLongHistory } from "../../support/long_history.mjs";
 import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
 import { median } from "../support/load.mjs";
-import { Conversation, newNames } from "./agents.mjs";
+import { newNames } from "./agents.mjs";
 import { checkMs } from "./floor.mjs";
 
-/** Writing them takes some minutes. */
 const POSTS = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 500 : 10_000));
 const TURNS = 3;
+const PASSPHRASE = "only a benchmark";
 
 /** Opens an agent as the only one of a new process. */
 async function start(machine, name, store) {
@@ -17,17 +21,42 @@ async function start(machine, name, store) {
   return { seconds: (await member.opened) / 1_000, cpuMs: (userCPUTime + systemCPUTime) / 1_000, mib: maxRSS / 1_024 };
 }
 
+/** Returns the file of a store with a long history. A browser writes its rows, and the agent then moves to Node. */
+async function longHistory(machine, name) {
+  const [moved, store] = [machine.file("moved"), machine.file("state/long.db")];
+  const browser = await launch();
+  try {
+    const page = await browser.newPage();
+    await page.goto(`${machine.url}/favicon.svg`);
+    await writeLongHistory(page, name, POSTS);
+    const move = async ([own, passphrase]) => {
+      const { Endpoint } = await import("/client/index.js");
+      const endpoint = await Endpoint.open({ url: location.origin, name: own, storageName: own });
+      return (await (await endpoint.move(passphrase)).bytes()).toBase64();
+    };
+    fs.writeFileSync(moved, await page.evaluate(move, [name, PASSPHRASE]), "base64");
+  } finally {
+    await browser.close();
+  }
+  const arrive = async (_, [file, passphrase, options], { Endpoint }) => {
+    const endpoint = await Endpoint.arrive(process.getBuiltinModule("node:fs").readFileSync(file), passphrase, options);
+    const [{ posts }] = await endpoint.conversations();
+    await endpoint.close();
+    return posts;
+  };
+  const member = await machine.member(newNames(1)[0]);
+  assert.equal(await member.run(arrive, [moved, PASSPHRASE, { store }]), POSTS);
+  await member.close();
+  return store;
+}
+
 export async function history(machine) {
-  const conversation = await Conversation.apart(machine, 2);
-  await conversation.post(POSTS - 1);
-  const [name, agents] = [conversation.names[1], conversation.processes[1]];
-  await agents.close([name]);
-  await conversation.stop();
-  const [newcomer] = newNames(1);
+  const [name, newcomer] = newNames(2);
+  const store = await longHistory(machine, name);
   await start(machine, newcomer);
   const turns = [];
   while (turns.length < TURNS)
-    turns.push([checkMs(), await start(machine, newcomer), await start(machine, name, agents.file(name))]);
+    turns.push([checkMs(), await start(machine, newcomer), await start(machine, name, store)]);
 
   const what = `a start with ${POSTS} posts of 2 members`;
   reportValue(what, median(turns.map(([, , long]) => long.seconds)), "s");

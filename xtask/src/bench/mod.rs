@@ -75,8 +75,10 @@ impl Family {
             | Self::Streams
             | Self::Sockets
             | Self::Attacks => &[Part::Worker],
-            Self::Node | Self::Objects => &[Part::Worker, Part::Client],
-            Self::Browser | Self::Strangers | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
+            Self::Objects => &[Part::Worker, Part::Client],
+            Self::Browser | Self::Strangers | Self::Trips | Self::Node => {
+                &[Part::Worker, Part::Client, Part::Site]
+            }
         }
     }
 }
@@ -139,7 +141,10 @@ fn measure(workspace: &Workspace, tools: &Tools, family: Family, quick: bool) ->
             WasmCrate::FIGURES.compile(workspace, Options::default())?,
         );
     }
-    if matches!(family, Family::Browser | Family::Strangers | Family::Trips) {
+    if matches!(
+        family,
+        Family::Browser | Family::Strangers | Family::Trips | Family::Node
+    ) {
         command.env(Browser::Chromium.variable(), Browser::Chromium.find_or_install()?);
     }
     command.args(quick.then_some("--quick")).stdout(Stdio::piped());
