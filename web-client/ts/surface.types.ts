@@ -6,6 +6,7 @@ import {
   BackendError,
   ConclaveError,
   type Content,
+  contentText,
   type Delivery,
   Endpoint,
   type EndpointEvent,
@@ -63,6 +64,16 @@ export async function anEndpointOpensSendsAndIsRead(signal: AbortSignal): Promis
   holds<Same<typeof endpoint.state.connection.state, "connecting" | "online" | "offline">>();
   const failure = await endpoint.closed;
   holds<Same<typeof failure, ConclaveError | undefined>>();
+}
+
+export async function oneFunctionReadsAPostFromEverySource(endpoint: Endpoint, file: Blob): Promise<void> {
+  holds<Same<keyof Post, "hash" | "postId" | "author" | "content">>();
+  const show = ({ hash, author, content }: Post) => `${hash} ${author}: ${contentText(content)}`;
+  for await (const { message } of endpoint.inbox()) show(message);
+  endpoint.state.posts.map(show);
+  (await endpoint.history("agent:bob")).entries.map(show);
+  show(await endpoint.proof("agent:bob", "id"));
+  (await verify(file, await endpoint.registryKey())).posts.map(show);
 }
 
 export async function inputsThatAreWrongDoNotCompile(endpoint: Endpoint): Promise<void> {
