@@ -12,7 +12,7 @@ use crate::failure::Failure;
 use crate::store::StoreFault;
 
 const SOURCES: [&str; 3] = [
-    include_str!("../ts/errors.ts"),
+    include_str!("../ts/error_codes.ts"),
     include_str!("../ts/events.ts"),
     include_str!("../ts/types.ts"),
 ];

@@ -3,7 +3,7 @@
 //     node web-client/tools/errors.mjs            writes the tables
 //     node web-client/tools/errors.mjs --check    fails when they are stale
 //
-// The text comes from the comment above each code in ts/errors.ts: when the error occurs, then `Retryable:` or
+// The text comes from the comment above each code in ts/error_codes.ts: when the error occurs, then `Retryable:` or
 // `Final:`, then what to do. Retryable means that the same call, with the same arguments, can succeed later.
 
 import fs from "node:fs";
@@ -12,7 +12,9 @@ import { fileURLToPath } from "node:url";
 import { put } from "./generated.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
-const source = fs.readFileSync(path.join(root, "web-client/ts/errors.ts"), "utf8");
+const source = ["errors.ts", "error_codes.ts"]
+  .map((name) => fs.readFileSync(path.join(root, "web-client/ts", name), "utf8"))
+  .join("\n");
 
 const COMMENT = String.raw`/\*\*((?:[^*]|\*(?!/))*)\*/`;
 /**
