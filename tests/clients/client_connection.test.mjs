@@ -102,6 +102,9 @@ describe("a connection", () => {
     const interrupted = connection.nextPause();
     connection.reconnectNow();
     assert.deepEqual([await isOver(interrupted), await isOver(connection.nextPause())], [true, false]);
+    const lengths = [];
+    await interrupted(LONG_MS, undefined, (lengthMs) => lengths.push(lengthMs));
+    assert.deepEqual(lengths, [0]);
   });
 
   test("backs off from the start after it was told to reconnect, because the network may come a moment later", async () => {
@@ -387,7 +390,10 @@ describe("a subscription", () => {
   const hasty = (most, credential) => {
     const delays = [];
     const connection = new Connection("http://127.0.0.1:9", credential);
-    connection.nextPause = () => (delayMs) => (delays.push(delayMs) < most ? settle() : new Promise(() => undefined));
+    connection.nextPause = () => (delayMs, _signal, onStart) => {
+      onStart?.(delayMs);
+      return delays.push(delayMs) < most ? settle() : new Promise(() => undefined);
+    };
     return { connection, delays };
   };
 
@@ -468,6 +474,32 @@ describe("a subscription", () => {
       );
     }
     await subscription.return();
+  });
+
+  test("reports the pause that it really makes, which is shorter after the network has returned", async (t) => {
+    mock.timers.enable({ apis: ["setTimeout", "Date"] });
+    let attempts = 0;
+    const connection = new Connection("http://127.0.0.1:9", () => {
+      attempts += 1;
+      return Promise.reject(new Error("the issuer is down"));
+    });
+    const reported = [];
+    const subscription = new Subscription(connection, LIMITS, [topic], [], (_, delayMs) => reported.push(delayMs));
+    t.after(() => subscription.return());
+    const attemptsWithin = async (ms) => {
+      const before = attempts;
+      mock.timers.tick(ms);
+      await settle();
+      return attempts - before;
+    };
+    await settle();
+    while (reported.at(-1) < 4_000) assert.equal(await attemptsWithin(Math.ceil(reported.at(-1))), 1);
+    connection.reconnectNow();
+    await settle();
+    for (const expectedMs of [100, 100, 200, 400]) {
+      assert.equal(reported.at(-1), expectedMs);
+      assert.deepEqual([await attemptsWithin(expectedMs - 1), await attemptsWithin(1)], [0, 1]);
+    }
   });
 
   test("knows whether it has caught up without a look at every topic", () => {

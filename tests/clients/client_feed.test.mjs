@@ -56,7 +56,7 @@ function start(t, { failures = [], streams = true } = {}) {
     return response;
   };
   const connection = new Connection("http://127.0.0.1:9", undefined, { fetch });
-  connection.nextPause = () => () => new Promise(setImmediate);
+  connection.nextPause = () => (delayMs, _signal, onStart) => (onStart?.(delayMs), new Promise(setImmediate));
   const feed = new Feed(connection, (event) => world.events.push(event));
   t.after(() => feed.close());
   feed.watch(topic.topic, 1n, 1n);

@@ -95,11 +95,9 @@ export class TopicReader {
       const hasExpired = connectedAt !== undefined && end.code === "unauthenticated";
       if (isRefusal(end) && !hasExpired) return this.#consumer.refused(end);
       failures = connectedAt === undefined ? failures + 1 : (briefAttempts += 1);
-      const delayMs = delayAfter(failures);
       const limitMs = limitDelayOf(end) ?? 0;
-      this.#consumer.retrying(end, failures, limitMs + delayMs);
+      await pause(delayAfter(failures), signal, (pauseMs) => this.#consumer.retrying(end, failures, pauseMs + limitMs));
       if (limitMs > 0) await waitOut(limitMs, signal);
-      await pause(delayMs, signal);
     }
   }
 

@@ -48,8 +48,8 @@ export interface Answer {
   readonly routerInstance: string | undefined;
 }
 
-/** Waits `delayMs` before a retry, or until the signal aborts. */
-export type Pause = (delayMs: number, signal?: AbortSignal) => Promise<void>;
+/** Waits at most `delayMs` before a retry, or until the signal aborts. First it tells `onStart` how long it will wait. */
+export type Pause = (delayMs: number, signal?: AbortSignal, onStart?: (lengthMs: number) => void) => Promise<void>;
 
 /** The state that a connection shares with its views for agents. */
 class Shared {
@@ -199,9 +199,14 @@ export class Connection {
    */
   nextPause(): Pause {
     const { lastWake } = this.#shared;
-    return async (delayMs, signal) => {
+    return async (delayMs, signal, onStart) => {
+      if (lastWake !== this.#shared.lastWake) return onStart?.(0);
       const longestMs = Math.max(FIRST_DELAY_MS, Math.abs(Date.now() - lastWake.atMs));
-      if (lastWake === this.#shared.lastWake) await this.#pause(Math.min(delayMs, longestMs), signal);
+      const lengthMs = Math.min(delayMs, longestMs);
+      // Begin first, so that a wake from inside `onStart` ends this pause too.
+      const paused = this.#pause(lengthMs, signal);
+      onStart?.(lengthMs);
+      await paused;
     };
   }
 
