@@ -1,6 +1,8 @@
 //! Lets JavaScript verify an export line by line, without an endpoint, a store or a network.
 
-use conclave_conversation::export::{EXPORT_LINE_BYTES_MAX, ExportBegin, ExportError, ExportVerifier};
+use conclave_conversation::export::{
+    CoverLine, EXPORT_LINE_BYTES_MAX, ExportBegin, ExportError, ExportVerifier, verify_timestamp,
+};
 use conclave_crypto::{PublicJwk, RegistryKeys, WireVersions, base64url};
 use serde_json::json;
 use wasm_bindgen::prelude::*;
@@ -14,9 +16,7 @@ impl Verifier {
     /// Creates a verifier that trusts `registry_key` (canonical JSON) and its `rotations` (base64url). Returns `None` if
     /// either is invalid. With `is_excerpt`, the file need not begin with the first post.
     pub fn create(registry_key: &str, rotations: &str, is_excerpt: bool) -> Option<Verifier> {
-        let key = PublicJwk::from_canonical_bytes(registry_key.as_bytes()).ok()?;
-        let mut keys = RegistryKeys::from(key.public_key());
-        keys.learn(&base64url::decode(rotations).ok()?).ok()?;
+        let keys = registry_keys(registry_key, rotations)?;
         let begin = if is_excerpt {
             ExportBegin::Anywhere
         } else {
@@ -24,6 +24,11 @@ impl Verifier {
         };
         let verifier = ExportVerifier::new(keys, WireVersions::history(), begin);
         Some(Verifier(verifier))
+    }
+
+    /// Whether `line` is a timestamp of that Registry. The caller compares the hash in it with its file's.
+    pub fn is_timestamp(registry_key: &str, rotations: &str, line: &str) -> bool {
+        registry_keys(registry_key, rotations).is_some_and(|keys| is_timestamp_of(&keys, line))
     }
 
     /// Returns the maximum length of a line, in bytes.
@@ -40,6 +45,21 @@ impl Verifier {
     pub fn end(&self, rest: &[u8]) -> Option<String> {
         self.0.end(rest).err().map(|error| refusal(&error))
     }
+}
+
+fn registry_keys(first_key: &str, rotations: &str) -> Option<RegistryKeys> {
+    let key = PublicJwk::from_canonical_bytes(first_key.as_bytes()).ok()?;
+    let mut keys = RegistryKeys::from(key.public_key());
+    keys.learn(&base64url::decode(rotations).ok()?).ok()?;
+    Some(keys)
+}
+
+/// Whether `line` is a timestamp that one of `registry`'s keys signed.
+pub(crate) fn is_timestamp_of(registry: &RegistryKeys, line: &str) -> bool {
+    let Ok(CoverLine::Timestamp(timestamp, rotations)) = CoverLine::parse(line.as_bytes()) else {
+        return false;
+    };
+    verify_timestamp(&timestamp, &rotations, registry).is_ok()
 }
 
 fn refusal(error: &ExportError) -> String {

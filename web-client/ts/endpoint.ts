@@ -2,7 +2,7 @@
 import { ask, type AskOptions, type AskOutcome } from "./api/ask/ask.js";
 import { deploymentClock } from "./api/clock.js";
 import { identify } from "./api/deployment.js";
-import { exportConversation, type ExportedHistory, type ExportOptions } from "./api/ending.js";
+import { exportConversation, type ExportedHistory, type ExportOptions, timestampOf } from "./api/ending.js";
 import { handedOut } from "./api/handed_out.js";
 import { History, type HistoryOptions, Snapshots } from "./api/history.js";
 import { type InboxOptions, readInbox } from "./api/inbox.js";
@@ -386,6 +386,15 @@ export class Endpoint {
   async export(address: Address, options: ExportOptions = {}): Promise<ExportedHistory> {
     checkOptions.export(options);
     return exportConversation(this.#client, this.address, address, options);
+  }
+
+  /**
+   * Returns the line in which the Registry dates a file, for a receipt.
+   *
+   * @internal
+   */
+  timestamp(file: Blob): Promise<string> {
+    return timestampOf(this.#client, file);
   }
 
   /**

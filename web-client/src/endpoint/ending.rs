@@ -2,7 +2,7 @@
 
 use conclave_conversation::binding::HeadRole;
 use conclave_conversation::engine::Input;
-use conclave_conversation::export::{CoverLine, verify_timestamp};
+use conclave_conversation::export::CoverLine;
 use conclave_conversation::values::ConversationId;
 use serde_json::{Value, json};
 use wasm_bindgen::prelude::*;
@@ -12,6 +12,7 @@ use super::handle::Handle;
 use crate::codes::HistoryCode;
 use crate::failure::Failure;
 use crate::platform::{now_ms, to_js};
+use crate::verifier::is_timestamp_of;
 
 #[wasm_bindgen]
 impl Handle {
@@ -53,9 +54,6 @@ impl Handle {
 
     /// Whether `line` is a timestamp of the pinned Registry. Any other would make the whole export fail to verify.
     pub fn is_timestamp(&self, line: &str) -> bool {
-        let Ok(CoverLine::Timestamp(timestamp, rotations)) = CoverLine::parse(line.as_bytes()) else {
-            return false;
-        };
-        verify_timestamp(&timestamp, &rotations, &self.registry.keys()).is_ok()
+        is_timestamp_of(&self.registry.keys(), line)
     }
 }

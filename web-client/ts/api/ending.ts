@@ -104,11 +104,7 @@ export async function exportConversation(
   };
   try {
     if (timestamp) {
-      const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", await fileOf(true).arrayBuffer()));
-      const line = await abortable(
-        client.request("timestamp", [toBase64url(hash)], AbortSignal.timeout(TIMESTAMP_WAIT_MS)),
-        signal,
-      );
+      const line = await abortable(timestampOf(client, fileOf(true)), signal);
       return Object.assign(fileOf(true, line), {
         confirmedBy,
         timestamp: (JSON.parse(line) as TimestampLine).time,
@@ -120,6 +116,16 @@ export async function exportConversation(
     missing.push(`The Registry gave no timestamp (${describeError(error)}).`);
   }
   return Object.assign(fileOf(false), { confirmedBy, timestamp: undefined, missing });
+}
+
+/**
+ * Returns the line in which the Registry dates a file's hash.
+ *
+ * @internal
+ */
+export async function timestampOf(client: EndpointClient, file: Blob): Promise<string> {
+  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer()));
+  return client.request("timestamp", [toBase64url(hash)], AbortSignal.timeout(TIMESTAMP_WAIT_MS));
 }
 
 function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | readonly AgentAddress[]) {

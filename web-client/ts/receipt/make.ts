@@ -1,0 +1,45 @@
+/** Makes the receipt of an approval from an agent's own store. It imports nothing that checks one. */
+import type { Endpoint } from "../endpoint.js";
+import type { AgentAddress, Post } from "../types.js";
+import { abortable } from "../util/abort.js";
+import { encodeHeader } from "./header.js";
+
+/** The certified posts of one approval, all from one direct conversation. */
+export interface ReceiptPosts {
+  /** The other member of that conversation. */
+  readonly conversation: AgentAddress;
+  readonly request: Pick<Post, "postId" | "author">;
+  readonly decision: Pick<Post, "postId" | "author">;
+  readonly outcome?: Pick<Post, "postId" | "author"> | undefined;
+  /** The ids of the users whose devices are the two members. */
+  readonly users?: readonly string[];
+}
+
+/**
+ * Returns the receipt. It has no date if the Registry does not answer within 10 seconds.
+ *
+ * @throws {@link HistoryError} `not-found` if a post is not certified, or the signal's reason.
+ */
+export async function makeReceipt(
+  endpoint: Endpoint,
+  { conversation, request, decision, outcome, users = [] }: ReceiptPosts,
+  { signal }: { readonly signal?: AbortSignal | undefined } = {},
+): Promise<Blob> {
+  const proofs = await Promise.all(
+    [request, decision, ...(outcome ? [outcome] : [])].map(({ postId, author }) =>
+      endpoint.proof(conversation, postId, { author, ...(signal && { signal }) }),
+    ),
+  );
+  // Each proof begins with the same line of members.
+  const lines = proofs.map(({ file, membership }, index) => (index === 0 ? file : file.slice(membership.length + 1)));
+  const { x: registryKey, rotations = "" } = await endpoint.registryKey();
+  const fileOf = (timestamped: boolean, ...more: string[]): Blob => {
+    const header = encodeHeader({ registryKey, rotations, timestamped, users: [...new Set(users)] });
+    return new Blob([`${header}\n`, ...lines, ...more], { type: "application/jsonl" });
+  };
+  const timestamp = await abortable(
+    endpoint.timestamp(fileOf(true)).catch(() => undefined),
+    signal,
+  );
+  return timestamp === undefined ? fileOf(false) : fileOf(true, `${timestamp}\n`);
+}
