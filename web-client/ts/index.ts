@@ -13,7 +13,15 @@ export { withContext } from "./content/context.js";
 export { safeFileName } from "./content/file_name.js";
 export { markedJson, markHidden } from "./content/hidden.js";
 export { FILE_BYTES_MAX, readContent, readFiles } from "./content/read.js";
-export type { ContentReading, FilePart, PostContext, PostResponse, QuestionForm } from "./content/read.js";
+export type {
+  ApprovalOutcome,
+  ContentReading,
+  FilePart,
+  PostContext,
+  PostNote,
+  PostResponse,
+  QuestionForm,
+} from "./content/read.js";
 export { contentText } from "./content/text.js";
 export { Endpoint } from "./endpoint.js";
 export {

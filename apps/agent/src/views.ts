@@ -6,6 +6,7 @@ import {
   type FilePart,
   type JsonValue,
   type PostContext,
+  type PostNote,
   type PostResponse,
   type QuestionForm,
   readContent,
@@ -27,12 +28,17 @@ export interface ContentView {
   readonly question?: QuestionForm;
   /** An answer or a refusal, with the `hash` of its question. */
   readonly response?: PostResponse;
+  /** What an asker reports about an approval. */
+  readonly note?: PostNote;
   readonly context?: PostContext;
 }
 
+/** The id and the key mean something only to the asker. */
+const questionView = ({ id: _id, key: _key, ...form }: QuestionForm): QuestionForm => form;
+
 /** `hash` is that of a certified post. */
 export function contentView(content: Content, hash?: string): ContentView {
-  const { text, data, files, context, question, response } = readContent(content);
+  const { text, data, files, context, question, response, note } = readContent(content);
   const fileView = ({ name, type, size, sha256 }: FilePart, index: number): FileView => ({
     ...(hash !== undefined && { id: fileId(hash, index) }),
     name,
@@ -44,8 +50,9 @@ export function contentView(content: Content, hash?: string): ContentView {
     text,
     ...(data.length > 0 && { data }),
     ...(files.length > 0 && { files: files.map(fileView) }),
-    ...(question && { question: { answers: question.answers, deadline: question.deadline } }),
+    ...(question && { question: questionView(question) }),
     ...(response && { response }),
+    ...(note && { note }),
     ...(context && { context }),
   };
 }

@@ -24,12 +24,33 @@ export interface QuestionForm {
   readonly deadline: number;
   /** Lets the asker find its own question in the history. It means nothing to anybody else. */
   readonly id?: string;
+  /** The asker's name for a question that outlasts a restart: 1 to 128 characters, none of them a control character. */
+  readonly key?: string;
+  /** The data that the question is about, such as the arguments of a tool. Show it with the text. */
+  readonly input?: JsonValue;
 }
 
 /** An answer or a refusal. `question` is the `hash` of the post with the question. */
 export type PostResponse =
   | { readonly kind: "answer"; readonly question: string; readonly value: JsonValue }
   | { readonly kind: "refusal"; readonly question: string; readonly reason: string };
+
+/** How a request for approval has ended. */
+export type ApprovalOutcome = "approved" | "rejected" | "expired";
+
+/** A post that only reports on an approval. `question` is the `hash` of the request in the same conversation. */
+export type PostNote =
+  /** A new device asks for its user's requests. */
+  | { readonly kind: "hello" }
+  /** The asker has seen a decision that is not certified yet. */
+  | { readonly kind: "received"; readonly question: string }
+  /** The asker's word on the end. `decision` is the `hash` of the decision that counted, or `null` if the request has expired. */
+  | {
+      readonly kind: "outcome";
+      readonly question: string;
+      readonly outcome: ApprovalOutcome;
+      readonly decision: string | null;
+    };
 
 /** The largest file, in bytes: 25 MiB. */
 export const FILE_BYTES_MAX = 26_214_400;
@@ -52,7 +73,7 @@ export interface FilePart {
 
 /** The meaning of a post's content. */
 export interface ContentReading {
-  /** The parts other than the context, the question's form and the response. */
+  /** The parts other than the context, the question's form, the response and the note. */
   readonly body: Content;
   /** The text parts, one line after the other. */
   readonly text: string;
@@ -61,24 +82,28 @@ export interface ContentReading {
   /** The files in `body`. */
   readonly files: readonly FilePart[];
   readonly context: PostContext | undefined;
-  /** Set if the post has one text, a question's form, and nothing else but a context. */
+  /** Set if the post has one text, any files, a question's form, and nothing else but a context. */
   readonly question: QuestionForm | undefined;
   /** Set if the post has an answer or a refusal, and nothing else but a context. */
   readonly response: PostResponse | undefined;
+  /** Set if the post has a note, and nothing else but a context. */
+  readonly note: PostNote | undefined;
 }
 
 /** The end of the year 9999. */
 const TIME_MS_MAX = 253_402_300_799_999;
 
 /** Whether a field's value is valid. An absent field has the value `undefined`. */
-type Field = (value: unknown) => boolean;
+type Field = (value: unknown, fields: Readonly<Record<string, unknown>>) => boolean;
 
-const isHash: Field = (value) => typeof value === "string" && /^pit_[\w-]{43}$/.test(value);
-const isTime: Field = (value) => typeof value === "number" && value >= 0 && value <= TIME_MS_MAX;
+const isHash = (value: unknown) => typeof value === "string" && /^pit_[\w-]{43}$/.test(value);
+/** Whether a value is a time that a post can name, in milliseconds since the epoch. */
+export const isTime = (value: unknown): value is number =>
+  typeof value === "number" && value >= 0 && value <= TIME_MS_MAX;
 
 const matching =
-  (pattern: RegExp): Field =>
-  (value) =>
+  (pattern: RegExp) =>
+  (value: unknown): boolean =>
     typeof value === "string" && pattern.test(value);
 const isSha256 = /* @__PURE__ */ matching(/^[0-9a-f]{64}$/);
 
@@ -96,56 +121,79 @@ function isSchema(value: unknown): boolean {
   }
 }
 
-/** Every kind of part, by its `conclave` field, with all its other fields. */
-const PARTS = {
-  context: {
-    at: isTime,
-    after: (value) => value === null || isHash(value),
-    replyTo: (value) => value === undefined || isHash(value),
-  },
-  question: {
-    answers: isSchema,
-    deadline: isTime,
-    id: (value) => value === undefined || (typeof value === "string" && /^[\w-]{1,64}$/.test(value)),
-  },
+/** Whether a value can be the key of a question. */
+export const isKey = /* @__PURE__ */ matching(/^[^\p{Cc}\p{Cs}]{1,128}$/u);
+
+/** The fields of one kind of part, other than `conclave`. Each kind is a constant of its own, so that a bundler drops the unused ones. */
+type Form = Readonly<Record<string, Field>>;
+
+const CONTEXT: Form = {
+  at: isTime,
+  after: (value) => value === null || isHash(value),
+  replyTo: (value) => value === undefined || isHash(value),
+};
+const QUESTION: Form = {
+  answers: isSchema,
+  deadline: isTime,
+  id: (value) => value === undefined || (typeof value === "string" && /^[\w-]{1,64}$/.test(value)),
+  key: (value) => value === undefined || isKey(value),
+  input: () => true,
+};
+const RESPONSES: Record<PostResponse["kind"], Form> = {
   answer: { question: isHash, value: (value) => value !== undefined },
   refusal: { question: isHash, reason: (value) => typeof value === "string" },
-  file: {
-    name: matching(/^\P{Cs}{1,255}$/u),
-    type: isMediaType,
-    size: (value) => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= FILE_BYTES_MAX,
-    sha256: isSha256,
-    digest: isSha256,
-    // 32 bytes, in the one way to write them.
-    key: matching(/^[\w-]{42}[AEIMQUYcgkosw048]$/),
+};
+const NOTES: Record<PostNote["kind"], Form> = {
+  hello: {},
+  received: { question: isHash },
+  outcome: {
+    question: isHash,
+    outcome: (value) => value === "approved" || value === "rejected" || value === "expired",
+    decision: (value, { outcome }) => (outcome === "expired" ? value === null : isHash(value)),
   },
-} satisfies Record<string, Record<string, Field>>;
+};
+const FILE: Form = {
+  name: /* @__PURE__ */ matching(/^\P{Cs}{1,255}$/u),
+  type: isMediaType,
+  size: (value) => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= FILE_BYTES_MAX,
+  sha256: isSha256,
+  digest: isSha256,
+  // 32 bytes, in the one way to write them.
+  key: /* @__PURE__ */ matching(/^[\w-]{42}[AEIMQUYcgkosw048]$/),
+};
 
 /** Returns the fields of a part of this kind; `undefined` if the part is anything else. */
-function parse<Fields>(part: ContentPart | undefined, kind: keyof typeof PARTS): Fields | undefined {
+function parse<Fields>(part: ContentPart | undefined, kind: string, form: Form): Fields | undefined {
   if (part?.type !== "data" || !isObject(part.value)) return undefined;
   const { conclave, ...fields } = part.value;
   const isExact =
     conclave === kind &&
-    Object.keys(fields).every((name) => Object.hasOwn(PARTS[kind], name)) &&
-    Object.entries<Field>(PARTS[kind]).every(([name, isValid]) => isValid(fields[name]));
+    Object.keys(fields).every((name) => Object.hasOwn(form, name)) &&
+    Object.entries(form).every(([name, isValid]) => isValid(fields[name], fields));
   return isExact ? (fields as Fields) : undefined;
 }
 
-function parseResponse(part: ContentPart | undefined): PostResponse | undefined {
-  const answer = parse<{ question: string; value: JsonValue }>(part, "answer");
-  if (answer !== undefined) return { kind: "answer", ...answer };
-  const refusal = parse<{ question: string; reason: string }>(part, "refusal");
-  return refusal && { kind: "refusal", ...refusal };
+/** Returns the kind and the fields of the only part, if it has one of these forms. */
+function parseOnly<Part>(parts: Content, forms: Record<string, Form>): Part | undefined {
+  for (const [kind, form] of parts.length === 1 ? Object.entries(forms) : []) {
+    const fields = parse<object>(parts[0], kind, form);
+    if (fields !== undefined) return { kind, ...fields } as Part;
+  }
+  return undefined;
+}
+
+function parseQuestion([first, ...others]: Content): QuestionForm | undefined {
+  const last = others.pop();
+  return first?.type === "text" && others.every(readFile) ? parse(last, "question", QUESTION) : undefined;
 }
 
 /** Returns the context in a post's last part, if that part is one. */
 export function readContext(content: Content): PostContext | undefined {
-  return parse<PostContext>(content.at(-1), "context");
+  return parse<PostContext>(content.at(-1), "context", CONTEXT);
 }
 
 /** Returns the file that a part names, if it names one. */
-export const readFile = (part: ContentPart): FilePart | undefined => parse<FilePart>(part, "file");
+export const readFile = (part: ContentPart): FilePart | undefined => parse<FilePart>(part, "file", FILE);
 
 /**
  * Returns the files that a post names, in its order. Nothing is downloaded.
@@ -160,7 +208,7 @@ export function readFiles(content: Content): FilePart[] {
 }
 
 /**
- * Reads the text, the data, the files, the context, and the question or response out of a post's content. A part that is not valid stays in
+ * Reads the text, the data, the files, the context, and the question, response or note out of a post's content. A part that is not valid stays in
  * `body`. The strings are as they were signed: use {@link contentText} or {@link markHidden} to show them.
  *
  * @example
@@ -172,9 +220,10 @@ export function readFiles(content: Content): FilePart[] {
 export function readContent(content: Content): ContentReading {
   const context = readContext(content);
   const rest = context === undefined ? content : content.slice(0, -1);
-  const question = rest.length === 2 && rest[0]?.type === "text" ? parse<QuestionForm>(rest[1], "question") : undefined;
-  const response = rest.length === 1 ? parseResponse(rest[0]) : undefined;
-  const body = (question ?? response) === undefined ? rest : rest.slice(0, -1);
+  const question = parseQuestion(rest);
+  const response = parseOnly<PostResponse>(rest, RESPONSES);
+  const note = parseOnly<PostNote>(rest, NOTES);
+  const body = (question ?? response ?? note) === undefined ? rest : rest.slice(0, -1);
   return {
     body,
     text: body.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\n"),
@@ -183,5 +232,6 @@ export function readContent(content: Content): ContentReading {
     context,
     question,
     response,
+    note,
   };
 }

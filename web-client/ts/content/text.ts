@@ -2,11 +2,11 @@
 import type { AnswerSchema } from "../api/ask/schema.js";
 import type { Content } from "../types.js";
 import { markedJson, markHidden } from "./hidden.js";
-import { type ContentReading, type FilePart, type PostResponse, readContent, readFile } from "./read.js";
+import { type ContentReading, type FilePart, type PostNote, type PostResponse, readContent, readFile } from "./read.js";
 
 /** One part of a post, ready to show. Its hidden characters are marked. */
 export interface ShownPart {
-  /** `data` is JSON. `sentence` stands for a question's form, an answer or a refusal, and `file` for a file. */
+  /** `data` is JSON. `sentence` stands for a question's form, an answer, a refusal or a note, and `file` for a file. */
   readonly kind: "text" | "data" | "sentence" | "file";
   readonly text: string;
 }
@@ -41,19 +41,29 @@ function responseText(response: PostResponse): string {
   return `Answers: ${typeof value === "boolean" ? (value ? "yes" : "no") : markedJson(value)}`;
 }
 
+function noteText(note: PostNote): string {
+  if (note.kind === "hello") return "Reports a new device.";
+  return note.kind === "received" ? "Reports a decision as received." : `Reports the request as ${note.outcome}.`;
+}
+
 /** The size comes first: a download checks it, and a name could imitate whatever follows it. The key is a secret, and is left out. */
 function fileText({ name, type, size }: FilePart): string {
   return `Attaches a file of ${size.toLocaleString("en")} bytes, said to be ${type} and named ${markedJson(name)}`;
 }
 
 /** Returns everything in a post but its context, in the author's order. */
-export function shownParts({ body, question, response }: ContentReading): ShownPart[] {
+export function shownParts({ body, question, response, note }: ContentReading): ShownPart[] {
   const parts = body.map((part): ShownPart => {
     if (part.type === "text") return { kind: "text", text: markHidden(part.text) };
     const file = readFile(part);
     return file ? { kind: "file", text: fileText(file) } : { kind: "data", text: markedJson(part.value) };
   });
-  const sentence = question ? formText(question.answers, question.deadline) : response && responseText(response);
+  if (question?.input !== undefined) parts.push({ kind: "data", text: markedJson(question.input) });
+  const sentence = question
+    ? formText(question.answers, question.deadline)
+    : response
+      ? responseText(response)
+      : note && noteText(note);
   return sentence === undefined ? parts : [...parts, { kind: "sentence", text: sentence }];
 }
 

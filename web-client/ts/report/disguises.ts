@@ -11,7 +11,8 @@ import { shownParts } from "../content/text.js";
 import type { Content } from "../types.js";
 
 /** A line that begins like one of the sentences of `shownParts`. */
-const OUR_SENTENCE = /^ *(?:Answers: (?:yes *$|no *$|")|Refuses to answer: "|Asks(?: for [a-z ]{1,20})?, until \d)/m;
+const OUR_SENTENCE =
+  /^ *(?:Answers: (?:yes *$|no *$|")|Refuses to answer: "|Asks(?: for [a-z ]{1,20})?, until \d|Reports the request as \w+\. *$)/m;
 
 /** A line that begins like the sentence for a file. */
 const OUR_FILE_SENTENCE = /^ *Attaches a file of \d/m;

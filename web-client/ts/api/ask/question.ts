@@ -1,6 +1,6 @@
 /** Questions and their responses as the content of ordinary posts. `docs/agents.md` shows the JSON. */
 import { withContext } from "../../content/context.js";
-import { type PostResponse, readContent } from "../../content/read.js";
+import { type FilePart, type PostResponse, readContent } from "../../content/read.js";
 import { SendError } from "../../errors.js";
 import type { AsJson, Content, JsonValue, Post } from "../../types.js";
 import { encodeContent } from "../content.js";
@@ -9,6 +9,10 @@ import { type AnswerSchema, type Check, compile } from "./schema.js";
 /** A question that another agent sent with `Endpoint.ask`. */
 export interface Question {
   readonly text: string;
+  /** The data that the question is about. Show it with the text. */
+  readonly input: JsonValue | undefined;
+  /** The files that the question is about. Show their names with the text. */
+  readonly files: readonly FilePart[];
   /** The form that the answer must have. */
   readonly answers: AnswerSchema;
   /** When the asking agent stops waiting: milliseconds since the epoch, by its clock. */
@@ -49,9 +53,9 @@ export function questionContent(id: string, text: string, answers: AnswerSchema,
  */
 export function readQuestion({ hash, content }: Post): Question | undefined {
   if (typeof hash !== "string") throw new TypeError("`readQuestion` takes a post, such as a message, not its content");
-  const { text, question } = readContent(content);
+  const { text, files, question } = readContent(content);
   if (question === undefined) return undefined;
-  const { answers, deadline } = question;
+  const { input, answers, deadline } = question;
   const respond = (fields: { readonly [name: string]: JsonValue }): Content =>
     withContext([{ type: "data", value: { ...fields, question: hash } }], {
       at: Date.now(),
@@ -60,6 +64,8 @@ export function readQuestion({ hash, content }: Post): Question | undefined {
     });
   return {
     text,
+    input,
+    files,
     answers,
     deadline,
     answer(given: unknown) {
