@@ -7,6 +7,7 @@ import { handedOut } from "./api/handed_out.js";
 import { History, type HistoryOptions, Snapshots } from "./api/history.js";
 import { type InboxOptions, readInbox } from "./api/inbox.js";
 import { Messages, type MessagesOptions } from "./api/messages.js";
+import { type Notes, notesOf, type StoreChange } from "./api/notes.js";
 import { connectionOf, openEndpoint } from "./api/opening.js";
 import { checkOptions } from "./api/options.js";
 import { type PostProof, type ProofOptions, readProof } from "./api/proof.js";
@@ -79,6 +80,8 @@ export class Endpoint {
   readonly closed: Promise<ConclaveError | undefined>;
   /** Returns the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock. */
   readonly now: () => number;
+  /** Small values that are stored with the agent, and that all its tabs share. */
+  readonly notes: Notes;
 
   readonly #client: EndpointClient;
   readonly #host: Host;
@@ -86,6 +89,7 @@ export class Endpoint {
   readonly #files: Files;
   readonly #live = new LiveState();
   readonly #events = new Broadcast<EndpointEvent>();
+  readonly #listeners = new Set<(change: StoreChange) => void>();
   readonly #snapshots = new Snapshots();
 
   private constructor(host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) {
@@ -98,12 +102,15 @@ export class Endpoint {
     this.storeFile = host.pathOf?.(settings.store);
     this.closed = client.closed;
     this.now = deploymentClock(client);
+    this.notes = notesOf(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
     const stopWatching = client.watch((events) => {
       // Copied, so that a reader who changes an event can not change what other tabs get.
       for (const event of structuredClone(events)) {
-        for (const change of this.#live.take(event)) this.#events.publish(change);
+        if (event.kind === "begin") this.#tell({ kind: "unknown" });
+        if (event.kind === "change") this.#tell(event.change);
+        else for (const change of this.#live.take(event)) this.#events.publish(change);
       }
     });
     // Ignore errors: the endpoint may have ended in the meantime.
@@ -536,6 +543,18 @@ export class Endpoint {
   events(options: { readonly signal?: AbortSignal } = {}): AsyncReader<EndpointEvent> {
     checkOptions.events(options);
     return this.#events.subscribe(this.#live.current(), options.signal);
+  }
+
+  /** Calls `listener` after any tab has written a note, acknowledged a message or changed a contact. Returns the function that stops it. */
+  onChange(listener: (change: StoreChange) => void): () => void {
+    const own = (change: StoreChange): void => listener(change);
+    this.#listeners.add(own);
+    return () => void this.#listeners.delete(own);
+  }
+
+  /** Each listener runs on its own, so that one which throws stops neither the others nor the events. */
+  #tell(change: StoreChange): void {
+    for (const listener of this.#listeners) queueMicrotask(() => this.#listeners.has(listener) && listener(change));
   }
 
   /** The current state: the events that {@link Endpoint.events} starts with, as one object. */

@@ -54,6 +54,7 @@ export { HISTORY_PAGE_DEFAULT, HISTORY_PAGE_MAX, HISTORY_SNAPSHOTS_MAX } from ".
 export type { History, HistoryOptions, HistoryPage } from "./api/history.js";
 export type { InboxOptions } from "./api/inbox.js";
 export type { MessagesOptions } from "./api/messages.js";
+export type { Notes, StoreChange } from "./api/notes.js";
 export type { GeneralJws } from "./api/certified.js";
 export type {
   ActionSignatureStatement,

@@ -18,6 +18,7 @@ mod handle;
 mod history;
 mod identity;
 mod keys;
+mod notes;
 mod opening;
 mod pending;
 mod progress;

@@ -112,6 +112,11 @@ impl Connection {
         self.database.tables()
     }
 
+    /// The host's own object for this connection.
+    pub(super) fn database(&self) -> JsValue {
+        JsValue::clone(&self.database)
+    }
+
     /// Reads, decides and writes in one transaction, and waits for it to complete.
     ///
     /// `decide` gets the results of `lookups`, in order. Nothing is written if it fails, or if the future is dropped

@@ -157,6 +157,11 @@ impl HostStore {
         self.connection.close();
     }
 
+    /// The open database, for the rows that the host keeps itself. A second connection to a file would fence this one off.
+    pub(crate) fn database(&self) -> wasm_bindgen::JsValue {
+        self.connection.database()
+    }
+
     /// Reads a local value.
     pub(crate) async fn local(&self, name: &str) -> Result<Option<Vec<u8>>, StoreFailure> {
         self.connection.row(LOCAL, Key::new([name])).await

@@ -5,7 +5,7 @@ import { optionCheck } from "../util/options.js";
 import { type PostContext, readContext } from "./read.js";
 
 const checkNames = /* @__PURE__ */ optionCheck<PostContext>(
-  { at: true, after: true, replyTo: true },
+  { at: true, after: true, replyTo: true, id: true, copyOf: true },
   (message) => new SendError("invalid-options", message),
 );
 
@@ -20,15 +20,19 @@ const checkNames = /* @__PURE__ */ optionCheck<PostContext>(
  * await bob.send(message.address, withContext("Yes, I agree", { at: bob.now(), after: message.hash }));
  * ```
  *
- * @throws {@link SendError} `content-invalid` if `at` is not a time, or `after` or `replyTo` is not a post's `hash`.
+ * @throws {@link SendError} `content-invalid` if `at` is not a time, or `after` or `replyTo` is not a post's `hash`,
+ * or `id` or `copyOf` has another form.
  * The code is `invalid-options` if `context` has any other name.
  */
 export function withContext(content: string | Content, context: PostContext): Content {
   checkNames(context);
   const parts: Content = typeof content === "string" ? [{ type: "text", text: content }] : content;
   const earlier = readContext(parts);
-  const { at, after, replyTo = earlier?.replyTo } = context;
-  const value = { conclave: "context", at, after, ...(replyTo !== undefined && { replyTo }) };
+  const { at, after, replyTo = earlier?.replyTo, id, copyOf } = context;
+  const given = Object.entries({ replyTo, id, copyOf }).filter(
+    (field): field is [string, string] => field[1] !== undefined,
+  );
+  const value = { conclave: "context", at, after, ...Object.fromEntries(given) };
   const part: ContentPart = { type: "data", value };
   if (readContext([part]) === undefined)
     throw new SendError(

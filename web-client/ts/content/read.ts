@@ -14,6 +14,10 @@ export interface PostContext {
   readonly after: string | null;
   /** The `hash` of the post that this one answers. */
   readonly replyTo?: string;
+  /** The same in all posts that a thread makes of one message, for several devices. Up to 64 letters, digits, `-` and `_`. */
+  readonly id?: string;
+  /** In a copy for another device of the author's user: the address of the thread that the message was written in. */
+  readonly copyOf?: string;
 }
 
 /** What a question asks for. Its words are the post's text. */
@@ -105,6 +109,8 @@ const matching =
   (pattern: RegExp) =>
   (value: unknown): boolean =>
     typeof value === "string" && pattern.test(value);
+const isId: Field = (value) => value === undefined || matching(/^[\w-]{1,64}$/)(value);
+const isThread = /* @__PURE__ */ matching(/^(?:(?:agent|group):[a-z0-9,-]{1,1100}|user:\P{Cs}{1,256})$/u);
 const isSha256 = /* @__PURE__ */ matching(/^[0-9a-f]{64}$/);
 
 /** Whether a value is a media type in lower case, without parameters (RFC 6838, section 4.2). */
@@ -131,11 +137,13 @@ const CONTEXT: Form = {
   at: isTime,
   after: (value) => value === null || isHash(value),
   replyTo: (value) => value === undefined || isHash(value),
+  id: isId,
+  copyOf: (value) => value === undefined || isThread(value),
 };
 const QUESTION: Form = {
   answers: isSchema,
   deadline: isTime,
-  id: (value) => value === undefined || (typeof value === "string" && /^[\w-]{1,64}$/.test(value)),
+  id: isId,
   key: (value) => value === undefined || isKey(value),
   input: () => true,
 };
@@ -220,9 +228,11 @@ export function readFiles(content: Content): FilePart[] {
 export function readContent(content: Content): ContentReading {
   const context = readContext(content);
   const rest = context === undefined ? content : content.slice(0, -1);
-  const question = parseQuestion(rest);
-  const response = parseOnly<PostResponse>(rest, RESPONSES);
-  const note = parseOnly<PostNote>(rest, NOTES);
+  // A copy is only shown. It asks and answers nothing.
+  const meant = context?.copyOf === undefined ? rest : [];
+  const question = parseQuestion(meant);
+  const response = parseOnly<PostResponse>(meant, RESPONSES);
+  const note = parseOnly<PostNote>(meant, NOTES);
   const body = (question ?? response ?? note) === undefined ? rest : rest.slice(0, -1);
   return {
     body,

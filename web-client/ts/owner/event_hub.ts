@@ -1,4 +1,5 @@
 /** Receives the wasm module's callbacks, which `src/observer.rs` declares, and passes its events to the tabs. */
+import type { StoreChange } from "../api/notes.js";
 import { fromCore } from "../core_errors.js";
 import type { ConclaveError } from "../errors.js";
 import type { ConnectionEvent, EndpointEvent } from "../events.js";
@@ -57,6 +58,10 @@ export class EventHub {
 
   delivered(): void {
     this.deliveries.publish(true);
+  }
+
+  changed(change: StoreChange): void {
+    for (const watcher of this.watchers) watcher([{ kind: "change", change }]);
   }
 
   stored(transitions: number): void {

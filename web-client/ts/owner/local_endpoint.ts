@@ -19,6 +19,7 @@ import { createUpload } from "./create_upload.js";
 import { listAgents } from "./directory.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
+import { listNotes, readNote, writeNote } from "./note_rows.js";
 import { PushFollower } from "./push/follower.js";
 import type { Target } from "./push/recipient.js";
 import { untilSettled } from "./settled.js";
@@ -105,7 +106,17 @@ const OPERATIONS = {
   subscribe: operation([], ({ handle }) => handle.subscribe()),
   next: operation([Number], ({ handle }, subscription) => handle.next_delivery(subscription)),
   unsubscribe: operation([Number], ({ handle }, subscription) => handle.unsubscribe(subscription)),
-  acknowledge: operation([String], ({ handle }, token) => handle.acknowledge(token)),
+  acknowledge: operation([String], async ({ handle, events }, id) => {
+    await handle.acknowledge(id);
+    events.changed({ kind: "acknowledgment", id });
+  }),
+  readNote: operation([String], ({ handle }, key) => readNote(handle.database(), key)),
+  listNotes: operation([String, String], ({ handle }, prefix, after) => listNotes(handle.database(), prefix, after)),
+  writeNote: operation([String, String, String], async ({ handle, events }, key, json, expected) => {
+    const values = await writeNote(handle.database(), [key, json], expected);
+    if (values[0] !== values[1]) events.changed({ kind: "note", key });
+    return values;
+  }),
   history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
   signHead: operation([String, Number, Number], ({ handle }, conversationId, placesToAsk, sinceMs) =>
     handle.sign_head(conversationId, placesToAsk, sinceMs),
@@ -116,7 +127,10 @@ const OPERATIONS = {
   requests: operation([], ({ handle }) => handle.requests()),
   contacts: operation([], ({ handle }) => handle.contacts()),
   preview: operation([String], ({ handle }, address) => handle.preview(address)),
-  choose: operation([choice, String], ({ handle }, chosen, address) => handle.choose(chosen, address)),
+  choose: operation([choice, String], async ({ handle, events }, chosen, address) => {
+    await handle.choose(chosen, address);
+    events.changed({ kind: "contacts" });
+  }),
   conversations: operation([], ({ handle }) => handle.conversations()),
   isRegistered: operation([String], ({ handle }, agent) => handle.is_registered(agent)),
   registryKey: operation([], ({ handle }) => handle.registry_key()),

@@ -4,7 +4,8 @@
  * A context is its author's word. So a mark speaks only about its own post, and never says that an author saw another.
  */
 import { compile } from "../api/ask/schema.js";
-import { type ContentReading, readContent } from "../content/read.js";
+import { markedJson } from "../content/hidden.js";
+import { type ContentReading, type PostContext, readContent } from "../content/read.js";
 import { type ShownPart, shownParts, timeText } from "../content/text.js";
 import type { HistoryEntry } from "../types.js";
 import type { ExportVerification } from "../verify.js";
@@ -150,6 +151,11 @@ function impossibleTime(
   return undefined;
 }
 
+function writtenText({ at, copyOf }: PostContext): string {
+  const copy = copyOf === undefined ? "" : `, as a copy of a message to ${markedJson(copyOf)}`;
+  return `Written on ${timeText(at)}${copy}, by its author's word.`;
+}
+
 function quote(target: Placed, { number, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
   const words = parts.filter(({ kind }) => kind !== "sentence" || target.response !== undefined);
   const characters = [...words.map(({ text }) => text).join("\n")];
@@ -182,7 +188,7 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
     messages.push({
       number: post.position + 1,
       author: nameOf(placed),
-      written: context && `Written on ${timeText(context.at)}, by its author's word.`,
+      written: context && writtenText(context),
       repliesTo: target && quoted && quote(target, quoted),
       parts: shownParts(placed),
       marks: [

@@ -2,6 +2,7 @@
  * The interface between `Endpoint` and the engine, which may run in another tab. Arguments, results and events are plain values
  * that `postMessage` can copy.
  */
+import type { StoreChange } from "../api/notes.js";
 import type { Standing } from "../api/requests.js";
 import type { ConclaveError } from "../errors.js";
 import type { EndpointEvent } from "../events.js";
@@ -17,8 +18,10 @@ export type RawDelivery = readonly [
   hash: string,
 ];
 
-/** Receives `BEGIN` and the current state, then every event. */
-export type Watcher = (events: readonly (EndpointEvent | typeof BEGIN)[]) => void;
+/** Receives `BEGIN` and the current state, then every event and every change. */
+export type Watcher = (
+  events: readonly (EndpointEvent | typeof BEGIN | { readonly kind: "change"; readonly change: StoreChange })[],
+) => void;
 
 /** This tab's access to an open endpoint. It rejects with typed errors. */
 export interface EndpointClient {

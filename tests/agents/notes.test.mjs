@@ -1,0 +1,76 @@
+// Tests `Endpoint.notes` and `Endpoint.onChange`, with two endpoints that share one store.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { memory } from "../../target/client-package/dist/node/memory_host.js";
+import { ANY, writeNote } from "../../target/client-package/dist/owner/note_rows.js";
+import { Deployment } from "../support/deployment.mjs";
+import { until } from "../support/until.mjs";
+
+let deployment;
+const opened = [];
+before(async () => (deployment = await Deployment.start({ shards: 1 })));
+after(async () => {
+  for (const endpoint of opened) await endpoint.close();
+  await deployment?.stop();
+});
+
+async function open(name) {
+  opened.push(await Endpoint.open({ url: deployment.url, name, store: ":memory:" }));
+  return opened.at(-1);
+}
+
+test("two tabs agree on a note, hear of each other's writes, and keep them when the owner leaves", async () => {
+  const [owner, attached] = [await open("alice"), await open("alice")];
+  const changes = [];
+  attached.onChange((change) => changes.push(change));
+  const firsts = await Promise.all([owner.notes.putIfAbsent("first", 1), attached.notes.putIfAbsent("first", 2)]);
+  assert.equal(firsts[0], firsts[1]);
+  const count = ({ notes }) => notes.update("count", (sum = 0) => sum + 1);
+  await Promise.all([owner, attached, owner, attached, owner].map(count));
+  await owner.notes.put("last", null);
+  await until("the last change", () => changes.some(({ key }) => key === "last"));
+  assert.deepEqual(
+    changes.map(({ key }) => key),
+    ["first", ...Array(5).fill("count"), "last"],
+  );
+
+  await owner.close();
+  assert.deepEqual(await attached.notes.list(""), [
+    ["count", 5],
+    ["first", firsts[0]],
+    ["last", null],
+  ]);
+  await until("the change of owner", () => changes.at(-1).kind === "unknown");
+});
+
+test("a list has exactly the keys with its prefix, over several pages", async () => {
+  const { notes } = await open("bob");
+  const keys = ["b/", ...Array.from({ length: 130 }, (_, index) => `b/${1000 + index}`)];
+  await Promise.all(["a", "b", ...keys, "b0", "c"].map((key) => notes.put(key, { key })));
+  await notes.delete(keys.pop());
+  assert.deepEqual(
+    await notes.list("b/"),
+    keys.map((key) => [key, { key }]),
+  );
+  assert.equal(await notes.get("missing"), undefined);
+  for (const [key, value] of [
+    ["", 1],
+    ["\0", 1],
+    ["\ud800", 1],
+    ["x".repeat(1025), 1],
+    ["a", undefined],
+    ["a", "x".repeat(131_072)],
+  ])
+    await assert.rejects(notes.put(key, value), { name: "HistoryError", code: "invalid-options" });
+});
+
+test("full notes refuse only a write that needs more room", async () => {
+  const database = await memory.upgrade("memory:notes", 1, ["local"], () => []);
+  const write = (key, json) => writeNote(database, [key, json], ANY, 10);
+  await write("a", "123456789");
+  await assert.rejects(write("b", "1"), { name: "StoreError", code: "quota-exceeded" });
+  await write("a", "");
+  assert.deepEqual(await write("b", "123456789"), ["", "123456789"]);
+});

@@ -1,0 +1,14 @@
+//! Gives `ts/owner/note_rows.ts` the store's database.
+
+use wasm_bindgen::prelude::*;
+
+use super::handle::Handle;
+
+#[wasm_bindgen]
+impl Handle {
+    /// The database that the engine writes to. Its transactions fail once the endpoint has ended.
+    #[wasm_bindgen(unchecked_return_type = "import('./host/host.js').Database")]
+    pub fn database(&self) -> JsValue {
+        self.store.database()
+    }
+}
