@@ -8,7 +8,7 @@ import type { AgentAddress, DeploymentOptions, EndpointOptions, Message, OpenOpt
 import { describeError } from "../util/foreign_error.js";
 import { isUrl } from "../util/kinds.js";
 import { AwakeAgent } from "./awake_agent.js";
-import { delay } from "./delay.js";
+import { delay } from "../util/delay.js";
 import { objectHost } from "./host.js";
 import type { MessageContext, Reply } from "./responder.js";
 import { Schedule } from "./schedule.js";

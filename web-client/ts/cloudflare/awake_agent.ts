@@ -3,7 +3,7 @@ import type { WebhookTarget } from "../api/push.js";
 import type { Endpoint } from "../endpoint.js";
 import { abortable } from "../util/abort.js";
 import { startTimer } from "../util/timer.js";
-import { delay } from "./delay.js";
+import { delay } from "../util/delay.js";
 import { type Handlers, Responder } from "./responder.js";
 import type { Schedule } from "./schedule.js";
 

@@ -1,18 +1,16 @@
 /** Hands each unacknowledged message to the app, records the reply, and only then acknowledges the message. */
+import { record } from "../api/record.js";
 import type { Standing } from "../api/requests.js";
 import type { Endpoint } from "../endpoint.js";
 import type { Address, Content, Delivery, Message } from "../types.js";
 import { abortable } from "../util/abort.js";
-import { delay } from "./delay.js";
+import { delay } from "../util/delay.js";
 
 /** How long the app may take for one message. */
 const HANDLING_MS_MAX = 300_000;
 
 /** How long a conversation waits after a failure, if the agent stays open. */
 const RETRY_MS = 60_000;
-
-/** The time between two looks for a reply in the store. It doubles from the first value to the second. */
-const POLL_MS = { first: 5, longest: 1_000 };
 
 /** What `onMessage` learns beside the message. */
 export interface MessageContext {
@@ -84,22 +82,13 @@ export class Responder {
           Promise.resolve(this.#handlers.onMessage(message, { id, standing, signal })),
           signal,
         );
-        if (reply !== undefined) await this.#record(message, reply, signal);
+        if (reply !== undefined) await record(this.#endpoint, message.address, message.hash, reply, signal);
       }
       await acknowledge();
       this.#onAcknowledged();
     } finally {
       attempt.abort();
     }
-  }
-
-  /** Waits until the reply is in the store. Its certificate may take days, because a person must come back to sign. */
-  async #record(message: Message, reply: string | Content, signal: AbortSignal): Promise<void> {
-    const recorded = async (): Promise<void> => {
-      for (let pollMs = POLL_MS.first; !(await this.#hasReply(message)); pollMs = Math.min(2 * pollMs, POLL_MS.longest))
-        await delay(pollMs, signal);
-    };
-    await Promise.race([this.#endpoint.sendOnce(message.address, message.hash, reply, { signal }), recorded()]);
   }
 
   async #hasReply({ address, hash }: Message): Promise<boolean> {
