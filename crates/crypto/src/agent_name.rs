@@ -13,6 +13,11 @@ pub const AGENT_NAME_LENGTH_MAX: usize = 32;
 pub struct AgentName(String);
 
 impl AgentName {
+    /// A name that this crate has built to match the pattern.
+    pub(crate) const fn known_valid(text: String) -> Self {
+        Self(text)
+    }
+
     /// The name's text.
     pub fn as_str(&self) -> &str {
         &self.0

@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    AgentId, AgentKey, EncodedAgentCard, PublicKey, Signature, WireVersions, base64url,
+    AgentId, AgentKey, EncodedAgentCard, PrincipalId, PublicKey, Signature, WireVersions, base64url,
     canonical_json::{self, Limits},
 };
 
@@ -53,6 +53,8 @@ pub enum ProofError {
 pub struct ProvenAgent {
     /// The agent that signed the proof.
     pub agent: AgentId,
+    /// The user whose device the agent is, if it is one.
+    pub user: Option<PrincipalId>,
     /// The last second since the Unix epoch in which the proof is accepted.
     pub accepted_until_seconds: u64,
 }
@@ -101,6 +103,7 @@ pub fn verify(
         .map_err(|_| ProofError::Signature)?;
     Ok(ProvenAgent {
         agent: card.agent_id(),
+        user: card.user(),
         accepted_until_seconds,
     })
 }

@@ -18,6 +18,7 @@
 //! | [`chacha`] | the cipher of private topics and invitations |
 //! | [`sealed_body`] | a body encrypted to the recipients of one message |
 //! | [`registration`] | the request that an agent signs to register |
+//! | [`user`] | user ids, and the cards of a user's devices |
 //! | [`agent_proof`] | the token with which an endpoint proves its agent to a deployment |
 //! | [`invitation_topic`] | the topic on which an agent receives invitations |
 //! | [`registry_keys`] | the keys that may sign cards, and their rotation |
@@ -48,6 +49,7 @@ pub mod signed_message;
 pub mod sort;
 mod tables;
 pub mod timestamp;
+pub mod user;
 pub mod wire_version;
 pub mod x25519;
 
@@ -63,6 +65,7 @@ pub use registry_keys::{RegistryKeys, TrustedKeys};
 pub use signed_message::{
     EncodedSignedMessage, SignedMessage, SignedMessageSigningError, SignedMessageVerificationError,
 };
+pub use user::UserId;
 pub use wire_version::{HISTORY_WIRE_VERSIONS, LIVE_WIRE_VERSIONS, WIRE_VERSION, WireVersion, WireVersions};
 
 /// Lets [`nominal_identifier!`] refer to serde from any crate.

@@ -20,6 +20,7 @@ impl<S: Sql> Registry<S> {
                 .map(|key| key.as_bytes().to_vec().into())
                 .collect(),
             suspended: [self.suspended_agents()?, self.suspended_callers()?].concat(),
+            retired: Vec::new(),
         })
     }
 }

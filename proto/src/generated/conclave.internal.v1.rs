@@ -817,6 +817,9 @@ pub struct AccessList {
     /// The callers that are refused, each as the text of a `CallerId`.
     #[prost(string, repeated, tag = "2")]
     pub suspended: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The 16-byte ids of the devices that were retired so recently that an isolate may still have cached their proofs.
+    #[prost(bytes = "bytes", repeated, tag = "3")]
+    pub retired: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
 // ---- Shard methods ----
 
@@ -869,6 +872,12 @@ pub struct RegisterCall {
     /// The string claims of the caller's verified token.
     #[prost(message, repeated, tag = "3")]
     pub claims: ::prost::alloc::vec::Vec<register_call::Claim>,
+    /// Whether any caller of the deployment can be a user.
+    #[prost(bool, tag = "7")]
+    pub has_users: bool,
+    /// What else the caller has proven.
+    #[prost(oneof = "register_call::Standing", tags = "4, 5, 6")]
+    pub standing: ::core::option::Option<register_call::Standing>,
 }
 /// Nested message and enum types in `RegisterCall`.
 pub mod register_call {
@@ -879,4 +888,30 @@ pub mod register_call {
         #[prost(string, tag = "2")]
         pub value: ::prost::alloc::string::String,
     }
+    /// What else the caller has proven.
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Standing {
+        /// It is this user.
+        #[prost(string, tag = "4")]
+        UserId(::prost::alloc::string::String),
+        /// The app vouches that it is the program with this name.
+        #[prost(string, tag = "5")]
+        ProgramName(::prost::alloc::string::String),
+        /// It has the API key with this name.
+        #[prost(string, tag = "6")]
+        ApiKey(::prost::alloc::string::String),
+    }
+}
+/// The request of LookupUser, ReportOpened or RetireDevice as the object receives it.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UserCall {
+    /// The client's request.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub request: ::prost::bytes::Bytes,
+    /// The calling user, if the caller is one.
+    #[prost(string, optional, tag = "2")]
+    pub user_id: ::core::option::Option<::prost::alloc::string::String>,
+    /// The agent whose proof came with the call.
+    #[prost(string, optional, tag = "3")]
+    pub agent_id: ::core::option::Option<::prost::alloc::string::String>,
 }

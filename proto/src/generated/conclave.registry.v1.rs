@@ -20,12 +20,13 @@ pub struct RegisterRequest {
     /// `opn_…`
     #[prost(string, tag = "1")]
     pub operation_id: ::prost::alloc::string::String,
+    /// `u-new` asks for a device of the calling user. The Registry then makes the name.
     #[prost(string, tag = "2")]
     pub agent_name: ::prost::alloc::string::String,
     /// JCS of the three-member JWK of the key to register.
     #[prost(bytes = "bytes", tag = "3")]
     pub public_jwk: ::prost::bytes::Bytes,
-    /// `prn_…`; the Registry uses the all-zero principal when absent.
+    /// `prn_…`; the Registry uses the all-zero principal when absent. A device always gets its user's principal.
     #[prost(string, optional, tag = "4")]
     pub principal_id: ::core::option::Option<::prost::alloc::string::String>,
     /// Ed25519 over "org.social-harness/edge/v1/register\0" and the canonical request.
@@ -55,6 +56,10 @@ pub mod register_response {
         TokenRequired = 6,
         /// The name must equal a claim of the caller's JSON Web Token, and does not.
         NameNotClaimed = 7,
+        /// The request asks for a device, and its caller is no user.
+        LoginRequired = 8,
+        /// The deployment has users, and `principal_id` is not the one that the card would get.
+        PrincipalNotOwn = 9,
     }
     impl Refusal {
         /// String value of the enum field names used in the ProtoBuf definition.
@@ -71,6 +76,8 @@ pub mod register_response {
                 Self::NameSuspended => "REFUSAL_NAME_SUSPENDED",
                 Self::TokenRequired => "REFUSAL_TOKEN_REQUIRED",
                 Self::NameNotClaimed => "REFUSAL_NAME_NOT_CLAIMED",
+                Self::LoginRequired => "REFUSAL_LOGIN_REQUIRED",
+                Self::PrincipalNotOwn => "REFUSAL_PRINCIPAL_NOT_OWN",
             }
         }
         /// Creates an enum from field names used in the ProtoBuf definition.
@@ -84,6 +91,8 @@ pub mod register_response {
                 "REFUSAL_NAME_SUSPENDED" => Some(Self::NameSuspended),
                 "REFUSAL_TOKEN_REQUIRED" => Some(Self::TokenRequired),
                 "REFUSAL_NAME_NOT_CLAIMED" => Some(Self::NameNotClaimed),
+                "REFUSAL_LOGIN_REQUIRED" => Some(Self::LoginRequired),
+                "REFUSAL_PRINCIPAL_NOT_OWN" => Some(Self::PrincipalNotOwn),
                 _ => None,
             }
         }
@@ -149,6 +158,118 @@ pub struct TimestampResponse {
     #[prost(bytes = "bytes", tag = "3")]
     pub rotations: ::prost::bytes::Bytes,
 }
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetCallerRequest {
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetCallerResponse {
+    /// 1 to 256 bytes. Absent if the caller is no user.
+    #[prost(string, optional, tag = "1")]
+    pub user_id: ::core::option::Option<::prost::alloc::string::String>,
+    /// Whether any caller of this deployment can be a user.
+    #[prost(bool, tag = "2")]
+    pub has_users: bool,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LookupUserRequest {
+    #[prost(oneof = "lookup_user_request::By", tags = "1, 2, 3")]
+    pub by: ::core::option::Option<lookup_user_request::By>,
+}
+/// Nested message and enum types in `LookupUserRequest`.
+pub mod lookup_user_request {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum By {
+        #[prost(string, tag = "1")]
+        UserId(::prost::alloc::string::String),
+        /// One of the user's devices.
+        #[prost(string, tag = "2")]
+        AgentId(::prost::alloc::string::String),
+        #[prost(string, tag = "3")]
+        AgentName(::prost::alloc::string::String),
+    }
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct User {
+    /// Absent if the user has no device, or the agent is no device.
+    #[prost(string, optional, tag = "1")]
+    pub user_id: ::core::option::Option<::prost::alloc::string::String>,
+    /// The 100 devices that were opened last, then the 100 that were retired last. A lookup by agent always has that device.
+    #[prost(message, repeated, tag = "2")]
+    pub devices: ::prost::alloc::vec::Vec<Device>,
+    /// Whether devices were left out.
+    #[prost(bool, tag = "3")]
+    pub has_more: bool,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Device {
+    #[prost(string, tag = "1")]
+    pub agent_name: ::prost::alloc::string::String,
+    /// `agt_…`
+    #[prost(string, tag = "2")]
+    pub agent_id: ::prost::alloc::string::String,
+    #[prost(enumeration = "device::State", tag = "3")]
+    pub state: i32,
+    /// Times are milliseconds since the Unix epoch.
+    #[prost(uint64, tag = "4")]
+    pub registered_ms: u64,
+    /// Zero unless the caller is this user.
+    #[prost(uint64, tag = "5")]
+    pub opened_ms: u64,
+    /// Zero unless the device is retired.
+    #[prost(uint64, tag = "6")]
+    pub retired_ms: u64,
+}
+/// Nested message and enum types in `Device`.
+pub mod device {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+    #[repr(i32)]
+    pub enum State {
+        Unspecified = 0,
+        /// One of the five that were opened last, within 30 days. New posts go to these.
+        Active = 1,
+        /// Not active until it is opened again.
+        Idle = 2,
+        Retired = 3,
+    }
+    impl State {
+        /// String value of the enum field names used in the ProtoBuf definition.
+        ///
+        /// The values are not transformed in any way and thus are considered stable
+        /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+        pub fn as_str_name(&self) -> &'static str {
+            match self {
+                Self::Unspecified => "STATE_UNSPECIFIED",
+                Self::Active => "STATE_ACTIVE",
+                Self::Idle => "STATE_IDLE",
+                Self::Retired => "STATE_RETIRED",
+            }
+        }
+        /// Creates an enum from field names used in the ProtoBuf definition.
+        pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+            match value {
+                "STATE_UNSPECIFIED" => Some(Self::Unspecified),
+                "STATE_ACTIVE" => Some(Self::Active),
+                "STATE_IDLE" => Some(Self::Idle),
+                "STATE_RETIRED" => Some(Self::Retired),
+                _ => None,
+            }
+        }
+    }
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportOpenedRequest {
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RetireDeviceRequest {
+    #[prost(string, tag = "1")]
+    pub agent_name: ::prost::alloc::string::String,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RetireDeviceResponse {
+    /// False if the device was retired already.
+    #[prost(bool, tag = "1")]
+    pub changed: bool,
+}
 /// The RPCs of `conclave.registry.v1.RegistryService`.
 pub mod registry_service {
     /// `/conclave.registry.v1.RegistryService/GetSigner`
@@ -195,5 +316,41 @@ pub mod registry_service {
         const KIND: crate::RpcKind = crate::RpcKind::Unary;
         type Request = super::TimestampRequest;
         type Response = super::TimestampResponse;
+    }
+    /// `/conclave.registry.v1.RegistryService/GetCaller`
+    #[derive(Clone, Copy, Debug)]
+    pub struct GetCaller;
+    impl crate::Rpc for GetCaller {
+        const PATH: &'static str = "/conclave.registry.v1.RegistryService/GetCaller";
+        const KIND: crate::RpcKind = crate::RpcKind::Unary;
+        type Request = super::GetCallerRequest;
+        type Response = super::GetCallerResponse;
+    }
+    /// `/conclave.registry.v1.RegistryService/LookupUser`
+    #[derive(Clone, Copy, Debug)]
+    pub struct LookupUser;
+    impl crate::Rpc for LookupUser {
+        const PATH: &'static str = "/conclave.registry.v1.RegistryService/LookupUser";
+        const KIND: crate::RpcKind = crate::RpcKind::Unary;
+        type Request = super::LookupUserRequest;
+        type Response = super::User;
+    }
+    /// `/conclave.registry.v1.RegistryService/ReportOpened`
+    #[derive(Clone, Copy, Debug)]
+    pub struct ReportOpened;
+    impl crate::Rpc for ReportOpened {
+        const PATH: &'static str = "/conclave.registry.v1.RegistryService/ReportOpened";
+        const KIND: crate::RpcKind = crate::RpcKind::Unary;
+        type Request = super::ReportOpenedRequest;
+        type Response = super::User;
+    }
+    /// `/conclave.registry.v1.RegistryService/RetireDevice`
+    #[derive(Clone, Copy, Debug)]
+    pub struct RetireDevice;
+    impl crate::Rpc for RetireDevice {
+        const PATH: &'static str = "/conclave.registry.v1.RegistryService/RetireDevice";
+        const KIND: crate::RpcKind = crate::RpcKind::Unary;
+        type Request = super::RetireDeviceRequest;
+        type Response = super::RetireDeviceResponse;
     }
 }

@@ -103,7 +103,7 @@ pub(crate) fn attempt(number: u8, name: &str, token: Option<&str>) -> RegisterCa
     RegisterCall {
         request: request.encode_to_vec().into(),
         caller: "ip:192.0.2.1".to_owned(),
-        claims: Vec::new(),
+        ..RegisterCall::default()
     }
 }
 

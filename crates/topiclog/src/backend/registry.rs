@@ -48,6 +48,7 @@ pub(super) fn request(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
             .cloned()
             .map(|(name, value)| Claim { name, value })
             .collect(),
+        ..RegisterCall::default()
     };
     call.encode_to_vec()
 }

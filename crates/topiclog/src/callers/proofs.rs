@@ -46,6 +46,7 @@ mod tests {
     fn proven(agent: usize) -> ProvenAgent {
         ProvenAgent {
             agent: AgentId::from_bytes((agent as u128).to_be_bytes()),
+            user: None,
             accepted_until_seconds: 10,
         }
     }

@@ -1,0 +1,141 @@
+//! Users, and the agents that are their devices (docs/decisions/0065-users-in-the-registry.md).
+//!
+//! A card has no field for a user. A device's card carries the hash of the [`UserId`] as its `principalId`, and has the
+//! name that [`device_name`] makes. [`AgentCard::user`] reads both.
+
+use std::{fmt, str::FromStr};
+
+use sha2::{Digest as _, Sha256};
+
+use crate::{AgentCard, AgentId, AgentName, PrincipalId};
+
+/// The longest user id, in bytes of UTF-8.
+pub const USER_ID_BYTES_MAX: usize = 256;
+
+/// Begins the name of every device. The Registry gives no other agent such a name.
+pub const DEVICE_NAME_PREFIX: &str = "u-";
+
+/// The text by which an app knows a user: 1 to [`USER_ID_BYTES_MAX`] bytes. It is never trimmed or normalised, because
+/// that could give two users one id.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UserId(String);
+
+/// A text is empty, or too long for a user id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("a user id has 1 to {USER_ID_BYTES_MAX} bytes, not {bytes}")]
+pub struct UserIdError {
+    /// The length of the text.
+    pub bytes: usize,
+}
+
+impl UserId {
+    /// The id's text.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// The `principalId` in the cards of this user's devices.
+    pub fn principal_id(&self) -> PrincipalId {
+        let hash = Sha256::new()
+            .chain_update(b"org.social-harness/edge/v2/user\0")
+            .chain_update(&self.0)
+            .finalize();
+        PrincipalId::from_bytes(std::array::from_fn(|index| hash[index]))
+    }
+}
+
+impl FromStr for UserId {
+    type Err = UserIdError;
+
+    fn from_str(text: &str) -> Result<Self, UserIdError> {
+        match text.len() {
+            1..=USER_ID_BYTES_MAX => Ok(Self(text.to_owned())),
+            bytes => Err(UserIdError { bytes }),
+        }
+    }
+}
+
+impl fmt::Display for UserId {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.0)
+    }
+}
+
+/// The name of the device `agent`: `u-`, then the id in lower-case base32 (RFC 4648) without padding.
+pub fn device_name(agent: AgentId) -> AgentName {
+    const ALPHABET: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
+    let mut bits = u128::from_be_bytes(*agent.as_bytes());
+    let mut name = String::from(DEVICE_NAME_PREFIX);
+    for _ in 0..u128::BITS.div_ceil(5) {
+        name.push(char::from(ALPHABET[(bits >> 123) as usize]));
+        bits <<= 5;
+    }
+    AgentName::known_valid(name)
+}
+
+/// What a registration has in place of a name, to ask for a new device of the caller's user: `u-new`.
+pub fn new_device_name() -> AgentName {
+    AgentName::known_valid("u-new".to_owned())
+}
+
+impl AgentCard {
+    /// The user whose device this agent is, as [`UserId::principal_id`]. `None` for an agent that chose its name.
+    ///
+    /// A Registry without users signs any `principalId` and any free name. But no caller knows its agent id beforehand, so
+    /// only the Registry can have made the name from it.
+    pub fn user(&self) -> Option<PrincipalId> {
+        (*self.agent_name() == device_name(self.agent_id())).then(|| self.principal_id())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{AgentKey, WIRE_VERSION, agent_card::AgentCardClaims};
+
+    #[test]
+    fn a_user_id_is_any_text_of_1_to_256_bytes() {
+        for text in ["a", " Dana@example.org ", "auth0|5f7c", "\0", &"é".repeat(128)] {
+            assert_eq!(text.parse::<UserId>().unwrap().as_str(), text);
+        }
+        assert_eq!("".parse::<UserId>(), Err(UserIdError { bytes: 0 }));
+        assert_eq!("é".repeat(129).parse::<UserId>(), Err(UserIdError { bytes: 258 }));
+    }
+
+    // The expected values come from Python's `hashlib` and `base64`.
+    #[test]
+    fn the_principal_and_the_name_have_their_known_values() {
+        let dana: UserId = "dana@example.org".parse().unwrap();
+        assert_eq!(dana.principal_id().to_string(), "prn_58p8gPaewCMX9EPeBVWvqA");
+        for (bytes, name) in [
+            (
+                std::array::from_fn(|index| index as u8),
+                "u-aaaqeayeaudaocajbifqydiob4",
+            ),
+            ([255; 16], "u-77777777777777777777777774"),
+        ] {
+            assert_eq!(Ok(device_name(AgentId::from_bytes(bytes))), name.parse());
+        }
+        assert_eq!(Ok(new_device_name()), "u-new".parse());
+    }
+
+    #[test]
+    fn a_principal_counts_only_under_the_name_that_is_made_from_the_own_agent_id() {
+        let (agent_id, principal_id) = (AgentId::from_bytes([1; 16]), PrincipalId::from_bytes([2; 16]));
+        let key = AgentKey::from_seed([3; 32]);
+        let user = |agent_name| {
+            let claims = AgentCardClaims {
+                agent_id,
+                principal_id,
+                agent_name,
+                public_key: key.public_key(),
+                issued_at: "2026-01-01T00:00:00Z".parse().unwrap(),
+                version: WIRE_VERSION,
+            };
+            AgentCard::issue(&key, claims).user()
+        };
+        assert_eq!(user(device_name(agent_id)), Some(principal_id));
+        assert_eq!(user(device_name(AgentId::from_bytes([4; 16]))), None);
+        assert_eq!(user("dana".parse().unwrap()), None);
+    }
+}
