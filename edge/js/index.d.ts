@@ -2,7 +2,15 @@
 
 export function initSync(options: { module: WebAssembly.Module }): void;
 export function __wbg_reset_state(): void;
-export function handleFetch(request: Request, env: unknown, context: ExecutionContext): Promise<Response>;
+export function handleFetch(
+  request: Request,
+  env: unknown,
+  context: ExecutionContext,
+  login?: AppLogin,
+): Promise<Response>;
+
+/** Says who makes one call. `authorization` is the call's credential, which may have come in a head frame or a subprotocol. */
+export type AppLogin = (authorization: string | undefined) => Promise<{ user: string } | { agent: string } | null>;
 
 export class ObjectHost {
   constructor(name: string, state: DurableObjectState, env: unknown);

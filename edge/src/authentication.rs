@@ -60,7 +60,7 @@ impl Refusal {
 
 /// Returns a request's credential in the form of an `authorization` header. On a WebSocket, where a page cannot set
 /// headers, the credential may come as a subprotocol.
-fn credential_of(head: &Head) -> Option<String> {
+pub(crate) fn credential_of(head: &Head) -> Option<String> {
     head.header("authorization").or_else(|| {
         head.header("upgrade")?;
         bearer::header_of_subprotocols(&head.header(SUBPROTOCOL_HEADER)?)

@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use conclave_credentials::{Caller as Credential, Rejection, bearer, public_path};
 use conclave_grpc_web::{Code, Status, cors::AGENT_HEADER};
-use conclave_limits::{Caller, CallerId, rate_limited, retry_delay_ms};
+use conclave_limits::{Caller, CallerId, Login, rate_limited, retry_delay_ms};
 use conclave_operations::configuration::{Arrival, OPERATOR, Privilege, Settings, is_forwarded};
 
 use crate::{
@@ -21,9 +21,8 @@ const LOCATION_LIMITER: &str = "RATE_LIMITER";
 const LOCATION_DELAY_MS: u64 = 10_000;
 
 impl Call {
-    /// Checks the request's origin, credential, agent and rate limit, in that order, and sets `self.caller`.
+    /// Checks the request's origin, login or credential, agent and rate limit, in that order, and sets `self.caller`.
     pub(crate) async fn admit(&mut self, settings: &Settings) -> Result<(), Status> {
-        let address = self.head.address();
         check_arrival(&self.head, settings)?;
         if public_path::is_public(&self.path) {
             return Ok(());
@@ -31,9 +30,7 @@ impl Call {
         // An unknown path is not charged, so a proof is not verified there and must not count.
         let proof =
             proof_of(&self.head).filter(|_| self.is_served() && !public_path::is_for_joining(&self.path));
-        if let Some(credential) = self.authenticate(settings, proof.is_some()).await? {
-            self.caller = identify(address, credential);
-        }
+        self.caller = self.find_caller(settings, proof.is_some()).await?;
         if !self.is_served() {
             return Ok(());
         }
@@ -59,6 +56,31 @@ impl Call {
             .backend(&settings.backend)
             .count_refusal(&self.caller, status);
         Some(delay_ms.div_ceil(1_000).to_string())
+    }
+
+    /// Asks the app first. A caller that it knows gains nothing by a credential, so a user is never the operator.
+    async fn find_caller(&self, settings: &Settings, has_proof: bool) -> Result<Caller, Status> {
+        let of_app = match self.head.app_login() {
+            Some(app) => app.ask(authentication::credential_of(&self.head)).await?,
+            None => Login::NotOffered,
+        };
+        if let Login::User(_) | Login::Program(_) = of_app {
+            return Ok(anonymous(&self.head).with_login(of_app));
+        }
+        let caller = match self.authenticate(settings, has_proof).await? {
+            Some(credential) => identify(self.head.address(), credential),
+            None if of_app == Login::Absent && settings.credentials.is_none() => {
+                settings
+                    .check_stranger()
+                    .inspect_err(|_| self.recording.rejected(Rejection::Missing.reason()))?;
+                anonymous(&self.head)
+            }
+            None => anonymous(&self.head),
+        };
+        Ok(match settings.registry.policy.login_of(caller.claims()) {
+            Login::NotOffered => caller.with_login(of_app),
+            of_token => caller.with_login(of_token),
+        })
     }
 
     /// Checks the credential. Returns `None` if the request needs none.
@@ -111,6 +133,7 @@ pub(crate) fn check_arrival(head: &Head, settings: &Settings) -> Result<(), Stat
         origin: origin.as_deref(),
         address: head.address(),
         is_forwarded: is_forwarded(|name| head.header(name)),
+        has_app_login: head.app_login().is_some(),
     };
     environment::warn_of_address(settings, &arrival);
     settings.check_arrival(&arrival)

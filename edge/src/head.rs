@@ -18,6 +18,7 @@ use wasm_bindgen::JsCast as _;
 use worker::{Request, web_sys};
 
 use crate::{
+    app_login::AppLogin,
     bindings::{self, Upload},
     caller,
     carrier::Carrier,
@@ -35,16 +36,18 @@ pub(crate) struct Head {
     request: Rc<Carrier>,
     address: Option<IpAddr>,
     frame: Option<CallHead>,
+    app_login: Option<AppLogin>,
 }
 
 impl Head {
-    pub(crate) fn of(request: Request) -> Self {
+    pub(crate) fn of(request: Request, app_login: Option<AppLogin>) -> Self {
         // Cloudflare and the gateway overwrite this header.
         let address = bindings::header(&request, "cf-connecting-ip").and_then(|text| text.parse().ok());
         Self {
             request: Rc::new(Carrier::new(request)),
             address,
             frame: None,
+            app_login,
         }
     }
 
@@ -54,6 +57,7 @@ impl Head {
             request: Rc::clone(&self.request),
             address: self.address,
             frame: Some(frame),
+            app_login: self.app_login.clone(),
         }
     }
 
@@ -70,6 +74,11 @@ impl Head {
     /// The client's address, if the platform reports it.
     pub(crate) fn address(&self) -> Option<IpAddr> {
         self.address
+    }
+
+    /// The app's `authenticate`, if the backend runs in an app that has one.
+    pub(crate) fn app_login(&self) -> Option<&AppLogin> {
+        self.app_login.as_ref()
     }
 
     /// The value of a header. `name` must be in lower case.

@@ -5,7 +5,7 @@
 //! - [`call`] runs one RPC and [`response`] writes its response. [`duplex`] opens bidirectional streams.
 //! - [`head`] has the headers of a call, from its [`carrier`], and [`upload`] reads its body. [`call_socket`] runs calls on a WebSocket.
 //! - [`body`] produces the frames that a stream sends. [`requests`] takes the frames that it receives.
-//! - [`caller`] decides whether a caller is served. [`authentication`] checks its credential.
+//! - [`caller`] decides whether a caller is served. [`authentication`] checks its credential, and [`app_login`] asks the app.
 //! - [`recording`] logs and counts requests. [`metrics`] serves the counts.
 //! - [`platform`] and [`object_platform`] implement `topiclog`'s traits with [`bucket`], [`sql`], [`time`] and [`upstream`].
 //! - [`operator`] serves the operator's commands, and [`files`] the uploads and downloads.
@@ -16,6 +16,7 @@
 //!
 //! A panic makes the WebAssembly instance unusable. `edge/js/instance.js` then replaces it and fails all running calls.
 
+mod app_login;
 mod authentication;
 mod bindings;
 mod body;

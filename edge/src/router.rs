@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use conclave_grpc_web::cors;
 use conclave_topiclog::files::Digest;
+use js_sys::Function;
 use wasm_bindgen::prelude::wasm_bindgen;
 use worker::{
     Context, Env, Request, console_error,
@@ -13,6 +14,7 @@ use worker::{
 };
 
 use crate::{
+    app_login::AppLogin,
     bindings::{Upload, header},
     call::{Call, is_rpc_path},
     call_socket,
@@ -24,14 +26,20 @@ use crate::{
     upload::RequestBody,
 };
 
-/// Answers a request.
+/// Answers a request. `login` asks the app who the caller is; see [`AppLogin`].
 #[wasm_bindgen(js_name = handleFetch)]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
-pub async fn handle_fetch(request: web_sys::Request, env: Env, context: worker_sys::Context) -> Response {
+pub async fn handle_fetch(
+    request: web_sys::Request,
+    env: Env,
+    context: worker_sys::Context,
+    login: Option<Function>,
+) -> Response {
     // `worker::Request` reports every unknown method as GET.
     let method = request.method();
     let request = Request::from(request);
     let path = request.path();
+    let login = login.map(AppLogin::new);
     let scope = Rc::new(Context::new(context));
     let platform = WorkerPlatform { env, scope };
     #[cfg(feature = "test-panics")]
@@ -41,14 +49,14 @@ pub async fn handle_fetch(request: web_sys::Request, env: Env, context: worker_s
     match method.as_str() {
         "OPTIONS" => preflight(&request, &path),
         _ if let Some(digest) = Digest::of_path(&path) => {
-            FileRequest::answer(&method, Head::of(request), digest, platform).await
+            FileRequest::answer(&method, Head::of(request, login), digest, platform).await
         }
         _ if path == metrics::PATH => metrics::answer(&request, &platform).await,
         _ if let Some(command) = path.strip_prefix(operator::PATH_PREFIX) => {
             operator::answer(command, &request, &platform).await
         }
         "GET" | "HEAD" if !is_rpc_path(&path) => serve_file(request, &platform.env).await,
-        _ => answer_call(&method, Head::of(request), path, platform).await,
+        _ => answer_call(&method, Head::of(request, login), path, platform).await,
     }
 }
 

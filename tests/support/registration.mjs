@@ -32,10 +32,10 @@ function operation() {
 
 /**
  * The fields of a RegisterRequest, with its proof.
- * @param {ReturnType<typeof agent>} keys @param {string} agentName
+ * @param {ReturnType<typeof agent>} keys @param {string} agentName @param {string} [principalId]
  */
-export function registration({ jwk, privateKey }, agentName, operationId = operation()) {
-  const value = { agentName, operationId, principalId: DEFAULT_PRINCIPAL, publicKey: jwk };
+export function registration({ jwk, privateKey }, agentName, operationId = operation(), principalId = undefined) {
+  const value = { agentName, operationId, principalId: principalId ?? DEFAULT_PRINCIPAL, publicKey: jwk };
   const proof = sign(null, Buffer.from(DOMAIN + canonical(value)), privateKey);
-  return { operationId, agentName, publicJwk: Buffer.from(canonical(jwk)), proof };
+  return { operationId, agentName, principalId, publicJwk: Buffer.from(canonical(jwk)), proof };
 }

@@ -2,7 +2,7 @@
 
 /** @import { Deployment } from "./deployment.mjs" */
 import { abortBackup, backUp, restore, verify } from "./backup.mjs";
-import { rotateKey, suspended, suspension, token } from "./registry.mjs";
+import { devices, retireDevice, rotateKey, suspended, suspension, token } from "./registry.mjs";
 import { callers, deleteFile, deleteTopic, status, topics } from "./storage.mjs";
 
 /**
@@ -46,7 +46,7 @@ export const OPTIONS = /** @type {const} */ ({
 export const COMMON_OPTIONS = /** @type {const} */ (["url", "json", "yes", "help"]);
 
 const CALLER =
-  "CALLER is api_key:NAME[@ADDRESS], jwt:ISSUER#SUBJECT, agent:AGENT_ID or ip:ADDRESS, as `callers` prints it.";
+  "CALLER is api_key:NAME[@ADDRESS], jwt:ISSUER#SUBJECT, user:USER_ID, program:NAME, agent:AGENT_ID or ip:ADDRESS,\nas `callers` prints it.";
 const PLACE = `PLACE is a folder, or r2://BUCKET/PREFIX. A bucket needs the environment variables R2_ACCESS_KEY_ID,
 R2_SECRET_ACCESS_KEY and R2_ENDPOINT (https://ACCOUNT_ID.r2.cloudflarestorage.com).`;
 
@@ -99,6 +99,13 @@ export const COMMANDS = {
   "suspend-name": { argument: "NAME", summary: "Suspend an agent's name", run: suspension("suspend", "name") },
   "resume-name": { argument: "NAME", summary: "End the suspension of a name", run: suspension("resume", "name") },
   suspended: { summary: "List the suspended names and callers", run: suspended },
+  devices: { argument: "USER_ID", summary: "List the devices of a user", run: devices },
+  "retire-device": {
+    argument: "NAME",
+    summary: "Retire a user's device, for ever",
+    details: "NAME begins with u-, as `devices` prints it. With the login, the user can still add a new device.",
+    run: retireDevice,
+  },
   token: {
     argument: "NAME",
     options: ["days"],

@@ -14,6 +14,7 @@ const PARALLEL_OBJECTS = 4;
  *   error: string | null, objects: ObjectStatus[], settings?: [label: string, text: string][] }} Status
  * @typedef {{ backup: string, identifier: string, shards: number, version: string, schemaVersion: number, takenMs: number,
  *   objects: string[], hasFiles?: boolean }} Snapshot
+ * @typedef {{ name: string, state: string, registeredMs: number, openedMs: number, retiredMs: number | null }} Device
  * @typedef {{ envelopes: number, bytes: number }} Usage
  * @typedef {{
  *   "status": Status,
@@ -23,6 +24,7 @@ const PARALLEL_OBJECTS = 4;
  *   "suspend-name": { changed: boolean }, "resume-name": { changed: boolean },
  *   "suspend-caller": { changed: boolean }, "resume-caller": { changed: boolean },
  *   "suspended": { names: string[], callers: string[] },
+ *   "devices": { devices: Device[], hasMore: boolean }, "retire-device": { changed: boolean },
  *   "name-token": { token: string },
  *   "rotate-key": { key: string, signsFromMs: number },
  *   "backup-begin": Snapshot, "backup-page": { sha256: string, cursor: string | null }, "backup-end": unknown,

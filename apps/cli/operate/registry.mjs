@@ -1,4 +1,4 @@
-// The commands that the Registry runs: suspensions, registration tokens and key rotation.
+// The commands that the Registry runs: suspensions, devices, registration tokens and key rotation.
 
 /** @import { Context } from "./commands.mjs" */
 import { table } from "../shared/terminal.mjs";
@@ -19,6 +19,27 @@ export async function suspended(/** @type {Context} */ { deployment }) {
   const json = await deployment.call("suspended");
   const rows = [...json.names.map((name) => ["name", name]), ...json.callers.map((caller) => ["caller", caller])];
   return { json, text: rows.length > 0 ? table(rows, 2) : "No name or caller is suspended." };
+}
+
+/** The command `devices`. */
+export async function devices(/** @type {Context} */ { deployment, argument: user }) {
+  const json = await deployment.call("devices", { user });
+  if (json.devices.length === 0) return { json, text: `The user ${user} has no device.` };
+  const time = (/** @type {number | null} */ ms) => (ms === null ? "" : `${new Date(ms).toISOString().slice(0, 16)}Z`);
+  const rows = json.devices.map(({ name, state, registeredMs, openedMs, retiredMs }) => [
+    name,
+    state,
+    ...[registeredMs, openedMs, retiredMs].map(time),
+  ]);
+  const text = table([["DEVICE", "STATE", "REGISTERED", "OPENED", "RETIRED"], ...rows], 5);
+  return { json, text: json.hasMore ? `${text}\nOlder devices are left out.` : text };
+}
+
+/** The command `retire-device`. */
+export async function retireDevice(/** @type {Context} */ { deployment, argument: name, confirm }) {
+  await confirm(`This retires the device ${name} at ${deployment.origin} for ever.`, "retire");
+  const json = await deployment.call("retire-device", { name });
+  return { json, text: `The device ${name} ${json.changed ? "is now" : "was already"} retired.` };
 }
 
 /** The command `token`. */

@@ -9,13 +9,14 @@ pub fn is_public(path: &str) -> bool {
     PUBLIC_PREFIXES.iter().any(|prefix| path.starts_with(prefix))
 }
 
-/// Whether an endpoint calls this path before it has an agent that the deployment knows. An agent's proof is ignored
-/// there, and a deployment that accepts proofs alone asks for no credential.
+/// Whether an endpoint calls this path while it has no agent that the deployment serves: before it registers, or when
+/// it repeats its own retirement. An agent's proof is ignored there,
+/// and a deployment that accepts proofs alone asks for no credential.
 #[must_use]
 pub fn is_for_joining(path: &str) -> bool {
     matches!(
         path.strip_prefix("/conclave.registry.v1.RegistryService/"),
-        Some("GetSigner" | "Register")
+        Some("GetSigner" | "GetCaller" | "Register" | "RetireDevice")
     ) || path == "/conclave.router.v1.RouterService/GetInstance"
 }
 

@@ -10,6 +10,8 @@ use std::{
 use conclave_crypto::{AgentId, base64url};
 use sha2::{Digest as _, Sha256};
 
+use crate::Login;
+
 /// The longest name, issuer or subject that appears unchanged in a [`CallerId`], in bytes.
 const PART_BYTES_MAX: usize = 64;
 /// Begins a part that was replaced by its hash.
@@ -20,7 +22,7 @@ const HASH_MARK: char = '~';
 pub enum CallerKind {
     /// By an API key.
     ApiKey,
-    /// By the subject of a token.
+    /// By the subject of a token, or by a [`Login`].
     Jwt,
     /// By an agent's proof.
     Agent,
@@ -46,8 +48,9 @@ impl CallerKind {
 
 /// One caller that limits count.
 ///
-/// Its text has at most 140 visible ASCII characters: `api_key:app`, `jwt:<issuer>#<subject>`, `agent:agt_…`,
-/// `ip:192.0.2.1`, `ip:2001:db8::/64`, or `api_key:app@192.0.2.1` for the users of a key at one address. A long or unusual issuer or subject appears as `~` and its hash.
+/// Its text has at most 140 visible ASCII characters: `api_key:app`, `jwt:<issuer>#<subject>`, `user:<user id>`,
+/// `program:<name>`, `agent:agt_…`, `ip:192.0.2.1`, `ip:2001:db8::/64`, or `api_key:app@192.0.2.1` for the users of a key
+/// at one address. A long or unusual issuer, subject or user id appears as `~` and its hash.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallerId {
     kind: CallerKind,
@@ -70,6 +73,14 @@ impl CallerId {
     #[must_use]
     pub fn jwt(issuer: &str, subject: &str) -> Self {
         Self::new(CallerKind::Jwt, &[shorten(issuer), shorten(subject)].join("#"))
+    }
+
+    /// A `user` or a `program` of the app. Each has the limits of a token's subject.
+    fn of_app(role: &str, part: &str) -> Self {
+        Self {
+            kind: CallerKind::Jwt,
+            text: format!("{role}:{part}").into(),
+        }
     }
 
     /// A registered agent.
@@ -196,7 +207,8 @@ impl fmt::Display for CallerId {
 /// A text does not name a caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "a caller is api_key:<name>, api_key:<name>@<address>, jwt:<issuer>#<subject>, agent:<agent id> or ip:<address>"
+    "a caller is api_key:<name>, api_key:<name>@<address>, jwt:<issuer>#<subject>, user:<user id>, \
+     program:<name>, agent:<agent id> or ip:<address>"
 )]
 pub struct CallerIdError;
 
@@ -220,6 +232,9 @@ impl FromStr for CallerId {
                     &[read_part(issuer), read_part(subject)].join("#"),
                 )
             }),
+            Some((role @ ("user" | "program"), name)) if !name.is_empty() => {
+                Some(Self::of_app(role, &read_part(name)))
+            }
             Some(("agent", agent)) => agent.parse().ok().map(Self::agent),
             Some(("ip", address)) => Self::parse_address(address),
             _ => None,
@@ -242,6 +257,7 @@ enum Role {
         account: CallerId,
         address: Option<CallerId>,
         claims: Vec<(String, String)>,
+        login: Login,
     },
 }
 
@@ -292,8 +308,41 @@ impl Caller {
             account,
             address,
             claims,
+            login: Login::NotOffered,
         };
         Self { role, agent: None }
+    }
+
+    /// Adds the client's `login`. A user is one account, whatever its tokens, devices and addresses. So is a program, which
+    /// has no address: it may run in the deployment's own Worker.
+    #[must_use]
+    pub fn with_login(mut self, login: Login) -> Self {
+        if let Role::Client {
+            account,
+            address,
+            login: own,
+            ..
+        } = &mut self.role
+        {
+            match &login {
+                Login::User(user) => *account = CallerId::of_app("user", &shorten(user.as_str())),
+                Login::Program(name) => {
+                    (*account, *address) = (CallerId::of_app("program", name.as_str()), None)
+                }
+                Login::NotOffered | Login::Absent => {}
+            }
+            *own = login;
+        }
+        self
+    }
+
+    /// Who the caller is to the app. The operator is never a user.
+    #[must_use]
+    pub const fn login(&self) -> &Login {
+        match &self.role {
+            Role::Operator => &Login::NotOffered,
+            Role::Client { login, .. } => login,
+        }
     }
 
     /// Whether this is [the operator](Self::operator).
@@ -313,7 +362,8 @@ impl Caller {
         self.agent
     }
 
-    /// The request's API key at its address, or else its token's subject, or else its address. `None` for the operator.
+    /// The request's login, or else its API key at its address, or else its token's subject, or else its address.
+    /// `None` for the operator.
     #[must_use]
     pub const fn account(&self) -> Option<&CallerId> {
         match &self.role {
@@ -322,7 +372,7 @@ impl Caller {
         }
     }
 
-    /// The request's address. `None` for the operator.
+    /// The request's address. `None` for the operator, and for a program of the app.
     #[must_use]
     pub const fn address(&self) -> Option<&CallerId> {
         match &self.role {
@@ -405,6 +455,24 @@ mod tests {
     }
 
     #[test]
+    fn a_user_is_one_account_with_every_token_and_address() {
+        let long = "é".repeat(128);
+        for (user, text) in [
+            ("dana@example.org", "user:dana@example.org"),
+            (&long, &format!("user:{long}")),
+        ] {
+            for (subject, address) in [("one", 1), ("two", 2)] {
+                let address = CallerId::address([192, 0, 2, address].into());
+                let caller = Caller::with_token(vec![("sub".into(), subject.into())], address)
+                    .with_login(Login::User(user.parse().unwrap()));
+                let account = caller.account().expect("an account");
+                assert_eq!(text.parse().as_ref(), Ok(account));
+                assert_eq!(account.as_str().parse().as_ref(), Ok(account));
+            }
+        }
+    }
+
+    #[test]
     fn the_operator_is_not_charged_even_with_an_agent() {
         let mut caller = Caller::operator();
         caller.set_proven_agent(AgentId::from_bytes([1; 16]));
@@ -422,7 +490,8 @@ mod tests {
             "api_key:",
             "api_key:@192.0.2.1",
             "api_key:app@home",
-            "user:x",
+            "user:",
+            "person:x",
         ] {
             assert_eq!(text.parse::<CallerId>(), Err(CallerIdError), "{text}");
         }

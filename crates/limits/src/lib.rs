@@ -4,17 +4,19 @@
 //! | module | purpose |
 //! | - | - |
 //! | `caller` | who sent a request, and who is charged for it |
+//! | `login` | which user or program of the app a caller is |
 //! | `rate` | the rule that admits or denies one spend |
 //! | `table` | the state of that rule for many keys, in bounded memory |
 //! | `category`, `settings` | what is charged, at the default rates or the operator's |
 //! | `limiter` | counts all callers of one process; start here |
 //! | `pool` | shares something scarce, such as memory, between callers |
 //! | `scale` | turns all limits off, or raises them together |
-//! | `status` | the statuses that tell a caller to wait, or to sign a new proof |
+//! | `status` | the statuses that tell a caller to wait, or why its agent is refused |
 
 mod caller;
 mod category;
 mod limiter;
+mod login;
 mod pool;
 mod rate;
 mod scale;
@@ -25,9 +27,10 @@ mod table;
 pub use caller::{Caller, CallerId, CallerIdError, CallerKind, network_of};
 pub use category::{Category, Flow};
 pub use limiter::{LimitCounters, Limiter, Rejections};
+pub use login::Login;
 pub use pool::{Lease, Pool};
 pub use rate::{Rate, Rates, RatesError};
 pub use scale::Scale;
 pub use settings::RateSettings;
-pub use status::{limited_category, proof_refused, rate_limited, retry_delay_ms};
+pub use status::{device_retired, limited_category, proof_refused, rate_limited, retry_delay_ms};
 pub use table::{Denied, Table};

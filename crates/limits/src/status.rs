@@ -1,4 +1,4 @@
-//! The statuses that tell a caller to wait (RATE-040), or to sign a new proof.
+//! The statuses that tell a caller to wait (RATE-040), or why its agent is refused.
 
 use conclave_crypto::agent_proof::ProofError;
 use conclave_grpc_web::Status;
@@ -64,12 +64,33 @@ pub fn rate_limited(category: &str, delay_ms: u64) -> Status {
 /// UNAUTHENTICATED with an `ErrorInfo`, by which a client tells a refused proof from a refused credential.
 #[must_use]
 pub fn proof_refused(error: ProofError) -> Status {
+    with_reason(Status::unauthenticated(error.to_string()), "AGENT_PROOF_REFUSED")
+}
+
+/// PERMISSION_DENIED with the reason `DEVICE_RETIRED`. No retry can succeed.
+#[must_use]
+pub fn device_retired() -> Status {
+    with_reason(
+        Status::permission_denied("this device is retired"),
+        "DEVICE_RETIRED",
+    )
+}
+
+/// PERMISSION_DENIED with the reason `OTHER_USER`, for a device that comes with the login of another user.
+pub(crate) fn other_user() -> Status {
+    with_reason(
+        Status::permission_denied("this device belongs to another user"),
+        "OTHER_USER",
+    )
+}
+
+fn with_reason(status: Status, reason: &str) -> Status {
     let info = ErrorInfo {
-        reason: "AGENT_PROOF_REFUSED".to_owned(),
+        reason: reason.to_owned(),
         domain: "conclave".to_owned(),
         metadata: Vec::new(),
     };
-    Status::unauthenticated(error.to_string()).with_detail(ERROR_INFO, info.encode_to_vec())
+    status.with_detail(ERROR_INFO, info.encode_to_vec())
 }
 
 /// The delay of a status from [`rate_limited`], in milliseconds.

@@ -2,11 +2,12 @@
 
 use conclave_crypto::{Randomness, registry_keys::ROTATION_NOTICE_SECONDS};
 use conclave_grpc_web::Status;
+use conclave_proto::conclave::registry::v1::{Device, device::State};
 use conclave_registry::{Registry, RegistryConfiguration};
 use conclave_sql::Sql;
 use conclave_topiclog::command::{Body, Command, RestorePlan, Step};
 use prost::bytes::Bytes;
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// Runs a method of the Registry object: an operator's command, or else anything that [`Registry::handle`] serves.
 /// `now_ns` is the time in nanoseconds since the Unix epoch.
@@ -32,6 +33,11 @@ pub fn handle(
         Command::Suspended => {
             json!({ "names": registry.suspended_names()?, "callers": registry.suspended_callers()? })
         }
+        Command::Devices(user) => {
+            let user = registry.devices_of(&user, now_ns)?;
+            json!({ "devices": Vec::from_iter(user.devices.iter().map(describe)), "hasMore": user.has_more })
+        }
+        Command::RetireDevice(name) => changed(registry.retire_device(&name, None, now_ns)?),
         Command::Step(Step::Keys) => json!({
             "firstKey": registry.signer().thumbprint_uri(),
             "configuredKey": registry.configured_key().map(|key| key.thumbprint_uri()),
@@ -47,6 +53,21 @@ pub fn handle(
         _ => return Err(command.not_served()),
     };
     Ok(Body::from(response).encode())
+}
+
+fn describe(device: &Device) -> Value {
+    let (state, retired_ms) = match device.state() {
+        State::Active => ("active", None),
+        State::Idle | State::Unspecified => ("idle", None),
+        State::Retired => ("retired", Some(device.retired_ms)),
+    };
+    json!({
+        "name": device.agent_name,
+        "state": state,
+        "registeredMs": device.registered_ms,
+        "openedMs": device.opened_ms,
+        "retiredMs": retired_ms,
+    })
 }
 
 /// Checks a restore for a seed that the deployment lacks. Calls no object, because the Registry may be

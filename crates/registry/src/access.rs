@@ -1,4 +1,4 @@
-//! Lists the keys and the suspended callers, so that the Worker can check callers without asking for each one.
+//! Lists the keys, the suspended callers and the retired devices, so that the Worker can check callers without asking for each one.
 
 use conclave_crypto::TrustedKeys;
 use conclave_grpc_web::Status;
@@ -11,7 +11,7 @@ use crate::Registry;
 pub const ACCESS_METHOD: &str = "access";
 
 impl<S: Sql> Registry<S> {
-    pub(crate) fn access_list(&self) -> Result<AccessList, Status> {
+    pub(crate) fn access_list(&self, now_ns: u64) -> Result<AccessList, Status> {
         Ok(AccessList {
             signer_keys: self
                 .keys()
@@ -20,7 +20,11 @@ impl<S: Sql> Registry<S> {
                 .map(|key| key.as_bytes().to_vec().into())
                 .collect(),
             suspended: [self.suspended_agents()?, self.suspended_callers()?].concat(),
-            retired: Vec::new(),
+            retired: self
+                .recently_retired(now_ns)?
+                .iter()
+                .map(|agent| agent.as_bytes().to_vec().into())
+                .collect(),
         })
     }
 }

@@ -1,6 +1,6 @@
 //! The operator's settings for the Registry: the signing seeds, and who may register which name.
 
-use conclave_limits::{Rate, Rates};
+use conclave_limits::{Login, Rate, Rates};
 use sha2::{Digest, Sha256};
 use std::fmt;
 
@@ -41,23 +41,41 @@ pub enum NamePolicy {
     Token,
     /// A caller may register the name that this claim of its JSON Web Token contains.
     Claim(String),
+    /// This claim of a caller's JSON Web Token is its user id, and the user's agents get their names from the Registry.
+    /// The holder of an API key may register any free name.
+    User(String),
+}
+
+impl NamePolicy {
+    /// Who a caller is whose verified token has these string `claims`. A caller without a token has none.
+    #[must_use]
+    pub fn login_of(&self, claims: &[(String, String)]) -> Login {
+        let Self::User(claim) = self else {
+            return Login::NotOffered;
+        };
+        let value = claims.iter().find(|(name, _)| name == claim);
+        let user = value.and_then(|(_, value)| value.parse().ok());
+        user.map_or(Login::Absent, Login::User)
+    }
 }
 
 /// The text is not a [`NamePolicy`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("is not open, token, or claim: followed by the name of a claim")]
+#[error("is not open, token, or claim: or user: followed by the name of a claim")]
 pub struct NamePolicyError;
 
 impl std::str::FromStr for NamePolicy {
     type Err = NamePolicyError;
 
     fn from_str(text: &str) -> Result<Self, NamePolicyError> {
-        match (text, text.strip_prefix("claim:")) {
+        let with_claim = text
+            .split_once(':')
+            .filter(|(_, claim)| !claim.is_empty() && claim.trim() == *claim);
+        match (text, with_claim) {
             ("open", _) => Ok(Self::Open),
             ("token", _) => Ok(Self::Token),
-            (_, Some(claim)) if !claim.is_empty() && claim.trim() == claim => {
-                Ok(Self::Claim(claim.to_owned()))
-            }
+            (_, Some(("claim", claim))) => Ok(Self::Claim(claim.to_owned())),
+            (_, Some(("user", claim))) => Ok(Self::User(claim.to_owned())),
             _ => Err(NamePolicyError),
         }
     }
@@ -76,7 +94,7 @@ pub struct RegistryConfiguration {
     pub policy: NamePolicy,
     /// Names that need a one-time token under every policy.
     pub reserved_names: Vec<String>,
-    /// How many names one caller may register. A registration with a one-time token is not counted.
+    /// How many names or devices one caller may register. A registration with a one-time token is not counted.
     pub rate: Rates,
 }
 
@@ -211,6 +229,29 @@ mod tests {
             Some("LET-ME-IN"),
         ] {
             assert!(!admission.admits(presented));
+        }
+    }
+
+    #[test]
+    fn a_user_is_the_value_of_the_policys_claim_if_that_is_a_user_id() {
+        let policy: NamePolicy = "user:https://app.example/id".parse().unwrap();
+        let claims = |value: &str| {
+            [("sub", "other"), ("https://app.example/id", value)]
+                .map(|(name, value)| (name.into(), value.into()))
+        };
+        assert_eq!(
+            policy.login_of(&claims("auth0|5f7c")),
+            Login::User("auth0|5f7c".parse().unwrap())
+        );
+        for claims in [&claims("")[..], &claims(&"x".repeat(257)), &claims("dana")[..1]] {
+            assert_eq!(policy.login_of(claims), Login::Absent);
+        }
+        assert_eq!(
+            NamePolicy::Claim("sub".into()).login_of(&claims("dana")),
+            Login::NotOffered
+        );
+        for text in ["user", "user:", "user: sub", "users:sub"] {
+            assert_eq!(text.parse::<NamePolicy>(), Err(NamePolicyError), "{text}");
         }
     }
 

@@ -10,6 +10,7 @@
 //! | `storage` | creates the tables and checks their signer and version |
 //! | `request` | parses and validates requests |
 //! | `registration` | assigns names and keys, and issues cards |
+//! | `devices`, `device_list` | store the devices of users, and decide which are active |
 //! | `name_token`, `rate` | one-time tokens, and the registration rate of each caller |
 //! | `suspension`, `callers` | suspend names and callers |
 //! | `rotation` | rotates the key that signs cards |
@@ -22,6 +23,8 @@
 mod access;
 mod callers;
 pub mod configuration;
+mod device_list;
+mod devices;
 mod directory;
 mod failure;
 mod name_token;
@@ -38,8 +41,10 @@ use conclave_grpc_web::Status;
 use conclave_proto::{
     Rpc,
     conclave::registry::v1::{
-        GetSignerResponse, RegisterResponse,
-        registry_service::{GetSigner, List, Lookup, Register, Timestamp},
+        GetSignerResponse, RegisterResponse, RetireDeviceResponse,
+        registry_service::{
+            GetSigner, List, Lookup, LookupUser, Register, ReportOpened, RetireDevice, Timestamp,
+        },
     },
 };
 use conclave_sql::{Sql, Value};
@@ -51,6 +56,8 @@ use std::cell::RefCell;
 pub use access::ACCESS_METHOD;
 pub use callers::SUSPENDED_CALLERS_MAX;
 pub use configuration::{AdmissionToken, AdmissionTokenError, NamePolicy, RegistryConfiguration};
+pub use device_list::{ACTIVE_DEVICES_MAX, ACTIVE_MS, LISTED_DEVICES_MAX};
+pub use devices::{IS_RETIRED_METHOD, RECENTLY_RETIRED_MAX};
 pub use directory::LIST_PAGE_LENGTH;
 pub use name_token::TOKEN_LIFETIME_SECONDS_DEFAULT;
 pub use registration::MINT_ATTEMPTS_MAX;
@@ -63,6 +70,10 @@ const NANOSECONDS_PER_SECOND: u64 = 1_000_000_000;
 
 const fn seconds(nanoseconds: u64) -> u64 {
     nanoseconds / NANOSECONDS_PER_SECOND
+}
+
+const fn milliseconds(nanoseconds: u64) -> u64 {
+    nanoseconds / 1_000_000
 }
 
 /// A Registry over its database.
@@ -132,12 +143,14 @@ impl<S: Sql> Registry<S> {
     }
 
     /// Handles the RPC at `path`, `/conclave.registry.v1.RegistryService/…`. `now_ns` is the time in nanoseconds since
-    /// the Unix epoch; `randomness` generates agent ids. The request of Register is wrapped in a `RegisterCall`.
+    /// the Unix epoch; `randomness` generates agent ids. The request of Register is wrapped in a `RegisterCall`,
+    /// and those about users in a `UserCall`.
     ///
     /// # Errors
     /// `UNIMPLEMENTED` for an unknown path, `INVALID_ARGUMENT` for a malformed request, `UNAUTHENTICATED` for a
     /// registration without a valid proof or admission token, `RESOURCE_EXHAUSTED` beyond the registration rate, and
-    /// `INTERNAL` if storage fails. Nothing is stored after an error.
+    /// `INTERNAL` if storage fails. A change to a device is `UNAUTHENTICATED` without a user, and `NOT_FOUND` unless it
+    /// is that user's. Nothing is stored after an error.
     pub fn handle(
         &self,
         path: &str,
@@ -163,8 +176,23 @@ impl<S: Sql> Registry<S> {
             let hash = request::decode::<Timestamp>(request)?.sha256;
             self.timestamp(&hash, now_ns)
                 .map(|response| response.encode_to_vec())
+        } else if path == LookupUser::PATH {
+            let (request, sender) = request::user_call::<LookupUser>(request)?;
+            let user = self.lookup_user(&request::user_key(request)?, sender.user.as_ref(), now_ns)?;
+            Ok(user.encode_to_vec())
+        } else if path == ReportOpened::PATH {
+            let (_, sender) = request::user_call::<ReportOpened>(request)?;
+            let user = self.report_opened(sender.require_agent()?, sender.require_user()?, now_ns)?;
+            Ok(user.encode_to_vec())
+        } else if path == RetireDevice::PATH {
+            let (request, sender) = request::user_call::<RetireDevice>(request)?;
+            let name = request::field("agent_name", &request.agent_name)?;
+            let changed = self.retire_device(&name, Some(sender.require_user()?), now_ns)?;
+            Ok(RetireDeviceResponse { changed }.encode_to_vec())
+        } else if path == IS_RETIRED_METHOD {
+            Ok(vec![self.is_retired(request::agent_id(request)?)?.into()])
         } else if path == ACCESS_METHOD {
-            self.access_list().map(|list| list.encode_to_vec())
+            self.access_list(now_ns).map(|list| list.encode_to_vec())
         } else {
             Err(Status::unimplemented(format!(
                 "the Registry does not serve {path}"

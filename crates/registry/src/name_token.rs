@@ -1,6 +1,8 @@
 //! One-time tokens. Each lets its holder register one name. Only a hash of the token is stored.
 
-use crate::{Registry, failure::Failure, request::RegistrationAttempt, seconds};
+use crate::{
+    Registry, failure::Failure, registration::is_for_devices, request::RegistrationAttempt, seconds,
+};
 use conclave_crypto::{AgentName, Randomness, base64url, randomness::random_array};
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql, Value};
@@ -13,7 +15,7 @@ impl<S: Sql> Registry<S> {
     /// Creates the one-time token for `name`, which may be reserved. An earlier token for the name stops working.
     ///
     /// # Errors
-    /// `FAILED_PRECONDITION` if the name is registered, and `INTERNAL` if storage fails.
+    /// `FAILED_PRECONDITION` if the name is registered or begins like that of a device, and `INTERNAL` if storage fails.
     pub fn issue_token(
         &self,
         name: &AgentName,
@@ -21,6 +23,11 @@ impl<S: Sql> Registry<S> {
         now_ns: u64,
         randomness: &mut dyn Randomness,
     ) -> Result<String, Status> {
+        if is_for_devices(name) {
+            return Err(Status::failed_precondition(format!(
+                "the name {name} begins like the name of a user's device"
+            )));
+        }
         if self.is_taken(name)? {
             return Err(Status::failed_precondition(format!(
                 "the name {name} is already registered"

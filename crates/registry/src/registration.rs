@@ -5,10 +5,14 @@
 
 use crate::{NamePolicy, Registry, failure::Failure, request::RegistrationAttempt, seconds};
 use conclave_crypto::{
-    AgentCard, AgentId, AgentName, IssuedAt, Randomness, agent_card::AgentCardClaims,
-    randomness::random_array, registration::RegistrationRequest,
+    AgentCard, AgentId, AgentName, IssuedAt, Randomness, UserId,
+    agent_card::AgentCardClaims,
+    randomness::random_array,
+    registration::{PRINCIPAL_ID_DEFAULT, RegistrationRequest},
+    user::{DEVICE_NAME_PREFIX, device_name},
 };
 use conclave_grpc_web::Status;
+use conclave_limits::Login;
 use conclave_proto::conclave::registry::v1::register_response::{Refusal, Result as Answer};
 use conclave_sql::{Sql, Value};
 use sha2::{Digest, Sha256};
@@ -27,9 +31,9 @@ impl<S: Sql> Registry<S> {
     ) -> Result<Answer, Failure> {
         let request = &attempt.request;
         let stored = self.stored_answer(request)?;
-        let has_token = self.has_name_token(attempt, now_ns)?;
+        let is_granted = attempt.is_vouched_for() || self.has_name_token(attempt, now_ns)?;
         // A retry needs no permission, because the first attempt may have used up its token.
-        let is_permitted = stored.is_some() || has_token;
+        let is_permitted = stored.is_some() || is_granted;
         // Before the signature check, so that a flood is cheap to refuse.
         let charge = if is_permitted {
             None
@@ -37,8 +41,9 @@ impl<S: Sql> Registry<S> {
             self.check_rate(&attempt.caller, now_ns)?
         };
         let shared_token = self.configuration.admission_token.as_ref();
-        let is_admitted =
-            is_permitted || shared_token.is_none_or(|token| token.admits(attempt.admission_token.as_deref()));
+        let is_admitted = is_permitted
+            || attempt.device_owner().is_some()
+            || shared_token.is_none_or(|token| token.admits(attempt.admission_token.as_deref()));
         // Both failures give the same error, so that a caller cannot tell which check failed.
         if !(request.is_proven_by(&attempt.proof) && is_admitted) {
             return Err(Failure(Status::unauthenticated(
@@ -51,10 +56,10 @@ impl<S: Sql> Registry<S> {
         if let Some(answer) = stored {
             return Ok(answer);
         }
-        if let Some(refusal) = self.refusal(attempt, has_token, now_ns)? {
+        if let Some(refusal) = self.refusal(attempt, is_granted, now_ns)? {
             return Ok(Answer::Refusal(refusal.into()));
         }
-        let card = self.issue(request, now_ns, randomness)?;
+        let card = self.issue(request, attempt.device_owner(), now_ns, randomness)?;
         self.delete_name_token(&request.agent_name)?;
         if let Some(charge) = charge {
             self.store_charge(&attempt.caller, &charge)?;
@@ -62,11 +67,12 @@ impl<S: Sql> Registry<S> {
         Ok(Answer::AgentCard(card.into()))
     }
 
-    /// Returns the first reason to refuse a new attempt.
+    /// Returns the first reason to refuse a new attempt. `is_granted` means that the operator or the app has given the caller
+    /// this name.
     fn refusal(
         &self,
         attempt: &RegistrationAttempt,
-        has_token: bool,
+        is_granted: bool,
         now_ns: u64,
     ) -> Result<Option<Refusal>, Failure> {
         let name = &attempt.request.agent_name;
@@ -76,10 +82,19 @@ impl<S: Sql> Registry<S> {
         )? {
             return Ok(Some(Refusal::KeyAlreadyRegistered));
         }
+        if has_foreign_principal(attempt) {
+            return Ok(Some(Refusal::PrincipalNotOwn));
+        }
+        if attempt.is_for_device() {
+            return Ok(attempt.login.user().is_none().then_some(Refusal::LoginRequired));
+        }
+        if is_for_devices(name) {
+            return Ok(Some(Refusal::NameReserved));
+        }
         if self.is_taken(name)? {
             return Ok(Some(Refusal::NameTaken));
         }
-        if has_token {
+        if is_granted {
             return Ok(None);
         }
         let is_reserved = self
@@ -87,9 +102,12 @@ impl<S: Sql> Registry<S> {
             .reserved_names
             .iter()
             .any(|reserved| reserved == name.as_str());
-        Ok(match &self.configuration.policy {
-            NamePolicy::Token => Some(Refusal::TokenRequired),
-            NamePolicy::Claim(claim) if !attempt.is_claimed_by(claim) => Some(Refusal::NameNotClaimed),
+        Ok(match (&attempt.login, &self.configuration.policy) {
+            (Login::Program(_), _) => Some(Refusal::NameNotClaimed),
+            // A user who could choose a name could pose as one of the app's programs.
+            (Login::User(_), _) | (_, NamePolicy::Token) => Some(Refusal::TokenRequired),
+            (_, NamePolicy::User(_)) if !attempt.has_api_key => Some(Refusal::TokenRequired),
+            (_, NamePolicy::Claim(claim)) if !attempt.is_claimed_by(claim) => Some(Refusal::NameNotClaimed),
             _ => (is_reserved || self.is_promised(name, now_ns)?).then_some(Refusal::NameReserved),
         })
     }
@@ -101,10 +119,11 @@ impl<S: Sql> Registry<S> {
         )
     }
 
-    /// Signs and stores a card, and returns its canonical bytes.
+    /// Signs and stores a card, and returns its canonical bytes. With an `owner`, it is the card of a device.
     fn issue(
         &self,
         request: &RegistrationRequest,
+        owner: Option<&UserId>,
         now_ns: u64,
         randomness: &mut dyn Randomness,
     ) -> Result<Vec<u8>, Failure> {
@@ -113,12 +132,17 @@ impl<S: Sql> Registry<S> {
                 "the Registry's clock shows no year before 10000",
             ))
         })?;
+        let agent_id = self.mint(randomness)?;
+        let (agent_name, principal_id) = match owner {
+            Some(user) => (device_name(agent_id), user.principal_id()),
+            None => (request.agent_name.clone(), request.principal_id),
+        };
         let card = AgentCard::issue(
             self.signers.borrow().signing(),
             AgentCardClaims {
-                agent_id: self.mint(randomness)?,
-                principal_id: request.principal_id,
-                agent_name: request.agent_name.clone(),
+                agent_id,
+                principal_id,
+                agent_name,
                 public_key: request.public_key,
                 issued_at,
                 version: self.wire_version,
@@ -129,7 +153,7 @@ impl<S: Sql> Registry<S> {
             "INSERT INTO agent (agent_id, agent_name, key_thumbprint, card) VALUES (?, ?, ?, ?)",
             &[
                 card.agent_id().as_bytes().as_slice().into(),
-                request.agent_name.as_str().into(),
+                card.agent_name().as_str().into(),
                 thumbprint(request),
                 bytes.as_slice().into(),
             ],
@@ -143,6 +167,9 @@ impl<S: Sql> Registry<S> {
                 card.agent_id().as_bytes().as_slice().into(),
             ],
         )?;
+        if let Some(user) = owner {
+            self.add_device(&card, user, now_ns)?;
+        }
         Ok(bytes)
     }
 
@@ -177,6 +204,23 @@ impl<S: Sql> Registry<S> {
         Err(Failure(Status::resource_exhausted(format!(
             "no free agent id was found in {MINT_ATTEMPTS_MAX} attempts"
         ))))
+    }
+}
+
+/// Whether only the Registry may choose `name`.
+pub(crate) fn is_for_devices(name: &AgentName) -> bool {
+    name.as_str().starts_with(DEVICE_NAME_PREFIX)
+}
+
+/// Whether the request names a principal that is not the caller's to name. Without users, a principal means nothing.
+fn has_foreign_principal(attempt: &RegistrationAttempt) -> bool {
+    let asked = attempt.request.principal_id;
+    let own = attempt.device_owner().map(UserId::principal_id);
+    match attempt.login {
+        Login::NotOffered => false,
+        // The lack of a login is the better reason to give.
+        Login::Absent | Login::Program(_) if attempt.is_for_device() => false,
+        _ => asked != PRINCIPAL_ID_DEFAULT && Some(asked) != own,
     }
 }
 

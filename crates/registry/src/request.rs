@@ -1,14 +1,22 @@
 //! Parses and validates the Registry's requests. Errors name the field and the problem.
 
 use conclave_crypto::{
-    AgentId, AgentName, PublicJwk, Signature,
+    AgentId, AgentName, PublicJwk, Signature, UserId,
     registration::{PRINCIPAL_ID_DEFAULT, RegistrationRequest},
+    user::{device_name, new_device_name},
 };
 use conclave_grpc_web::Status;
+use conclave_limits::Login;
 use conclave_proto::{
     Rpc,
-    conclave::internal::v1::{RegisterCall, register_call::Claim},
-    conclave::registry::v1::{ListRequest, LookupRequest, lookup_request::By, registry_service::Register},
+    conclave::internal::v1::{
+        RegisterCall, UserCall,
+        register_call::{Claim, Standing},
+    },
+    conclave::registry::v1::{
+        ListRequest, LookupRequest, LookupUserRequest, lookup_request::By, lookup_user_request::By as UserBy,
+        registry_service::Register,
+    },
 };
 use prost::Message;
 use std::{fmt::Display, str::FromStr};
@@ -25,9 +33,26 @@ pub(crate) struct RegistrationAttempt {
     pub(crate) caller: String,
     /// The string claims of the caller's verified token.
     pub(crate) claims: Vec<Claim>,
+    pub(crate) login: Login,
+    pub(crate) has_api_key: bool,
 }
 
 impl RegistrationAttempt {
+    /// Whether the request asks for a new device, and leaves the name to the Registry.
+    pub(crate) fn is_for_device(&self) -> bool {
+        self.request.agent_name == new_device_name()
+    }
+
+    /// The user who would get a new device.
+    pub(crate) fn device_owner(&self) -> Option<&UserId> {
+        self.login.user().filter(|_| self.is_for_device())
+    }
+
+    /// Whether the app vouches for the caller under exactly the requested name.
+    pub(crate) fn is_vouched_for(&self) -> bool {
+        matches!(&self.login, Login::Program(name) if *name == self.request.agent_name)
+    }
+
     /// Whether the claim `name` is exactly the requested name. Any normalising would let two users claim one name.
     pub(crate) fn is_claimed_by(&self, name: &str) -> bool {
         self.claims
@@ -39,6 +64,31 @@ impl RegistrationAttempt {
 pub(crate) enum LookupKey {
     AgentId(AgentId),
     AgentName(AgentName),
+}
+
+/// Names a user, directly or by one of its devices.
+pub(crate) enum UserKey {
+    UserId(UserId),
+    Device(AgentName),
+}
+
+/// What the Worker has verified about the sender of a request about users.
+pub(crate) struct Sender {
+    pub(crate) user: Option<UserId>,
+    agent: Option<AgentId>,
+}
+
+impl Sender {
+    pub(crate) fn require_user(&self) -> Result<&UserId, Status> {
+        self.user
+            .as_ref()
+            .ok_or_else(|| Status::unauthenticated("this call needs a user's login"))
+    }
+
+    pub(crate) fn require_agent(&self) -> Result<AgentId, Status> {
+        self.agent
+            .ok_or_else(|| Status::permission_denied("this call needs the proof of a device"))
+    }
 }
 
 pub(crate) fn decode<R: Rpc>(bytes: &[u8]) -> Result<R::Request, Status> {
@@ -68,6 +118,12 @@ pub(crate) fn registration(call: &[u8]) -> Result<RegistrationAttempt, Status> {
             format_args!("{} bytes instead of 64", request.proof.len()),
         )
     })?;
+    let login = match &call.standing {
+        Some(Standing::UserId(user)) => Login::User(field("the user id", user)?),
+        Some(Standing::ProgramName(name)) => Login::Program(field("the program's name", name)?),
+        _ if call.has_users => Login::Absent,
+        _ => Login::NotOffered,
+    };
     Ok(RegistrationAttempt {
         request: RegistrationRequest {
             operation_id: field("operation_id", &request.operation_id)?,
@@ -79,7 +135,39 @@ pub(crate) fn registration(call: &[u8]) -> Result<RegistrationAttempt, Status> {
         admission_token: request.admission_token,
         caller: call.caller,
         claims: call.claims,
+        login,
+        has_api_key: matches!(call.standing, Some(Standing::ApiKey(_))),
     })
+}
+
+pub(crate) fn user_call<R: Rpc>(call: &[u8]) -> Result<(R::Request, Sender), Status> {
+    let call = UserCall::decode(call).map_err(|error| invalid("the call", error))?;
+    let sender = Sender {
+        user: call.user_id.map(|text| field("the user id", &text)).transpose()?,
+        agent: call
+            .agent_id
+            .map(|text| field("the agent id", &text))
+            .transpose()?,
+    };
+    Ok((decode::<R>(&call.request)?, sender))
+}
+
+pub(crate) fn user_key(request: LookupUserRequest) -> Result<UserKey, Status> {
+    match request.by {
+        Some(UserBy::UserId(text)) => field("user_id", &text).map(UserKey::UserId),
+        Some(UserBy::AgentId(text)) => field("agent_id", &text).map(device_name).map(UserKey::Device),
+        Some(UserBy::AgentName(text)) => field("agent_name", &text).map(UserKey::Device),
+        None => Err(Status::invalid_argument(
+            "exactly one of user_id, agent_id and agent_name is needed",
+        )),
+    }
+}
+
+pub(crate) fn agent_id(bytes: &[u8]) -> Result<AgentId, Status> {
+    bytes
+        .try_into()
+        .map(AgentId::from_bytes)
+        .map_err(|error| invalid("the agent id", error))
 }
 
 pub(crate) fn lookup(request: LookupRequest) -> Result<LookupKey, Status> {
@@ -99,7 +187,7 @@ pub(crate) fn list(request: ListRequest) -> Result<Option<AgentId>, Status> {
         .transpose()
 }
 
-fn field<T: FromStr<Err: Display>>(name: &str, text: &str) -> Result<T, Status> {
+pub(crate) fn field<T: FromStr<Err: Display>>(name: &str, text: &str) -> Result<T, Status> {
     text.parse().map_err(|error| invalid(name, error))
 }
 

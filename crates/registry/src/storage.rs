@@ -47,6 +47,9 @@ const TABLES: &[&str] = &[
     "CREATE INDEX IF NOT EXISTS name_token_by_expiry ON name_token (expires_seconds)",
     "CREATE TABLE IF NOT EXISTS suspension (agent_name TEXT NOT NULL PRIMARY KEY) WITHOUT ROWID",
     crate::callers::TABLE,
+    crate::devices::TABLE,
+    crate::devices::BY_USER,
+    crate::devices::BY_RETIREMENT,
     "CREATE TABLE IF NOT EXISTS registration_rate (
         caller TEXT NOT NULL PRIMARY KEY,
         earned BLOB NOT NULL

@@ -36,6 +36,9 @@ pub struct Arrival<'a> {
     pub address: Option<IpAddr>,
     /// The result of [`is_forwarded`].
     pub is_forwarded: bool,
+    /// Whether the app's own `authenticate` judges the request. It may read cookies, which a browser adds to the requests
+    /// of any page.
+    pub has_app_login: bool,
 }
 
 /// Whether a request's headers show that a proxy has passed it on. `header` returns the value for a name in lower case.
@@ -83,10 +86,24 @@ impl Settings {
     pub fn warning_at(&self, arrival: &Arrival<'_>) -> Option<Warning> {
         let warning = if self.exposure.is_open {
             Warning::PublicWithoutCredentials
+        } else if arrival.has_app_login {
+            return None;
         } else {
             Warning::NotOpen
         };
         (self.credentials.is_none() && !arrival.is_local()).then_some(warning)
+    }
+
+    /// Checks a caller whom the app's `authenticate` does not know, where credentials are off. This machine is no exception,
+    /// so that an app behaves in development as it will when it is deployed.
+    ///
+    /// # Errors
+    /// UNAUTHENTICATED unless the deployment is open.
+    pub fn check_stranger(&self) -> Result<(), Status> {
+        if self.exposure.is_open {
+            return Ok(());
+        }
+        Err(Status::unauthenticated("the caller is not logged in to the app"))
     }
 
     /// Checks where a call or a WebSocket comes from.
@@ -102,7 +119,12 @@ impl Settings {
             return Ok(());
         };
         let is_allowed = match &self.exposure.origins {
-            Some(allowed) => allowed.iter().any(|allowed| allowed.matches(origin)),
+            // With `*`, any page could act with its visitor's cookie.
+            Some(allowed) => allowed
+                .iter()
+                .filter(|allowed| !(arrival.has_app_login && **allowed == Allowed::Any))
+                .any(|allowed| allowed.matches(origin)),
+            None if arrival.has_app_login => false,
             None => !arrival.may_be_from_local_browser() || is_loopback(origin),
         };
         if !is_allowed {
@@ -193,19 +215,62 @@ mod tests {
     const PUBLIC: &str = "https://talk.example/a";
     const LOCAL: &str = "http://127.0.0.1:8787/a";
 
-    fn code(variables: &[(&str, &str)], url: &str, origin: Option<&str>, address: &str) -> Code {
+    fn settings(variables: &[(&str, &str)]) -> Settings {
         let variables = variables.iter().chain(&[("CONCLAVE_IDENTIFIER", "talk")]);
         let variables = variables.map(|(name, value)| (name, Value::Text((*value).to_owned())));
+        Settings::from_variables(variables, 0).unwrap()
+    }
+
+    fn code(variables: &[(&str, &str)], url: &str, origin: Option<&str>, address: &str) -> Code {
         let arrival = Arrival {
             url,
             origin,
             address: address.parse().ok(),
             is_forwarded: false,
+            has_app_login: false,
         };
-        let checked = Settings::from_variables(variables, 0)
-            .unwrap()
-            .check_arrival(&arrival);
+        let checked = settings(variables).check_arrival(&arrival);
         checked.err().map_or(Code::Ok, |status| status.code)
+    }
+
+    #[test]
+    fn with_the_apps_login_only_the_own_origin_and_listed_ones_may_call() {
+        for (list, url, origin, is_served) in [
+            (None, PUBLIC, None, true),
+            (None, PUBLIC, Some("https://talk.example"), true),
+            (None, PUBLIC, Some("https://evil.example"), false),
+            (None, PUBLIC, Some("null"), false),
+            (None, LOCAL, Some("http://127.0.0.1:8787"), true),
+            (None, LOCAL, Some("http://127.0.0.1:5173"), false),
+            (Some("*"), PUBLIC, Some("https://evil.example"), false),
+            (
+                Some("*, https://app.example"),
+                PUBLIC,
+                Some("https://app.example"),
+                true,
+            ),
+        ] {
+            let variables = list.map(|list| ("CONCLAVE_ALLOWED_ORIGINS", list));
+            let arrival = Arrival {
+                url,
+                origin,
+                address: None,
+                is_forwarded: false,
+                has_app_login: true,
+            };
+            let refusal = settings(variables.as_slice()).check_arrival(&arrival).err();
+            let expected = (!is_served).then_some(Code::PermissionDenied);
+            assert_eq!(refusal.map(|status| status.code), expected, "{origin:?}");
+        }
+    }
+
+    #[test]
+    fn a_caller_whom_the_app_does_not_know_needs_an_open_deployment() {
+        assert_eq!(settings(&[OPEN]).check_stranger(), Ok(()));
+        assert_eq!(
+            settings(&[]).check_stranger().unwrap_err().code,
+            Code::Unauthenticated
+        );
     }
 
     #[test]

@@ -53,6 +53,11 @@ fn registration(registry: &RegistryConfiguration) -> String {
         NamePolicy::Open => "any free name".to_owned(),
         NamePolicy::Token => return "with a one-time token".to_owned(),
         NamePolicy::Claim(claim) => format!("the name in the claim {claim}"),
+        NamePolicy::User(claim) => {
+            return format!(
+                "devices of the user in the claim {claim}; names with an API key or a one-time token"
+            );
+        }
     };
     match registry.admission_token {
         Some(_) => names + ", with the admission token",

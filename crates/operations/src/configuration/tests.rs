@@ -121,6 +121,7 @@ fn a_value_that_is_no_value_is_refused_by_the_name_of_its_variable() {
         ("CONCLAVE_REGISTRY_SEED", "short"),
         ("CONCLAVE_REGISTRY_POLICY", "closed"),
         ("CONCLAVE_REGISTRY_POLICY", "claim:sub"),
+        ("CONCLAVE_REGISTRY_POLICY", "user:sub"),
         ("CONCLAVE_REGISTRY_RESERVED_NAMES", "Admin"),
         (
             "CONCLAVE_REGISTRY_SEED",
@@ -343,6 +344,7 @@ fn a_chain_over_plain_http_gets_a_warning_that_hides_its_url() {
 fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
     let warning_at = |settings: &Settings, url: &str| {
         settings.warning_at(&Arrival {
+            has_app_login: false,
             url,
             origin: None,
             address: None,

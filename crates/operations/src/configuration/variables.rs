@@ -193,7 +193,7 @@ impl SettingsBuilder {
         let verifies_tokens = credentials
             .as_ref()
             .is_some_and(|credentials| !matches!(credentials.signing_keys, SigningKeys::None));
-        if matches!(self.registry.policy, NamePolicy::Claim(_)) && !verifies_tokens {
+        if matches!(self.registry.policy, NamePolicy::Claim(_) | NamePolicy::User(_)) && !verifies_tokens {
             return Err(ConfigurationError::Variable {
                 name: format!("{PREFIX}REGISTRY_POLICY"),
                 reason: "names a claim, but no keys are configured to verify tokens".to_owned(),

@@ -1,5 +1,6 @@
 //! Tests the Registry through its RPCs, on SQLite.
 
+mod devices;
 mod directory;
 mod names;
 mod opening;

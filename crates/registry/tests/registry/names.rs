@@ -13,20 +13,8 @@ use conclave_proto::conclave::{
         registry_service::{List, Lookup},
     },
 };
-use conclave_registry::{ACCESS_METHOD, AdmissionToken, NamePolicy, Registry, RegistryConfiguration};
-use conclave_sql::native::Database;
+use conclave_registry::{ACCESS_METHOD, AdmissionToken, NamePolicy, RegistryConfiguration};
 use prost::Message;
-
-fn registry_with(change: impl FnOnce(&mut RegistryConfiguration)) -> TestRegistry {
-    let mut configuration = configured();
-    change(&mut configuration);
-    Registry::open(
-        Database::in_memory().unwrap(),
-        configuration,
-        &mut SeededRandomness::new(1),
-    )
-    .unwrap()
-}
 
 /// Issues a token that is valid for a minute.
 fn token(registry: &TestRegistry, name: &str) -> Result<String, Status> {
@@ -36,11 +24,6 @@ fn token(registry: &TestRegistry, name: &str) -> Result<String, Status> {
         NOW_NS,
         &mut SeededRandomness::new(registry.rows_written()),
     )
-}
-
-#[track_caller]
-fn assert_refused(result: Result<Registered, Status>, refusal: Refusal) {
-    assert_eq!(result.unwrap(), Registered::Refused(refusal));
 }
 
 #[test]

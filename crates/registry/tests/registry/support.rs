@@ -32,9 +32,15 @@ pub(crate) fn configured() -> RegistryConfiguration {
 }
 
 pub(crate) fn registry() -> TestRegistry {
+    registry_with(|_| {})
+}
+
+pub(crate) fn registry_with(change: impl FnOnce(&mut RegistryConfiguration)) -> TestRegistry {
+    let mut configuration = configured();
+    change(&mut configuration);
     Registry::open(
         Database::in_memory().unwrap(),
-        configured(),
+        configuration,
         &mut SeededRandomness::new(1),
     )
     .unwrap()
@@ -126,6 +132,11 @@ pub(crate) fn card(result: Result<Registered, Status>) -> AgentCard {
         Ok(Registered::Card(card)) => *card,
         other => panic!("no card: {other:?}"),
     }
+}
+
+#[track_caller]
+pub(crate) fn assert_refused(result: Result<Registered, Status>, refusal: Refusal) {
+    assert_eq!(result.unwrap(), Registered::Refused(refusal));
 }
 
 /// Returns a seed that changes after each registration, so that agents get different ids.

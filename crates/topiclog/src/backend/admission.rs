@@ -4,10 +4,10 @@ use std::{cell::RefCell, rc::Rc};
 
 use conclave_crypto::{
     AgentId,
-    agent_proof::{self, PROOF_BYTES_MAX, ProofError},
+    agent_proof::{self, PROOF_BYTES_MAX, ProofError, ProvenAgent},
 };
 use conclave_grpc_web::Status;
-use conclave_limits::{Caller, Category, LimitCounters, proof_refused, rate_limited};
+use conclave_limits::{Caller, Category, LimitCounters, device_retired, proof_refused, rate_limited};
 
 use super::{
     Backend, decode_message,
@@ -25,18 +25,24 @@ const ACCESS_INTERVAL_MS: u64 = 10_000;
 const UNKNOWN_SIGNER_INTERVAL_MS: u64 = 1_000;
 /// The timeout of that read.
 const ACCESS_DEADLINE_MS: u32 = 5_000;
+/// How long a device's new proof waits for the Registry to say whether the device is retired.
+const RETIRED_DEADLINE_MS: u32 = 2_000;
 
 impl<P: Platform> Backend<P> {
     /// Checks the agent's `proof` and adds its agent to `caller`. Then charges one request for the RPC at `path`.
     ///
     /// # Errors
-    /// UNAUTHENTICATED for a bad proof, PERMISSION_DENIED for a suspended caller, RESOURCE_EXHAUSTED at a rate limit, and
+    /// UNAUTHENTICATED for a bad proof, or a device without a login. PERMISSION_DENIED for a suspended caller, or a device
+    /// that is retired or another user's. RESOURCE_EXHAUSTED at a rate limit.
     /// UNAVAILABLE for a proof if this process has never reached the Registry.
     pub async fn admit(&self, path: &str, caller: &mut Caller, proof: Option<&str>) -> Result<(), Status> {
         self.keep_access_list_fresh().await;
         if let Some(proof) = proof {
-            let agent = self.proven_agent(proof, caller).await?;
-            caller.set_proven_agent(agent);
+            let proven = self.proven_agent(proof, caller).await?;
+            if let Some(owner) = proven.user {
+                caller.login().check_owns_device(owner)?;
+            }
+            caller.set_proven_agent(proven.agent);
         }
         let meter = self.meter(caller);
         let category = match routes::find(path) {
@@ -90,13 +96,13 @@ impl<P: Platform> Backend<P> {
         self.isolate.callers(&self.configuration)
     }
 
-    async fn proven_agent(&self, proof: &str, caller: &Caller) -> Result<AgentId, Status> {
+    async fn proven_agent(&self, proof: &str, caller: &Caller) -> Result<ProvenAgent, Status> {
         let (callers, now_ns) = (self.callers(), self.platform.now_ns());
         let now_seconds = now_ns / 1_000_000_000;
         if proof.len() <= PROOF_BYTES_MAX
-            && let Some(agent) = callers.borrow_mut().proofs.get(proof, now_seconds)
+            && let Some(proven) = callers.borrow_mut().proofs.get(proof, now_seconds)
         {
-            return Ok(agent);
+            return Ok(proven);
         }
         // The address pays. The agent is not proven yet, and a whole app may share the account.
         callers
@@ -115,15 +121,28 @@ impl<P: Platform> Backend<P> {
             read.await;
             verified = verify();
         }
-        let mut callers = callers.borrow_mut();
-        if callers.access.signers.is_empty() {
+        if callers.borrow().access.signers.is_empty() {
             return Err(Status::unavailable(
                 "the agent's proof cannot be checked, because the Registry does not answer",
             ));
         }
         let proven = verified.map_err(proof_refused)?;
-        callers.proofs.insert(proof, proven);
-        Ok(proven.agent)
+        if proven.user.is_some() && self.is_retired(proven.agent).await {
+            return Err(device_retired());
+        }
+        callers.borrow_mut().proofs.insert(proof, proven);
+        Ok(proven)
+    }
+
+    /// Asks the Registry, because users can retire more devices than a process could remember. Without an answer, the
+    /// device is served: a Registry that is down must not stop all conversations.
+    async fn is_retired(&self, device: AgentId) -> bool {
+        let request = device.as_bytes().to_vec();
+        let answered = self
+            .platform
+            .call(ObjectName::Registry, "is-retired", request, RETIRED_DEADLINE_MS)
+            .await;
+        answered.is_ok_and(|bytes| answer::decode(bytes).result.is_ok_and(|answer| answer[..] == [1]))
     }
 
     /// Returns a task that reads the list, unless a read began in the last `interval_ms`.

@@ -269,15 +269,9 @@ impl<P: Platform> Backend<P> {
             }
             Some(Route::GetStatus) => self.ask_sequencer("status", context).await,
             Some(Route::GetSigner) => self.get_signer(message, context).await,
-            Some(Route::Registry) => self
-                .call(
-                    ObjectName::Registry,
-                    path,
-                    registry::request(path, message, &context.caller),
-                    context,
-                )
-                .await
-                .map(Vec::from),
+            Some(Route::GetCaller) => registry::get_caller(message, &context.caller),
+            Some(Route::Registry) => self.call_registry(path, message, context).await.map(Vec::from),
+            Some(Route::RetireDevice) => self.retire_device(message, context).await,
             Some(Route::Timestamp) => {
                 self.meter(&context.caller).spend(Category::Timestamp, 1)?;
                 Ok(self

@@ -34,7 +34,7 @@ impl<P: Platform> Backend<P> {
     pub async fn operate(&self, command: &Command) -> Result<Body, Status> {
         match command {
             Command::Status => Ok(self.routed_for_report().await.describe().await),
-            Command::NameToken { .. } | Command::Suspended => {
+            Command::NameToken { .. } | Command::Suspended | Command::Devices(_) => {
                 self.command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
                     .await
             }
@@ -42,6 +42,7 @@ impl<P: Platform> Backend<P> {
             | Command::ResumeName(_)
             | Command::SuspendCaller(_)
             | Command::ResumeCaller(_)
+            | Command::RetireDevice(_)
             | Command::RotateKey { .. } => self.change_access(command).await,
             Command::LargestTopics { object, .. }
             | Command::LargestCallers { object }

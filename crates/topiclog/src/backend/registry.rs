@@ -1,21 +1,50 @@
-//! Builds the requests for the Registry object, and answers GetSigner from a cache.
+//! Builds the requests for the Registry object, and answers GetCaller and, from a cache, GetSigner.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_limits::Caller;
+use conclave_limits::{Caller, CallerId, Login};
 use conclave_proto::{
     Rpc as _,
     conclave::{
-        internal::v1::{RegisterCall, register_call::Claim},
-        registry::v1::registry_service::{GetSigner, Register},
+        internal::v1::{
+            RegisterCall, UserCall,
+            register_call::{Claim, Standing},
+        },
+        registry::v1::{
+            GetCallerRequest, GetCallerResponse, RetireDeviceResponse,
+            registry_service::{GetSigner, LookupUser, Register, ReportOpened, RetireDevice},
+        },
     },
 };
 use prost::Message as _;
 
-use super::{Backend, CallContext};
+use super::{Backend, CallContext, decode_message};
 use crate::platform::{ObjectName, Platform};
 
 impl<P: Platform> Backend<P> {
+    pub(super) async fn call_registry(
+        &self,
+        path: &str,
+        request: Bytes,
+        context: &CallContext,
+    ) -> Result<Bytes, Status> {
+        let request = with_caller(path, request, &context.caller);
+        self.call(ObjectName::Registry, path, request, context).await
+    }
+
+    /// Retires a device. This process refuses it at once, and others with their next access list.
+    pub(super) async fn retire_device(
+        &self,
+        request: Bytes,
+        context: &CallContext,
+    ) -> Result<Vec<u8>, Status> {
+        let response = self.call_registry(RetireDevice::PATH, request, context).await?;
+        if decode_message::<RetireDeviceResponse>(response.clone())?.changed {
+            self.refresh_access_list().await;
+        }
+        Ok(response.into())
+    }
+
     pub(super) async fn get_signer(&self, request: Bytes, context: &CallContext) -> Result<Vec<u8>, Status> {
         // A valid request is empty. The Registry judges all others.
         let is_plain = request.is_empty();
@@ -34,12 +63,41 @@ impl<P: Platform> Backend<P> {
     }
 }
 
-/// Adds the caller to a registration. Other requests stay unchanged.
-pub(super) fn request(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
-    if path != Register::PATH {
-        return request.into();
+/// Answers GetCaller. The Registry is not called.
+pub(super) fn get_caller(request: Bytes, caller: &Caller) -> Result<Vec<u8>, Status> {
+    let GetCallerRequest {} = GetCallerRequest::decode(request)
+        .map_err(|error| Status::invalid_argument(format!("the request does not decode: {error}")))?;
+    let response = GetCallerResponse {
+        user_id: caller.login().user().map(ToString::to_string),
+        has_users: *caller.login() != Login::NotOffered,
+    };
+    Ok(response.encode_to_vec())
+}
+
+/// Adds what is known about the caller to a request whose answer depends on it.
+fn with_caller(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
+    match path {
+        Register::PATH => register_call(request, caller).encode_to_vec(),
+        LookupUser::PATH | ReportOpened::PATH | RetireDevice::PATH => UserCall {
+            request,
+            user_id: caller.login().user().map(ToString::to_string),
+            agent_id: caller.agent().map(|agent| agent.to_string()),
+        }
+        .encode_to_vec(),
+        _ => request.into(),
     }
-    let call = RegisterCall {
+}
+
+fn register_call(request: Bytes, caller: &Caller) -> RegisterCall {
+    let standing = match caller.login() {
+        Login::User(user) => Some(Standing::UserId(user.to_string())),
+        Login::Program(name) => Some(Standing::ProgramName(name.to_string())),
+        Login::NotOffered | Login::Absent => caller
+            .account()
+            .and_then(CallerId::whole_key)
+            .map(|key| Standing::ApiKey(key.to_string())),
+    };
+    RegisterCall {
         request,
         caller: charged(caller),
         claims: caller
@@ -48,9 +106,9 @@ pub(super) fn request(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
             .cloned()
             .map(|(name, value)| Claim { name, value })
             .collect(),
-        ..RegisterCall::default()
-    };
-    call.encode_to_vec()
+        has_users: *caller.login() != Login::NotOffered,
+        standing,
+    }
 }
 
 /// The key of the registration rate. Never the agent: each new agent would bring a new allowance.

@@ -34,7 +34,9 @@ pub(super) enum Route {
     GetInstance,
     GetStatus,
     GetSigner,
+    GetCaller,
     Registry,
+    RetireDevice,
     Timestamp,
 }
 
@@ -52,7 +54,7 @@ const fn served<R: Rpc>(route: Route) -> Served {
     }
 }
 
-const SERVED: [Served; 24] = [
+const SERVED: [Served; 28] = [
     served::<publish_service::Publish>(Route::Publish),
     served::<query_service::Query>(Route::Query),
     served::<query_service::QueryNewest>(Route::QueryNewest),
@@ -77,6 +79,10 @@ const SERVED: [Served; 24] = [
     served::<registry_service::Lookup>(Route::Registry),
     served::<registry_service::List>(Route::Registry),
     served::<registry_service::Timestamp>(Route::Timestamp),
+    served::<registry_service::GetCaller>(Route::GetCaller),
+    served::<registry_service::LookupUser>(Route::Registry),
+    served::<registry_service::ReportOpened>(Route::Registry),
+    served::<registry_service::RetireDevice>(Route::RetireDevice),
 ];
 
 fn entry(path: &str) -> Option<&'static Served> {
@@ -101,8 +107,8 @@ pub(super) fn kind(path: &str) -> Option<RpcKind> {
 pub(super) fn short_request_bytes(path: &str) -> Option<u64> {
     match find(path)? {
         Route::HealthCheck | Route::HealthList | Route::HealthWatch => Some(64),
-        Route::GetConfiguration | Route::GetInstance | Route::GetStatus => Some(1_024),
-        Route::GetSigner | Route::Registry | Route::Timestamp => Some(4_096),
+        Route::GetConfiguration | Route::GetInstance | Route::GetStatus | Route::GetCaller => Some(1_024),
+        Route::GetSigner | Route::Registry | Route::RetireDevice | Route::Timestamp => Some(4_096),
         Route::Push(PushRpc::GetKey) => Some(1_024),
         Route::Push(PushRpc::RegisterWeb) => Some(32_768),
         _ => None,

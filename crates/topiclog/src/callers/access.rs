@@ -1,8 +1,9 @@
-//! Caches the Registry's keys and the list of suspended callers. While the Registry is down, the last list stays in use.
+//! Caches the Registry's keys, the suspended callers and the devices that were just retired.
+//! While the Registry is down, the last list stays in use.
 
 use std::collections::BTreeSet;
 
-use conclave_crypto::PublicKey;
+use conclave_crypto::{AgentId, PublicKey};
 use conclave_limits::CallerId;
 use conclave_proto::conclave::internal::v1::AccessList;
 
@@ -13,6 +14,7 @@ pub(crate) struct AccessCache {
     /// Whether a read has ended, even by failing.
     pub(crate) has_tried: bool,
     suspended: BTreeSet<String>,
+    retired: BTreeSet<[u8; 16]>,
     read_at_ns: u64,
     /// Reads are numbered, so that a late answer cannot replace a newer list.
     last_begun: u64,
@@ -22,6 +24,11 @@ pub(crate) struct AccessCache {
 impl AccessCache {
     pub(crate) fn is_suspended(&self, caller: &CallerId) -> bool {
         !self.suspended.is_empty() && caller.names().any(|name| self.suspended.contains(name.as_str()))
+    }
+
+    /// Whether `agent` was retired in the last minutes. `Backend::admit` asks the Registry about earlier retirements.
+    pub(crate) fn was_just_retired(&self, agent: AgentId) -> bool {
+        self.retired.contains(agent.as_bytes())
     }
 
     /// Returns the number of a new read, unless one began in the last `interval_ms`.
@@ -44,6 +51,11 @@ impl AccessCache {
                 .filter_map(|key| PublicKey::from_bytes(key[..].try_into().ok()?).ok())
                 .collect();
             self.suspended = list.suspended.into_iter().collect();
+            self.retired = list
+                .retired
+                .iter()
+                .filter_map(|id| id[..].try_into().ok())
+                .collect();
             self.last_stored = number;
         }
     }

@@ -5,7 +5,7 @@ use std::{cell::RefCell, fmt, rc::Rc};
 use conclave_crypto::{AgentId, invitation_topic};
 use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
-use conclave_limits::{Caller, CallerId, Category, Flow, rate_limited};
+use conclave_limits::{Caller, CallerId, Category, Flow, device_retired, rate_limited};
 
 use super::Callers;
 
@@ -93,10 +93,13 @@ impl Meter {
         })
     }
 
-    /// Fails if the operator has suspended the caller's account, agent or address.
+    /// Fails if the operator has suspended the caller's account, agent or address, or if its device was just retired.
     pub(crate) fn check_not_suspended(&self) -> Result<(), Status> {
         let Some(payer) = &self.payer else { return Ok(()) };
         let access = &payer.callers.borrow().access;
+        if self.agent.is_some_and(|agent| access.was_just_retired(agent)) {
+            return Err(device_retired());
+        }
         if payer
             .charged
             .iter()

@@ -1,6 +1,6 @@
 //! Caches verified agent proofs, so that a call costs one hash in place of two signatures.
 
-use conclave_crypto::{AgentId, agent_proof::ProvenAgent};
+use conclave_crypto::agent_proof::ProvenAgent;
 use lru::LruCache;
 use sha2::{Digest as _, Sha256};
 
@@ -19,9 +19,9 @@ impl Default for ProofCache {
 
 impl ProofCache {
     /// The agent of a proof that was verified before and has not expired.
-    pub(crate) fn get(&mut self, proof: &str, now_seconds: u64) -> Option<AgentId> {
+    pub(crate) fn get(&mut self, proof: &str, now_seconds: u64) -> Option<ProvenAgent> {
         let proven = self.0.get(&hash(proof))?;
-        (now_seconds <= proven.accepted_until_seconds).then_some(proven.agent)
+        (now_seconds <= proven.accepted_until_seconds).then_some(*proven)
     }
 
     pub(crate) fn insert(&mut self, proof: &str, proven: ProvenAgent) {
@@ -41,6 +41,8 @@ fn hash(proof: &str) -> [u8; 32] {
 
 #[cfg(test)]
 mod tests {
+    use conclave_crypto::AgentId;
+
     use super::*;
 
     fn proven(agent: usize) -> ProvenAgent {
@@ -56,7 +58,7 @@ mod tests {
         let mut cache = ProofCache::default();
         cache.insert("first", proven(0));
         (0..PROOFS_MAX).for_each(|number| cache.insert(&number.to_string(), proven(1)));
-        assert_eq!(cache.get("first", 10), Some(proven(0).agent));
+        assert_eq!(cache.get("first", 10), Some(proven(0)));
         assert_eq!(cache.get("first", 11), None);
     }
 
@@ -64,9 +66,6 @@ mod tests {
     fn a_full_cache_drops_the_proof_that_was_unused_for_longest() {
         let mut cache = ProofCache::default();
         (0..=PROOFS_MAX).for_each(|number| cache.insert(&number.to_string(), proven(number)));
-        assert_eq!(
-            [cache.get("0", 0), cache.get("1", 0)],
-            [None, Some(proven(1).agent)]
-        );
+        assert_eq!([cache.get("0", 0), cache.get("1", 0)], [None, Some(proven(1))]);
     }
 }

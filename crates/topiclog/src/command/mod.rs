@@ -6,7 +6,7 @@ mod body;
 mod wire;
 
 use bytes::Bytes;
-use conclave_crypto::AgentName;
+use conclave_crypto::{AgentName, UserId};
 use conclave_envelope::Topic;
 use conclave_limits::CallerId;
 
@@ -56,6 +56,10 @@ pub enum Command {
     ResumeCaller(CallerId),
     /// Lists the suspended names and callers.
     Suspended,
+    /// Lists the devices of a user.
+    Devices(UserId),
+    /// Retires the device with this name, for ever.
+    RetireDevice(AgentName),
     /// Issues a token that registers one name.
     NameToken {
         /// The name.

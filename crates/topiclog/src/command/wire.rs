@@ -44,6 +44,8 @@ impl Command {
             "suspend-caller" => Self::SuspendCaller(body.parse("caller")?),
             "resume-caller" => Self::ResumeCaller(body.parse("caller")?),
             "suspended" => Self::Suspended,
+            "devices" => Self::Devices(body.parse("user")?),
+            "retire-device" => Self::RetireDevice(body.parse("name")?),
             "name-token" => Self::NameToken {
                 seconds: body.number("seconds", 1..=u32::MAX)?,
                 name: body.parse("name")?,
@@ -136,6 +138,8 @@ impl Command {
             Self::SuspendCaller(caller) => ("suspend-caller", json!({ "caller": caller.as_str() })),
             Self::ResumeCaller(caller) => ("resume-caller", json!({ "caller": caller.as_str() })),
             Self::Suspended => ("suspended", Value::Null),
+            Self::Devices(user) => ("devices", json!({ "user": user.as_str() })),
+            Self::RetireDevice(name) => ("retire-device", json!({ "name": name.as_str() })),
             Self::NameToken { name, seconds } => {
                 ("name-token", json!({ "name": name.as_str(), "seconds": seconds }))
             }
@@ -289,7 +293,7 @@ mod tests {
     const STEPS: &str = "inspect keys backup-pause backup-resume restore-stop restore-check restore-start";
     const COMMANDS: &str = "status largest-topics largest-callers delete-topic suspend-name resume-name \
         suspend-caller resume-caller suspended name-token rotate-key backup-begin backup-page backup-end \
-        restore-begin restore-piece restore-page restore-finish delete-file";
+        restore-begin restore-piece restore-page restore-finish delete-file devices retire-device";
 
     /// Has the fields of every command. No value is a default.
     fn body_for(name: &str) -> Body {
@@ -303,7 +307,7 @@ mod tests {
             "name": "alice", "caller": "api_key:app", "seconds": 60, "offset": 8, "now": true,
             "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4, "schemaVersion": 2,
             "registry": { "firstKey": "f", "configuredKey": "c" }, "keepRegistry": true,
-            "hasFiles": true, "digest": hex::encode([9; 32]),
+            "hasFiles": true, "user": "auth0|5f7c", "digest": hex::encode([9; 32]),
         });
         let data = Bytes::from_static(b"a\npage");
         Body { fields, data }

@@ -1,0 +1,75 @@
+//! Decides which of a user's devices are active, and what a lookup shows of them.
+
+use conclave_crypto::{AgentId, UserId, user::device_name};
+use conclave_proto::conclave::registry::v1::{Device, User, device::State};
+
+/// How many devices of a user are active at once. A post to the user costs one post for each.
+pub const ACTIVE_DEVICES_MAX: usize = 5;
+
+/// How long a device stays active without being opened, in milliseconds: 30 days.
+pub const ACTIVE_MS: u64 = 30 * 86_400_000;
+
+/// A lookup has at most this many devices in use, and as many retired ones. The user who has more must not make others
+/// pay for them.
+pub const LISTED_DEVICES_MAX: u32 = 100;
+
+/// What the Registry stores about a device. Times are milliseconds since the Unix epoch.
+pub(crate) struct StoredDevice {
+    pub(crate) agent: AgentId,
+    pub(crate) registered_ms: u64,
+    pub(crate) opened_ms: u64,
+    pub(crate) retired_ms: Option<u64>,
+    pub(crate) is_suspended: bool,
+}
+
+/// The devices of one user that a lookup returns.
+pub(crate) struct DeviceList {
+    /// Those in use come first, in the order of their last opening.
+    devices: Vec<StoredDevice>,
+    has_more: bool,
+}
+
+impl DeviceList {
+    /// Takes the devices `in_use`, opened last first, and the `retired` ones, retired last first. The device that was
+    /// `asked` for is listed however many there are.
+    pub(crate) fn new(
+        in_use: Vec<StoredDevice>,
+        retired: Vec<StoredDevice>,
+        asked: Option<StoredDevice>,
+    ) -> Self {
+        let max = LISTED_DEVICES_MAX as usize;
+        let has_more = in_use.len().max(retired.len()) > max;
+        let mut devices = Vec::from_iter(in_use.into_iter().take(max).chain(retired.into_iter().take(max)));
+        let missing = asked.filter(|asked| devices.iter().all(|listed| listed.agent != asked.agent));
+        devices.extend(missing);
+        Self { devices, has_more }
+    }
+
+    /// The answer for `reader`. Only the user itself learns when it opened a device.
+    pub(crate) fn into_wire(self, user: &UserId, reader: Option<&UserId>, now_ms: u64) -> User {
+        let mut places = 0..ACTIVE_DEVICES_MAX;
+        let mut devices = Vec::new();
+        for device in self.devices {
+            let is_reachable = !device.is_suspended && now_ms < device.opened_ms + ACTIVE_MS;
+            let state = match device.retired_ms {
+                Some(_) => State::Retired,
+                None if is_reachable && places.next().is_some() => State::Active,
+                None => State::Idle,
+            };
+            devices.push(Device {
+                agent_name: device_name(device.agent).to_string(),
+                agent_id: device.agent.to_string(),
+                state: state.into(),
+                registered_ms: device.registered_ms,
+                opened_ms: if reader == Some(user) { device.opened_ms } else { 0 },
+                retired_ms: device.retired_ms.unwrap_or(0),
+            });
+        }
+        devices.sort_by_key(|device| device.state);
+        User {
+            user_id: (!devices.is_empty()).then(|| user.to_string()),
+            devices,
+            has_more: self.has_more,
+        }
+    }
+}

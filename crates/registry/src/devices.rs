@@ -1,0 +1,212 @@
+//! Stores the devices of users: whose each is, when it was opened last, and whether it is retired
+//! (docs/decisions/0065-users-in-the-registry.md). `device_list` decides which of them are active.
+
+use conclave_crypto::{AgentCard, AgentId, AgentName, UserId, agent_proof, user::device_name};
+use conclave_grpc_web::Status;
+use conclave_proto::conclave::registry::v1::User;
+use conclave_sql::{Sql, SqlError, Value};
+
+use crate::{
+    Registry,
+    device_list::{DeviceList, LISTED_DEVICES_MAX, StoredDevice},
+    failure::Failure,
+    milliseconds,
+    request::UserKey,
+};
+
+/// One permanent row for each device. A user id is a blob, because it may contain a zero byte.
+pub(crate) const TABLE: &str = "CREATE TABLE IF NOT EXISTS device (
+        agent_name TEXT NOT NULL PRIMARY KEY,
+        agent_id BLOB NOT NULL,
+        user_id BLOB NOT NULL,
+        registered_ms INTEGER NOT NULL,
+        opened_ms INTEGER NOT NULL,
+        retired_ms INTEGER
+    ) WITHOUT ROWID";
+pub(crate) const BY_USER: &str =
+    "CREATE INDEX IF NOT EXISTS device_by_user ON device (user_id, retired_ms, opened_ms)";
+pub(crate) const BY_RETIREMENT: &str =
+    "CREATE INDEX IF NOT EXISTS device_by_retirement ON device (retired_ms) WHERE retired_ms IS NOT NULL";
+
+/// The method that takes the 16 bytes of an agent id, and returns the byte 1 if that agent is a retired device, or else
+/// the byte 0. It is no RPC path, so only the Worker can call it.
+pub const IS_RETIRED_METHOD: &str = "is-retired";
+
+/// The most retired devices in the access list, which every isolate keeps in memory. An isolate refuses a device that
+/// is left out at its next proof.
+pub const RECENTLY_RETIRED_MAX: u32 = 1_000;
+
+/// How long the access list has a retired device: a little longer than an isolate can have cached its proof.
+const RECENTLY_RETIRED_MS: u64 = (agent_proof::LIFETIME_SECONDS + 5 * agent_proof::LEEWAY_SECONDS) * 1_000;
+
+/// A device that is opened again within this time, with no other in between, costs no write.
+const REOPENED_MS: u64 = 3_600_000;
+
+impl<S: Sql> Registry<S> {
+    /// Records a new card as a device of `user`, which counts as opened. The caller runs this in a transaction.
+    pub(crate) fn add_device(&self, card: &AgentCard, user: &UserId, now_ns: u64) -> Result<(), Failure> {
+        let now_ms = milliseconds(now_ns);
+        Ok(self.sql.execute(
+            "INSERT INTO device (agent_name, agent_id, user_id, registered_ms, opened_ms) VALUES (?, ?, ?, ?, ?)",
+            &[
+                card.agent_name().as_str().into(),
+                card.agent_id().as_bytes().as_slice().into(),
+                blob(user),
+                Value::integer(now_ms)?,
+                Value::integer(opening_ms(self.opened_last(user)?.as_ref(), now_ms))?,
+            ],
+        )?)
+    }
+
+    /// Makes `agent` the device that `user` opened last. A retired device stays as it is.
+    pub(crate) fn report_opened(&self, agent: AgentId, user: &UserId, now_ns: u64) -> Result<User, Status> {
+        let (name, now_ms) = (device_name(agent), milliseconds(now_ns));
+        self.write(|| {
+            self.require_device(&name, Some(user))?;
+            let last = self.opened_last(user)?;
+            let is_repeat =
+                |last: &StoredDevice| last.agent == agent && now_ms < last.opened_ms + REOPENED_MS;
+            if !last.as_ref().is_some_and(is_repeat) {
+                self.sql.execute(
+                    "UPDATE device SET opened_ms = ? WHERE agent_name = ? AND retired_ms IS NULL",
+                    &[
+                        Value::integer(opening_ms(last.as_ref(), now_ms))?,
+                        name.as_str().into(),
+                    ],
+                )?;
+            }
+            Ok(())
+        })?;
+        self.lookup_user(&UserKey::Device(name), Some(user), now_ns)
+    }
+
+    /// Retires the device `name` for ever. Returns `false` if it was retired already. With an `owner`, only that user's
+    /// devices are found; the operator passes `None`.
+    ///
+    /// # Errors
+    /// `NOT_FOUND` if there is no such device, and `INTERNAL` if storage fails.
+    pub fn retire_device(
+        &self,
+        name: &AgentName,
+        owner: Option<&UserId>,
+        now_ns: u64,
+    ) -> Result<bool, Status> {
+        self.write(|| {
+            self.require_device(name, owner)?;
+            self.exists(
+                "UPDATE device SET retired_ms = ? WHERE agent_name = ? AND retired_ms IS NULL RETURNING 1",
+                &[Value::integer(milliseconds(now_ns))?, name.as_str().into()],
+            )
+        })
+    }
+
+    /// The devices of `user`, as that user sees them.
+    ///
+    /// # Errors
+    /// `INTERNAL` if storage fails.
+    pub fn devices_of(&self, user: &UserId, now_ns: u64) -> Result<User, Status> {
+        self.lookup_user(&UserKey::UserId(user.clone()), Some(user), now_ns)
+    }
+
+    /// A user with its devices, as `reader` may see them.
+    pub(crate) fn lookup_user(
+        &self,
+        key: &UserKey,
+        reader: Option<&UserId>,
+        now_ns: u64,
+    ) -> Result<User, Status> {
+        let (user, asked) = match key {
+            UserKey::UserId(user) => (user.clone(), None),
+            UserKey::Device(name) => match self.owner_of(name)? {
+                Some(user) => (
+                    user,
+                    self.devices("agent_name = ?", &[name.as_str().into()])?.pop(),
+                ),
+                None => return Ok(User::default()),
+            },
+        };
+        // One extra row shows whether there are more.
+        let of_user = [blob(&user), Value::from(LISTED_DEVICES_MAX + 1)];
+        let list = DeviceList::new(
+            self.devices(
+                "user_id = ? AND retired_ms IS NULL ORDER BY opened_ms DESC LIMIT ?",
+                &of_user,
+            )?,
+            self.devices(
+                "user_id = ? AND retired_ms IS NOT NULL ORDER BY retired_ms DESC LIMIT ?",
+                &of_user,
+            )?,
+            asked,
+        );
+        Ok(list.into_wire(&user, reader, milliseconds(now_ns)))
+    }
+
+    pub(crate) fn is_retired(&self, agent: AgentId) -> Result<bool, Failure> {
+        self.exists(
+            "SELECT 1 FROM device WHERE agent_name = ? AND retired_ms IS NOT NULL",
+            &[device_name(agent).as_str().into()],
+        )
+    }
+
+    /// The retired devices whose proofs an isolate may still have in its cache, latest first.
+    pub(crate) fn recently_retired(&self, now_ns: u64) -> Result<Vec<AgentId>, Failure> {
+        let since_ms = milliseconds(now_ns).saturating_sub(RECENTLY_RETIRED_MS);
+        let devices = self.devices(
+            "retired_ms > ? ORDER BY retired_ms DESC LIMIT ?",
+            &[Value::integer(since_ms)?, RECENTLY_RETIRED_MAX.into()],
+        )?;
+        Ok(devices.iter().map(|device| device.agent).collect())
+    }
+
+    fn opened_last(&self, user: &UserId) -> Result<Option<StoredDevice>, Failure> {
+        let condition = "user_id = ? AND retired_ms IS NULL ORDER BY opened_ms DESC LIMIT 1";
+        Ok(self.devices(condition, &[blob(user)])?.pop())
+    }
+
+    fn owner_of(&self, name: &AgentName) -> Result<Option<UserId>, Failure> {
+        let statement = "SELECT user_id FROM device WHERE agent_name = ?";
+        let rows = self.sql.query(statement, &[name.as_str().into()])?;
+        let Some(row) = rows.first() else { return Ok(None) };
+        let user = str::from_utf8(&row.blob(0)?)
+            .ok()
+            .and_then(|text| text.parse().ok());
+        user.map(Some)
+            .ok_or_else(|| Failure(Status::internal("a stored user id is damaged")))
+    }
+
+    fn require_device(&self, name: &AgentName, owner: Option<&UserId>) -> Result<(), Failure> {
+        let problem = match (self.owner_of(name)?, owner) {
+            (Some(found), Some(owner)) if found == *owner => return Ok(()),
+            (Some(_), None) => return Ok(()),
+            (_, Some(_)) => "is no device of the calling user",
+            (None, None) => "is no device",
+        };
+        Err(Failure(Status::not_found(format!("{name} {problem}"))))
+    }
+
+    fn devices(&self, condition: &str, parameters: &[Value]) -> Result<Vec<StoredDevice>, Failure> {
+        let statement = format!(
+            "SELECT agent_id, registered_ms, opened_ms, retired_ms, agent_name IN suspension FROM device WHERE {condition}"
+        );
+        let rows = self.sql.query(&statement, parameters)?;
+        let devices = rows.iter().map(|row| {
+            Ok(StoredDevice {
+                agent: AgentId::from_bytes(row.array(0)?),
+                registered_ms: row.unsigned(1)?,
+                opened_ms: row.unsigned(2)?,
+                retired_ms: row.optional_unsigned(3)?,
+                is_suspended: row.unsigned(4)? == 1,
+            })
+        });
+        Ok(devices.collect::<Result<_, SqlError>>()?)
+    }
+}
+
+/// The time to store for an opening. It is after the `last` one, even if the clock stands still or was set back.
+fn opening_ms(last: Option<&StoredDevice>, now_ms: u64) -> u64 {
+    last.map_or(now_ms, |last| now_ms.max(last.opened_ms + 1))
+}
+
+fn blob(user: &UserId) -> Value {
+    user.as_str().as_bytes().into()
+}

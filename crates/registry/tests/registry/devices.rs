@@ -1,0 +1,356 @@
+//! Tests users: who gets a device, which devices are active, and retiring.
+
+use crate::{opening::File, support::*};
+use conclave_crypto::{AgentCard, AgentId, PrincipalId, UserId, randomness::SeededRandomness};
+use conclave_grpc_web::{Code, Status};
+use conclave_limits::Rates;
+use conclave_proto::{
+    Rpc,
+    conclave::{
+        internal::v1::{AccessList, RegisterCall, UserCall, register_call::Standing},
+        registry::v1::{
+            LookupUserRequest, ReportOpenedRequest, RetireDeviceRequest, User,
+            device::State::{self, Active, Idle, Retired},
+            lookup_user_request::By,
+            register_response::Refusal,
+            registry_service::{LookupUser, ReportOpened, RetireDevice},
+        },
+    },
+};
+use conclave_registry::{
+    ACCESS_METHOD, ACTIVE_MS, AdmissionToken, IS_RETIRED_METHOD, LISTED_DEVICES_MAX, NamePolicy,
+};
+use conclave_sql::Sql;
+use prost::Message;
+
+const DANA: &str = "dana@example.org";
+const ACTIVE_SECONDS: u64 = ACTIVE_MS / 1_000;
+
+fn principal(user: &str) -> PrincipalId {
+    user.parse::<UserId>().unwrap().principal_id()
+}
+
+fn user(id: &str) -> Option<Standing> {
+    Some(Standing::UserId(id.to_owned()))
+}
+
+/// The call that registers key `number` in a deployment with users. It has the principal of `claimed`, if any.
+fn call_of(standing: Option<Standing>, number: u8, name: &str, claimed: Option<&str>) -> RegisterCall {
+    let mut request = asking(number, number, name);
+    request.principal_id = claimed.map_or(request.principal_id, principal);
+    RegisterCall {
+        request: proven(&request, number).encode_to_vec().into(),
+        has_users: true,
+        standing,
+        ..RegisterCall::default()
+    }
+}
+
+fn new_device(registry: &TestRegistry, owner: &str, number: u8) -> AgentCard {
+    card(send(registry, &call_of(user(owner), number, "u-new", None), 0))
+}
+
+fn ask(registry: &TestRegistry, method: &str, request: &[u8], seconds: u64) -> Result<Vec<u8>, Status> {
+    let now_ns = NOW_NS + seconds * 1_000_000_000;
+    registry.handle(method, request, now_ns, &mut SeededRandomness::new(1))
+}
+
+fn call_as<R: Rpc>(
+    registry: &TestRegistry,
+    (user, agent): (Option<&str>, Option<AgentId>),
+    request: &R::Request,
+    seconds: u64,
+) -> Result<R::Response, Code> {
+    let call = UserCall {
+        request: request.encode_to_vec().into(),
+        user_id: user.map(str::to_owned),
+        agent_id: agent.map(|agent| agent.to_string()),
+    };
+    let response = ask(registry, R::PATH, &call.encode_to_vec(), seconds).map_err(|status| status.code)?;
+    Ok(R::Response::decode(&*response).unwrap())
+}
+
+fn look_up(registry: &TestRegistry, by: By, seconds: u64) -> User {
+    call_as::<LookupUser>(
+        registry,
+        (None, None),
+        &LookupUserRequest { by: Some(by) },
+        seconds,
+    )
+    .unwrap()
+}
+
+fn open(registry: &TestRegistry, user: &str, device: &AgentCard, seconds: u64) -> Result<User, Code> {
+    call_as::<ReportOpened>(
+        registry,
+        (Some(user), Some(device.agent_id())),
+        &ReportOpenedRequest {},
+        seconds,
+    )
+}
+
+fn retire(
+    registry: &TestRegistry,
+    user: Option<&str>,
+    device: &AgentCard,
+    seconds: u64,
+) -> Result<bool, Code> {
+    let agent_name = device.agent_name().to_string();
+    call_as::<RetireDevice>(
+        registry,
+        (user, None),
+        &RetireDeviceRequest { agent_name },
+        seconds,
+    )
+    .map(|response| response.changed)
+}
+
+fn state_in(user: &User, card: &AgentCard) -> Option<State> {
+    let mut devices = user.devices.iter();
+    devices
+        .find(|device| device.agent_name == card.agent_name().as_str())
+        .map(|device| device.state())
+}
+
+/// The states of Dana's `devices`, in their order.
+fn states(registry: &TestRegistry, devices: &[AgentCard], seconds: u64) -> Vec<State> {
+    let dana = look_up(registry, By::UserId(DANA.to_owned()), seconds);
+    devices
+        .iter()
+        .map(|card| state_in(&dana, card).unwrap())
+        .collect()
+}
+
+#[test]
+fn a_user_gets_a_device_under_every_policy_without_the_admission_token_and_a_retry_gets_the_same() {
+    for policy in ["open", "token", "claim:name", "user:sub"] {
+        let registry = registry_with(|configuration| {
+            configuration.policy = policy.parse().unwrap();
+            configuration.admission_token = AdmissionToken::parse("let-me-in").ok();
+        });
+        let device = new_device(&registry, DANA, 1);
+        assert_eq!(device.user(), Some(principal(DANA)));
+        assert_eq!(new_device(&registry, DANA, 1), device);
+        assert_eq!(
+            look_up(&registry, By::UserId(DANA.to_owned()), 0).devices.len(),
+            1
+        );
+    }
+}
+
+#[test]
+fn a_principal_is_refused_unless_the_card_would_get_it_anyway() {
+    let registry = registry();
+    let rows = registry.rows_written();
+    for (standing, name) in [(user("mallory"), "u-new"), (user(DANA), "dana"), (None, "dana")] {
+        assert_refused(
+            send(&registry, &call_of(standing, 1, name, Some(DANA)), 0),
+            Refusal::PrincipalNotOwn,
+        );
+    }
+    assert_refused(
+        send(&registry, &call_of(None, 1, "u-new", Some(DANA)), 0),
+        Refusal::LoginRequired,
+    );
+    assert_eq!(registry.rows_written(), rows);
+    let own = card(send(&registry, &call_of(user(DANA), 1, "u-new", Some(DANA)), 0));
+    assert_eq!(own.user(), Some(principal(DANA)));
+}
+
+#[test]
+fn a_card_that_got_a_users_principal_before_there_were_users_is_no_device() {
+    let registry = registry();
+    let mut call = call_of(None, 1, "mallory", Some(DANA));
+    call.has_users = false;
+    let card = card(send(&registry, &call, 0));
+    assert_eq!((card.principal_id(), card.user()), (principal(DANA), None));
+    for by in [By::UserId(DANA.to_owned()), By::AgentName("mallory".to_owned())] {
+        assert_eq!(look_up(&registry, by, 0), User::default());
+    }
+}
+
+#[test]
+fn nobody_can_choose_a_name_that_begins_like_a_devices() {
+    let registry = registry();
+    let vouched = Some(Standing::ProgramName("u-dana".to_owned()));
+    for call in [attempt(1, "u-dana", None), call_of(vouched, 1, "u-dana", None)] {
+        assert_refused(send(&registry, &call, 0), Refusal::NameReserved);
+    }
+    let token = registry.issue_token(
+        &"u-dana".parse().unwrap(),
+        60,
+        NOW_NS,
+        &mut SeededRandomness::new(1),
+    );
+    assert_eq!(token.unwrap_err().code, Code::FailedPrecondition);
+}
+
+#[test]
+fn a_program_gets_its_name_by_an_api_key_a_one_time_token_or_the_apps_word() {
+    let registry = registry_with(|configuration| configuration.policy = NamePolicy::User("sub".to_owned()));
+    let vouched = || Some(Standing::ProgramName("support".to_owned()));
+    let with_key = || Some(Standing::ApiKey("api_key:app".to_owned()));
+    for (standing, name, refusal) in [
+        (None, "shop", Refusal::TokenRequired),
+        (user(DANA), "shop", Refusal::TokenRequired),
+        (vouched(), "shop", Refusal::NameNotClaimed),
+        (with_key(), "support", Refusal::NameReserved),
+    ] {
+        assert_refused(send(&registry, &call_of(standing, 1, name, None), 0), refusal);
+    }
+    card(send(&registry, &call_of(vouched(), 1, "support", None), 0));
+    card(send(&registry, &call_of(with_key(), 2, "shop", None), 0));
+    let token = registry.issue_token(&"bot".parse().unwrap(), 60, NOW_NS, &mut SeededRandomness::new(1));
+    card(send(&registry, &attempt(3, "bot", Some(&token.unwrap())), 0));
+}
+
+#[test]
+fn a_user_cannot_choose_a_name_even_where_anybody_else_can() {
+    assert_refused(
+        send(&registry(), &call_of(user(DANA), 1, "shop", None), 0),
+        Refusal::TokenRequired,
+    );
+}
+
+#[test]
+fn the_five_devices_that_were_opened_last_are_active_even_within_one_millisecond() {
+    let registry = registry();
+    let devices = Vec::from_iter((0..6).map(|number| new_device(&registry, DANA, number)));
+    new_device(&registry, "erin", 9);
+    assert_eq!(
+        states(&registry, &devices, 0),
+        [Idle, Active, Active, Active, Active, Active]
+    );
+    open(&registry, DANA, &devices[0], 0).unwrap();
+    assert_eq!(
+        states(&registry, &devices, 0),
+        [Active, Idle, Active, Active, Active, Active]
+    );
+    retire(&registry, Some(DANA), &devices[5], 0).unwrap();
+    assert_eq!(
+        states(&registry, &devices, 0),
+        [Active, Active, Active, Active, Active, Retired]
+    );
+}
+
+#[test]
+fn a_device_is_idle_after_30_days_and_returns_when_it_is_opened() {
+    let registry = registry();
+    let devices = [new_device(&registry, DANA, 1)];
+    assert_eq!(states(&registry, &devices, ACTIVE_SECONDS - 1), [Active]);
+    assert_eq!(states(&registry, &devices, ACTIVE_SECONDS), [Idle]);
+    open(&registry, DANA, &devices[0], ACTIVE_SECONDS).unwrap();
+    assert_eq!(states(&registry, &devices, 2 * ACTIVE_SECONDS - 1), [Active]);
+}
+
+#[test]
+fn a_suspended_device_is_not_active() {
+    let registry = registry();
+    let devices = [new_device(&registry, DANA, 1), new_device(&registry, DANA, 2)];
+    registry.suspend(devices[1].agent_name()).unwrap();
+    assert_eq!(states(&registry, &devices, 0), [Active, Idle]);
+}
+
+#[test]
+fn opening_the_latest_device_again_within_an_hour_writes_nothing() {
+    let registry = registry();
+    let device = new_device(&registry, DANA, 1);
+    let rows = registry.rows_written();
+    open(&registry, DANA, &device, 3_599).unwrap();
+    assert_eq!(registry.rows_written(), rows);
+}
+
+#[test]
+fn only_the_user_learns_when_a_device_was_opened() {
+    let registry = registry();
+    let device = new_device(&registry, DANA, 1);
+    let own = open(&registry, DANA, &device, 7_200).unwrap().devices.remove(0);
+    let request = LookupUserRequest {
+        by: Some(By::AgentId(device.agent_id().to_string())),
+    };
+    let seen = call_as::<LookupUser>(&registry, (Some("erin"), None), &request, 7_200).unwrap();
+    let now_ms = NOW_NS / 1_000_000;
+    assert_eq!((own.registered_ms, own.opened_ms), (now_ms, now_ms + 7_200_000));
+    assert_eq!(seen.user_id.as_deref(), Some(DANA));
+    assert_eq!(
+        (seen.devices[0].registered_ms, seen.devices[0].opened_ms),
+        (now_ms, 0)
+    );
+}
+
+#[test]
+fn only_its_user_opens_or_retires_a_device_and_retiring_is_final() {
+    let registry = registry();
+    let device = new_device(&registry, DANA, 1);
+    assert_eq!(open(&registry, "erin", &device, 0), Err(Code::NotFound));
+    assert_eq!(retire(&registry, Some("erin"), &device, 0), Err(Code::NotFound));
+    assert_eq!(retire(&registry, None, &device, 0), Err(Code::Unauthenticated));
+    assert_eq!(retire(&registry, Some(DANA), &device, 1), Ok(true));
+    assert_eq!(retire(&registry, Some(DANA), &device, 2), Ok(false));
+    // Neither a repeated registration nor an opening brings it back.
+    assert_eq!(new_device(&registry, DANA, 1), device);
+    let listed = open(&registry, DANA, &device, 3).unwrap().devices.remove(0);
+    assert_eq!(
+        (listed.state(), listed.retired_ms),
+        (Retired, NOW_NS / 1_000_000 + 1_000)
+    );
+}
+
+#[test]
+fn the_access_list_has_a_retired_device_for_longer_than_a_proof_lasts_and_the_registry_for_ever() {
+    let registry = registry();
+    let devices = [new_device(&registry, DANA, 1), new_device(&registry, DANA, 2)];
+    retire(&registry, Some(DANA), &devices[0], 0).unwrap();
+    let listed = |seconds| {
+        AccessList::decode(&*ask(&registry, ACCESS_METHOD, &[], seconds).unwrap())
+            .unwrap()
+            .retired
+    };
+    assert_eq!(listed(720), [devices[0].agent_id().as_bytes().to_vec()]);
+    assert!(listed(900).is_empty());
+    let answers =
+        devices.map(|card| ask(&registry, IS_RETIRED_METHOD, card.agent_id().as_bytes(), 900).unwrap());
+    assert_eq!(answers, [[1], [0]]);
+}
+
+#[test]
+fn a_lookup_is_bounded_and_cannot_be_made_to_hide_the_device_that_it_asks_for() {
+    let registry = registry_with(|configuration| configuration.rate = Rates::UNLIMITED);
+    let max = u8::try_from(LISTED_DEVICES_MAX).unwrap();
+    let devices = Vec::from_iter((0..=max).map(|number| new_device(&registry, DANA, number)));
+    for (seconds, device) in (0..).zip(&devices) {
+        retire(&registry, Some(DANA), device, seconds).unwrap();
+    }
+    let by_user = look_up(&registry, By::UserId(DANA.to_owned()), 200);
+    assert_eq!(
+        (by_user.devices.len(), by_user.has_more),
+        (usize::from(max), true)
+    );
+    assert_eq!(state_in(&by_user, &devices[0]), None);
+    let by_agent = look_up(&registry, By::AgentName(devices[0].agent_name().to_string()), 200);
+    assert_eq!(state_in(&by_agent, &devices[0]), Some(Retired));
+}
+
+#[test]
+fn a_malformed_lookup_is_refused() {
+    for by in [
+        None,
+        Some(By::UserId(String::new())),
+        Some(By::UserId("x".repeat(257))),
+        Some(By::AgentId("dana".to_owned())),
+    ] {
+        let result = call_as::<LookupUser>(&registry(), (None, None), &LookupUserRequest { by }, 0);
+        assert_eq!(result, Err(Code::InvalidArgument));
+    }
+}
+
+#[test]
+fn a_registry_from_before_there_were_users_gets_their_table_and_keeps_devices_over_a_restart() {
+    let file = File::new("devices");
+    registered(&file.open_with(configured()), 1, "alice");
+    file.database().execute("DROP TABLE device", &[]).unwrap();
+    let devices = [new_device(&file.open_with(configured()), DANA, 2)];
+    let registry = file.open_with(configured());
+    assert_eq!(states(&registry, &devices, 0), [Active]);
+    assert_eq!(registry.agent_count(), Ok(2));
+}

@@ -1,0 +1,63 @@
+//! Asks the app that has mounted the backend who a caller is (docs/decisions/0065-users-in-the-registry.md).
+
+use conclave_grpc_web::Status;
+use conclave_limits::Login;
+use js_sys::{Function, Promise, Reflect};
+use wasm_bindgen::JsValue;
+use wasm_bindgen_futures::JsFuture;
+use worker::console_error;
+
+use crate::{bindings::describe, time};
+
+/// How long the app may take to answer.
+const DEADLINE_MS: u32 = 5_000;
+
+/// The app's `authenticate`, bound to one HTTP request. `edge/js/index.d.ts` has its type.
+#[derive(Clone)]
+pub(crate) struct AppLogin(Function);
+
+impl AppLogin {
+    pub(crate) const fn new(ask: Function) -> Self {
+        Self(ask)
+    }
+
+    /// Asks about one call, whose credential is `authorization`. No answer is kept, because a socket outlives a logout.
+    ///
+    /// # Errors
+    /// UNAVAILABLE if the app throws or takes too long, and INTERNAL if its answer is malformed. Only the log has the reason.
+    pub(crate) async fn ask(&self, authorization: Option<String>) -> Result<Login, Status> {
+        let answer = async {
+            let returned = self.0.call1(&JsValue::UNDEFINED, &authorization.into())?;
+            JsFuture::from(Promise::resolve(&returned)).await
+        };
+        let (problem, status): (_, fn(&'static str) -> Status) =
+            match time::timeout(DEADLINE_MS, answer).await {
+                Some(Ok(answer)) => match parse(&answer) {
+                    Ok(login) => return Ok(login),
+                    Err(problem) => (problem, Status::internal),
+                },
+                Some(Err(thrown)) => (describe(thrown), Status::unavailable),
+                None => (format!("no answer within {DEADLINE_MS} ms"), Status::unavailable),
+            };
+        console_error!("`authenticate` has failed: {problem}");
+        Err(status("the app's `authenticate` has failed; its log says why"))
+    }
+}
+
+fn parse(answer: &JsValue) -> Result<Login, String> {
+    if answer.is_null() || answer.is_undefined() {
+        return Ok(Login::Absent);
+    }
+    let text = |member: &str| Reflect::get(answer, &member.into()).ok()?.as_string();
+    match (text("user"), text("agent")) {
+        (Some(user), None) => user
+            .parse()
+            .map(Login::User)
+            .map_err(|error| format!("user: {error}")),
+        (None, Some(name)) => name
+            .parse()
+            .map(Login::Program)
+            .map_err(|error| format!("agent: {error}")),
+        _ => Err("it must return { user: string }, { agent: string } or null".to_owned()),
+    }
+}

@@ -1,0 +1,156 @@
+// Tests users and their devices in the real Worker, with connect-es and the operator's command line.
+
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import path from "node:path";
+import { after, before, test } from "node:test";
+import { claimsOf, registerAgent } from "../support/agents.mjs";
+import { Code, connect, failure } from "../support/clients.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { AS_OPERATOR, OPERATOR, operate, runOperator } from "../support/operator.mjs";
+import { agent, registration } from "../support/registration.mjs";
+import { PROGRAM_KEY, WITH_USERS, loginOf } from "../support/users.mjs";
+
+const [ACTIVE, IDLE, RETIRED] = [1, 2, 3];
+const [NAME_RESERVED, TOKEN_REQUIRED, LOGIN_REQUIRED, PRINCIPAL_NOT_OWN] = [4, 6, 8, 9];
+const DEVICES_AN_HOUR = 6;
+
+const folder = temporaryFolder();
+let deployment;
+let registry;
+
+before(async () => {
+  const variables = {
+    ...WITH_USERS,
+    ...OPERATOR,
+    CONCLAVE_AUTH_AGENTS: true,
+    CONCLAVE_REGISTRY_RATE: `${DEVICES_AN_HOUR}/3600`,
+  };
+  deployment = await Deployment.start({ shards: 1, variables });
+  ({ registry } = connect(deployment.url));
+});
+after(async () => {
+  await deployment?.stop();
+  folder.remove();
+});
+
+const bearer = (token) => ({ authorization: `Bearer ${token}` });
+const AS_PROGRAM = { headers: bearer(PROGRAM_KEY) };
+
+/** The options of a call with a new login of `user`, and with the proof of `device`. */
+const as = async (user, device) => ({ headers: { ...bearer(await loginOf(user)), ...device?.headers } });
+
+async function newDevice(user) {
+  const device = await registerAgent(deployment.url, "u-new", await as(user));
+  return { ...device, name: claimsOf(device.card).agentName };
+}
+
+function principalOf(user) {
+  const hash = createHash("sha256").update(`org.social-harness/edge/v2/user\0${user}`).digest();
+  return `prn_${hash.subarray(0, 16).toString("base64url")}`;
+}
+
+const lookUp = (by, value) => registry.lookupUser({ by: { case: by, value } }, AS_PROGRAM);
+const statesOf = ({ devices }) => devices.map(({ agentName, state }) => [agentName, state]);
+
+/** The code and the `ErrorInfo` reason with which a lookup fails. */
+async function refusalOf(options) {
+  const { code, details } = await failure(() => registry.lookup({ by: { case: "agentName", value: "any" } }, options));
+  return [code, /OTHER_USER|DEVICE_RETIRED/.exec(details.map(({ value }) => Buffer.from(value)).join())?.[0]];
+}
+
+test("a caller learns its user id before it has an agent", async () => {
+  const callerOf = async (options) => {
+    const { userId, hasUsers } = await registry.getCaller({}, options);
+    return [userId, hasUsers];
+  };
+  assert.deepEqual(await callerOf(await as("auth0|5f7c")), ["auth0|5f7c", true]);
+  for (const options of [AS_PROGRAM, {}, await as("x".repeat(257))])
+    assert.deepEqual(await callerOf(options), [undefined, true]);
+});
+
+test("a login gets a device whose card has the user's hash, and a lookup by that device has the user's id", async () => {
+  const user = "Dána\0@example.org";
+  const device = await newDevice(user);
+  assert.match(device.name, /^u-[a-z2-7]{26}$/);
+  assert.equal(claimsOf(device.card).principalId, principalOf(user));
+  for (const found of [await lookUp("userId", user), await lookUp("agentId", device.id)]) {
+    assert.equal(found.userId, user);
+    assert.deepEqual(statesOf(found), [[device.name, ACTIVE]]);
+  }
+  assert.equal((await lookUp("userId", "Dána")).userId, undefined);
+});
+
+test("another user's principalId is refused, and so is a name that the caller may not have", async () => {
+  const stolen = principalOf("victim");
+  for (const [name, principalId, options, refusal] of [
+    ["u-new", stolen, await as("mallory"), PRINCIPAL_NOT_OWN],
+    ["program", stolen, AS_PROGRAM, PRINCIPAL_NOT_OWN],
+    ["u-new", undefined, AS_PROGRAM, LOGIN_REQUIRED],
+    ["u-victim", undefined, AS_PROGRAM, NAME_RESERVED],
+    ["shop", undefined, await as("mallory"), TOKEN_REQUIRED],
+    ["shop", undefined, {}, TOKEN_REQUIRED],
+  ]) {
+    const { result } = await registry.register(registration(agent(), name, undefined, principalId), options);
+    assert.deepEqual(result, { case: "refusal", value: refusal }, name);
+  }
+  assert.deepEqual((await lookUp("userId", "victim")).devices, []);
+  await registerAgent(deployment.url, "shop", AS_PROGRAM);
+});
+
+test("a device is served only with its user's login, even where proofs replace credentials", async () => {
+  const device = await newDevice("erin");
+  await registry.reportOpened({}, await as("erin", device));
+  assert.deepEqual(await refusalOf(await as("mallory", device)), [Code.PermissionDenied, "OTHER_USER"]);
+  for (const credential of [{}, AS_PROGRAM.headers, AS_OPERATOR.headers]) {
+    const headers = { ...credential, ...device.headers };
+    assert.deepEqual(await refusalOf({ headers }), [Code.Unauthenticated, undefined]);
+  }
+});
+
+test("a sixth device makes the first idle until it is opened, and the rate counts the user", async () => {
+  const devices = [];
+  while (devices.length < DEVICES_AN_HOUR) devices.push(await newDevice("frank"));
+  const [first, second] = devices;
+  assert.deepEqual(statesOf(await lookUp("userId", "frank")).at(-1), [first.name, IDLE]);
+  const states = statesOf(await registry.reportOpened({}, await as("frank", first)));
+  assert.deepEqual(states[0], [first.name, ACTIVE]);
+  assert.deepEqual(states.at(-1), [second.name, IDLE]);
+
+  assert.equal((await failure(() => newDevice("frank"))).code, Code.ResourceExhausted);
+  await newDevice("neighbour of frank");
+});
+
+test("a user retires only its own device, whose proofs are then refused, cached or not", async () => {
+  const [cached, unseen] = [await newDevice("gina"), await newDevice("gina")];
+  await registry.reportOpened({}, await as("gina", cached));
+  const retire = async (device, options) => (await registry.retireDevice({ agentName: device.name }, options)).changed;
+  assert.equal((await failure(async () => retire(cached, await as("mallory")))).code, Code.NotFound);
+  assert.equal((await failure(() => retire(cached, AS_PROGRAM))).code, Code.Unauthenticated);
+
+  for (const device of [cached, unseen]) {
+    const options = await as("gina", device);
+    assert.deepEqual([await retire(device, options), await retire(device, options)], [true, false]);
+    assert.deepEqual(await refusalOf(options), [Code.PermissionDenied, "DEVICE_RETIRED"]);
+  }
+});
+
+test("the operator lists and retires devices and suspends a user, and a backup carries the devices", async () => {
+  const [lost, kept] = [await newDevice("hana"), await newDevice("hana")];
+  assert.deepEqual(await operate(deployment.url, "retire-device", lost.name), { changed: true });
+  assert.deepEqual(await refusalOf(await as("hana", lost)), [Code.PermissionDenied, "DEVICE_RETIRED"]);
+
+  const place = path.join(folder.path, "backup");
+  await operate(deployment.url, "backup", place);
+  await newDevice("hana");
+  await operate(deployment.url, "restore", place);
+  assert.deepEqual(statesOf(await lookUp("userId", "hana")), [
+    [kept.name, ACTIVE],
+    [lost.name, RETIRED],
+  ]);
+  const { stdout } = await runOperator(deployment.url, ["devices", "hana"]);
+  assert.match(stdout, new RegExp(`${kept.name} +active +\\d{4}-.*\\n${lost.name} +retired `));
+
+  await operate(deployment.url, "suspend-caller", "user:hana");
+  assert.equal((await failure(() => newDevice("hana"))).code, Code.PermissionDenied);
+});
