@@ -84,7 +84,11 @@ impl AgentCard {
     /// A Registry without users signs any `principalId` and any free name. But no caller knows its agent id beforehand, so
     /// only the Registry can have made the name from it.
     pub fn user(&self) -> Option<PrincipalId> {
-        (*self.agent_name() == device_name(self.agent_id())).then(|| self.principal_id())
+        // The engine asks this of every member, so a chosen name must cost no allocation.
+        let name = self.agent_name();
+        let is_device =
+            name.as_str().starts_with(DEVICE_NAME_PREFIX) && *name == device_name(self.agent_id());
+        is_device.then(|| self.principal_id())
     }
 }
 

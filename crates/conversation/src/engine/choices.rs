@@ -3,7 +3,7 @@
 use conclave_crypto::AgentCard;
 
 use super::Engine;
-use super::contacts::Standing;
+use super::contacts::{Party, Standing};
 use super::io::{Choice, StepBuilder};
 use super::topics::Watched;
 use crate::membership::Membership;
@@ -14,6 +14,10 @@ impl Engine {
         match choice {
             Choice::Accept(membership) => {
                 if self.is_member(&membership) {
+                    if let [first, second] = membership.cards() {
+                        let is_first_local = first.agent_id() == self.shared.local_id();
+                        self.unblock(Party::of(if is_first_local { second } else { first }), builder);
+                    }
                     self.accept(&membership, builder);
                     self.renew_shares(&membership, builder);
                 }
@@ -28,11 +32,7 @@ impl Engine {
             }
             Choice::Know(card) => self.know(&card, builder),
             Choice::Block(card) => self.block(&card, builder),
-            Choice::Unblock(card) => {
-                if self.standing(&card.agent_id()) == Standing::Blocked {
-                    self.set_contact(&card, Consent::Accepted, builder);
-                }
-            }
+            Choice::Unblock(card) => self.unblock(Party::of(&card), builder),
         }
     }
 
@@ -50,21 +50,49 @@ impl Engine {
     }
 
     fn know(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) {
-        if self.standing(&card.agent_id()) == Standing::Stranger {
+        let is_missing = match self.contacts.standing_of(Party::of(card)) {
+            Standing::Stranger => true,
+            // Each device has a direct topic of its own, which a contact expects us to read.
+            Standing::Known => card.user().is_some(),
+            Standing::Blocked => false,
+        };
+        if is_missing {
             self.set_contact(card, Consent::Accepted, builder);
         }
     }
 
     fn block(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) {
-        if card.agent_id() == self.shared.local_id() {
+        let party = Party::of(card);
+        if party == Party::of(&self.shared.local().card) {
             return;
         }
         self.set_contact(card, Consent::Blocked, builder);
         let mut requests = self.topics.unsigned_requests(&self.conversations);
-        requests.retain(|request| request.membership().contains(&card.agent_id()));
+        let is_blocked = |member| Party::of(member) == party;
+        requests.retain(|request| request.membership().cards().iter().any(is_blocked));
         let ids: Vec<_> = requests.into_iter().map(Watched::id).collect();
         for id in ids {
             self.forget(id, builder);
+        }
+    }
+
+    /// Lifts the block of each agent of a party.
+    fn unblock(&mut self, party: Party, builder: &mut StepBuilder<'_>) {
+        let local_id = self.shared.local_id();
+        let is_blocked = |entry: &&Watched| {
+            entry.row().consent == Consent::Blocked && entry.peer(&local_id).map(Party::of) == Some(party)
+        };
+        loop {
+            let Some(direct) = self
+                .topics
+                .iter()
+                .find(is_blocked)
+                .map(Watched::membership)
+                .cloned()
+            else {
+                return;
+            };
+            self.set_consent(&direct, Consent::Accepted, builder);
         }
     }
 

@@ -2,7 +2,7 @@
 //! `on_invitation`.
 
 use super::Engine;
-use super::contacts::Standing;
+use super::contacts::{Party, Standing};
 use super::io::{Feed, Ignored, StepBuilder, TimerId};
 use super::protocol::{Conversation, Shared, sealable};
 use super::topics::{Applied, Beginning, News, Watched};
@@ -51,11 +51,12 @@ impl Engine {
         if !sealable(&membership) {
             return Err(Ignored::NotSealable);
         }
+        let party = Party::of(membership.card(&sender).ok_or(InvitationError::NotAMember)?);
         let requests = self.topics.unsigned_requests(&self.conversations);
-        if let Some(oldest) = self.contacts.request_to_drop(&sender, requests) {
+        if let Some(oldest) = self.contacts.request_to_drop(party, requests) {
             self.forget(oldest, builder);
         }
-        let is_known = self.contacts.standing(&sender) == Standing::Known;
+        let is_known = self.contacts.standing_of(party) == Standing::Known;
         let watched = self
             .topics
             .watch(&membership, sender, &self.shared.local().key, builder.now_ms);

@@ -136,7 +136,7 @@ impl Engine {
         builder: &mut StepBuilder<'_>,
     ) -> Self {
         let mut engine = Engine {
-            contacts: Contacts::new(shared.local_id(), shared.local().policy),
+            contacts: Contacts::new(&shared.local().card, shared.local().policy),
             own_post_ids: OwnPostIds::new(&conversations, shared.local_id()),
             nudges: Nudges::new(shared.local().policy.sleeps, shared.outbox()),
             shared,

@@ -89,6 +89,21 @@ impl Engine {
         self.contacts.standing(agent)
     }
 
+    /// Returns every known or blocked agent that shares an entry with the local one. An agent may come twice.
+    pub fn standings(&self) -> Vec<(AgentId, Standing)> {
+        let mut standings = Vec::new();
+        for view in self.contacts() {
+            standings.push((view.card.agent_id(), view.standing));
+        }
+        for device in self.contacts.devices() {
+            match self.standing(device) {
+                Standing::Stranger => {}
+                standing => standings.push((*device, standing)),
+            }
+        }
+        standings
+    }
+
     /// Returns the strangers' conversations, sorted by id.
     pub fn requests(&self) -> impl Iterator<Item = RequestView<'_>> {
         self.topics.iter().filter_map(RequestView::of)

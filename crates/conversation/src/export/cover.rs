@@ -1,6 +1,7 @@
 //! Verifies the end of a file that has a header: confirmations, then the exporter's ending, then the timestamp.
 
 use conclave_crypto::timestamp::Timestamp;
+use conclave_crypto::user::UserId;
 use conclave_crypto::{AgentId, RegistryKeys};
 use sha2::{Digest, Sha256};
 
@@ -16,16 +17,18 @@ pub(super) struct Cover {
     heads: Vec<RecordHash>,
     file_hash: Sha256,
     signers: Vec<AgentId>,
+    users: Vec<UserId>,
     needs_ending: bool,
     needs_timestamp: bool,
 }
 
 impl Cover {
-    pub(super) fn new(needs_timestamp: bool) -> Self {
+    pub(super) fn new(needs_timestamp: bool, users: Vec<UserId>) -> Self {
         Self {
             heads: vec![Head::EMPTY.record_hash],
             file_hash: Sha256::new(),
             signers: Vec::new(),
+            users,
             needs_ending: true,
             needs_timestamp,
         }
@@ -38,6 +41,17 @@ impl Cover {
         if let ExportLine::Record(record) = line {
             self.heads.push(*record.record().hash());
         }
+    }
+
+    /// Checks that each user of the header has a device among the members.
+    pub(super) fn verify_users(&self, membership: &Membership) -> Result<(), ExportProblem> {
+        for user in &self.users {
+            let principal = Some(user.principal_id());
+            if !membership.cards().iter().any(|card| card.user() == principal) {
+                return Err(ExportProblem::ForeignUser);
+            }
+        }
+        Ok(())
     }
 
     /// Whether a member has signed a head, after which no record may follow.

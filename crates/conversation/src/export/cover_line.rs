@@ -5,6 +5,7 @@
 use std::ops::RangeInclusive;
 
 use conclave_crypto::timestamp::Timestamp;
+use conclave_crypto::user::UserId;
 use conclave_crypto::{PublicKey, Signature, base64url, canonical_json};
 use serde_json::Value;
 
@@ -14,8 +15,9 @@ use crate::binding::{Head, HeadRole, HeadStatement, Pending};
 /// Every cover line starts like this, and no value of the protocol does.
 pub(super) const PREFIX: &str = r#"{"kind":"export_"#;
 
-/// The formats that are read. Format 3 added the pending posts to each signed head.
-const VERSIONS: RangeInclusive<u64> = 2..=3;
+/// The formats that are read. Format 3 added the pending posts to each signed head, and format 4 the header's users.
+const VERSIONS: RangeInclusive<u64> = 2..=WITH_USERS;
+const WITH_USERS: u64 = 4;
 
 /// A line before or after the history, well formed but not verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,6 +30,8 @@ pub enum CoverLine {
         rotations: Vec<u8>,
         /// Whether a timestamp follows the ending.
         is_timestamped: bool,
+        /// The users whose devices are members. A card has only the hash of such an id. Not written before format 4.
+        users: Vec<UserId>,
         /// The file's format.
         version: u64,
     },
@@ -45,11 +49,17 @@ impl CoverLine {
                 registry_key,
                 rotations,
                 is_timestamped,
+                users,
                 version,
             } => format!(
-                r#"{PREFIX}header","registryKey":"{}","rotations":"{}","timestamped":{is_timestamped},"version":{version}}}"#,
+                r#"{PREFIX}header","registryKey":"{}","rotations":"{}","timestamped":{is_timestamped},{}"version":{version}}}"#,
                 base64url::encode(registry_key.as_bytes()),
                 base64url::encode(rotations),
+                if *version < WITH_USERS {
+                    String::new()
+                } else {
+                    users_member(users)
+                },
             ),
             Self::Head(role, statement) => format!(
                 r#"{PREFIX}{}","member":"{}","recordHash":"{}","records":{},"signature":"{}",{}"time":"{}"{}}}"#,
@@ -100,6 +110,13 @@ impl CoverLine {
         let rotations = || base64url::decode(text("rotations")?).ok();
         let signature = || Signature::from_bytes(base64url::decode_array(text("signature")?).ok()?).ok();
         let time = || text("time")?.parse().ok();
+        let users = || {
+            let mut users = Vec::new();
+            for user in value["users"].as_array().into_iter().flatten() {
+                users.push(user.as_str()?.parse().ok()?);
+            }
+            Some(users)
+        };
         let pending = || {
             Some(Pending {
                 unfinished: value["unfinished"].as_u64()?.try_into().ok()?,
@@ -124,6 +141,7 @@ impl CoverLine {
                     .ok()?,
                 rotations: rotations()?,
                 is_timestamped: value["timestamped"].as_bool()?,
+                users: users()?,
                 version: value["version"]
                     .as_u64()
                     .filter(|version| VERSIONS.contains(version))?,
@@ -144,4 +162,13 @@ impl CoverLine {
             _ => return None,
         })
     }
+}
+
+/// Encodes `"users":[…],`.
+fn users_member(users: &[UserId]) -> String {
+    let list: Value = users.iter().map(UserId::as_str).collect();
+    format!(
+        r#""users":{},"#,
+        String::from_utf8_lossy(&canonical_json::encode(&list))
+    )
 }

@@ -51,6 +51,9 @@ pub enum ExportProblem {
     /// The header names another key than the trusted one.
     #[error("the file names another Registry key")]
     OtherRegistry,
+    /// The header names a user who has no device among the members.
+    #[error("the file names a user who is not a member")]
+    ForeignUser,
     /// A key rotation in the file does not verify.
     #[error(transparent)]
     Rotation(#[from] RotationError),
@@ -92,7 +95,9 @@ impl ExportProblem {
             Self::ForeignEnding => "foreign-ending",
             Self::ForeignTimestamp => "foreign-timestamp",
             Self::OutOfOrder => "out-of-order",
-            Self::Membership(_) | Self::Untrue(_) | Self::Rotation(_) | Self::Refused => "altered",
+            Self::Membership(_) | Self::Untrue(_) | Self::Rotation(_) | Self::ForeignUser | Self::Refused => {
+                "altered"
+            }
         }
     }
 }

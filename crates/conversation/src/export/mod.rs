@@ -147,6 +147,7 @@ impl ExportVerifier {
                     registry_key,
                     rotations,
                     is_timestamped,
+                    users,
                     ..
                 },
                 State::Empty,
@@ -158,7 +159,7 @@ impl ExportVerifier {
                 self.registry.learn(rotations)?;
                 // An ending counts records from the first, so no excerpt has one.
                 self.begin = ExportBegin::Genesis;
-                self.cover = Some(Cover::new(*is_timestamped));
+                self.cover = Some(Cover::new(*is_timestamped, users.clone()));
                 Ok(())
             }
             (_, State::Within(membership, _), Some(cover)) => cover.verify(line, membership, &self.registry),
@@ -179,6 +180,9 @@ impl ExportVerifier {
             }
             State::Empty => {
                 let membership = Membership::decode(bytes, &self.registry, &self.history)?;
+                if let Some(cover) = &self.cover {
+                    cover.verify_users(&membership)?;
+                }
                 return Ok((ExportLine::Membership, State::Within(Box::new(membership), None)));
             }
             State::Within(membership, position) => (membership, position),

@@ -6,6 +6,7 @@ pub mod store_suite;
 pub mod wire;
 
 use conclave_crypto::agent_card::{AgentCard, AgentCardClaims};
+use conclave_crypto::agent_name::AgentName;
 use conclave_crypto::identifiers::{AgentId, PrincipalId, RouterInstanceId};
 use conclave_crypto::issued_at::IssuedAt;
 use conclave_crypto::key::{AgentKey, PublicKey};
@@ -99,6 +100,18 @@ impl Agent {
             card: AgentCard::issue(&registry_key(), claims),
             key,
         }
+    }
+
+    /// This agent with a card that has another name and principal.
+    #[must_use]
+    pub fn reissued(self, agent_name: AgentName, principal_id: PrincipalId) -> Self {
+        let claims = AgentCardClaims {
+            agent_name,
+            principal_id,
+            ..self.card.encoded().unverified_claims().clone()
+        };
+        let card = AgentCard::issue(&registry_key(), claims);
+        Self { card, ..self }
     }
 
     /// The agent's id.

@@ -45,6 +45,7 @@ mod strangers;
 mod successors;
 mod unfinished_posts;
 mod upgrading;
+mod users;
 mod waiting;
 mod watching;
 mod world;

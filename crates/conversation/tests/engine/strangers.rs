@@ -6,26 +6,46 @@ use conclave_conversation::outer_message::seal_outer_message;
 use conclave_conversation::test_support::{Agent, Conversation, wire};
 use conclave_conversation::verification::VerifiedRecordCore;
 use conclave_crypto::randomness::SeededRandomness;
-use conclave_crypto::{WIRE_VERSION, invitation_topic};
+use conclave_crypto::{AgentKey, WIRE_VERSION, invitation_topic};
 
 use super::byhand::proposal;
 use super::world::World;
 
 /// The conversation of member 0 with these agents.
 pub(crate) fn with_agents(world: &World, agents: &[usize]) -> Conversation {
+    Conversation::of(
+        agents
+            .iter()
+            .copied()
+            .map(Agent::new)
+            .chain([owner(world)])
+            .collect(),
+    )
+}
+
+fn owner(world: &World) -> Agent {
     let Agent { key, card } = &world.members[0].agent;
-    let own = Agent {
+    Agent {
         key: key.clone(),
         card: card.clone(),
-    };
-    Conversation::of(agents.iter().copied().map(Agent::new).chain([own]).collect())
+    }
 }
 
 /// Invites member 0, which then reads all that it can.
 pub(crate) fn invite(world: &mut World, agents: &[usize]) -> Membership {
-    let (conversation, card) = (with_agents(world, agents), &world.members[0].agent.card);
+    invite_into(world, with_agents(world, agents), Agent::new(agents[0]).key)
+}
+
+/// Invites member 0 to its direct conversation with `sender`.
+pub(crate) fn invite_as(world: &mut World, sender: Agent) -> Membership {
+    let key = sender.key.clone();
+    invite_into(world, Conversation::of(vec![sender, owner(world)]), key)
+}
+
+fn invite_into(world: &mut World, conversation: Conversation, key: AgentKey) -> Membership {
+    let card = &world.members[0].agent.card;
     let mut randomness = SeededRandomness::new(1_000 + world.router.log.len() as u64);
-    let (secret, key) = (conversation.keys().secret(), Agent::new(agents[0]).key);
+    let secret = conversation.keys().secret();
     let invitation = Invitation::sign(
         &conversation.membership,
         Some(secret),

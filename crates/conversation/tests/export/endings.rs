@@ -57,6 +57,7 @@ fn signed_lines() -> Vec<Vec<u8>> {
         registry_key: registry(),
         rotations: Vec::new(),
         is_timestamped: true,
+        users: Vec::new(),
         version: 3,
     };
     let mut lines = vec![header.encode().into_bytes()];
@@ -165,7 +166,7 @@ fn a_changed_time_role_or_form_is_refused() {
         (ENDING, "_ending", "_confirmation", ExportProblem::ForeignEnding),
         (ENDING, "}", r#","x":1}"#, ExportProblem::MalformedCover),
         (TIMESTAMP, "2026-", "2025-", ExportProblem::ForeignTimestamp),
-        (0, ":3}", ":4}", ExportProblem::NewerFormat),
+        (0, ":3}", ":5}", ExportProblem::NewerFormat),
     ] {
         assert_eq!(
             problem_after(|lines| replace(&mut lines[line], from, to)),

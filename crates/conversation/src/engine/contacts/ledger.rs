@@ -2,9 +2,10 @@
 //!
 //! The counts follow from the history, so they are not stored and cannot drift.
 
-use conclave_crypto::{AgentCard, AgentId};
+use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 use litemap::LiteMap;
 
+use super::parties::{Parties, Party};
 use crate::engine::protocol::{Conversation, Conversations};
 use crate::engine::topics::{Topics, Watched};
 use crate::membership::Membership;
@@ -40,19 +41,19 @@ pub(super) struct Strangers {
     pub(super) since_ms: Option<u64>,
 }
 
-/// The owner's relation to another agent.
+/// The owner's relation to another agent. All devices of a user have the same one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Standing {
     /// Neither known nor blocked.
     #[default]
     Stranger,
-    /// The owner posted into a conversation with the agent, accepted one, or named the agent.
+    /// The owner posted into a conversation with the agent, accepted one, or named the agent. The own user is known too.
     Known,
     /// The owner blocked the agent.
     Blocked,
 }
 
-/// One agent's standing and its use of the store.
+/// One party's standing and its use of the store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Account {
     pub(super) standing: Standing,
@@ -62,8 +63,9 @@ pub(super) struct Account {
     /// Bytes of strangers' posts in the unanswered conversations that this agent began. They are counted apart, so that
     /// a stranger in a friend's group cannot use up the friend's share.
     pub(super) unanswered_bytes: u64,
-    /// The agent posted into a conversation with us. So it knows us, and reads our direct topic.
-    pub(super) has_posted: bool,
+    /// The agent posted into a conversation with us. So it knows us, and reads our direct topic. Never set for a user,
+    /// whose other devices do not.
+    has_posted: bool,
 }
 
 impl Account {
@@ -82,14 +84,34 @@ struct Bill {
 /// The accounts of all contacts and authors, and the strangers' total.
 #[derive(Debug, Default)]
 pub(super) struct Ledger {
-    accounts: LiteMap<AgentId, Account>,
+    parties: Parties,
+    accounts: LiteMap<Party, Account>,
     strangers: Strangers,
     bills: LiteMap<ConversationId, Bill>,
 }
 
 impl Ledger {
+    /// The party of a member of some entry.
+    pub(super) fn party(&self, agent: &AgentId) -> Party {
+        self.parties.of(agent)
+    }
+
+    /// The account of a member of some entry.
     pub(super) fn account(&self, agent: &AgentId) -> Account {
-        self.accounts.get(agent).copied().unwrap_or_default()
+        self.account_of(self.party(agent))
+    }
+
+    pub(super) fn account_of(&self, party: Party) -> Account {
+        self.accounts.get(&party).copied().unwrap_or_default()
+    }
+
+    pub(super) fn has_posted(&self, agent: &AgentId) -> bool {
+        self.account_of(Party::Agent(*agent)).has_posted
+    }
+
+    /// The members of all entries that are devices of a user.
+    pub(super) fn devices(&self) -> impl Iterator<Item = &AgentId> {
+        self.parties.devices()
     }
 
     pub(super) fn strangers(&self) -> Strangers {
@@ -98,12 +120,13 @@ impl Ledger {
 
     /// Returns a blocked member, if there is one.
     pub(super) fn blocked_member(&self, membership: &Membership) -> Option<AgentId> {
-        let mut members = membership.cards().iter().map(AgentCard::agent_id);
-        members.find(|member| self.account(member).standing == Standing::Blocked)
+        let is_blocked = |card: &&AgentCard| self.account_of(Party::of(card)).standing == Standing::Blocked;
+        let mut cards = membership.cards().iter();
+        cards.find(is_blocked).map(AgentCard::agent_id)
     }
 
-    fn account_mut(&mut self, agent: AgentId) -> &mut Account {
-        self.accounts.entry(agent).or_default()
+    fn account_mut(&mut self, party: Party) -> &mut Account {
+        self.accounts.entry(party).or_default()
     }
 
     /// Whether an author's posts in this conversation count against a share of its own.
@@ -121,12 +144,17 @@ impl Ledger {
         topics: &Topics,
         conversations: &Conversations,
         local: &AgentId,
+        own_user: Option<PrincipalId>,
         contact_bytes: u64,
     ) {
         self.strangers = Strangers::default();
         self.bills.clear();
         for (_, account) in &mut self.accounts {
             *account = Account::default();
+        }
+        self.parties.read(topics, local);
+        if let Some(user) = own_user {
+            self.decide(Party::User(user), Standing::Known, contact_bytes);
         }
         for watched in topics.iter() {
             let standing = match watched.row().consent {
@@ -135,9 +163,8 @@ impl Ledger {
                 Consent::Requested | Consent::Admitted => continue,
             };
             if let Some(peer) = watched.peer(local) {
-                let account = self.account_mut(peer.agent_id());
-                account.standing = standing;
-                account.share_bytes = watched.row().agreed_bytes.saturating_add(contact_bytes);
+                let share_bytes = watched.row().agreed_bytes.saturating_add(contact_bytes);
+                self.decide(Party::of(peer), standing, share_bytes);
             }
         }
         for (id, conversation) in conversations {
@@ -145,6 +172,15 @@ impl Ledger {
                 self.count_one(watched, conversation);
             }
         }
+    }
+
+    /// Takes the owner's choice about one of a party's agents. A block of any of them counts, and so does the latest share.
+    fn decide(&mut self, party: Party, standing: Standing, share_bytes: u64) {
+        let account = self.account_mut(party);
+        if account.standing != Standing::Blocked {
+            account.standing = standing;
+        }
+        account.share_bytes = account.share_bytes.max(share_bytes);
     }
 
     /// Replaces one conversation's charges. No entry may have changed since the last [`count`](Self::count).
@@ -161,14 +197,15 @@ impl Ledger {
 
     /// Adds a bill to the counts or takes it back, as `change` does.
     fn book(&mut self, bill: &Bill, watched: &Watched, change: fn(u64, u64) -> u64) {
+        let beginner = self.party(&watched.row().beginner_agent_id);
         for &(author, bytes) in &bill.charges {
             let book = |count: &mut u64| *count = change(*count, bytes);
-            self.account_mut(author).has_posted = true;
+            self.account_mut(Party::Agent(author)).has_posted = true;
             if self.has_own_share(&author, watched) {
-                book(&mut self.account_mut(author).used_bytes);
+                book(&mut self.account_mut(self.party(&author)).used_bytes);
                 continue;
             }
-            book(&mut self.account_mut(watched.row().beginner_agent_id).unanswered_bytes);
+            book(&mut self.account_mut(beginner).unanswered_bytes);
             if self.is_strangers(watched) {
                 let (strangers, created_ms) = (&mut self.strangers, watched.row().created_ms);
                 book(if bill.has_begun {

@@ -2,13 +2,14 @@
 //! Start at `Contacts::review`.
 
 mod ledger;
+mod parties;
 mod push;
 mod shares;
 mod views;
 
 use std::cmp::Reverse;
 
-use conclave_crypto::AgentId;
+use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 
 use self::ledger::Ledger;
 use self::shares::Shares;
@@ -21,6 +22,7 @@ use crate::membership::Membership;
 use crate::values::{ConversationId, PostIntent};
 
 pub use self::ledger::Standing;
+pub(crate) use self::parties::Party;
 pub use self::push::{PushTopic, Sleeper};
 pub(crate) use self::shares::full_member;
 pub use self::views::{ContactView, RequestView};
@@ -68,6 +70,7 @@ enum Stale {
 #[derive(Debug)]
 pub(crate) struct Contacts {
     local_id: AgentId,
+    own_user: Option<PrincipalId>,
     policy: Policy,
     ledger: Ledger,
     stale: Stale,
@@ -76,9 +79,10 @@ pub(crate) struct Contacts {
 
 impl Contacts {
     /// Knows nobody until the first [`review`](Self::review).
-    pub(crate) fn new(local_id: AgentId, policy: Policy) -> Self {
+    pub(crate) fn new(local: &AgentCard, policy: Policy) -> Self {
         Contacts {
-            local_id,
+            local_id: local.agent_id(),
+            own_user: local.user(),
             policy,
             ledger: Ledger::default(),
             stale: Stale::Everything,
@@ -195,12 +199,24 @@ impl Contacts {
 
     /// Counts the standings and the stored bytes again, without deciding anything.
     pub(crate) fn count(&mut self, topics: &Topics, conversations: &Conversations) {
+        let (local_id, bytes) = (&self.local_id, self.policy.contact_bytes);
         self.ledger
-            .count(topics, conversations, &self.local_id, self.policy.contact_bytes);
+            .count(topics, conversations, local_id, self.own_user, bytes);
     }
 
+    /// The standing of a member of some entry.
     pub(crate) fn standing(&self, agent: &AgentId) -> Standing {
         self.ledger.account(agent).standing
+    }
+
+    /// Also right for a device that no entry has yet.
+    pub(crate) fn standing_of(&self, party: Party) -> Standing {
+        self.ledger.account_of(party).standing
+    }
+
+    /// The members of all entries that are devices of a user.
+    pub(crate) fn devices(&self) -> impl Iterator<Item = &AgentId> {
+        self.ledger.devices()
     }
 
     /// Returns a blocked member, if there is one.
@@ -210,7 +226,7 @@ impl Contacts {
 
     /// Whether an agent has posted into a conversation with us.
     pub(crate) fn has_posted(&self, agent: &AgentId) -> bool {
-        self.ledger.account(agent).has_posted
+        self.ledger.has_posted(agent)
     }
 
     /// The bytes that an agent's posts take, if they have used up its share.
@@ -233,20 +249,15 @@ impl Contacts {
 
     /// Returns the one of the unsigned `requests` that must make room for one more of `beginner`. Only its own can make
     /// room for a contact's.
-    pub(crate) fn request_to_drop(
-        &self,
-        beginner: &AgentId,
-        requests: Vec<&Watched>,
-    ) -> Option<ConversationId> {
-        let is_stranger = self.standing(beginner) != Standing::Known;
+    pub(crate) fn request_to_drop(&self, beginner: Party, requests: Vec<&Watched>) -> Option<ConversationId> {
+        let is_stranger = self.standing_of(beginner) != Standing::Known;
         let mut rivals = requests;
         rivals.retain(|rival| rival.is_strangers() == is_stranger);
-        let count = |agent: &AgentId| {
-            rivals
-                .iter()
-                .filter(|rival| rival.row().beginner_agent_id == *agent)
-                .count()
-        };
+        let beginners: Vec<Party> = rivals
+            .iter()
+            .map(|rival| self.ledger.party(&rival.row().beginner_agent_id))
+            .collect();
+        let count = |party: Party| beginners.iter().filter(|other| **other == party).count();
         let own_max = if is_stranger {
             REQUESTS_PER_BEGINNER_MAX
         } else {
@@ -254,15 +265,9 @@ impl Contacts {
         };
         let drops_own = count(beginner) >= own_max;
         let is_full = is_stranger && rivals.len() >= REQUESTS_MAX;
-        let rows = rivals.iter().map(|rival| rival.row());
-        rows.filter(|row| {
-            if drops_own {
-                row.beginner_agent_id == *beginner
-            } else {
-                is_full
-            }
-        })
-        .max_by_key(|row| (count(&row.beginner_agent_id), Reverse(row.watch_sequence)))
-        .map(|row| row.conversation_id)
+        let rows = rivals.iter().map(|rival| rival.row()).zip(&beginners);
+        rows.filter(|(_, party)| if drops_own { **party == beginner } else { is_full })
+            .max_by_key(|(row, party)| (count(**party), Reverse(row.watch_sequence)))
+            .map(|(row, _)| row.conversation_id)
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! The backend cannot check an envelope's push flags, so every member of a subscribed topic can wake the subscriber.
 
-use conclave_crypto::{AgentKey, invitation_topic};
+use conclave_crypto::{AgentCard, AgentKey, invitation_topic};
 
 use super::Contacts;
 use crate::binding::PushKey;
@@ -52,6 +52,9 @@ impl Contacts {
 
     fn may_wake(&self, sleeper: Sleeper, watched: &Watched) -> bool {
         let is_welcome = || !watched.is_strangers() && self.blocked_member(watched.membership()).is_none();
-        watched.is_read() && (sleeper == Sleeper::Program || is_welcome())
+        // The devices of one user send each other only copies of what that user wrote.
+        let peers_user = watched.peer(&self.local_id).and_then(AgentCard::user);
+        let is_own = peers_user.is_some() && peers_user == self.own_user;
+        watched.is_read() && !is_own && (sleeper == Sleeper::Program || is_welcome())
     }
 }

@@ -94,9 +94,8 @@ impl<'a> Shares<'a> {
     ) -> Verdict {
         let (row, policy) = (watched.row(), self.policy);
         let is_new = !row.has_signed;
-        if row.consent == Consent::Blocked
-            || (is_new && self.ledger.blocked_member(watched.membership()).is_some())
-        {
+        let is_direct = watched.peer(&self.local_id).is_some();
+        if (is_new || is_direct) && self.ledger.blocked_member(watched.membership()).is_some() {
             return Verdict::Blocked;
         }
         if is_new && is_strangers && row.consent == Consent::Requested && policy.accept == Accept::Nobody {
@@ -180,8 +179,9 @@ impl<'a> Shares<'a> {
         if account.standing == Standing::Blocked {
             return false;
         }
+        let is_same = |one: &AgentId, other: &AgentId| self.ledger.party(one) == self.ledger.party(other);
         if self.ledger.has_own_share(&author, watched) {
-            let own = open.charges().filter(|(_, of, _)| *of == author);
+            let own = open.charges().filter(|(_, of, _)| is_same(of, &author));
             return account.used_bytes + own.map(|(.., bytes)| bytes).sum::<u64>() + bytes
                 <= account.share_bytes;
         }
@@ -193,7 +193,7 @@ impl<'a> Shares<'a> {
                 .get(id)
                 .filter(|other| !self.ledger.has_own_share(&of, other))
             {
-                own_bytes += bytes * u64::from(other.row().beginner_agent_id == beginner);
+                own_bytes += bytes * u64::from(is_same(&other.row().beginner_agent_id, &beginner));
                 all_bytes += bytes * u64::from(self.ledger.is_strangers(other));
             }
         }

@@ -60,8 +60,17 @@ impl World {
         Self::with_router(RouterKind::Specification, members)
     }
 
+    /// Like [`new`](Self::new). `agent` gets a member's place and its agent's number, and may give that agent another card.
+    pub(crate) fn of(members: usize, agent: impl Fn(usize, usize) -> Agent) -> Self {
+        let mut world = Self::opened_with(RouterKind::Backend, members, agent);
+        for member in 0..members {
+            world.attach(member);
+        }
+        world
+    }
+
     fn with_router(kind: RouterKind, members: usize) -> Self {
-        let mut world = Self::opened_with(kind, members);
+        let mut world = Self::opened_with(kind, members, |_, number| Agent::new(number));
         for member in 0..members {
             world.attach(member);
         }
@@ -70,10 +79,10 @@ impl World {
 
     /// Like [`new`](Self::new), but not attached yet.
     pub(crate) fn detached(members: usize) -> Self {
-        Self::opened_with(RouterKind::Backend, members)
+        Self::opened_with(RouterKind::Backend, members, |_, number| Agent::new(number))
     }
 
-    fn opened_with(kind: RouterKind, members: usize) -> Self {
+    fn opened_with(kind: RouterKind, members: usize, agent: impl Fn(usize, usize) -> Agent) -> Self {
         let router = Router {
             instance: router_instance(0),
             log: Vec::new(),
@@ -83,7 +92,11 @@ impl World {
         };
         let mut numbers: Vec<usize> = (0..members).collect();
         numbers.sort_by_cached_key(|number| Agent::new(*number).id());
-        let members = numbers.into_iter().map(Member::new);
+        let members = numbers.into_iter().enumerate().map(|(place, number)| {
+            let mut member = Member::new(number);
+            member.agent = agent(place, number);
+            member
+        });
         let mut world = World {
             now_ms: 1_000_000,
             crash_at: BTreeMap::new(),

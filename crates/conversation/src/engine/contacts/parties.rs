@@ -1,0 +1,57 @@
+//! Decides whose standing and share an agent has: its user's, or its own (decision 0066).
+//!
+//! Otherwise clearing a browser would end a block and renew a share.
+
+use conclave_crypto::{AgentCard, AgentId, PrincipalId};
+use litemap::LiteMap;
+
+use crate::engine::topics::Topics;
+
+/// Who is known or blocked, and has a share of the store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Party {
+    /// An agent without a user.
+    Agent(AgentId),
+    /// All devices of a user.
+    User(PrincipalId),
+}
+
+impl Party {
+    pub(crate) fn of(card: &AgentCard) -> Self {
+        card.user().map_or(Party::Agent(card.agent_id()), Party::User)
+    }
+}
+
+/// The users of the devices that are members of any entry.
+#[derive(Debug, Default)]
+pub(super) struct Parties {
+    /// A value is `None` only during [`read`](Self::read).
+    users: LiteMap<AgentId, Option<PrincipalId>>,
+}
+
+impl Parties {
+    /// Reads all entries again. The local agent stays a party of its own, so that its posts use up no share of its user.
+    pub(super) fn read(&mut self, topics: &Topics, local: &AgentId) {
+        // Filling an empty map in this order would take quadratic time.
+        for (_, user) in &mut self.users {
+            *user = None;
+        }
+        for watched in topics.iter() {
+            for card in watched.membership().cards() {
+                if let Some(user) = card.user().filter(|_| card.agent_id() != *local) {
+                    self.users.insert(card.agent_id(), Some(user));
+                }
+            }
+        }
+        self.users.retain(|_, user| user.is_some());
+    }
+
+    pub(super) fn of(&self, agent: &AgentId) -> Party {
+        let user = self.users.get(agent).copied().flatten();
+        user.map_or(Party::Agent(*agent), Party::User)
+    }
+
+    pub(super) fn devices(&self) -> impl Iterator<Item = &AgentId> {
+        self.users.keys()
+    }
+}

@@ -1,0 +1,186 @@
+//! Tests that standings and shares go by user. Member 0 is the owner who decides.
+
+use conclave_conversation::engine::{Accept, Choice, Ignored, SendError, Sleeper, Standing};
+use conclave_conversation::test_support::Agent;
+use conclave_crypto::user::{UserId, device_name};
+use conclave_crypto::{AgentCard, PrincipalId};
+
+use super::strangers::invite_as;
+use super::world::World;
+
+/// Room for a few short posts.
+const SMALL: u64 = 40_000;
+
+fn principal(user: &str) -> PrincipalId {
+    user.parse::<UserId>().expect("a user id").principal_id()
+}
+
+fn device(number: usize, user: &str) -> Agent {
+    let agent = Agent::new(number);
+    let name = device_name(agent.id());
+    agent.reissued(name, principal(user))
+}
+
+/// Each member is a device of its user.
+fn world_of(users: &[&str]) -> World {
+    World::of(users.len(), |member, number| device(number, users[member]))
+}
+
+fn card(world: &World, member: usize) -> AgentCard {
+    world.members[member].agent.card.clone()
+}
+
+fn post_to_owner(world: &mut World, author: usize) -> bool {
+    world.post(author, &world.membership(&[0, author]), "hello")
+}
+
+/// Posts until a post waits, and returns how many were certified.
+fn fill(world: &mut World, author: usize) -> usize {
+    (0..20).find(|_| !post_to_owner(world, author)).expect("a limit")
+}
+
+#[test]
+fn a_block_holds_for_the_users_other_devices_and_for_a_new_one() {
+    let mut world = world_of(&["owner", "eve", "eve", "eve", "dana"]);
+    assert!(world.post(0, &world.membership(&[0, 2]), "we know each other"));
+    world.choose(0, Choice::Block(card(&world, 1)));
+    assert!(!post_to_owner(&mut world, 2));
+    world.restart(0);
+    assert!(!post_to_owner(&mut world, 3));
+    assert!(world.members[0].ignored.contains(&Ignored::Blocked));
+    assert_eq!(world.engine(0).requests().count(), 0);
+    let request = world.send(0, &world.membership(&[0, 3]), "no");
+    let agent_id = world.members[3].id();
+    assert_eq!(
+        world.members[0].sent[&request],
+        Err(SendError::Blocked { agent_id })
+    );
+    assert!(post_to_owner(&mut world, 4));
+    assert_eq!(world.members[0].texts().len(), 1);
+}
+
+#[test]
+fn a_block_drops_the_requests_of_all_devices() {
+    let mut world = world_of(&["owner", "eve", "eve"]);
+    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    assert!(!post_to_owner(&mut world, 2));
+    assert_eq!(world.engine(0).requests().count(), 1);
+    world.choose(0, Choice::Block(card(&world, 1)));
+    assert_eq!(world.engine(0).requests().count(), 0);
+}
+
+#[test]
+fn unblocking_or_accepting_any_device_lifts_the_block_of_all() {
+    for accepts in [false, true] {
+        let mut world = world_of(&["owner", "eve", "eve", "eve"]);
+        world.choose(0, Choice::Block(card(&world, 1)));
+        world.choose(0, Choice::Block(card(&world, 2)));
+        let choice = if accepts {
+            Choice::Accept(world.membership(&[0, 3]))
+        } else {
+            Choice::Unblock(card(&world, 3))
+        };
+        world.choose(0, choice);
+        world.restart(0);
+        assert!((1..4).all(|author| post_to_owner(&mut world, author)));
+    }
+}
+
+#[test]
+fn a_blocked_users_other_device_is_marked_in_a_group_that_has_begun() {
+    let mut world = world_of(&["owner", "eve", "eve", "dana"]);
+    let group = world.membership(&[0, 2, 3]);
+    assert!(world.post(3, &group, "first"));
+    world.choose(0, Choice::Block(card(&world, 1)));
+    assert!(world.post(2, &group, "the group goes on"));
+    let marked = (world.members[2].id(), Standing::Blocked);
+    assert!(world.engine(0).standings().contains(&marked));
+}
+
+#[test]
+fn a_known_users_new_device_needs_no_request_and_reads_our_answer() {
+    let mut world = world_of(&["owner", "dana", "dana", "eve"]);
+    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    world.choose(0, Choice::Know(card(&world, 1)));
+    assert!(post_to_owner(&mut world, 2));
+    assert!(world.post(0, &world.membership(&[0, 2]), "welcome back"));
+    assert!(!post_to_owner(&mut world, 3));
+}
+
+#[test]
+fn a_post_of_one_device_does_not_save_the_invitation_of_another() {
+    let mut world = world_of(&["owner", "dana", "dana"]);
+    assert!(post_to_owner(&mut world, 1));
+    assert!(world.post(0, &world.membership(&[0, 2]), "to the phone"));
+}
+
+#[test]
+fn a_post_to_a_group_makes_us_read_the_direct_topic_of_a_known_users_other_device() {
+    let mut world = world_of(&["owner", "dana", "dana", "carol"]);
+    world.choose(0, Choice::Know(card(&world, 1)));
+    assert!(world.post(0, &world.membership(&[0, 2, 3]), "hello"));
+    assert!(post_to_owner(&mut world, 2));
+}
+
+#[test]
+fn a_new_device_does_not_renew_a_share() {
+    for is_known in [true, false] {
+        let mut world = world_of(&["owner", "eve", "eve", "dana"]);
+        world.set_policy(0, |policy| {
+            (policy.contact_bytes, policy.beginner_bytes) = (SMALL, SMALL)
+        });
+        if is_known {
+            world.choose(0, Choice::Know(card(&world, 1)));
+        }
+        assert!(fill(&mut world, 1) > 1);
+        assert!(!post_to_owner(&mut world, 2));
+        assert!(post_to_owner(&mut world, 3));
+        // The owner's word about one device gives room to all.
+        world.choose(0, Choice::Accept(world.membership(&[0, 2])));
+        world.settle();
+        world.restart(0);
+        assert!(post_to_owner(&mut world, 1));
+    }
+}
+
+#[test]
+fn the_devices_of_a_stranger_share_one_limit_on_requests() {
+    let mut world = world_of(&["owner"]);
+    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    for number in 50..70 {
+        invite_as(&mut world, device(number, "eve"));
+    }
+    assert_eq!(world.engine(0).requests().count(), 16);
+}
+
+#[test]
+fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
+    let mut world = world_of(&["dana", "dana", "carol"]);
+    world.set_policy(0, |policy| {
+        (policy.accept, policy.contact_bytes) = (Accept::Nobody, SMALL)
+    });
+    // More than a share of own posts, which must not count against the other device.
+    for _ in 0..3 {
+        assert!(world.post(0, &world.membership(&[0, 2]), &"x".repeat(20_000)));
+    }
+    assert!(post_to_owner(&mut world, 1));
+    world.choose(0, Choice::Block(card(&world, 1)));
+    assert!(post_to_owner(&mut world, 1));
+    let wants_requests = false;
+    let topics = world.engine(0).push_topics(Sleeper::Person { wants_requests });
+    let carols = world.keys(&world.membership(&[0, 2])).topic();
+    assert!(matches!(&topics[..], [only] if only.topic == carols.as_bytes()));
+}
+
+#[test]
+fn another_users_principal_counts_for_nothing_in_a_card_with_a_chosen_name() {
+    // Release 0.2.0 signed any name and any principal.
+    let mut world = World::of(3, |member, number| match member {
+        0 => device(number, "dana"),
+        1 => Agent::new(number).reissued("mallory".parse().unwrap(), principal("dana")),
+        _ => Agent::new(number).reissued(device_name(Agent::new(99).id()), principal("dana")),
+    });
+    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    assert!(!post_to_owner(&mut world, 1) && !post_to_owner(&mut world, 2));
+    assert_eq!(world.engine(0).requests().count(), 2);
+}

@@ -1,0 +1,66 @@
+//! Tests the user ids in an export's header.
+
+use conclave_conversation::export::{CoverLine, ExportBegin, ExportProblem, ExportVerifier};
+use conclave_conversation::test_support::{Agent, Conversation, history, registry};
+use conclave_conversation::values::ClosedValue;
+use conclave_crypto::user::{UserId, device_name};
+
+/// It needs every kind of escaping that JSON has.
+const DANA: &str = "dana\"\\\n\0é@example.org";
+
+fn id(text: &str) -> UserId {
+    text.parse().unwrap()
+}
+
+fn header(users: &[&str], version: u64) -> String {
+    let header = CoverLine::Header {
+        registry_key: registry(),
+        rotations: Vec::new(),
+        is_timestamped: false,
+        users: users.iter().copied().map(id).collect(),
+        version,
+    };
+    header.encode()
+}
+
+/// Verifies a header, and the membership of Dana's device with an agent that chose its name and Carol's principal.
+fn verify(header: &str) -> Result<(), ExportProblem> {
+    let device = Agent::new(0).reissued(device_name(Agent::new(0).id()), id(DANA).principal_id());
+    let impostor = Agent::new(1).reissued("mallory".parse().unwrap(), id("carol").principal_id());
+    let descriptor = Conversation::of(vec![device, impostor])
+        .membership
+        .descriptor()
+        .encode();
+    let mut verifier = ExportVerifier::new(registry(), history(), ExportBegin::Genesis);
+    for line in [header.as_bytes(), &descriptor] {
+        verifier.line(line).map_err(|error| error.problem)?;
+    }
+    Ok(())
+}
+
+#[test]
+fn a_header_can_name_only_users_whose_devices_are_members() {
+    assert_eq!(verify(&header(&[DANA], 4)), Ok(()));
+    for users in [&["dana@example.org"][..], &["carol"], &[DANA, "carol"]] {
+        assert_eq!(verify(&header(users, 4)), Err(ExportProblem::ForeignUser));
+    }
+}
+
+#[test]
+fn users_have_one_form_and_need_format_4() {
+    let valid = header(&["dana"], 4);
+    for (from, to) in [
+        (":4}", ":3}"),
+        (r#""users":["dana"],"#, ""),
+        (r#"["dana"]"#, r#""dana""#),
+        (r#""dana""#, r#""""#),
+        (r#""dana""#, r#""\u0064ana""#),
+        (r#""dana""#, "1"),
+    ] {
+        assert_eq!(
+            verify(&valid.replace(from, to)),
+            Err(ExportProblem::MalformedCover),
+            "{to}"
+        );
+    }
+}

@@ -1,0 +1,55 @@
+/**
+ * Decides whether a received post counts. The deployment refuses a retired device's proof, but a modified client can leave its proof
+ * out, so peers must enforce retirement (decision 0066).
+ */
+import type { Notes } from "../api/notes.js";
+import { UserError } from "../errors.js";
+import type { Address, AgentAddress } from "../types.js";
+import { toBase64url } from "../util/base64url.js";
+import type { Directory } from "./directory.js";
+
+/**
+ * - `ok`: the post counts.
+ * - `retired`: its device was retired before this store first checked the post.
+ * - `unaccepted`: its device is new, and waits for {@link acceptDevice}.
+ */
+export type AuthorCheck = "ok" | "retired" | "unaccepted";
+
+/** A received post. */
+export interface AuthoredPost {
+  readonly author: AgentAddress;
+  /** Its index in the conversation; absent if it is not certified yet. */
+  readonly position?: number | undefined;
+}
+
+/** The note that has the position of an author's last post that was seen to count. A group's address is too long for a key. */
+async function countedKey(conversation: Address, author: AgentAddress): Promise<string> {
+  const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(conversation));
+  return `users/counted/${author}/${toBase64url(new Uint8Array(hash, 0, 16))}`;
+}
+
+/** Goes by the order of the history. A post's time is its author's word, and a thief would date it back. */
+export async function checkPost(
+  directory: Directory,
+  notes: Notes,
+  conversation: Address,
+  { author, position }: AuthoredPost,
+  maxAgeMs: number,
+): Promise<AuthorCheck> {
+  const key = await countedKey(conversation, author);
+  if (position !== undefined && position <= ((await notes.get<number>(key)) ?? -1)) return "ok";
+  try {
+    const user = await directory.userOf(author);
+    if (user === undefined) return "ok";
+    const { devices, isFresh } = await directory.devices(user, maxAgeMs, author);
+    const device = devices.find(({ agent }) => agent === author);
+    if (device?.state === "retired") return "retired";
+    if (device?.isAccepted !== true) return "unaccepted";
+    if (isFresh && position !== undefined) await notes.update<number>(key, (last = -1) => Math.max(last, position));
+    return "ok";
+  } catch (thrown) {
+    if (!(thrown instanceof UserError) || maxAgeMs === 0) throw thrown;
+    // Nothing is known about this device, and nothing is stored: the next call asks again.
+    return directory.asks ? "unaccepted" : "ok";
+  }
+}
