@@ -1,14 +1,14 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { ask, type AskOptions, type AskOutcome } from "./api/ask/ask.js";
 import { deploymentClock } from "./api/clock.js";
-import { identify } from "./api/deployment.js";
 import { exportConversation, type ExportedHistory, type ExportOptions, timestampOf } from "./api/ending.js";
 import { handedOut } from "./api/handed_out.js";
 import { History, type HistoryOptions, Snapshots } from "./api/history.js";
 import { type InboxOptions, readInbox } from "./api/inbox.js";
 import { Messages, type MessagesOptions } from "./api/messages.js";
+import { moveAgent, unpackAgent } from "./api/moving.js";
 import { type Notes, notesOf, type StoreChange } from "./api/notes.js";
-import { connectionOf, openEndpoint } from "./api/opening.js";
+import { openEndpoint } from "./api/opening.js";
 import { checkOptions } from "./api/options.js";
 import { type PostProof, type ProofOptions, readProof } from "./api/proof.js";
 import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./api/push.js";
@@ -18,13 +18,12 @@ import { settled, type SettledOptions } from "./api/settled.js";
 import { SelectedStore, type StoreInspection, type StoreOptions } from "./api/store.js";
 import { watchForWaking } from "./api/waking.js";
 import type { FilePart } from "./content/read.js";
-import { type ConclaveError, OpenError, SendError, StoreError } from "./errors.js";
+import { type ConclaveError, SendError } from "./errors.js";
 import type { EndpointEvent, EndpointState } from "./events.js";
 import { type AttachOptions, type DownloadOptions, Files } from "./files/files.js";
 import { browser } from "./host/browser.js";
 import type { Host } from "./host/host.js";
-import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "./host/keys/move.js";
-import { isPlatform, selectHost } from "./host/select.js";
+import { isPlatform } from "./host/select.js";
 import type { AgentPage } from "./owner/directory.js";
 import type { EndpointSettings } from "./owner/local_endpoint.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
@@ -44,8 +43,8 @@ import type {
   OpenOptions,
   SendOptions,
   SentPost,
+  UserAddress,
 } from "./types.js";
-import { abortable } from "./util/abort.js";
 import type { AsyncReader } from "./util/async_reader.js";
 import { Broadcast } from "./util/broadcast.js";
 import { bindMembers } from "./util/proxy.js";
@@ -71,6 +70,8 @@ export class Endpoint {
   readonly name: string;
   /** The local agent's address, for others to send to. */
   readonly address: AgentAddress;
+  /** The user whose device this agent is; `undefined` if it was opened with a `name`. */
+  readonly user: UserAddress | undefined;
   /** The absolute path of the store's file; `undefined` in a browser, and for a store in memory. */
   readonly storeFile: string | undefined;
   /**
@@ -99,6 +100,7 @@ export class Endpoint {
     this.#settings = settings;
     this.name = name;
     this.address = `agent:${name}`;
+    this.user = settings.user;
     this.storeFile = host.pathOf?.(settings.store);
     this.closed = client.closed;
     this.now = deploymentClock(client);
@@ -124,7 +126,8 @@ export class Endpoint {
   }
 
   /**
-   * Opens the agent's store, registers the name if this store has not done so, and connects.
+   * Opens the agent's store, registers the name if this store has not done so, and connects. Without a `name`, the agent is a
+   * device of the user who is logged in: each browser gets its own, and so does each user of one browser.
    *
    * The store belongs to the deployment's identifier, so every address of a deployment opens the same agent. A second address needs
    * `confirmAddress` once. At an address that was used before, the endpoint also opens offline and connects when it can.
@@ -147,26 +150,7 @@ export class Endpoint {
    */
   static async arrive(file: Blob | BufferSource, passphrase: string, options: ArriveOptions = {}): Promise<Endpoint> {
     checkOptions.open(options);
-    const [host, named] = selectHost(options);
-    const { backend, url, signal, credential, headers, fetch } = options;
-    // A stranger's file could name any server.
-    if ((backend ?? url) === undefined && (credential ?? headers ?? fetch) !== undefined) {
-      throw new OpenError("invalid-options", "pass `url` too: credentials are not sent to an address from a file");
-    }
-    const moved = await abortable(readMovedAgent(file, passphrase), signal);
-    const name = moved.agent.agent_name;
-    if (((options as Partial<OpenOptions>).name ?? name) !== name)
-      throw new OpenError("invalid-options", `the file has the agent ${name}: leave out \`name\``);
-    const address = backend === undefined ? (url ?? moved.url) : url;
-    // The caller has chosen this agent for this address. The server had no say in that.
-    const opening = { confirmAddress: true, ...options, name, url: address } as OpenOptions;
-    const connection = connectionOf(opening);
-    await unpackStore(
-      host,
-      named ?? (await host.defaultStore(await identify(host, connection, signal), connection.url, name)),
-      moved,
-    );
-    return Endpoint.open(opening);
+    return Endpoint.open(await unpackAgent(file, passphrase, options));
   }
 
   /**
@@ -472,7 +456,8 @@ export class Endpoint {
 
   /**
    * Stops reading an agent's invitations and direct posts, and joins no new group with it. The agent is not told. Groups that have
-   * begun continue, and its posts there arrive with the `standing` `blocked`. Resolves when the choice is stored.
+   * begun continue, and its posts there arrive with the `standing` `blocked`. Resolves when the choice is stored. A block of a device,
+   * like its acceptance, holds for all devices of its user.
    *
    * @throws {@link SendError}, like {@link Endpoint.accept}.
    */
@@ -623,13 +608,7 @@ export class Endpoint {
    * @throws {@link MoveError} or {@link StoreError}. {@link HistoryError} if the endpoint is closed.
    */
   async move(passphrase: string): Promise<Blob> {
-    checkPassphrase(passphrase);
-    await this.#client.request("retire", [this.#settings.url]).catch((thrown: unknown) => {
-      // The end of the endpoint can overtake the response.
-      if (!(thrown instanceof StoreError && thrown.code === "moved")) throw thrown;
-    });
-    await this.closed;
-    return packStore(this.#host, this.#settings.store, passphrase);
+    return moveAgent(this.#host, this.#settings, this.#client, passphrase);
   }
 
   /**

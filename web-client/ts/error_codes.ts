@@ -32,6 +32,8 @@ export type SendErrorCode =
   | "unauthenticated"
   /** The `credential` function failed, or returned no token. Nothing was sent. Retryable: the message has the function's error. */
   | "credential-failed"
+  /** This device is retired. The post will not be certified. Final: delete the store with `Endpoint.reset`, and open a new device. */
+  | "device-retired"
   /** A key is not a string of 1 to 256 bytes of well-formed Unicode. Final: use a shorter key, such as a hash. */
   | "invalid-key"
   /** This endpoint has no registered identity. Final: close it and reopen it while the deployment is reachable. */
@@ -90,6 +92,8 @@ export type AcknowledgeErrorCode =
 export type OpenErrorCode =
   /** An option is unknown, is missing or has the wrong form. Final: correct the option that the message names. */
   | "invalid-options"
+  /** There is no `name`, and the caller is no user, or the deployment has no users. Final: log in, or pass a `name`. */
+  | "no-user"
   /** The name belongs to another key. Registration is first come, first served. Final: open under another name. */
   | "name-taken"
   /** The operator has reserved the name. Final: open under another name, or get an `admissionToken` for this one. */
@@ -112,7 +116,7 @@ export type OpenErrorCode =
    * from the deployment's operator.
    */
   | "not-admitted"
-  /** The deployment requires a credential, or rejects the given one. Final: pass a valid credential. */
+  /** The deployment requires a login or a credential, or rejects the given one, or it is not that of `user`. Final: log in, or pass a valid credential. */
   | "unauthenticated"
   /** The `credential` function failed, or the credential is not a token. Retryable: `cause` is the function's error. */
   | "credential-failed"
@@ -128,7 +132,7 @@ export type OpenErrorCode =
    */
   | "registry-untrusted"
   /**
-   * The stored key does not match the stored card, so the store is damaged. Final: export any readable history, and
+   * The stored key does not match the stored card, so the store is damaged. Or the store is another agent's or user's. Final: export any readable history, and
    * open with another `storageName`.
    */
   | "identity"
@@ -145,7 +149,7 @@ export type OpenErrorCode =
   /** The tab or process that owns the store runs another release of this package. Final: reload or restart those of the older release. */
   | "incompatible-owner"
   /**
-   * Another tab has this store open with a different name or Registry key. Final: use that tab's options, close the
+   * Another tab has this store open with a different name, user or Registry key. Final: use that tab's options, close the
    * endpoint there, or open with another `storageName`.
    */
   | "options-differ";
@@ -412,6 +416,27 @@ export type FileErrorCode =
   /** The endpoint was closed. Final: open the endpoint and try again. */
   | "closed";
 
+/** Why a function of `@conclave/client/users` failed. */
+export type UserErrorCode =
+  /** An option is unknown or has the wrong type. Final: correct the option that the message names. */
+  | "invalid-options"
+  /** An address is malformed. Final: use `user:ID` for a user, and `agent:NAME` for a device. */
+  | "invalid-address"
+  /** The endpoint was opened with a `name`, so it has no user of its own. Final: name the user, or open without `name`. */
+  | "no-user"
+  /** The agent is no device of the user who is logged in. Final: choose one from `listDevices`. */
+  | "not-own-device"
+  /** The Registry has no such agent, or the agent to accept is no device. Final: check the address. */
+  | "unknown-agent"
+  /** The deployment rejects the login or the credential. Final: log in again. */
+  | "unauthenticated"
+  /** The `credential` function failed, or returned no token. Retryable: the message has the function's error. */
+  | "credential-failed"
+  /** The deployment does not answer, and no stored answer will do. Retryable: try again when back online. */
+  | "network-unavailable"
+  /** The deployment's answer differs from a device's signed card. Final: send nothing to that user, and tell the operator. */
+  | "registry-untrusted";
+
 /** Every stable code. */
 export type ErrorCode =
   | BackendErrorCode
@@ -424,4 +449,5 @@ export type ErrorCode =
   | FileErrorCode
   | MoveErrorCode
   | PushErrorCode
+  | UserErrorCode
   | VerifyErrorCode;

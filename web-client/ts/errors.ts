@@ -19,6 +19,7 @@ import type {
   PushErrorCode,
   SendErrorCode,
   StoreErrorCode,
+  UserErrorCode,
   VerifyErrorCode,
 } from "./error_codes.js";
 
@@ -90,6 +91,11 @@ export class MoveError extends ConclaveError<MoveErrorCode> {
 /** `Endpoint.enablePush`, `disablePush` or `handlePush` failed. */
 export class PushError extends ConclaveError<PushErrorCode> {
   override readonly name = "PushError";
+}
+
+/** A function of `@conclave/client/users` failed. */
+export class UserError extends ConclaveError<UserErrorCode> {
+  override readonly name = "UserError";
 }
 
 /** A call to the backend failed. */

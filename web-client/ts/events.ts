@@ -31,10 +31,12 @@ export interface ConnectionEvent {
   /** A human-readable reason for being offline; otherwise `null`. */
   readonly detail: string | null;
   /**
-   * The time of the next automatic retry, in milliseconds since the epoch; `null` unless offline. The endpoint also
+   * The time of the next automatic retry, in milliseconds since the epoch; `null` unless offline, and for a retired device. The endpoint also
    * retries immediately when the browser comes online or the page becomes visible.
    */
   readonly nextAttemptAt: number | null;
+  /** Present if the agent is a retired device. It is then offline for good, and its history stays readable. */
+  readonly isRetired?: true;
 }
 
 /** A conversation became known, or changed its state. */

@@ -127,4 +127,5 @@ export type {
   SentPost,
   SharedConnection,
   SignerEntry,
+  UserAddress,
 } from "./types.js";

@@ -103,6 +103,10 @@ async function handle(
       await unseenPosts(endpoint, (posts, hasOthers) => tray.add(posts, describe, hasOthers));
     };
     await visit({});
+    if (endpoint.state.connection.isRetired) {
+      await tray.unsubscribe();
+      throw new PushError("no-agent", "this device is retired, so its subscription has been ended");
+    }
     if (endpoint.state.posts.length > 0) await visit({ quietMs: UNFINISHED_QUIET_MS });
     await tray.tidy();
   } finally {

@@ -11,6 +11,12 @@ export type AgentAddress = `agent:${string}`;
 /** `group:<name>,<name>,…`. You may leave out your own name. The client always reports all members, sorted. */
 export type GroupAddress = `group:${string}`;
 
+/**
+ * `user:<id>`: a person with one agent, a *device*, for each browser. The id is any text of 1 to 256 bytes. Threads and approvals
+ * take this address; `Endpoint.send` does not.
+ */
+export type UserAddress = `user:${string}`;
+
 /** Where a post goes, or where it came from. */
 export type Address = AgentAddress | GroupAddress;
 
@@ -189,12 +195,23 @@ export type OpeningProgress =
 export type OpenOptions = DeploymentOptions & EndpointOptions;
 
 /** The options of `Endpoint.arrive`: those of `Endpoint.open`. The file gives the name, and the default for `url`. */
-export type ArriveOptions = Partial<DeploymentOptions> & Omit<EndpointOptions, "name">;
+export type ArriveOptions = Partial<DeploymentOptions> & Omit<EndpointOptions, "name" | "user">;
 
 /** The options of `Endpoint.open`, apart from those that select the deployment. */
 export interface EndpointOptions extends RequestOptions {
-  /** The agent's name. It is registered at first use and belongs to this store's key from then on. */
-  readonly name: string;
+  /**
+   * The agent's name. It is registered at first use and belongs to this store's key from then on.
+   *
+   * Leave it out in an app with a login. The agent is then a device of the user who is logged in, and the Registry names it.
+   */
+  readonly name?: string;
+  /** Without `name`: the user whom the app expects. Another login is refused, and a device that exists also opens offline. */
+  readonly user?: UserAddress;
+  /**
+   * With `"ask"`, threads and approvals leave out a user's later devices until `acceptDevice` of `@conclave/client/users` is
+   * called. The default is `"accept"`.
+   */
+  readonly newDevices?: "accept" | "ask";
   /**
    * The Registry's expected key, as an object or as JSON text, or its fingerprint, or its thumbprint URI
    * (`urn:ietf:params:oauth:jwk-thumbprint:sha-256:…`). Any other key is rejected. By default, the first key seen is pinned.
@@ -215,7 +232,7 @@ export interface EndpointOptions extends RequestOptions {
    * With `":memory:"` no file is written. The key then ends with the process, and its name stays taken.
    */
   readonly store?: string | URL;
-  /** The store's name, in IndexedDB or in the state folder. By default, the deployment and the agent's name select the store. */
+  /** The store's name, in IndexedDB or in the state folder. By default, the deployment and the agent's name or user select the store. */
   readonly storageName?: string;
   /**
    * Whether the tabs, workers or processes that open the same store share one endpoint. The default is `true`. With

@@ -161,15 +161,22 @@ impl Handle {
         outcome.await.map_err(|_| self.ended(Operation::Acknowledge))?
     }
 
-    /// Whether the Registry has a card for the agent at `address`.
-    pub async fn is_registered(&self, address: String) -> Result<bool, Failure> {
+    /// The local agent's name.
+    pub fn name(&self) -> String {
+        self.card.agent_name().as_str().to_owned()
+    }
+
+    /// Pins the card of the agent at `address`. Returns its user's principal, an empty text if it is no device, or `None`
+    /// if the Registry has no such card.
+    pub async fn principal(&self, address: String) -> Result<Option<String>, Failure> {
         let name = address
             .strip_prefix("agent:")
             .ok_or_else(|| Failure::send(SendCode::InvalidAddress, "an agent's address is `agent:NAME`"))?
             .parse::<AgentName>()
             .map_err(|error| Failure::send(SendCode::InvalidAddress, error))?;
         let card = self.registry.card_named(&name).await;
-        Ok(card.map_err(|error| registry_failure(&error))?.is_some())
+        let card = card.map_err(|error| registry_failure(&error))?;
+        Ok(card.map(|card| card.user().map(|user| user.to_string()).unwrap_or_default()))
     }
 
     /// The pinned key of the Registry, as a JWK with its rotations.

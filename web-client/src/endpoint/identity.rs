@@ -6,7 +6,7 @@
 use conclave_conversation::store::Key;
 use conclave_crypto::randomness::random_array;
 use conclave_crypto::registration::{PRINCIPAL_ID_DEFAULT, RegistrationRequest};
-use conclave_crypto::{AgentCard, AgentKey, AgentName, OperationId, base64url, canonical_json};
+use conclave_crypto::{AgentCard, AgentKey, AgentName, OperationId, PrincipalId, base64url, canonical_json};
 use conclave_proto::conclave::registry::v1::{
     RegisterRequest,
     register_response::{Refusal, Result as Registered},
@@ -36,6 +36,14 @@ struct AgentRow {
     operation_id: OperationId,
 }
 
+/// Who the caller wants to be.
+pub(crate) struct Claim {
+    /// The agent's name. A device asks for `u-new`, and the Registry makes its name.
+    pub(crate) name: AgentName,
+    /// The user of a device.
+    pub(crate) user: Option<PrincipalId>,
+}
+
 /// The local agent.
 pub(crate) struct Identity {
     /// Its card, verified under the Registry's pinned key.
@@ -48,18 +56,19 @@ pub(crate) struct Identity {
 /// The local agent before its card is verified. Loading it does not need the Registry's key.
 pub(crate) struct Applicant {
     row: AgentRow,
+    user: Option<PrincipalId>,
     key: AgentKey,
     /// The card that the Registry has just sent.
     received: Option<Vec<u8>>,
 }
 
 impl Applicant {
-    /// Loads the store's agent. If there is none, creates one and registers it under `name`.
+    /// Loads the store's agent. If there is none, creates one and registers it.
     pub(crate) async fn load(
         store: &HostStore,
         vault: &SeedVault,
         transport: &Transport,
-        name: &AgentName,
+        &Claim { ref name, user }: &Claim,
         admission_token: Option<String>,
         observer: &Observer,
     ) -> Result<Self, Failure> {
@@ -77,9 +86,14 @@ impl Applicant {
         let mut received = None;
         if is_new {
             observer.report_opening(Phase::Registering);
-            received = Some(register(transport, &row, &key, admission_token).await?);
+            received = Some(register(transport, &row, user, &key, admission_token).await?);
         }
-        Ok(Self { row, key, received })
+        Ok(Self {
+            row,
+            user,
+            key,
+            received,
+        })
     }
 
     /// Verifies the agent's card. Repeats a registration that an earlier opening did not finish.
@@ -90,12 +104,17 @@ impl Applicant {
         admission_token: Option<String>,
         observer: &Observer,
     ) -> Result<Identity, Failure> {
-        let Self { row, key, received } = self;
+        let Self {
+            row,
+            user,
+            key,
+            received,
+        } = self;
         if let Some(card) = store.local(OWN_CARD).await? {
             let card = registry
                 .verify(&card)
                 .map_err(|_| corrupt("the local agent's card does not verify"))?;
-            let card = require_own(card, &key, &row.agent_name)?;
+            let card = require_own(card, &key, &row.agent_name, user)?;
             return Ok(Identity {
                 card,
                 key,
@@ -109,14 +128,14 @@ impl Applicant {
                 // A different deployment would use up the name and return a card that this store cannot use.
                 let jwk = registry.current_signer().await;
                 registry.require_pinned(&jwk.map_err(RegistryError::at_open)?)?;
-                register(&registry.transport, &row, &key, admission_token).await?
+                register(&registry.transport, &row, user, &key, admission_token).await?
             }
         };
         let card = registry
             .verify_received(&bytes)
             .await
             .map_err(RegistryError::at_open)?;
-        let card = require_own(card, &key, &row.agent_name)?;
+        let card = require_own(card, &key, &row.agent_name, user)?;
         store.put_local(Key::new([OWN_CARD]), bytes).await?;
         Ok(Identity {
             card,
@@ -153,11 +172,19 @@ fn key_of(seed: &str) -> Result<AgentKey, Failure> {
         .map_err(|_| corrupt("the stored key is malformed"))
 }
 
-fn require_own(card: AgentCard, key: &AgentKey, name: &AgentName) -> Result<AgentCard, Failure> {
+fn require_own(
+    card: AgentCard,
+    key: &AgentKey,
+    name: &AgentName,
+    user: Option<PrincipalId>,
+) -> Result<AgentCard, Failure> {
     if card.public_key() != key.public_key() {
         return Err(Failure::open(OpenCode::Identity, "the card is of another key"));
     }
-    if card.agent_name() != name {
+    if card.user() != user {
+        return Err(Failure::open(OpenCode::Identity, "the card is of another user"));
+    }
+    if user.is_none() && card.agent_name() != name {
         return Err(Failure::open(OpenCode::Identity, "the card is of another name"));
     }
     Ok(card)
@@ -166,20 +193,21 @@ fn require_own(card: AgentCard, key: &AgentKey, name: &AgentName) -> Result<Agen
 async fn register(
     transport: &Transport,
     row: &AgentRow,
+    user: Option<PrincipalId>,
     key: &AgentKey,
     admission_token: Option<String>,
 ) -> Result<Vec<u8>, Failure> {
     let request = RegistrationRequest {
         operation_id: row.operation_id,
         agent_name: row.agent_name.clone(),
-        principal_id: PRINCIPAL_ID_DEFAULT,
+        principal_id: user.unwrap_or(PRINCIPAL_ID_DEFAULT),
         public_key: key.public_key(),
     };
     let request = RegisterRequest {
         operation_id: row.operation_id.to_string(),
         agent_name: row.agent_name.to_string(),
         public_jwk: key.public_key().jwk().to_canonical_bytes().into(),
-        principal_id: None,
+        principal_id: user.map(|user| user.to_string()),
         proof: request.prove(key).as_bytes().to_vec().into(),
         admission_token,
     };
@@ -224,6 +252,10 @@ fn refusal_failure(refusal: i32, name: &AgentName) -> Failure {
         Ok(Refusal::NameNotClaimed) => Failure::open(
             OpenCode::NameNotClaimed,
             format!("the credential was not issued for the name {name}"),
+        ),
+        Ok(Refusal::LoginRequired | Refusal::PrincipalNotOwn) => Failure::open(
+            OpenCode::Unauthenticated,
+            "the caller is not logged in as this user",
         ),
         Ok(Refusal::KeyAlreadyRegistered) => Failure::open(
             OpenCode::KeyAlreadyRegistered,

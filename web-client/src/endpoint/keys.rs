@@ -57,7 +57,7 @@ impl Handle {
         if name == self.card.agent_name().as_str() {
             return Err(Failure::send(SendCode::InvalidAddress, "this is the local agent"));
         }
-        if !self.is_registered(address).await? {
+        if self.principal(address).await?.is_none() {
             return Err(Failure::send(
                 SendCode::UnknownAgent,
                 format!("there is no agent called {name}"),

@@ -16,7 +16,7 @@ use super::attendance::ATTENDANCE;
 use super::deployment_check::DeploymentCheck;
 use super::driver::{Driver, Inbox, Message};
 use super::handle::Handle;
-use super::identity::Applicant;
+use super::identity::{Applicant, Claim};
 use super::pending::{Pending, key_used_elsewhere};
 use super::progress::ProgressTracker;
 use super::proofs::Prover;
@@ -41,6 +41,9 @@ extern "C" {
 
     #[wasm_bindgen(method, getter)]
     fn name(this: &OpenOptions) -> String;
+
+    #[wasm_bindgen(method, getter, js_name = principalId)]
+    fn principal_id(this: &OpenOptions) -> Option<String>;
 
     #[wasm_bindgen(method, getter)]
     fn address(this: &OpenOptions) -> String;
@@ -74,6 +77,8 @@ pub(crate) async fn open(
     let name: AgentName = name
         .parse()
         .map_err(|error| Failure::open(OpenCode::InvalidOptions, format!("the name \"{name}\": {error}")))?;
+    let user = options.principal_id().and_then(|text| text.parse().ok());
+    let claim = Claim { name, user };
     let (store, mut store_lost) = HostStore::open(&options.store(), &observer).await?;
     let store = Rc::new(store);
     transport.connect_early();
@@ -83,7 +88,7 @@ pub(crate) async fn open(
         &store,
         &vault,
         &transport,
-        &name,
+        &claim,
         options.admission_token(),
         &observer,
     );

@@ -176,11 +176,7 @@ impl Handle {
 impl Driver {
     /// Reports each request that began or ceased to wait, and updates the standings that mark deliveries.
     pub(super) fn report_requests(&mut self) {
-        let standings = self
-            .engine
-            .contacts()
-            .map(|view| (view.card.agent_id(), view.standing));
-        self.shared.standings.replace(standings.collect());
+        self.shared.standings.replace(self.engine.standings());
 
         let mut ended = std::mem::take(&mut self.waiting_requests);
         for view in self

@@ -23,6 +23,8 @@ export interface GeneralJws {
 export interface Member {
   readonly agent: AgentAddress;
   readonly agentId: string;
+  /** The hash of a user id, if the member is a device. For any other member it means nothing. */
+  readonly principalId: string;
   /** The key that verifies its signatures. */
   readonly publicKey: Ed25519Jwk;
   /** When the Registry issued the card: RFC 3339, in UTC. */
@@ -125,13 +127,14 @@ export function payloadOf(jws: GeneralJws): unknown {
 export function readDescriptor(line: string): { conversationId: string; members: Members } {
   const { conversationId, members } = JSON.parse(line) as Descriptor;
   const cards = members.map((card) => {
-    const { agentId, agentName, publicKey, issuedAt } = payloadOf(card) as {
+    const { agentId, agentName, principalId, publicKey, issuedAt } = payloadOf(card) as {
       readonly agentId: string;
       readonly agentName: string;
+      readonly principalId: string;
       readonly publicKey: Ed25519Jwk;
       readonly issuedAt: string;
     };
-    return [agentId, { agent: `agent:${agentName}`, agentId, publicKey, issuedAt }] as const;
+    return [agentId, { agent: `agent:${agentName}`, agentId, principalId, publicKey, issuedAt }] as const;
   });
   return { conversationId, members: new Map(cards) };
 }

@@ -18,7 +18,7 @@ import { describeError } from "../util/foreign_error.js";
 const GET_SIGNER = "/conclave.registry.v1.RegistryService/GetSigner";
 
 /** How long opening waits for an optional response before it continues offline. */
-const OFFLINE_AFTER_MS = 2_000;
+export const OFFLINE_AFTER_MS = 2_000;
 
 /** An identifier has no whitespace (CONF-002), so the parts of a store's name can not run into each other. */
 const IDENTIFIER = /^\P{White_Space}{1,256}$/u;
@@ -139,7 +139,8 @@ async function askForText(connection: Connection, path: string, options: CallOpt
   return (answer as { text: string }).text;
 }
 
-function openError({ url }: Connection, cause: unknown): OpenError {
+/** Converts the failure of a call during opening. */
+export function openError({ url }: Connection, cause: unknown): OpenError {
   const end = unexpectedEnd(cause);
   const [code, reason] = [credentialCodeOf(end), explain(end)];
   const retryable = cause instanceof CallFailure && isRetryable(end);

@@ -14,11 +14,16 @@ import { abortable } from "../util/abort.js";
 import { unwrap } from "../util/proxy.js";
 import { workerStarter } from "../worker_choice.js";
 import { askForRegistryKey, chooseStore, connectTo, type StoreChoice, storedAddress } from "./deployment.js";
+import { internals } from "./internals.js";
+import { findLogin } from "./login.js";
 import { encodeRegistryKey } from "./registry_key.js";
 import { applyRequestOptions, parsePolicy } from "./requests.js";
 
+/** Asks the Registry to make the name of a new device. */
+const NEW_DEVICE = "u-new";
+
 /** See `Endpoint.open`. `create` runs as soon as the store has an owner, so that the endpoint misses no event. */
-export async function openEndpoint<T>(
+export async function openEndpoint<T extends object>(
   options: OpenOptions,
   create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
 ): Promise<T> {
@@ -40,11 +45,11 @@ export async function openEndpoint<T>(
   });
 }
 
-async function join<T>(
+async function join<T extends object>(
   options: OpenOptions,
   create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
 ): Promise<T> {
-  const { name, admissionToken, storageName, share, signal, wasm } = options;
+  const { name, user, newDevices = "accept", admissionToken, storageName, share, signal, wasm } = options;
   let hasRegistered = false;
   const onOpening: OpenOptions["onOpening"] = (progress) => {
     hasRegistered ||= progress.phase === "registering";
@@ -55,10 +60,13 @@ async function join<T>(
   const registryKey = encodeRegistryKey(options.registryKey);
   const policy = parsePolicy(options);
   for (const [option, value] of Object.entries({ name, admissionToken, storageName })) {
-    if (typeof value !== "string" && (value !== undefined || option === "name")) {
+    if (typeof value !== "string" && value !== undefined) {
       throw new OpenError("invalid-options", `\`${option}\` is not a string`);
     }
   }
+  if (name !== undefined && user !== undefined) throw new OpenError("invalid-options", "pass either `name` or `user`");
+  if (newDevices !== "accept" && newDevices !== "ask")
+    throw new OpenError("invalid-options", '`newDevices` is not "accept" or "ask"');
   signal?.throwIfAborted();
   const [host, named] = selectHost(options);
   if (host !== browser && options.worker)
@@ -71,12 +79,15 @@ async function join<T>(
   const startWorker = host === browser ? workerStarter({ ...options, onOpening }) : undefined;
   // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
   if (startWorker === undefined && isPlatform(host)) loadCore(wasm).catch(() => undefined);
+  const login = name === undefined ? await findLogin(connection, user, signal) : undefined;
+  const owner = login?.principalId ?? String(name);
   const choice: StoreChoice =
-    named === undefined ? await abortable(chooseStore(host, connection, name, signal), signal) : { store: named };
+    named === undefined ? await abortable(chooseStore(host, connection, owner, signal), signal) : { store: named };
   const { store } = choice;
   const settings: EndpointSettings = {
     url,
-    name,
+    name: name ?? NEW_DEVICE,
+    ...login,
     registryKey,
     fingerprint: registryKey && (await parseExpectedKey(registryKey)).fingerprint,
     address: storedAddress(url),
@@ -93,7 +104,9 @@ async function join<T>(
     signal,
   );
   try {
-    const endpoint = create(host, settings, client, connection);
+    const registered = name ?? (await client.request("name", [], signal));
+    const endpoint = create(host, { ...settings, name: registered }, client, connection);
+    internals.set(endpoint, { client, connection, asksAboutNewDevices: newDevices === "ask" });
     // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
     const key = hasRegistered
       ? undefined

@@ -30,6 +30,8 @@ const ofHistory = (message: string) => new HistoryError("invalid-options", messa
 
 const OPEN: Names<OpenOptions> = {
   name: true,
+  user: true,
+  newDevices: true,
   url: true,
   backend: true,
   credential: true,

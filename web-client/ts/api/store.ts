@@ -8,15 +8,25 @@ import { readValues } from "../host/keys/tables.js";
 import { selectHost } from "../host/select.js";
 import { loadStoreCore } from "../host/store_core.js";
 import { baseAddress } from "../transport/address.js";
+import type { Credential } from "../transport/credential.js";
 import type { HttpOptions } from "../transport/http_options.js";
 import type { EndpointOptions } from "../types.js";
 import { connectTo, fetchIdentifier, identify, storedAddress } from "./deployment.js";
+import { findLogin, loginOf } from "./login.js";
 import { checkOptions } from "./options.js";
 
-/** Selects a store, by deployment URL and agent name, by `storageName`, or by its file. A store in memory needs `store`, `url` and `name`. */
+/**
+ * Selects a store: by `url` and `name`, by `url` and `user`, by `storageName`, or by its file. With only `url`, it is the store of
+ * the user who is logged in. A store in memory needs both `store` and `url`.
+ */
 export type StoreOptions = Pick<EndpointOptions, "wasm" | "confirmAddress"> &
   (
-    | (HttpOptions & { readonly url: string | URL; readonly name: string; readonly storageName?: undefined })
+    | (HttpOptions &
+        Pick<EndpointOptions, "name" | "user"> & {
+          readonly url: string | URL;
+          readonly credential?: Credential;
+          readonly storageName?: undefined;
+        })
     | { readonly storageName: string }
     | { readonly store: string | URL }
   );
@@ -105,10 +115,12 @@ export class SelectedStore implements Store {
   async #find(identifierOf: typeof identify): Promise<[Host, string]> {
     const [host, named] = selectHost(this.#options);
     if (named !== undefined) return [host, named];
-    const { url, name, ...http } = this.#options as HttpOptions & { url: string | URL; name: string };
-    if (typeof name !== "string")
-      throw new OpenError("invalid-options", "there is neither a `storageName` nor a `name`");
-    const connection = connectTo(url, undefined, http);
-    return [host, await host.defaultStore(await identifierOf(host, connection), connection.url, name)];
+    const { url, name, user, credential, ...http } = this.#options as Extract<StoreOptions, { url: unknown }>;
+    if (url === undefined || (name !== undefined && (typeof name !== "string" || user !== undefined)))
+      throw new OpenError("invalid-options", "pass a `storageName`, or a `url` with at most one of `name` and `user`");
+    const connection = connectTo(url, name === undefined ? credential : undefined, http);
+    // A given user need not be logged in: an app may delete the store after signing out.
+    const owner = name ?? (await (user === undefined ? findLogin(connection, user) : loginOf(user))).principalId;
+    return [host, await host.defaultStore(await identifierOf(host, connection), connection.url, owner)];
   }
 }

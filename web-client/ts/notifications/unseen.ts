@@ -1,4 +1,5 @@
 /** Finds the posts that no earlier push has shown. Otherwise each push would bring back the notifications that were dismissed. */
+import { readContent } from "../content/read.js";
 import type { Endpoint } from "../endpoint.js";
 import type { PostEvent } from "../events.js";
 import { browser } from "../host/browser.js";
@@ -32,7 +33,8 @@ export async function unseenPosts(
   const posts: (PostEvent | Message)[] = [];
   let hasOthers = endpoint.state.requests.length > 0;
   const take = (post: PostEvent | Message): void => {
-    if (passed.has(post.hash)) return;
+    // A copy is what this user wrote on another device.
+    if (passed.has(post.hash) || readContent(post.content).context?.copyOf !== undefined) return;
     passed.add(post.hash);
     if (!known.has(post.author)) hasOthers = true;
     else if (posts.push(post) > POSTS_MAX) posts.shift();

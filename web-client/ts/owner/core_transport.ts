@@ -42,6 +42,8 @@ export class CoreTransport {
   /** Its calls carry the agent's proof. */
   readonly connection: Connection;
   readonly #proofs = new ProofSource(() => this.#identifier());
+  /** Aborts when the deployment says that the agent is a retired device. */
+  readonly retired = this.#proofs.retired;
   readonly #early: EarlyAnswers = new Map();
   #earlyConfiguration: Promise<unknown> | undefined;
   readonly #closed = new AbortController();

@@ -56,6 +56,10 @@ export class EventHub {
     this.#emitConnection("offline", detail, retryInMs);
   }
 
+  retired(): void {
+    this.#emitConnection("offline", "this device is retired", undefined, { isRetired: true });
+  }
+
   delivered(): void {
     this.deliveries.publish(true);
   }
@@ -80,12 +84,18 @@ export class EventHub {
     this.deliveries.end();
   }
 
-  #emitConnection(state: ConnectionEvent["state"], detail: string | null = null, retryInMs?: number): void {
+  #emitConnection(
+    state: ConnectionEvent["state"],
+    detail: string | null = null,
+    retryInMs?: number,
+    more?: Pick<ConnectionEvent, "isRetired">,
+  ): void {
     const now = Date.now();
     const before = this.#connection;
+    if (before?.isRetired) return;
     const since = before?.state === state ? before.since : now;
     const nextAttemptAt = retryInMs === undefined ? null : now + retryInMs;
-    this.#connection = { kind: "connection", state, since, detail, nextAttemptAt };
+    this.#connection = { kind: "connection", state, since, detail, nextAttemptAt, ...more };
     this.#emit(this.#connection);
   }
 

@@ -1,10 +1,11 @@
 /**
  * Runs an endpoint in this page or worker: opens the wasm module and passes the tabs' requests to it. Start at `OPERATIONS`.
  */
+import type { Login } from "../api/login.js";
 import type { Policy } from "../api/requests.js";
 import type { Handle } from "../conclave_web_client.js";
 import { fromCore } from "../core_errors.js";
-import { ConclaveError, OpenError } from "../errors.js";
+import { ConclaveError, OpenError, SendError } from "../errors.js";
 import type { Host } from "../host/host.js";
 import type { SeedVault } from "../host/keys/seed_vault.js";
 import { loadStoreCore } from "../host/store_core.js";
@@ -13,13 +14,14 @@ import { BEGIN } from "../tabs/live_state.js";
 import type { TabOptions } from "../tabs/tab_client.js";
 import type { Connection } from "../transport/connection.js";
 import type { OpenOptions } from "../types.js";
-import { abortable, whenAborted } from "../util/abort.js";
+import { abortable, following, whenAborted } from "../util/abort.js";
 import { CoreTransport } from "./core_transport.js";
 import { createUpload } from "./create_upload.js";
 import { listAgents } from "./directory.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
 import { listNotes, readNote, writeNote } from "./note_rows.js";
+import { reportOpened } from "./opened_reports.js";
 import { PushFollower } from "./push/follower.js";
 import type { Target } from "./push/recipient.js";
 import { untilSettled } from "./settled.js";
@@ -30,8 +32,9 @@ import { fetchTimestamp } from "./timestamp.js";
 const DRAIN_POLL_MS = 10;
 
 /** The checked options of an endpoint. They can be posted to a worker. */
-export interface EndpointSettings {
+export interface EndpointSettings extends Partial<Login> {
   readonly url: string;
+  /** For a device this is `u-new`, until the store has an owner. */
   readonly name: string;
   /** `url` as the store records it. */
   readonly address: string;
@@ -60,6 +63,8 @@ interface Context {
   readonly push: PushFollower;
   readonly host: Host;
   readonly store: string;
+  /** Aborts when the agent turns out to be a retired device. */
+  readonly retired: AbortSignal;
   /** Aborts when the caller gives up. */
   readonly signal: AbortSignal | undefined;
 }
@@ -81,12 +86,10 @@ const choice = String as (value: unknown) => "accept" | "admit" | "know" | "bloc
 
 /** Every request that a tab can make. A new method of `Endpoint` needs a line here, and usually a method of `Handle` in Rust. */
 const OPERATIONS = {
-  send: operation([String, String, String], ({ handle, signal }, to, contentJson, postId) =>
-    handle.send(to, contentJson, postId, undefined, signal),
+  send: operation([String, String, String], (context, to, contentJson, postId) =>
+    send(context, to, contentJson, postId, undefined),
   ),
-  sendOnce: operation([String, String, String, String], ({ handle, signal }, to, contentJson, postId, key) =>
-    handle.send(to, contentJson, postId, key, signal),
-  ),
+  sendOnce: operation([String, String, String, String], send),
   findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
   peek: operation([Number, flag], (context, from, waits) =>
     waits ? awaitDelivery(context, from) : context.handle.peek(from),
@@ -96,9 +99,12 @@ const OPERATIONS = {
     createUpload(connection, digest, length, signal),
   ),
   drain: operation([], drain),
-  settled: operation([Number], async ({ handle, push, signal }, quietMs) => {
-    const quiet = () => untilSettled((withStrangers) => handle.quiet_ms(withStrangers), quietMs, signal);
+  settled: operation([Number], async ({ handle, push, retired, signal }, quietMs) => {
+    // A retired device has nothing to wait for.
+    const quietFor = async (withStrangers: boolean) => (retired.aborted ? Infinity : handle.quiet_ms(withStrangers));
+    const quiet = () => untilSettled(quietFor, quietMs, signal);
     await quiet();
+    if (retired.aborted) return;
     // An envelope that comes before its topic has a subscription causes no push, so look again afterwards.
     if (await push.flush()) await quiet();
   }),
@@ -132,7 +138,9 @@ const OPERATIONS = {
     events.changed({ kind: "contacts" });
   }),
   conversations: operation([], ({ handle }) => handle.conversations()),
-  isRegistered: operation([String], ({ handle }, agent) => handle.is_registered(agent)),
+  name: operation([], ({ handle }) => handle.name()),
+  isRegistered: operation([String], async ({ handle }, agent) => (await handle.principal(agent)) !== undefined),
+  principal: operation([String], ({ handle }, agent) => handle.principal(agent)),
   registryKey: operation([], ({ handle }) => handle.registry_key()),
   checkRegistryKey: operation([String], ({ handle }, keyJson) => handle.check_registry_key(keyJson)),
   admitAddress: operation([String, flag], async ({ handle, push }, address, isConfirmed) => {
@@ -164,7 +172,7 @@ export function tabOptions(
   onOpening: OpenOptions["onOpening"],
   startThreads?: StartThreads,
 ): TabOptions {
-  const { name, fingerprint, store, isShared, wasm } = settings;
+  const { name, principalId, fingerprint, store, isShared, wasm } = settings;
   const run = async (signal: AbortSignal): Promise<LocalEndpoint> => {
     const module = await abortable(loadStoreCore(host, wasm), signal);
     const pool = new CheckerPool(startThreads);
@@ -177,9 +185,16 @@ export function tabOptions(
       .finally(() => pool.close())
       .catch((thrown: unknown) => Promise.reject(withStoreNamed(fromCore(thrown), name, host, store)));
     const push = new PushFollower(handle, transport.connection, events);
-    return new LocalEndpoint({ handle, events, push, connection: transport.connection, host, store });
+    const { retired } = transport;
+    void whenAborted(retired).then(() => events.retired());
+    if (principalId !== undefined) {
+      const reporting = following(retired);
+      void events.ended.promise.then(() => reporting.abort());
+      void reportOpened(transport.connection, reporting.signal);
+    }
+    return new LocalEndpoint({ handle, events, push, connection: transport.connection, host, store, retired });
   };
-  return { host, store, agent: { name, registryKey: fingerprint }, isShared, run };
+  return { host, store, agent: { name: principalId ?? name, registryKey: fingerprint }, isShared, run };
 }
 
 /** An endpoint that runs in this page or worker. */
@@ -234,6 +249,19 @@ export class LocalEndpoint {
     }
     const run = OPERATIONS[name as Operation] as (context: Context, args: readonly unknown[]) => unknown;
     return run({ ...this.#parts, signal }, args);
+  }
+}
+
+/** Fails as soon as the agent is known to be retired, because no post can be certified after that. */
+async function send(
+  { handle, retired, signal }: Context,
+  ...post: [string, string, string, string | undefined]
+): Promise<string> {
+  try {
+    retired.throwIfAborted();
+    return await abortable(handle.send(...post, signal), retired);
+  } catch (thrown) {
+    throw retired.aborted ? new SendError("device-retired", "this device is retired") : thrown;
   }
 }
 

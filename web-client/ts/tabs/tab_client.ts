@@ -380,7 +380,7 @@ export class TabClient implements EndpointClient {
     if (theirs?.name === name && (registryKey ?? theirs.registryKey) === theirs.registryKey) return undefined;
     return new OpenError(
       "options-differ",
-      "another tab or process has this store open for another name or Registry key",
+      "another tab or process has this store open for another name, user or Registry key",
     );
   }
 

@@ -1,7 +1,7 @@
 /** Supplies and renews the proof of an endpoint's agent (docs/decisions/0026). The wasm module signs it. */
 import { Deferred } from "../util/deferred.js";
-import { isProofRefused } from "./details.js";
-import type { End } from "./status.js";
+import { isDeviceRetired, isProofRefused } from "./details.js";
+import { CallFailure, type End } from "./status.js";
 
 /** A proof is valid for ten minutes, and is replaced after five. */
 const RENEW_AFTER_SECONDS = 300;
@@ -19,16 +19,20 @@ export class ProofSource {
   /** The deployment's time minus the local time. */
   #offsetMs = 0;
   #refusal = new Deferred<void>();
+  readonly #retirement = new AbortController();
+  /** Aborts when the deployment says that the agent is a retired device. The reason is the failure of all later calls. */
+  readonly retired = this.#retirement.signal;
 
   /** `fetchIdentifier` must call the deployment, so that its time is known before a proof is signed. */
   constructor(fetchIdentifier: () => Promise<string>) {
     this.#fetchIdentifier = fetchIdentifier;
   }
 
-  /** Returns a current proof. Rejects if `fetchIdentifier` does. */
+  /** Returns a current proof. Rejects if `fetchIdentifier` does, or if the agent is retired. */
   async proof(): Promise<string | undefined> {
     const { sign } = this;
     if (sign === undefined) return undefined;
+    this.retired.throwIfAborted();
     const identifier = await (this.#identifier ??= this.#fetchIdentifier().catch((thrown: unknown) => {
       this.#identifier = undefined;
       throw thrown;
@@ -52,9 +56,14 @@ export class ProofSource {
 
   /**
    * Looks at the end of a call or stream. A refused proof is dropped, and the end becomes `unavailable`: the clock may have
-   * jumped, and the next proof may pass. Other ends are returned unchanged.
+   * jumped, and the next proof may pass. A retired device gets `unavailable` too: a refusal would end its endpoint, and its history
+   * must stay readable. Other ends are returned unchanged.
    */
   review(end: End): End {
+    if (isDeviceRetired(end)) {
+      this.#retirement.abort(new CallFailure({ ...end, code: "unavailable" }));
+      return { ...end, code: "unavailable" };
+    }
     if (!isProofRefused(end)) return end;
     this.#identifier = this.#proof = undefined;
     this.#refusal.resolve();

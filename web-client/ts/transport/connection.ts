@@ -6,7 +6,7 @@ import { abortable } from "../util/abort.js";
 import { startTimer } from "../util/timer.js";
 import type { ProofSource } from "./agent_proof.js";
 import { type Caller, type Credential, CredentialSource } from "./credential.js";
-import { isProofRefused, limitCategoryOf, limitDelayOf } from "./details.js";
+import { isDeviceRetired, isProofRefused, limitCategoryOf, limitDelayOf } from "./details.js";
 import { type Arrival, frame } from "./frames.js";
 import { type HttpOptions, type HttpSettings, parseHttpOptions } from "./http_options.js";
 import { HttpSender } from "./http_sender.js";
@@ -253,6 +253,8 @@ export class Connection {
       try {
         return await this.#attempt(path, body, { token, proof }, options);
       } catch (thrown) {
+        if (thrown instanceof CallFailure && proofs !== undefined && isDeviceRetired(thrown.end))
+          throw new CallFailure(proofs.review(thrown.end));
         // A proxy that checks the token answers HTTP 401. A new token helps there too.
         if (!(thrown instanceof CallFailure) || thrown.end.code !== "unauthenticated") throw thrown;
         if (proofs !== undefined && isProofRefused(thrown.end)) {

@@ -37,5 +37,14 @@ export function limitCategoryOf(end: End): string {
 
 /** Whether the deployment refused the agent's proof, and not the credential. */
 export function isProofRefused(end: End): boolean {
-  return detailOf<{ reason: string }>(end, "google.rpc.ErrorInfo", ERROR_INFO)?.reason === "AGENT_PROOF_REFUSED";
+  return reasonOf(end) === "AGENT_PROOF_REFUSED";
+}
+
+/** Whether the deployment refused the call because the agent is a retired device. */
+export function isDeviceRetired(end: End): boolean {
+  return end.code === "permission-denied" && reasonOf(end) === "DEVICE_RETIRED";
+}
+
+function reasonOf(end: End): string | undefined {
+  return detailOf<{ reason: string }>(end, "google.rpc.ErrorInfo", ERROR_INFO)?.reason;
 }

@@ -115,7 +115,10 @@ export class Directory {
   async retire(user: UserAddress, agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
     await retire(this.#parts.connection, agent, signal);
     // The device is retired even if this fails. The next lookup then brings the list up to date.
-    await abortable(this.#refresh(user, agent).catch(() => undefined), signal);
+    await abortable(
+      this.#refresh(user, agent).catch(() => undefined),
+      signal,
+    );
   }
 
   /** A user's stored devices, without a lookup. */

@@ -85,11 +85,16 @@ export async function lookUpUser(
 }
 
 /** @throws {@link UserError}, or the signal's reason. */
-export async function retire(connection: Connection, agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
+export async function retire(
+  connection: Connection,
+  agent: AgentAddress,
+  signal: AbortSignal | undefined,
+): Promise<void> {
   await callOnce(connection, RETIRE_DEVICE, { agentName: nameOf(agent) }, { signal }).catch((thrown: unknown) => {
     signal?.throwIfAborted();
     const { code, isFromServer } = unexpectedEnd(thrown);
-    if (isFromServer && code === "not-found") throw new UserError("not-own-device", `${agent} is no device of this user`);
+    if (isFromServer && code === "not-found")
+      throw new UserError("not-own-device", `${agent} is no device of this user`);
     throw failureOf("the device cannot be retired", thrown);
   });
 }
