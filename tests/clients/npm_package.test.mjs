@@ -41,8 +41,9 @@ describe("the npm package", () => {
       fs.readFileSync(path.join(project.path, "node_modules/@conclave/client/package.json"), "utf8"),
     );
     // The entry for Cloudflare needs that runtime and its types. tests/agents/agent_object.test.mjs has both.
+    // The entry for React needs React, which this project must do without. tests/browser/react.test.mjs has it.
     entries = Object.entries(exports)
-      .filter(([name, target]) => typeof target === "object" && name !== "./cloudflare")
+      .filter(([name, target]) => typeof target === "object" && name !== "./cloudflare" && name !== "./react")
       .map(([name]) => name.slice(1));
   });
   after(() => project?.remove());
@@ -186,6 +187,10 @@ describe("the npm package", () => {
     assert.ok(
       whole.some((file) => file.endsWith("conclave_web_client.js")),
       "an endpoint needs the module's glue",
+    );
+    assert.deepEqual(
+      whole.filter((file) => /\/dist\/(threads|react)\//.test(file)),
+      [],
     );
     const error = await kept(`import { ConclaveError } from "@conclave/client"; console.log(ConclaveError);`);
     assert.deepEqual(

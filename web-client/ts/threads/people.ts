@@ -1,0 +1,64 @@
+/** What threads ask about users and their devices. `../users.ts` has the rules, and this file keeps its answers in memory. */
+import type { Endpoint } from "../endpoint.js";
+import type { Address, AgentAddress, Post, UserAddress } from "../types.js";
+import {
+  acceptDevice,
+  type AuthorCheck,
+  checkAuthor,
+  type Device,
+  listDevices,
+  recipientsOf,
+  userOf,
+  watchDevices,
+} from "../users.js";
+import { looksLikeDevice } from "../users/registry.js";
+import { Answers } from "./answers.js";
+import type { Party } from "./types.js";
+
+export interface People {
+  readonly own: UserAddress | undefined;
+  /** An agent's user, or the agent if it has none. `undefined` while that is not known. */
+  partyOf(agent: AgentAddress): Promise<Party | undefined>;
+  /** The stored list; `undefined` while there is none. */
+  devicesOf(user: UserAddress): Promise<readonly Device[] | undefined>;
+  /** Asks the Registry in the background, unless that was done within a minute. */
+  lookUp(user: UserAddress): void;
+  /** Throws if it is not known. */
+  recipientsOf(user: UserAddress, maxAgeMs?: number): Promise<readonly AgentAddress[]>;
+  /** Tells whether the post of one of `user`'s devices counts. */
+  judge(user: UserAddress, conversation: Address, post: Post & { readonly position?: number }): Promise<AuthorCheck>;
+  accept(device: AgentAddress): Promise<void>;
+}
+
+/** Calls `onChange` when an answer may have changed. */
+export function peopleOf(endpoint: Endpoint, onChange: () => void): People {
+  const answers = new Answers(onChange);
+  const about = (user: UserAddress, ...question: unknown[]): string => [JSON.stringify(user), ...question].join(" ");
+  watchDevices(endpoint, (user) => {
+    answers.forget(about(user));
+    onChange();
+  });
+  void endpoint.closed.then(() => answers.close());
+  const devicesOf = (user: UserAddress) =>
+    answers.get(about(user), () => listDevices(endpoint, user, { maxAgeMs: Infinity }));
+
+  return {
+    own: endpoint.user,
+    devicesOf,
+    partyOf: async (agent) =>
+      looksLikeDevice(agent) ? answers.get(agent, async () => (await userOf(endpoint, agent)) ?? agent) : agent,
+    // A failure leaves the stored list as it is.
+    lookUp: (user) => void listDevices(endpoint, user).catch(() => undefined),
+    recipientsOf: (user, maxAgeMs) => recipientsOf(endpoint, user, maxAgeMs === undefined ? {} : { maxAgeMs }),
+    accept: (device) => acceptDevice(endpoint, device),
+
+    async judge(user, conversation, { author, hash, position }) {
+      const check = () => checkAuthor(endpoint, conversation, { author, position });
+      const verdict = await answers.get(about(user, hash, position), check);
+      if (verdict !== undefined) return verdict;
+      // Until the Registry has answered, the stored list decides.
+      const device = (await devicesOf(user))?.find(({ agent }) => agent === author);
+      return device?.state === "retired" ? "retired" : device?.isAccepted ? "ok" : "unaccepted";
+    },
+  };
+}

@@ -1,0 +1,16 @@
+/** The state of a thread that has not been read. */
+import type { ThreadState } from "./types.js";
+
+export const LOADING: ThreadState = {
+  isLoading: true,
+  error: undefined,
+  rows: [],
+  hasOlder: false,
+  unread: 0,
+  waitingFor: [],
+  leftOut: [],
+  heldDevices: [],
+  request: undefined,
+  isFull: false,
+  isBlocked: false,
+};

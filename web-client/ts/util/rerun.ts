@@ -1,0 +1,21 @@
+/** Runs one piece of work, never twice at once. All calls that come during a run share the next one. */
+export class Rerun<T> {
+  readonly #work: () => Promise<T>;
+  #running: Promise<unknown> = Promise.resolve();
+  #next: Promise<T> | undefined;
+
+  constructor(work: () => Promise<T>) {
+    this.#work = work;
+  }
+
+  /** Settles with a run that began after this call. */
+  run(): Promise<T> {
+    if (this.#next !== undefined) return this.#next;
+    this.#next = this.#running.then(() => {
+      this.#next = undefined;
+      return this.#work();
+    });
+    this.#running = this.#next.catch(() => undefined);
+    return this.#next;
+  }
+}
