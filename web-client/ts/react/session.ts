@@ -64,7 +64,8 @@ export class Session {
 
   /** Deletes the store, and opens a new one. If the store cannot be deleted, it is opened again. */
   readonly reset = async (): Promise<void> => {
-    if (this.#opener.reset === undefined) throw new ConclaveError("invalid-options", "reset an `endpoint` with `Endpoint.reset`");
+    if (this.#opener.reset === undefined)
+      throw new ConclaveError("invalid-options", "reset an `endpoint` with `Endpoint.reset`");
     const { endpoint } = this.#state;
     this.stop();
     let isWanted = true;

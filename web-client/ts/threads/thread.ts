@@ -149,7 +149,8 @@ export class OpenThread implements Thread {
   async #someAddress(overview: Overview): Promise<Address> {
     const { address } = this;
     if (!isUser(address)) return address;
-    const device = overview.channelsOf(address)[0]?.address ?? (await this.#source.people.devicesOf(address))?.[0]?.agent;
+    const device =
+      overview.channelsOf(address)[0]?.address ?? (await this.#source.people.devicesOf(address))?.[0]?.agent;
     if (device === undefined) throw new SendError("invalid-address", "this user has never opened the app");
     return device;
   }
