@@ -1,4 +1,4 @@
-// The page that checks an exported history.
+// The page that checks an exported history or a receipt.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -8,6 +8,7 @@ import { pathToFileURL } from "node:url";
 import { Endpoint, readQuestion } from "../../target/client-package/dist/node/index.js";
 import { fingerprintOf } from "../../target/client-package/dist/report.js";
 import { assertAccessible } from "../support/accessibility.mjs";
+import { DANA, QUOTE, registry, Scene, TEXT } from "../support/approval_scene.mjs";
 import { watch } from "../support/browser.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -112,6 +113,35 @@ describe("the page that checks a history", () => {
     await enterKey(page, read("crates/conversation/tests/export/registry.json"));
     await verdict(page, "partial", "messages may be missing");
     assert.equal(await page.locator(".verdict.full").count(), 0);
+  });
+
+  test("a receipt with its file says who approved what, and neither another file nor a rejection is green", async () => {
+    const page = await open({ viewport: { width: 360, height: 740 } });
+    const [scene, fingerprint] = [new Scene(), await fingerprintOf(registry.key)];
+    const upload = (name, text) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
+    const quote = upload(QUOTE.name, await QUOTE.text());
+    await page.getByTestId("file").setInputFiles([quote, upload("download", scene.receipt())]);
+    await verdict(page, "intact", "This file says that");
+    assert.equal(await page.locator(".full").count(), 0);
+    await enterKey(page, fingerprint);
+    await verdict(page, "verified");
+    assert.equal(await page.locator("#headline").textContent(), `${DANA} approved “${TEXT}” for agent:shop`);
+    assert.match(await page.getByTestId("request").textContent(), /Buy 3 chairs.*"total": 1240.*exactly the supplied/s);
+    assert.match(await page.getByTestId("decider").textContent(), /device that was registered on 3 November 2026/);
+    assert.match(await page.locator("#outcome").textContent(), /does not prove.*withdrawal/);
+    await assertAccessible(page);
+
+    await page.getByTestId("attached-files").setInputFiles(upload(QUOTE.name, "%PDF one yacht"));
+    await verdict(page, "partial", "a supplied file is not from this request");
+
+    const rejected = { outcome: "rejected" };
+    const request = { text: `<img src=x> ${"w".repeat(300)}`, files: [] };
+    await choose(page, scene.receipt(scene.posts({ request, decision: rejected, outcome: rejected })));
+    await verdict(page, "intact", "rejected the request below");
+    await enterKey(page, fingerprint);
+    await verdict(page, "verified", "rejected the request below");
+    assert.equal(await page.locator(".verdict.full, img").count(), 0);
+    await assertAccessible(page);
   });
 
   test("another page hands a file over, and a slow check can be cancelled", async () => {

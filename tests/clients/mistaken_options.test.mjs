@@ -75,6 +75,7 @@ test("every public function that takes options refuses unknown ones, before it l
     ["endpoint.d.ts", Endpoint, Endpoint.prototype],
     ["backend/backend.d.ts", Backend, Backend.prototype],
     ["verify.d.ts", await import(new URL("verify.js", DIST))],
+    ["receipt/index.d.ts", await import(new URL("receipt/index.js", DIST))],
     ["report.d.ts", await import(new URL("report.js", DIST))],
   ]) {
     for (const [name, position] of takingOptions(file)) {

@@ -317,7 +317,7 @@ export type PublishErrorReason =
   /** The inbox claimed a handle less than 7 days ago. */
   | "handle-too-soon";
 
-/** Why verification could not start. An invalid file is not an error: `verify` reports it in its result. */
+/** Why verification could not start, or why a receipt was refused. `verify` reports an invalid export in its result instead. */
 export type VerifyErrorCode =
   /**
    * The file is not a readable source of bytes, the Registry's key is not an Ed25519 key, or an option is unknown. Final: correct
@@ -328,7 +328,17 @@ export type VerifyErrorCode =
    * A fingerprint needs Web Crypto, which a page on plain http lacks. Final: serve the page over https or from localhost, or call
    * `verify` with the whole key.
    */
-  | "crypto-unavailable";
+  | "crypto-unavailable"
+  /**
+   * The file is no receipt, was changed, is put together from different approvals, or comes from another Registry. Final: do not
+   * rely on it, and ask for the original.
+   */
+  | "invalid-receipt"
+  /**
+   * The decision is signed, but it did not count: the asker reports another result, or it came after the deadline. Final: do not act
+   * on it. The verify page shows what each side signed.
+   */
+  | "disputed-receipt";
 
 /** Why an agent could not move or arrive. Nothing was changed. */
 export type MoveErrorCode =

@@ -132,7 +132,7 @@ export class PublishError extends BackendError {
   }
 }
 
-/** `verify` could not begin. */
+/** `verify` could not begin, or `verifyApproval` refused a receipt. */
 export class VerifyError extends ConclaveError<VerifyErrorCode> {
   override readonly name = "VerifyError";
 }

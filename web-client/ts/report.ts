@@ -1,10 +1,12 @@
 /**
- * Checks an exported history and explains the result to people. The commands and the page at `/verify/` share these words.
+ * Checks an exported history or a receipt, and explains the result to people. The commands and the page at `/verify/` share these words.
  * A program that only needs the facts uses `verify`.
  *
  * @packageDocumentation
  */
 import { VerifyError } from "./errors.js";
+import { RECEIPT_START } from "./receipt/header.js";
+import { checkReceipt, type Quotation, type ReceiptReport } from "./receipt/report.js";
 import { matchFiles, type SuppliedFile } from "./report/files.js";
 import { fingerprintOf, keyInFile, parseExpectedKey } from "./report/key.js";
 import type { ReportedMessage } from "./report/messages.js";
@@ -18,6 +20,7 @@ import { type ExportVerification, verify, type VerifyOptions } from "./verify.js
 export { markedJson, markHidden } from "./content/hidden.js";
 export { type ShownPart, timeText } from "./content/text.js";
 export { ConclaveError, VerifyError } from "./errors.js";
+export type { Quotation, ReceiptReport } from "./receipt/report.js";
 export type { ReportedFile, SuppliedFile } from "./report/files.js";
 export type { Finding } from "./report/findings.js";
 export { fingerprintOf, isKeyText } from "./report/key.js";
@@ -36,10 +39,17 @@ export interface CheckOptions extends Omit<VerifyOptions, "excerpt"> {
   readonly files?: readonly SuppliedFile[] | undefined;
 }
 
-const checkOptions = /* @__PURE__ */ optionCheck<CheckOptions>(
+const checkNames = /* @__PURE__ */ optionCheck<CheckOptions>(
   { key: true, files: true, signal: true, onProgress: true, wasm: true },
   (message) => new VerifyError("invalid-options", message),
 );
+
+function checkOptions(options: CheckOptions): void {
+  checkNames(options);
+  const { files = [] } = options;
+  if (!Array.isArray(files) || !files.every(isBlob))
+    throw new VerifyError("invalid-options", "`files` is not an array of blobs");
+}
 
 /** The result of {@link checkExport}. */
 export interface Report extends Explanation {
@@ -84,8 +94,6 @@ const MESSAGES_SHOWN_MAX = 10;
 export async function checkExport(file: Blob, options: CheckOptions = {}): Promise<Report> {
   checkOptions(options);
   const { key: _, files = [], ...verifying } = options;
-  if (!Array.isArray(files) || !files.every(isBlob))
-    throw new VerifyError("invalid-options", "`files` is not an array of blobs");
   const expected = options.key === undefined ? undefined : await parseExpectedKey(options.key);
   const { start, read, repairs } = await restore(file);
   const named = keyInFile(start);
@@ -110,9 +118,30 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
   }
 }
 
+/** Whether a file begins like the receipt of an approval. Nothing is verified. */
+export async function isReceipt(file: Blob): Promise<boolean> {
+  return (await restore(file)).start.startsWith(RECEIPT_START);
+}
+
+/**
+ * Like {@link checkExport}, but also takes the receipt of an approval. Use it to show a person whatever file they bring. A program
+ * that acts on a receipt uses `verifyApproval`.
+ *
+ * @throws the errors of {@link checkExport}.
+ */
+export async function checkFile(file: Blob, options: CheckOptions = {}): Promise<Report | ReceiptReport> {
+  checkOptions(options);
+  return ((await isReceipt(file)) ? checkReceipt : checkExport)(file, options);
+}
+
 /** Every line that a member wrote begins with a bar, so that it cannot pose as a line of the report. */
+const framed = (text: string): string[] => text.split(/\r?\n/).map((line) => `| ${line}`);
+
+function quotationText({ label, text, file }: Quotation): string {
+  return [`${label}:`, ...framed(text), ...(file ? [file.text] : [])].join("\n  ");
+}
+
 function messageText({ number, author, repliesTo, parts, marks }: ReportedMessage): string {
-  const framed = (text: string): string[] => text.split(/\r?\n/).map((line) => `| ${line}`);
   return [
     `Message ${number}, from ${author}:`,
     ...parts.flatMap(({ text }) => framed(text)),
@@ -121,12 +150,13 @@ function messageText({ number, author, repliesTo, parts, marks }: ReportedMessag
   ].join("\n  ");
 }
 
-/** Formats a report for a terminal. Of the posts, it has only the first ten with a mark. Hidden characters are marked. */
-export function reportText(report: Report): string {
+/** Formats a report for a terminal. Of an export's posts, it has only the first ten with a mark. Hidden characters are marked. */
+export function reportText(report: Report | ReceiptReport): string {
   const { headline, summary, technical, notes, messages, findings, limits, fingerprint, verdict } = report;
   const marked = verdict === "failed" ? [] : messages.filter(({ marks }) => marks.length > 0);
   return [
     [headline, summary, ...notes, technical].filter(Boolean).join("\n"),
+    ...("quotations" in report ? report.quotations.map(quotationText) : []),
     ...marked.slice(0, MESSAGES_SHOWN_MAX).map(messageText),
     ...findings.map(({ question, answer, details }) => [`${question} ${answer}.`, ...details].join("\n  ")),
     ...(fingerprint === undefined ? [] : [`Server fingerprint: ${fingerprint}`]),

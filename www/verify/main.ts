@@ -1,8 +1,9 @@
-/** The page that checks an exported history. It takes a file, its attached files and a key, and shows the report. Start at `check`. */
-import { checkExport, type Report, VerifyError } from "@conclave/client/report";
+/** The page that checks an exported history or a receipt. It takes a file, its attached files and a key, and shows the report. Start at `check`. */
+import { checkFile, isReceipt, type ReceiptReport, type Report, VerifyError } from "@conclave/client/report";
 import { byId } from "../shared/dom.js";
 import { SAMPLES, sampleText, verifierModule } from "./embedded.js";
 import { postsView } from "./posts.js";
+import { quotationsView } from "./receipt.js";
 import { detailsView, findingsView, limitsView, verdictView } from "./views.js";
 
 const picker = byId("file") as HTMLInputElement;
@@ -31,7 +32,7 @@ async function check(file: File, key = "", attached: readonly File[] = []): Prom
   try {
     if (!isSecureContext) throw new Error("open this page over HTTPS, or save it and open the saved copy");
     const onProgress = ({ bytes }: { bytes: number }): void => void (progress.value = bytes / file.size);
-    const report = await checkExport(file, {
+    const report = await checkFile(file, {
       key: key || undefined,
       files: attached,
       wasm: await verifierModule(),
@@ -51,16 +52,22 @@ async function check(file: File, key = "", attached: readonly File[] = []): Prom
   }
 }
 
-function show(file: File, report: Report): void {
+function show(file: File, report: Report | ReceiptReport): void {
   const { needsKey } = report;
   const verdict = verdictView(file, report);
-  byId("outcome").replaceChildren(verdict, ...postsView(report), ...findingsView(report));
-  byId("contents").replaceChildren(...limitsView(report), detailsView(file, report));
+  const [posts, findings, limits] = [postsView(report), findingsView(report), limitsView(report)];
+  // A receipt is short, so its limits come before the forms.
+  const [above, below] =
+    "quotations" in report
+      ? [[...quotationsView(report), ...findings, ...limits], []]
+      : [[...posts, ...findings], limits];
+  byId("outcome").replaceChildren(verdict, ...above);
+  byId("contents").replaceChildren(...below, detailsView(file, report));
   byId("compare").hidden = report.verdict === "failed" && !needsKey && keyField.value === "";
   byId("compare-title").textContent = needsKey ? "Enter the server's key" : "Compare the server's fingerprint";
   byId("key-label").textContent = needsKey
     ? 'Paste the whole key. It starts with {"crv":'
-    : "Ask the server's operator, or a member who did not send you the file. A member finds it on this page, under “For your records”, after checking their own export.";
+    : "Ask the server's operator, or a member who did not send you the file. A member finds it on this page, under “For your records”, after checking a file of their own.";
   byId("attached").hidden = report.files.length === 0;
   byId("sample-key").hidden = file !== sample;
   byId("sample-fingerprint").textContent = report.fingerprint ?? "";
@@ -81,17 +88,22 @@ function showError(error: unknown): void {
   byId("error").textContent = `The file was not checked: ${error instanceof Error ? error.message : String(error)}`;
 }
 
-const isExport = ({ name }: File): boolean => name.toLowerCase().endsWith(".jsonl");
+/** Returns the conversations and receipts among the files. An app may give a receipt any name, so its first line decides. */
+async function evidenceIn(files: readonly File[]): Promise<File[]> {
+  const isEvidence = (file: File) => file.name.toLowerCase().endsWith(".jsonl") || isReceipt(file).catch(() => false);
+  const found = await Promise.all(files.map(isEvidence));
+  return files.filter((_, index) => found[index]);
+}
 
-/** Checks a conversation, with any files that came with it. */
-function takeFiles(files: readonly File[]): void {
-  const [file, another] = files.length > 1 ? files.filter(isExport) : files;
+/** Checks a conversation or a receipt, with any files that came with it. */
+async function takeFiles(files: readonly File[]): Promise<void> {
   if (files.length === 0) return;
+  const [file, another] = files.length > 1 ? await evidenceIn(files) : files;
   if (file === undefined || another !== undefined) {
     reset();
-    showError("choose one conversation, whose name ends in .jsonl, and any files that are attached to it.");
+    showError("choose one conversation or receipt, whose name ends in .jsonl, and any files that are attached to it.");
   } else
-    void check(
+    await check(
       file,
       "",
       files.filter((other) => other !== file),
@@ -103,9 +115,9 @@ function takeAttached(files: readonly File[]): void {
   if (shown !== undefined && files.length > 0) void check(shown.file, shown.key, [...shown.matched, ...files]);
 }
 
-function takeDropped(files: readonly File[]): void {
+async function takeDropped(files: readonly File[]): Promise<void> {
   const asksForFiles = !byId("report").hidden && !byId("attached").hidden;
-  (asksForFiles && !files.some(isExport) ? takeAttached : takeFiles)(files);
+  await (asksForFiles && (await evidenceIn(files)).length === 0 ? takeAttached : takeFiles)(files);
 }
 
 for (const [button, input, take] of [
@@ -114,7 +126,7 @@ for (const [button, input, take] of [
 ] as const) {
   byId(button).addEventListener("click", () => input.click());
   input.addEventListener("change", () => {
-    take(Array.from(input.files ?? []));
+    void take(Array.from(input.files ?? []));
     // Otherwise choosing the same file again is no change.
     input.value = "";
   });
@@ -124,7 +136,7 @@ for (const type of ["dragover", "dragleave", "drop"] as const) {
     if (!event.dataTransfer?.types.includes("Files")) return;
     event.preventDefault();
     document.body.classList.toggle("dragging", type === "dragover");
-    if (type === "drop") takeDropped(Array.from(event.dataTransfer.files));
+    if (type === "drop") void takeDropped(Array.from(event.dataTransfer.files));
   });
 }
 for (const [name, change] of Object.entries(SAMPLES)) {

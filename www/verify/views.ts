@@ -1,5 +1,5 @@
 /** Lays out a report. Its sentences come from `@conclave/client/report`. */
-import { markHidden, type Report, timeText } from "@conclave/client/report";
+import { markHidden, type ReceiptReport, type Report, timeText } from "@conclave/client/report";
 import { byId, element } from "../shared/dom.js";
 
 const MARKS = { full: "✓", partial: "!", none: "?" };
@@ -12,11 +12,16 @@ const untrusted = (text: string): HTMLElement => element("bdi", {}, markHidden(t
 const ADVICE = "Ask the sender for the original file, or ask another member to export the conversation.";
 const CONDITION = "These answers count only if the file comes from the right server.";
 
-export function verdictView(
-  file: File,
-  { verdict, needsKey, headline, summary, notes, findings, result }: Report,
-): HTMLElement {
-  const tone = needsKey ? "none" : TONES[verdict];
+/** At a glance, green would say "approved". So the valid receipt of a rejection has no colour. */
+function toneOf(report: Report | ReceiptReport): string {
+  const isRejection = "approval" in report && report.approval?.decision === "rejected";
+  if (isRejection && report.verdict === "verified") return "conditional";
+  return report.needsKey ? "none" : TONES[report.verdict];
+}
+
+export function verdictView(file: File, report: Report | ReceiptReport): HTMLElement {
+  const { verdict, headline, summary, notes, findings, result } = report;
+  const tone = toneOf(report);
   const print = element("button", { type: "button" }, "Print or save as PDF");
   print.addEventListener("click", () => window.print());
   const compare = element("button", { type: "button", class: "primary" }, "Compare the fingerprint");

@@ -387,7 +387,7 @@ function addHistory(program: Command, { signal, options, shown, print, withAgent
   };
   program
     .command("verify <file> [attached...]")
-    .description("check every signature of an export, compare its attached files, and say what it proves")
+    .description("check every signature of an export or a receipt, compare its attached files, and say what it proves")
     .option("--key <key>", "the output of registry-key, or a file with it; by default the key that this agent trusts")
     .action((file: string, attached: string[], { key }: { key?: string }) => {
       if (key !== undefined) return check(file, attached, isKeyText(key) ? key : fs.readFileSync(key, "utf8"));

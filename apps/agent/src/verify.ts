@@ -1,8 +1,8 @@
-/** Checks an exported file for the command `verify`. */
+/** Checks an exported history or a receipt for the command `verify`. */
 import fs from "node:fs";
 import path from "node:path";
 import type { Ed25519Jwk } from "@conclave/client";
-import { checkExport } from "@conclave/client/report";
+import { checkFile } from "@conclave/client/report";
 import { AgentError } from "./errors.js";
 
 async function openFile(file: string) {
@@ -23,8 +23,12 @@ export async function verifyFile(
   signal: AbortSignal,
 ) {
   const files = await Promise.all(attached.map(openFile));
-  const report = await checkExport(await openFile(file), { key, files, signal });
+  const report = await checkFile(await openFile(file), { key, files, signal });
   const { verdict, headline, summary, technical = "", fingerprint, notes, findings, result } = report;
+  if ("approval" in report && report.approval !== undefined) {
+    const facts = { verified: verdict === "verified", verdict, ...report.approval, fingerprint, notes, findings };
+    return { report, facts };
+  }
   if (!result?.verified)
     throw new AgentError("not-verified", `${file}: ${headline}. ${summary} ${technical}`.trimEnd());
   const { head, complete, existedBefore } = result;

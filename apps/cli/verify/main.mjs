@@ -1,15 +1,15 @@
-// `conclave verify`: checks an exported history, and reports it in the same words as the site's page.
+// `conclave verify`: checks an exported history or a receipt, and reports it in the same words as the site's page.
 
 import fs from "node:fs";
 import path from "node:path";
-import { checkExport, EXIT_BY_VERDICT, isKeyText, markedJson, reportText } from "@conclave/client/report";
+import { checkFile, EXIT_BY_VERDICT, isKeyText, markedJson, reportText } from "@conclave/client/report";
 import { VerifyError } from "@conclave/client/verify";
 import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 
 export const main = defineCommand(
   {
-    about: "Checks an exported history, and compares files with those that its posts name. It needs no network.",
+    about: "Checks an exported history or a receipt, and compares files with those that it names. It needs no network.",
     argument: "FILE",
     more: "[ATTACHED_FILE...]",
     options: {
@@ -21,13 +21,13 @@ export const main = defineCommand(
       json: { type: "boolean", usage: "--json", help: "Print the report or the error as JSON" },
     },
     details:
-      "Exits with 0 if the report has no warning, 1 if the file is not valid, 4 if no --key was given, and 5 if the report warns.",
+      "Exits with 0 if the report has no warning, 1 if the file is not valid, 4 if no --key was given, and 5 if the report warns.\nThe receipt of a rejection also gives 0: read the first line, or `approval` in the JSON.",
   },
   async (options, file, attached) => {
-    const [history, ...files] = await Promise.all([file, ...attached].map(openFile));
+    const [evidence, ...files] = await Promise.all([file, ...attached].map(openFile));
     // A fingerprint is never a file name: a forger could send a file of that name, with another key inside.
     const key = options.key === undefined || isKeyText(options.key) ? options.key : readKey(options.key);
-    const report = await checkExport(history, { key, files }).catch((error) => {
+    const report = await checkFile(evidence, { key, files }).catch((error) => {
       throw error instanceof VerifyError ? new UsageFailure(error.message) : error;
     });
     console.log(options.json ? markedJson(report, 2) : reportText(report));

@@ -1,5 +1,5 @@
 /** Writes and parses the first line of a receipt. `docs/evidence.md` has the whole format. */
-import { LONE_SURROGATE } from "../api/content.js";
+import { isUserId } from "../api/principal.js";
 
 /** Every receipt starts like this, and no export does. */
 export const RECEIPT_START = '{"kind":"receipt_header",';
@@ -22,9 +22,6 @@ export interface ReceiptHeader {
 export function encodeHeader({ registryKey, rotations, timestamped, users }: ReceiptHeader): string {
   return JSON.stringify({ kind: "receipt_header", registryKey, rotations, timestamped, users, version: VERSION });
 }
-
-/** A lone surrogate is hashed like U+FFFD, so it would give one user two ids. */
-const isUserId = (id: unknown): boolean => typeof id === "string" && !LONE_SURROGATE.test(id);
 
 /** Accepts only the text that {@link encodeHeader} writes, so the line has no room for words of its own. */
 export function parseHeader(line: string): ReceiptHeader | "malformed" | "newer-format" {

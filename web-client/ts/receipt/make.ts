@@ -1,4 +1,6 @@
 /** Makes the receipt of an approval from an agent's own store. It imports nothing that checks one. */
+import { readDescriptor } from "../api/certified.js";
+import { isDeviceOf } from "../api/principal.js";
 import type { Endpoint } from "../endpoint.js";
 import type { AgentAddress, Post } from "../types.js";
 import { abortable } from "../util/abort.js";
@@ -11,7 +13,7 @@ export interface ReceiptPosts {
   readonly request: Pick<Post, "postId" | "author">;
   readonly decision: Pick<Post, "postId" | "author">;
   readonly outcome?: Pick<Post, "postId" | "author"> | undefined;
-  /** The ids of the users whose devices are the two members. */
+  /** The ids of the users whose devices may be the two members. Others are left out. */
   readonly users?: readonly string[];
 }
 
@@ -32,9 +34,12 @@ export async function makeReceipt(
   );
   // Each proof begins with the same line of members.
   const lines = proofs.map(({ file, membership }, index) => (index === 0 ? file : file.slice(membership.length + 1)));
+  const named = new Set<string>();
+  for (const member of readDescriptor(proofs[0]?.membership ?? "").members.values())
+    for (const user of users) if (await isDeviceOf(member, user)) named.add(user);
   const { x: registryKey, rotations = "" } = await endpoint.registryKey();
   const fileOf = (timestamped: boolean, ...more: string[]): Blob => {
-    const header = encodeHeader({ registryKey, rotations, timestamped, users: [...new Set(users)] });
+    const header = encodeHeader({ registryKey, rotations, timestamped, users: [...named] });
     return new Blob([`${header}\n`, ...lines, ...more], { type: "application/jsonl" });
   };
   const timestamp = await abortable(

@@ -8,7 +8,18 @@ import { lookalikes, namesText } from "./names.js";
 
 /** The answer to one question about a valid file. */
 export interface Finding {
-  readonly topic: "content" | "completeness" | "order" | "context" | "wording" | "files" | "time" | "server";
+  /** `decider` and `outcome` are only for a receipt. */
+  readonly topic:
+    | "content"
+    | "completeness"
+    | "order"
+    | "context"
+    | "wording"
+    | "files"
+    | "time"
+    | "server"
+    | "decider"
+    | "outcome";
   /** How well the file supports the answer. */
   readonly support: "full" | "partial" | "none";
   readonly question: string;
@@ -35,8 +46,8 @@ export function findingsOf(
     ...context(messages),
     ...wording(result, messages),
     ...filesFinding(matching),
-    time(result),
-    server(isKeyTrusted),
+    timeFinding(result),
+    serverFinding(isKeyTrusted),
   ];
 }
 
@@ -224,7 +235,7 @@ function wording({ members }: VerifiedExport, messages: readonly ReportedMessage
   ];
 }
 
-function time({ existedBefore }: VerifiedExport): Finding {
+export function timeFinding({ existedBefore }: Pick<VerifiedExport, "existedBefore">): Finding {
   const asked = { topic: "time", question: "When did it exist?" } as const;
   return existedBefore === undefined
     ? {
@@ -243,7 +254,7 @@ function time({ existedBefore }: VerifiedExport): Finding {
       };
 }
 
-function server(isKeyTrusted: boolean): Finding {
+export function serverFinding(isKeyTrusted: boolean): Finding {
   const asked = { topic: "server", question: "Is it from the right server?" } as const;
   return isKeyTrusted
     ? {

@@ -86,6 +86,15 @@ const DOUBTS: readonly (readonly [Finding["topic"], string])[] = [
 const NO_CONTEXT =
   "Some messages do not say what they follow. For those, the order does not show what their author had seen.";
 
+export function repairNotes(repairs: Iterable<Repair>): string[] {
+  const undone = Array.from(repairs, (repair) => REPAIRS[repair]).join(", ");
+  return undone === "" ? [] : [`Harmless damage was undone first (${undone}), and the restored file was checked.`];
+}
+
+export function technicalText(line: number, reason: string): string {
+  return `Line ${line}: ${reason.slice(0, REASON_LENGTH_MAX).replace(/[^ -~]/g, "?")}`;
+}
+
 export function explainProblem(problem: ExportProblem, advice = ""): Explanation {
   const [headline, summary] = PROBLEMS[problem];
   return { headline, summary: summary + advice, notes: [], messages: [], files: [], findings: [], limits: [] };
@@ -112,12 +121,9 @@ export function explain(
   matching: FileMatching = withoutFiles(result.posts),
 ): Explanation {
   const messages = reportMessages(result);
-  const undone = Array.from(repairs, (repair) => REPAIRS[repair]).join(", ");
-  const notes =
-    undone === "" ? [] : [`Harmless damage was undone first (${undone}), and the restored file was checked.`];
+  const notes = repairNotes(repairs);
   if (!result.verified) {
-    const reason = result.reason.slice(0, REASON_LENGTH_MAX).replace(/[^ -~]/g, "?");
-    const technical = `Line ${result.line}: ${reason}`;
+    const technical = technicalText(result.line, result.reason);
     return { ...explainProblem(result.problem, " Do not rely on this file."), technical, notes, messages };
   }
   const { posts, members } = result;

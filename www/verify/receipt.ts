@@ -1,0 +1,29 @@
+/** Shows the request of a receipt. Everything that the asker or the decider wrote stands inside a frame, and nothing else does. */
+import type { ReceiptReport } from "@conclave/client/report";
+import { element } from "../shared/dom.js";
+
+export function quotationsView({ quotations }: ReceiptReport): HTMLElement[] {
+  if (quotations.length === 0) return [];
+  const rows = quotations.flatMap(({ label, kind, text, file }) => [
+    element("dt", {}, label),
+    element(
+      "dd",
+      {},
+      element(
+        "blockquote",
+        {},
+        kind === "data" ? element("pre", {}, text) : element("p", { class: kind, dir: "auto" }, text),
+      ),
+      file &&
+        element("p", { class: file.status === "matches" ? "quiet" : "warning", "data-file": file.status }, file.text),
+    ),
+  ]);
+  return [
+    element(
+      "section",
+      { id: "request", "data-testid": "request" },
+      element("h2", {}, "What was asked"),
+      element("dl", { class: "quotations" }, ...rows),
+    ),
+  ];
+}
