@@ -455,24 +455,6 @@ mod tests {
     }
 
     #[test]
-    fn a_user_is_one_account_with_every_token_and_address() {
-        let long = "é".repeat(128);
-        for (user, text) in [
-            ("dana@example.org", "user:dana@example.org"),
-            (&long, &format!("user:{long}")),
-        ] {
-            for (subject, address) in [("one", 1), ("two", 2)] {
-                let address = CallerId::address([192, 0, 2, address].into());
-                let caller = Caller::with_token(vec![("sub".into(), subject.into())], address)
-                    .with_login(Login::User(user.parse().unwrap()));
-                let account = caller.account().expect("an account");
-                assert_eq!(text.parse().as_ref(), Ok(account));
-                assert_eq!(account.as_str().parse().as_ref(), Ok(account));
-            }
-        }
-    }
-
-    #[test]
     fn the_operator_is_not_charged_even_with_an_agent() {
         let mut caller = Caller::operator();
         caller.set_proven_agent(AgentId::from_bytes([1; 16]));

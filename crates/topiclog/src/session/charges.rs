@@ -185,6 +185,23 @@ mod tests {
     }
 
     #[test]
+    fn a_stream_ends_at_its_next_rent_after_its_device_is_retired() {
+        let mut caller = Caller::anonymous(CallerId::address([192, 0, 2, 1].into()));
+        caller.set_proven_agent(AgentId::from_bytes([1; 16]));
+        let callers = Rc::new(RefCell::new(Callers::new(&Configuration::default())));
+        let mut charges = Charges::open(Meter::new(&callers, &caller, || 0), &[]).expect("opens");
+        for (retired, expected) in [(2, Ok(())), (1, Err(conclave_limits::device_retired()))] {
+            let list = AccessList {
+                retired: vec![vec![retired; 16].into()],
+                ..AccessList::default()
+            };
+            let number = callers.borrow_mut().access.begin_read(0, 0).expect("begins");
+            callers.borrow_mut().access.end_read(number, Some(list));
+            assert_eq!(charges.renew(0), expected);
+        }
+    }
+
+    #[test]
     fn a_stream_ends_at_its_next_rent_once_its_account_agent_or_address_is_suspended() {
         let address = CallerId::address([192, 0, 2, 1].into());
         let mut caller = Caller::with_account(CallerId::api_key("app"), Some(address));
