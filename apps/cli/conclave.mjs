@@ -4,17 +4,13 @@
 const SUBCOMMANDS = new Map([
   ["init", { summary: "Create a small chat app in a new folder", module: "./init/main.mjs" }],
   ["dev", { summary: "Serve the backend, the site and your app on this machine", module: "./dev/main.mjs" }],
-  ["deploy", { summary: "Put them on your Cloudflare account", module: "./deploy/main.mjs" }],
-  ["bundle", { summary: "Write them into one folder, for your own Linux server", module: "./bundle/main.mjs" }],
+  ["deploy", { summary: "Check your Worker, and put it on your Cloudflare account", module: "./deploy/main.mjs" }],
+  [
+    "bundle",
+    { summary: "Write what `dev` serves into one folder, for your own Linux server", module: "./bundle/main.mjs" },
+  ],
   ["operate", { summary: "Inspect, repair, back up and restore a running deployment", module: "./operate/main.mjs" }],
   ["verify", { summary: "Check an exported history, offline", module: "./verify/main.mjs" }],
-  [
-    "wrangler",
-    {
-      summary: "Run Cloudflare's own tool on your deployment: secret, tail, rollback",
-      module: "./deploy/wrangler.mjs",
-    },
-  ],
 ]);
 
 const HELP = `Certified conversations: every post is signed and stored by its members.

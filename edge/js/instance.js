@@ -22,6 +22,14 @@ let replaceInstance = () => {};
 const watches = new Set();
 const forgotten = new FinalizationRegistry((reference) => watches.delete(reference));
 
+/**
+ * Rust schedules every poll of a future with this function, which the glue imports in place of the global one. The runtime's own
+ * version builds a native wrapper for each task, which took a fifth of the time of a delivery. A promise uses the same queue.
+ */
+export function queueMicrotask(/** @type {() => void} */ task) {
+  Promise.resolve().then(() => task());
+}
+
 /** Sets the function that replaces the instance. Called once, before the first instance exists. */
 export function replaceInstanceWith(/** @type {() => void} */ replace) {
   replaceInstance = replace;

@@ -18,8 +18,8 @@ const ALARM_ATTEMPTS = 4;
 /** How long to postpone an alarm that keeps failing. */
 const ALARM_PUT_OFF_MS = 60_000;
 
-/** Creates the Durable Object class for `role`. */
-export function objectClass(/** @type {string} */ role) {
+/** Creates the Durable Object class for `role`. `binding` is the name of its namespace in the Worker's bindings. */
+export function objectClass(/** @type {string} */ role, /** @type {string} */ binding) {
   return class extends DurableObject {
     #name = this.#ownName();
     #life = this.#begin();
@@ -27,7 +27,7 @@ export function objectClass(/** @type {string} */ role) {
     #isPlaced = isInJurisdiction(this.ctx.storage, this.#jurisdiction);
 
     async #place() {
-      const twin = Reflect.get(this.env, role.toUpperCase()).getByName(this.#name);
+      const twin = Reflect.get(this.env, binding).getByName(this.#name);
       await enterJurisdiction(this.ctx.storage, this.#jurisdiction, () => twin.claimJurisdiction(this.#jurisdiction));
       this.#isPlaced = true;
     }

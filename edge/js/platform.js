@@ -169,9 +169,9 @@ export async function fetchJson(url, body, maxBytes, deadlineMs) {
  * Posts to a URL that a caller has chosen. Resolves with the answer's status, also for a redirect, or with `undefined`
  * when the deadline passed.
  *
- * Under our own configuration of workerd, `fetch` reaches private addresses and `PUBLIC_NETWORK` does not. Cloudflare has no
- * such binding, and its `fetch` reaches only public addresses.
- * @param {{ PUBLIC_NETWORK?: Fetcher }} env @param {string} url @param {[string, string][]} headers @param {Uint8Array} body
+ * Under our own configuration of workerd, `fetch` reaches private addresses and `ConclavePublicNetwork` does not. Cloudflare
+ * has no such binding, and its `fetch` reaches only public addresses.
+ * @param {{ ConclavePublicNetwork?: Fetcher }} env @param {string} url @param {[string, string][]} headers @param {Uint8Array} body
  * @param {boolean} isLocal Whether the operator has listed the URL's origin as local.
  * @param {number} deadlineMs
  */
@@ -180,7 +180,8 @@ export async function postPush(env, url, headers, body, isLocal, deadlineMs) {
   /** @type {RequestInit} */
   const request = { method: "POST", headers, body, redirect: "manual", signal: controller.signal };
   try {
-    const answer = env.PUBLIC_NETWORK && !isLocal ? env.PUBLIC_NETWORK.fetch(url, request) : fetch(url, request);
+    const network = isLocal ? undefined : env.ConclavePublicNetwork;
+    const answer = network ? network.fetch(url, request) : fetch(url, request);
     return (await within(deadlineMs, answer))?.status;
   } finally {
     // The answer's body is never read.

@@ -1,4 +1,4 @@
-//! One object's folder in the R2 bucket that is bound as `ARCHIVE`.
+//! One object's folder in the R2 bucket that is bound as `ConclaveArchive`.
 
 use bytes::Bytes;
 use conclave_topiclog::platform::{Bucket, CallError};
@@ -6,7 +6,7 @@ use worker::{Env, Range, State};
 
 use crate::{platform::outcome_unknown, time};
 
-const BINDING: &str = "ARCHIVE";
+const BINDING: &str = "ConclaveArchive";
 /// How long one request to the bucket may take, in milliseconds.
 const DEADLINE_MS: u32 = 10_000;
 

@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The name of Cloudflare's optional rate limiting binding.
-const LOCATION_LIMITER: &str = "RATE_LIMITER";
+const LOCATION_LIMITER: &str = "ConclaveRateLimiter";
 /// That binding reports no delay. This is its shortest period.
 const LOCATION_DELAY_MS: u64 = 10_000;
 

@@ -66,11 +66,11 @@ pub(crate) fn warn_of_address(settings: &Settings, arrival: &Arrival<'_>) {
 /// The namespace of `object`, with the configured placement. Fails if the deployment does not declare its binding.
 pub(crate) fn namespace(env: &Env, object: ObjectName) -> Result<ObjectNamespace, CallError> {
     let binding = match object {
-        ObjectName::Sequencer => "SEQUENCER",
+        ObjectName::Sequencer => "ConclaveSequencer",
         // These objects use the class of the shards, so they need no binding or migration of their own.
-        ObjectName::Shard(_) | ObjectName::Archive { .. } => "SHARD",
-        ObjectName::Dispatcher | ObjectName::Files | ObjectName::FileVolume(_) => "SHARD",
-        ObjectName::Registry => "REGISTRY",
+        ObjectName::Shard(_) | ObjectName::Archive { .. } => "ConclaveShard",
+        ObjectName::Dispatcher | ObjectName::Files | ObjectName::FileVolume(_) => "ConclaveShard",
+        ObjectName::Registry => "ConclaveRegistry",
     };
     let namespace = env
         .durable_object(binding)

@@ -17,7 +17,7 @@ const variables = {
   CONCLAVE_OPEN: "true",
   CONCLAVE_ARCHIVE_AFTER_SECONDS: "1",
 };
-const BUCKET = { ARCHIVE: { type: "r2", name: "archive" } };
+const BUCKET = { ConclaveArchive: { type: "r2", name: "archive" } };
 
 describe("the archive", () => {
   const folder = temporaryFolder();
@@ -35,7 +35,7 @@ describe("the archive", () => {
     folder.remove();
   });
 
-  const keys = async () => (await (await emulator.getR2Bucket("ARCHIVE")).list()).objects.map(({ key }) => key);
+  const keys = async () => (await (await emulator.getR2Bucket("ConclaveArchive")).list()).objects.map(({ key }) => key);
   const archivedBytes = async () => (await shardReport(url)).archive.bytes;
 
   /** Publishes more than one segment, and waits until it has left the shard. */

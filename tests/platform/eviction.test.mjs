@@ -37,9 +37,9 @@ describe("eviction", () => {
     (await client.publish.publish({ envelopes: [envelopes.groupMessage(group, text)] })).envelopeMetas[0];
   /** Evicts all running objects and returns their number. */
   const evictAll = async (webSockets) => {
-    const shards = Array.from({ length: SHARDS }, (_, index) => ["Shard", `shard-${index}`]);
+    const shards = Array.from({ length: SHARDS }, (_, index) => ["ConclaveShard", `shard-${index}`]);
     let evicted = 0;
-    for (const [className, name] of [...shards, ["Sequencer", "sequencer"]]) {
+    for (const [className, name] of [...shards, ["ConclaveSequencer", "sequencer"]]) {
       try {
         await runtime.unsafeEvictDurableObject(SCRIPT, className, { name, webSockets });
         evicted += 1;

@@ -115,13 +115,13 @@ describe("files in a bucket, without the gateway", () => {
     emulator = startEmulator({ variables: all, state: `${folder.path}/${state}`, bindings });
     url = await addressOf(emulator);
   }
-  before(() => start("first", { ARCHIVE: { type: "r2", name: "archive" } }));
+  before(() => start("first", { ConclaveArchive: { type: "r2", name: "archive" } }));
   after(async () => {
     await emulator?.dispose();
     folder.remove();
   });
 
-  const pieces = async () => (await (await emulator.getR2Bucket("ARCHIVE")).list()).objects.length;
+  const pieces = async () => (await (await emulator.getR2Bucket("ConclaveArchive")).list()).objects.length;
 
   // ATCH-023
   test("a wrong or unfinished body stores nothing, with or without a declared length", async () => {

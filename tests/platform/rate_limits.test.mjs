@@ -168,7 +168,7 @@ test("an API key, a subject and a token without one are counted apart; the opera
 });
 
 test("Cloudflare's rate limiting binding is used if the deployment has one", async (t) => {
-  const bindings = { RATE_LIMITER: { type: "rate-limit", namespace: "1", simple: { limit: 2, period: 60 } } };
+  const bindings = { ConclaveRateLimiter: { type: "rate-limit", namespace: "1", simple: { limit: 2, period: 60 } } };
   const emulator = startEmulator({ variables: { CONCLAVE_IDENTIFIER: "bound" }, bindings });
   t.after(() => emulator.dispose());
   const { query } = connect(await addressOf(emulator));

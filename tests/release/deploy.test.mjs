@@ -4,9 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
-import { parse } from "smol-toml";
 import { checkSameDeployment } from "../../apps/cli/deploy/account.mjs";
-import { JURISDICTIONS, LOCATIONS } from "../../apps/cli/deploy/questions.mjs";
 import { SECRET_NAME } from "../../apps/cli/shared/variables.mjs";
 import { Code, connect, failure } from "../support/clients.mjs";
 import { Cloudflare } from "../support/cloudflare.mjs";
@@ -15,18 +13,37 @@ import { UserMachine, finished, ready } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
 
 const SECRETS = ".conclave/secrets/chat.json";
-const WITH_CREDENTIALS = 'name = "chat"\n[vars]\nCONCLAVE_IDENTIFIER = "x"\nCONCLAVE_AUTH_ENABLED = true\n';
+const CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
+const WITH_CREDENTIALS = { CONCLAVE_IDENTIFIER: "x", CONCLAVE_AUTH_ENABLED: true };
 const source = (name) => fs.readFileSync(path.join(root, name), "utf8");
 const variable = (name, text) => ({ type: "plain_text", name, text });
+const objects = (name, class_name = name) => ({ type: "durable_object_namespace", name, class_name });
 const valuesOf = ({ bindings }, wanted) =>
   Object.fromEntries(bindings.filter(({ type }) => type === wanted).map(({ name, text }) => [name, text]));
+
+const CONFIG = {
+  name: "chat",
+  main: "worker.js",
+  compatibility_date: "2026-11-17",
+  compatibility_flags: ["no_web_socket_compression", "global_fetch_strictly_public"],
+  durable_objects: { bindings: CLASSES.map((name) => ({ name, class_name: name })) },
+  migrations: [{ tag: "v1", new_sqlite_classes: CLASSES }],
+};
 
 describe("conclave deploy", () => {
   let user;
   let cloudflare;
+  const configure = (vars, more) =>
+    user.write("wrangler.jsonc", `// Mine.\n${JSON.stringify({ ...CONFIG, vars, ...more })}`);
 
   beforeEach(async () => {
-    user = new UserMachine().unpack("conclave");
+    user = new UserMachine().unpack("conclave").link("wrangler");
+    user.write(
+      "worker.js",
+      `import { routeConclave } from "conclave/worker";
+      export { ${CLASSES} } from "conclave/worker";
+      export default { fetch: (request, env, ctx) => routeConclave(request, env, ctx) };`,
+    );
     cloudflare = new Cloudflare();
     Object.assign(user.env, await cloudflare.start(), { CLOUDFLARE_ACCOUNT_ID: cloudflare.accounts[0].id });
   });
@@ -35,36 +52,26 @@ describe("conclave deploy", () => {
     await user.stop();
   });
 
-  test("asks, uploads a Worker that needs its key, and remembers the answers", async () => {
+  test("asks before the first deploy, and uploads the user's Worker with new secrets", async () => {
     delete user.env.CLOUDFLARE_ACCOUNT_ID;
-    cloudflare.accounts.push({ id: "b".repeat(32), name: "Work" });
-    user.write("app/index.html", "mine");
-    user.write("app/.env", "private");
+    const vars = { CONCLAVE_IDENTIFIER: "x", CONCLAVE_AUTH_ENABLED: "true", GREETING: "mine" };
+    configure(vars);
+    user.write(".dev.vars", "LOCAL_ONLY=yes");
+    const written = user.read("wrangler.jsonc");
     const deploy = user.start(["deploy"], [process.execPath, "--import=data:text/javascript,process.stdin.isTTY=true"]);
-    for (const [at, answer] of ["Not A Name", "chat", "", "weur", "", "2"].entries()) {
-      await until(`question ${at + 1}`, () => deploy.stderr.split("] > ").length > at + 1 || deploy.process.exitCode);
-      deploy.process.stdin.write(`${answer}\n`);
-    }
-    deploy.process.stdin.end();
+    await until("the question", () => deploy.stderr.includes('Type "deploy"') || deploy.process.exitCode);
+    assert.deepEqual(cloudflare.uploads, []);
+    deploy.process.stdin.end("deploy\n");
     const output = await finished(deploy);
-    assert.match(output, /https:\/\/chat\.example\.workers\.dev\/app\//);
+    assert.match(output, /cannot move/);
+    assert.match(output, /--url https:\/\/chat\.example\.workers\.dev\/conclave/);
 
     const [upload] = cloudflare.uploads;
-    const { durable_objects, migrations } = parse(source("wrangler.toml"));
-    assert.deepEqual(
-      Object.keys(valuesOf(upload, "durable_object_namespace")),
-      durable_objects.bindings.map(({ name }) => name),
-    );
-    assert.equal(upload.migrations.new_tag, migrations.at(-1).tag);
-    assert.deepEqual(upload.modules, ["entry.js", "index_bg.wasm"]);
-    assert.deepEqual(
-      upload.files.filter((file) => file.startsWith("/app/")),
-      ["/app/index.html"],
-    );
-    assert.ok(upload.files.includes("/client/index.js"));
-    const { account_id, vars } = parse(user.read("conclave.toml"));
-    assert.deepEqual([account_id, vars.CONCLAVE_LOCATION_HINT], [cloudflare.accounts[1].id, "weur"]);
-    assert.deepEqual(valuesOf(upload, "plain_text"), { ...vars });
+    assert.deepEqual(Object.keys(valuesOf(upload, "durable_object_namespace")), CLASSES);
+    assert.deepEqual(upload.modules.map((name) => path.extname(name)).sort(), [".js", ".wasm"]);
+    assert.equal(upload.files, undefined, "none of our pages takes a path of the user's domain");
+    assert.deepEqual(valuesOf(upload, "plain_text"), vars);
+    assert.equal(user.read("wrangler.jsonc"), written);
 
     const { secrets } = JSON.parse(user.read(SECRETS));
     assert.deepEqual(valuesOf(upload, "secret_text"), secrets);
@@ -76,29 +83,16 @@ describe("conclave deploy", () => {
     const { router } = connect(await ready(user.start(["dev", ...flags])));
     assert.equal((await failure(() => router.getInstance({}))).code, Code.Unauthenticated);
     await router.getInstance({}, { headers: { authorization: `Bearer ${secrets.CONCLAVE_AUTH_API_KEY_app}` } });
-
-    assert.match(await user.run(0, "wrangler", "secret", "list"), /CONCLAVE_OPERATOR_TOKEN/);
-    assert.match(await user.run(1, "deploy", "--jurisdiction=eu"), /another value for CONCLAVE_JURISDICTION/);
   });
 
-  test("a failed first deploy can be repeated, with the same identifier and secrets", async () => {
-    const words = ["deploy", "--name=chat", "--access=open", "--jurisdiction=eu", "--shards=4", "--yes"];
+  test("a failed first deploy can be repeated, with the same secrets", async () => {
+    configure({ CONCLAVE_IDENTIFIER: "x" });
     cloudflare.refused = /^PUT/;
-    assert.match(await user.run(1, ...words), /did not finish/);
-    const [
-      {
-        vars: { CONCLAVE_IDENTIFIER },
-      },
-      { secrets },
-    ] = [parse(user.read("conclave.toml")), JSON.parse(user.read(SECRETS))];
+    assert.match(await user.run(1, "deploy", "--yes"), /your `authenticate` accepts[^]*did not finish/);
+    const { secrets } = JSON.parse(user.read(SECRETS));
     cloudflare.refused = undefined;
-    await user.run(0, ...words);
-    assert.deepEqual(valuesOf(cloudflare.worker, "plain_text"), {
-      CONCLAVE_IDENTIFIER,
-      CONCLAVE_OPEN: "true",
-      CONCLAVE_JURISDICTION: "eu",
-      CONCLAVE_SHARDS: "4",
-    });
+    await user.run(0, "deploy", "--yes");
+    assert.deepEqual(Object.keys(secrets), ["CONCLAVE_OPERATOR_TOKEN"]);
     assert.deepEqual(valuesOf(cloudflare.worker, "secret_text"), secrets);
   });
 
@@ -107,7 +101,7 @@ describe("conclave deploy", () => {
       migrationTag: "v1",
       bindings: [variable("CONCLAVE_IDENTIFIER", "x"), variable("CONCLAVE_OPEN", "true")],
     };
-    user.write("conclave.toml", 'name = "chat"\nvars = { CONCLAVE_IDENTIFIER = "x", CONCLAVE_AUTH_ENABLED = true }');
+    configure(WITH_CREDENTIALS);
     user.write(
       SECRETS,
       JSON.stringify({ owner: "another account", origins: [], secrets: { CONCLAVE_AUTH_API_KEY_app: "theirs" } }),
@@ -119,105 +113,114 @@ describe("conclave deploy", () => {
     assert.equal(fs.readdirSync(user.file(".conclave/secrets")).length, 2);
   });
 
-  test("upgrades a running Worker only with its own settings, and leaves its secrets alone", async () => {
-    cloudflare.worker = { migrationTag: "v1", bindings: [variable("CONCLAVE_IDENTIFIER", "first")] };
-    assert.match(await user.run(1, "deploy", "--name=chat", "--yes"), /already has a Worker named "chat"/);
-    assert.ok(!fs.existsSync(user.file("conclave.toml")));
-
-    const ofCheckout = (identifier) =>
-      source("wrangler.toml")
-        .replace('"conclave"', '"chat"')
-        .replace("conclave-local", identifier)
-        .replace("# CONCLAVE_OPEN", "CONCLAVE_OPEN");
-    user.write("conclave.toml", ofCheckout("second"));
-    assert.match(await user.run(1, "deploy"), /CONCLAVE_IDENTIFIER cannot change.*"first"/);
-    user.write("conclave.toml", ofCheckout("first"));
+  test("upgrades a Worker of release 0.2.0 only with its identifier and the guide's migrations, and leaves its secrets alone", async () => {
+    const old = ["Sequencer", "Shard", "Registry"].map((name) => objects(name.toUpperCase(), name));
+    cloudflare.worker = { migrationTag: "v1", bindings: [variable("CONCLAVE_IDENTIFIER", "first"), ...old] };
+    const { migrations } = JSON.parse(`{${/```jsonc\n("migrations"[^]*?)```/.exec(source("docs/deploy.md"))[1]}}`);
+    configure({ CONCLAVE_IDENTIFIER: "first" });
+    assert.match(await user.run(1, "deploy"), /keeps data in the class Registry; follow "From release 0\.2\.0"/);
+    configure({ CONCLAVE_IDENTIFIER: "first" }, { migrations });
     cloudflare.refused = /deployments/;
     assert.match(await user.run(1, "deploy"), /cannot read your Cloudflare account/);
     assert.deepEqual(cloudflare.uploads, []);
 
     cloudflare.refused = undefined;
     await user.run(0, "deploy");
-    assert.deepEqual(valuesOf(cloudflare.uploads[0], "secret_text"), {});
-    assert.equal(user.read("conclave.toml"), ofCheckout("first"));
+    const [upload] = cloudflare.uploads;
+    assert.deepEqual(valuesOf(upload, "secret_text"), {});
+    const renamed_classes = CLASSES.map((to) => ({ from: to.replace("Conclave", ""), to }));
+    assert.deepEqual(upload.migrations, { old_tag: "v1", new_tag: "v2", steps: [{ renamed_classes }] });
   });
 
-  test("a dry run needs no account and saves nothing", async () => {
+  test("replaces a Worker without Conclave only when told to, and never guesses the account", async () => {
+    configure(WITH_CREDENTIALS);
+    cloudflare.worker = { bindings: [] };
+    assert.match(await user.run(1, "deploy"), /add --yes[^]*Worker named "chat", without Conclave/);
+    delete user.env.CLOUDFLARE_ACCOUNT_ID;
+    cloudflare.accounts.push({ id: "b".repeat(32), name: "Work" });
+    assert.match(await user.run(1, "deploy", "--yes"), /set `account_id`[^]*b{32} {2}Work/);
+    assert.deepEqual(cloudflare.uploads, []);
+  });
+
+  test("a dry run needs no account, saves no secret, and accepts variables that need a secret or Cloudflare itself", async () => {
     delete user.env.CLOUDFLARE_API_TOKEN;
     cloudflare.refused = /./;
-    assert.match(await user.run(0, "deploy", "--dry-run"), /Total Upload[^]*Workers Paid plan/);
-    assert.deepEqual(fs.readdirSync(user.folder), ["node_modules"]);
+    for (const vars of [
+      { CONCLAVE_REGISTRY_POLICY: "claim:sub", CONCLAVE_AUTH_AUDIENCES: "chat", CONCLAVE_SHARDS: 4 },
+      {
+        CONCLAVE_AUTH_JWKS_URL: "http://127.0.0.1:1/keys",
+        CONCLAVE_JURISDICTION: "eu",
+        CONCLAVE_LOCATION_HINT: "weur",
+      },
+    ]) {
+      configure({ ...WITH_CREDENTIALS, ...vars });
+      const output = await user.run(0, "deploy", "--dry-run");
+      assert.match(output, /Total Upload[^]*Workers Paid plan/);
+      assert.doesNotMatch(output, /warning:/);
+    }
+    configure({ ...WITH_CREDENTIALS, CONCLAVE_KEEPALIVE_INTERVAL_MS: 4_000_000 }, { compatibility_flags: [] });
+    assert.match(
+      await user.run(0, "deploy", "--dry-run"),
+      /warning: .*CONCLAVE_MAX_PONG_WAIT_MS: [^]*warning: add "no_web_socket_compression"/,
+    );
+    assert.ok(!fs.existsSync(user.file(".conclave")));
   });
 
   test("uploads no variable that the Worker rejects", async () => {
-    assert.match(
-      await user.run(1, "deploy", "--var=CONCLAVE_SHARD=2", "--yes"),
-      /error: .*CONCLAVE_SHARD: is not a variable/,
-    );
-    assert.ok(!fs.existsSync(user.file("conclave.toml")));
-    for (const line of [
-      "CONCLAVE_SHARDS = 0",
-      'CONCLAVE_ALLOWED_ORIGINS = ["self"]',
-      "CONCLAVE_AUTH_JWKS_REFRESH_SECONDS = 0",
-    ]) {
-      user.write("conclave.toml", `${WITH_CREDENTIALS}${line}`);
-      assert.match(await user.run(1, "deploy", "--dry-run"), new RegExp(`error: .*${line.split(" ")[0]}: `));
+    for (const [name, value] of Object.entries({
+      CONCLAVE_SHARD: 2,
+      CONCLAVE_SHARDS: 0,
+      CONCLAVE_ALLOWED_ORIGINS: ["self"],
+      CONCLAVE_AUTH_JWKS_REFRESH_SECONDS: 0,
+    })) {
+      configure({ ...WITH_CREDENTIALS, [name]: value });
+      assert.match(await user.run(1, "deploy", "--yes"), new RegExp(`error: .*${name}: `));
     }
     assert.deepEqual(cloudflare.uploads, []);
   });
 
-  test("accepts variables that need a secret, a server or Cloudflare itself", async () => {
-    for (const lines of [
-      'CONCLAVE_REGISTRY_POLICY = "claim:sub"\nCONCLAVE_AUTH_AUDIENCES = "chat"\nCONCLAVE_SHARDS = 4',
-      'CONCLAVE_AUTH_JWKS_URL = "http://127.0.0.1:1/keys"\nCONCLAVE_JURISDICTION = "eu"\nCONCLAVE_LOCATION_HINT = "weur"',
-    ]) {
-      user.write("conclave.toml", `${WITH_CREDENTIALS}${lines}`);
-      assert.doesNotMatch(await user.run(0, "deploy", "--dry-run"), /warning:/);
-    }
-    user.write("conclave.toml", `${WITH_CREDENTIALS}CONCLAVE_KEEPALIVE_INTERVAL_MS = 4_000_000`);
-    assert.match(await user.run(0, "deploy", "--dry-run"), /warning: .*CONCLAVE_MAX_PONG_WAIT_MS: /);
-  });
-
   test("says what is wrong before it uploads", async () => {
-    assert.match(await user.run(2, "deploy"), /add --yes/);
-    assert.match(await user.run(2, "deploy", "--location=moon", "--yes"), /--location must be one of/);
-    assert.match(await user.run(2, "deploy", "--var=CONCLAVE_REGISTRY_SEED=x", "--yes"), /secret put/);
     assert.match(await finished(user.start(["deploy"], [OLDEST_NODE]), 1), /needs Node 22/);
-    user.write("conclave.toml", "name = ");
-    assert.match(await user.run(1, "deploy"), /error: conclave\.toml: /);
-    user.write("conclave.toml", 'name = "chat"\nvars.CONCLAVE_IDENTIFIER = "x"');
-    assert.match(await user.run(1, "deploy"), /would refuse every call/);
-    const open = 'name = "chat"\n[vars]\nCONCLAVE_IDENTIFIER = "x"\nCONCLAVE_OPEN = true\n';
-    user.write("conclave.toml", `${open}workers_dev = false`);
-    assert.match(await user.run(1, "deploy"), /workers_dev is not a variable.*above \[vars\]/);
-    user.write("conclave.toml", `${open}CONCLAVE_REGISTRY_SEED = "x"`);
+    user.write("conclave.toml", 'name = "chat"');
+    assert.match(await user.run(1, "deploy"), /no wrangler\.jsonc; follow "From release 0\.2\.0"/);
+    user.write("wrangler.jsonc", '{ "name": ');
+    assert.match(await user.run(1, "deploy"), /error: wrangler cannot read .*wrangler\.jsonc:1/);
+    configure({});
+    assert.match(await user.run(1, "deploy"), /CONCLAVE_IDENTIFIER is missing/);
+    configure({ ...WITH_CREDENTIALS, CONCLAVE_REGISTRY_SEED: "x" });
     assert.match(await user.run(1, "deploy"), /secret put CONCLAVE_REGISTRY_SEED/);
+    configure(WITH_CREDENTIALS, { durable_objects: { bindings: CONFIG.durable_objects.bindings.slice(0, 2) } });
+    assert.match(await user.run(1, "deploy"), /the binding .*"ConclaveShard".* is missing/);
+    fs.rmSync(user.file("node_modules/wrangler"));
+    assert.match(await user.run(1, "deploy"), /npm install --save-dev wrangler/);
   });
 });
 
-test("a deploy may not replace a foreign Worker, leave a jurisdiction or drop a bucket", () => {
-  const settings = { name: "chat", vars: { CONCLAVE_IDENTIFIER: "x" } };
-  const [identifier, bucket] = [
-    variable("CONCLAVE_IDENTIFIER", "x"),
-    { type: "r2_bucket", name: "ARCHIVE", bucket_name: "old" },
-  ];
-  assert.throws(() => checkSameDeployment(settings, []), /not a Conclave deployment/);
-  assert.throws(
-    () => checkSameDeployment(settings, [identifier, variable("CONCLAVE_JURISDICTION", "eu")]),
-    /JURISDICTION cannot change/,
-  );
-  assert.throws(() => checkSameDeployment(settings, [identifier, bucket]), /bucket old/);
-  checkSameDeployment({ ...settings, r2_buckets: [{ binding: "ARCHIVE", bucket_name: "old" }] }, [identifier, bucket]);
+test("a deploy may not change the identifier, leave a jurisdiction, or drop a class or the backend's bucket", () => {
+  const settings = { ...CONFIG, vars: { CONCLAVE_IDENTIFIER: "x" }, r2_buckets: [] };
+  const withBucket = { ...settings, r2_buckets: [{ binding: "ConclaveArchive", bucket_name: "old" }] };
+  const [identifier, shards] = [variable("CONCLAVE_IDENTIFIER", "x"), objects("ConclaveShard")];
+  const bucket = (name) => ({ type: "r2_bucket", name, bucket_name: "old" });
+  for (const [running, refusal] of [
+    [[variable("CONCLAVE_IDENTIFIER", "first")], /IDENTIFIER cannot change.*"first"/],
+    [[identifier, variable("CONCLAVE_JURISDICTION", "eu")], /JURISDICTION cannot change/],
+    [[identifier, objects("ConclaveShard", "Mine")], /class Mine; bind it as ConclaveShard/],
+  ]) {
+    assert.throws(() => checkSameDeployment(settings, running), refusal);
+  }
+  for (const running of [
+    [identifier, shards, bucket("ConclaveArchive")],
+    [identifier, bucket("ARCHIVE")],
+  ]) {
+    assert.throws(() => checkSameDeployment(settings, running), /bucket old/);
+    checkSameDeployment(withBucket, running);
+  }
+  // These are the app's own.
+  checkSameDeployment(settings, [identifier, shards, bucket("ARCHIVE"), objects("SHARD", "Mine")]);
 });
 
-test("the secrets and places that deploy knows are those of the configuration page", () => {
+test("the secrets that deploy knows are those of the configuration page", () => {
   for (const [row, name] of source("docs/configuration.md").matchAll(/^\| `(CONCLAVE_.+?)`.*/gm)) {
     assert.equal(SECRET_NAME.test(name), row.includes("| Secret."), name);
-  }
-  for (const [name, offered] of Object.entries({ LOCATION_HINT: LOCATIONS, JURISDICTION: JURISDICTIONS })) {
-    const row = source("docs/configuration.md")
-      .split("\n")
-      .find((line) => line.startsWith(`| \`CONCLAVE_${name}\``));
-    assert.deepEqual(row.split("|")[2].match(/(?<=`)[\w-]+(?=`)/g), offered);
   }
 });

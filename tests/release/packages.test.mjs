@@ -50,7 +50,8 @@ describe("the release", () => {
   test("a new app decides about every install script, because pnpm fails otherwise", async () => {
     const { packages } = JSON.parse(fs.readFileSync(path.join(root, "package-lock.json"), "utf8"));
     const lockOf = (name) => packages[`node_modules/${name}`] ?? {};
-    const installed = new Set(Object.keys(manifestOf("conclave").dependencies));
+    const { dependencies, peerDependencies } = manifestOf("conclave");
+    const installed = new Set(Object.keys({ ...dependencies, ...peerDependencies }));
     for (const name of installed) {
       for (const next in { ...lockOf(name).dependencies, ...lockOf(name).optionalDependencies }) installed.add(next);
     }

@@ -22,7 +22,7 @@ export function startEmulator({ variables, state, bindings, testBuild = false, i
   /** @param {string} name */
   const built = (name) =>
     fs.readFileSync(new URL(`../../target/worker${testBuild ? "-test" : ""}/${name}`, import.meta.url));
-  const classes = { SEQUENCER: "Sequencer", SHARD: "Shard", REGISTRY: "Registry" };
+  const classes = ["ConclaveSequencer", "ConclaveShard", "ConclaveRegistry"];
   /** @param {unknown} value */
   const toBinding = (value) => ({ type: typeof value === "string" ? "text" : "json", value });
   const config = {
@@ -36,16 +36,11 @@ export function startEmulator({ variables, state, bindings, testBuild = false, i
         "index_bg.wasm": { type: "wasm", contents: new Uint8Array(built("index_bg.wasm")) },
       },
     },
-    exports: Object.fromEntries(
-      Object.values(classes).map((name) => [name, { type: "durable-object", storage: "sqlite" }]),
-    ),
+    exports: Object.fromEntries(classes.map((name) => [name, { type: "durable-object", storage: "sqlite" }])),
     env: {
       ...bindings,
       ...Object.fromEntries(
-        Object.entries(classes).map(([binding, exportName]) => [
-          binding,
-          { type: "durable-object", worker: SCRIPT, exportName },
-        ]),
+        classes.map((exportName) => [exportName, { type: "durable-object", worker: SCRIPT, exportName }]),
       ),
       ...Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, toBinding(value)])),
     },

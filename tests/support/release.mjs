@@ -73,11 +73,19 @@ export class UserMachine {
   unpack(name) {
     const folder = this.file(`node_modules/${name}`);
     unpack(path.join(RELEASE, archiveName(name)), folder);
-    for (const dependency in JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8")).dependencies) {
-      const link = path.join(folder, "node_modules", dependency);
-      fs.mkdirSync(path.dirname(link), { recursive: true });
-      if (!fs.existsSync(link)) fs.symlinkSync(path.join(root, "node_modules", dependency), link);
-    }
+    for (const dependency in JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8")).dependencies)
+      this.link(dependency, folder);
+    return this;
+  }
+
+  /**
+   * Installs a package of the checkout into a project, as a link.
+   * @param {string} name
+   */
+  link(name, project = this.folder) {
+    const link = path.join(project, "node_modules", name);
+    fs.mkdirSync(path.dirname(link), { recursive: true });
+    if (!fs.existsSync(link)) fs.symlinkSync(path.join(root, "node_modules", name), link);
     return this;
   }
 

@@ -2,17 +2,19 @@
 
 /** @import { Settings } from "./settings.mjs" */
 /** @import { Wrangler } from "./wrangler.mjs" */
-import { Failure, UsageFailure } from "../shared/failure.mjs";
-import { askFor, oneOf } from "./questions.mjs";
-import { SETTINGS_FILE } from "./settings.mjs";
+import { Failure } from "../shared/failure.mjs";
+import { SEE_UPGRADING } from "./settings.mjs";
 
-/** @typedef {{ name: string, type: string, text?: string, json?: unknown, bucket_name?: string }} Binding */
+/** @typedef {{ name: string, type: string, text?: string, json?: unknown, bucket_name?: string, class_name?: string }} Binding */
 
 /** Cloudflare's error code for a Worker that does not exist. */
 const NO_SUCH_WORKER = 10007;
 
 /** If one of these changes, the objects refuse every call. */
 const PERMANENT = ["CONCLAVE_IDENTIFIER", "CONCLAVE_JURISDICTION"];
+
+/** The bindings of release 0.2.0 for the objects, and their names now. */
+const RENAMED = { REGISTRY: "ConclaveRegistry", SEQUENCER: "ConclaveSequencer", SHARD: "ConclaveShard" };
 
 /**
  * Logs in if necessary, and returns the id of the account.
@@ -25,53 +27,67 @@ export async function chooseAccount(wrangler, known, mayAsk) {
   if (user.code !== 0 && mayAsk && (await wrangler.run(["login"])).code === 0) user = await query(wrangler, "whoami");
   if (user.code !== 0) {
     throw new Failure(
-      `cannot log in to Cloudflare: run \`npx conclave wrangler login\`, or set CLOUDFLARE_API_TOKEN\n${user.stderr}`.trim(),
+      `cannot log in to Cloudflare: run \`npx wrangler login\`, or set CLOUDFLARE_API_TOKEN\n${user.stderr}`.trim(),
     );
   }
   /** @type {{ id: string, name: string }[]} */
   const accounts = resultOf(user).accounts;
   if (known || accounts.length === 1) return known || accounts[0].id;
-  const list = accounts.map(({ id, name }, at) => `\n  ${at + 1}  ${name} (${id})`).join("");
-  if (!mayAsk || accounts.length === 0)
-    throw new UsageFailure(`give the id of your Cloudflare account with --account${list}`);
-  const number = await askFor(`Which Cloudflare account?${list}`, oneOf(accounts.map((_, at) => String(at + 1))), "1");
-  return accounts[Number(number) - 1].id;
-}
-
-/** @returns {Promise<Binding[] | undefined>} The bindings of the running Worker, or nothing if there is no such Worker. */
-export async function deployedBindings(/** @type {Wrangler} */ wrangler) {
-  const status = await query(wrangler, "deployments", "status");
-  if (status.records.some(({ code }) => code === NO_SUCH_WORKER)) return undefined;
-  return (
-    resultOf(await query(wrangler, "versions", "view", resultOf(status).versions[0].version_id)).resources.bindings ??
-    []
+  const list = accounts.map(({ id, name }) => `\n  ${id}  ${name}`).join("");
+  throw new Failure(
+    `choose a Cloudflare account: set \`account_id\` in wrangler.jsonc, or CLOUDFLARE_ACCOUNT_ID${list}`,
   );
 }
 
-/** Fails unless the saved settings describe the running Worker's data. */
-export function checkSameDeployment(
-  /** @type {Settings} */ { name, vars, r2_buckets = [] },
-  /** @type {Binding[]} */ bindings,
-) {
-  if (!bindings.some((binding) => binding.name === "CONCLAVE_IDENTIFIER")) {
-    throw new Failure(`your Worker "${name}" is not a Conclave deployment; choose another name in ${SETTINGS_FILE}`);
-  }
+/** @returns {Promise<Binding[] | undefined>} The bindings of the running Worker, or nothing if there is no such Worker. */
+export async function deployedBindings(/** @type {Wrangler} */ wrangler, /** @type {string} */ name) {
+  const status = await query(wrangler, "deployments", "status", `--name=${name}`);
+  if (status.records.some(({ code }) => code === NO_SUCH_WORKER)) return undefined;
+  const [{ version_id }] = resultOf(status).versions;
+  return resultOf(await query(wrangler, "versions", "view", version_id, `--name=${name}`)).resources.bindings ?? [];
+}
+
+/** Whether a Worker with these bindings has the backend in it. */
+export const hasBackend = (/** @type {Binding[]} */ bindings) =>
+  bindings.some((binding) => binding.name === "CONCLAVE_IDENTIFIER");
+
+/** Fails unless the settings describe the data of the running backend. */
+export function checkSameDeployment(/** @type {Settings} */ settings, /** @type {Binding[]} */ bindings) {
+  const { file, name, vars, r2_buckets } = settings;
+  const running = (/** @type {string} */ wanted) => bindings.find((binding) => binding.name === wanted);
   for (const variable of PERMANENT) {
-    const binding = bindings.find((binding) => binding.name === variable);
-    const deployed = String(binding?.text ?? binding?.json ?? "");
+    const deployed = String(running(variable)?.text ?? running(variable)?.json ?? "");
     if (deployed !== String(vars[variable] ?? "")) {
       throw new Failure(
-        `${variable} cannot change, because the data of "${name}" is tied to it; set it to "${deployed}" in ${SETTINGS_FILE}`,
+        `${variable} cannot change, because the data of "${name}" is tied to it; set it to "${deployed}" in ${file}`,
       );
     }
   }
-  for (const bucket of bindings.filter(({ type }) => type === "r2_bucket")) {
-    if (!r2_buckets.some(({ binding, bucket_name }) => binding === bucket.name && bucket_name === bucket.bucket_name)) {
-      throw new Failure(
-        `"${name}" keeps data in the bucket ${bucket.bucket_name}; bind it as ${bucket.name} under [[r2_buckets]] in ${SETTINGS_FILE}`,
-      );
+  // An app may have bindings of its own with the old names.
+  const isOld = running("ConclaveShard") === undefined;
+  for (const [old, binding] of Object.entries(RENAMED)) {
+    const className = running(isOld ? old : binding)?.class_name;
+    if (className !== undefined && !keepsClass(settings, binding, className)) {
+      const advice = isOld ? SEE_UPGRADING : `bind it as ${binding} in ${file}`;
+      throw new Failure(`"${name}" keeps data in the class ${className}; ${advice}`);
     }
   }
+  const bucket = running(isOld ? "ARCHIVE" : "ConclaveArchive")?.bucket_name;
+  if (bucket !== undefined && r2_buckets.find(({ binding }) => binding === "ConclaveArchive")?.bucket_name !== bucket) {
+    throw new Failure(
+      `"${name}" keeps data in the bucket ${bucket}; bind it as ConclaveArchive under \`r2_buckets\` in ${file}`,
+    );
+  }
+}
+
+/**
+ * Whether `binding` will still lead to the objects of `className`.
+ * @param {Settings} settings @param {string} binding @param {string} className
+ */
+function keepsClass({ durable_objects, migrations }, binding, className) {
+  const bound = durable_objects.bindings.find(({ name }) => name === binding)?.class_name;
+  const renamings = migrations.flatMap((migration) => migration.renamed_classes ?? []);
+  return bound === className || renamings.some(({ from, to }) => from === className && to === bound);
 }
 
 function query(/** @type {Wrangler} */ wrangler, /** @type {string[]} */ ...words) {

@@ -10,18 +10,18 @@ const CREDENTIAL = /^CONCLAVE_AUTH_(API_KEY_.*|JWKS_URL|KEYS|AGENTS)$/;
 
 /**
  * Makes and saves the `missing` secrets, if there are any. A second attempt to create a deployment gets the same ones.
- * @param {Settings} settings @param {Binding[] | undefined} deployed
+ * @param {Settings} settings @param {Binding[]} deployed @param {boolean} isNew Whether no backend runs yet.
  */
-export function prepareSecrets(settings, deployed) {
+export function prepareSecrets(settings, deployed, isNew) {
   const kept = keptFor(settings);
-  const secrets = (deployed ?? []).filter(({ type }) => type === "secret_text").map(({ name }) => name);
+  const secrets = deployed.filter(({ type }) => type === "secret_text").map(({ name }) => name);
   const hasCredential = [...Object.keys(settings.vars), ...secrets].some((name) => CREDENTIAL.test(name));
   const names = [
-    ...(deployed ? [] : ["CONCLAVE_OPERATOR_TOKEN"]),
+    ...(isNew && !secrets.includes("CONCLAVE_OPERATOR_TOKEN") ? ["CONCLAVE_OPERATOR_TOKEN"] : []),
     ...(isOn(settings.vars.CONCLAVE_AUTH_ENABLED) && !hasCredential ? ["CONCLAVE_AUTH_API_KEY_app"] : []),
   ];
   // A running deployment never gets an old secret back: the user may have deleted it because it leaked.
-  const missing = Object.fromEntries(names.map((name) => [name, (!deployed && kept.secrets[name]) || newSecret()]));
+  const missing = Object.fromEntries(names.map((name) => [name, (isNew && kept.secrets[name]) || newSecret()]));
   Object.assign(kept.secrets, missing);
   keepSecrets(settings.name, kept);
   return { kept, missing: names.length > 0 ? missing : undefined };

@@ -1,57 +1,63 @@
-// conclave.toml: the user's part of the Worker's configuration. It has wrangler's keys, and is laid over the release's own.
+// Reads the user's wrangler.jsonc as `wrangler deploy` will, and checks what Conclave needs in it.
 
+/** @import { Unstable_Config as Config } from "wrangler" */
 import fs from "node:fs";
-import { parse, stringify } from "smol-toml";
-import { Failure, messageOf } from "../shared/failure.mjs";
+import path from "node:path";
+import { Failure } from "../shared/failure.mjs";
 import { workerConfig } from "../shared/package.mjs";
+import { SECRET_NAME } from "../shared/variables.mjs";
 
-/** @typedef {{ name: string, account_id?: string, vars: Record<string, unknown>, r2_buckets?: { binding: string, bucket_name?: string }[] }} Settings */
+/**
+ * @typedef {Pick<Config, "account_id" | "compatibility_flags" | "durable_objects" | "migrations" | "r2_buckets"> &
+ *   { file: string, name: string, vars: Record<string, unknown> }} Settings
+ *   `file` is the one that the user edits. `vars` has only the backend's variables.
+ */
 
-export const SETTINGS_FILE = "conclave.toml";
+/** The advice for the files and the names of release 0.2.0. */
+export const SEE_UPGRADING = 'follow "From release 0.2.0" on the page "Deploy to Cloudflare" of the documentation';
 
-/** The names that Cloudflare allows on workers.dev. */
-export const WORKER_NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
+/**
+ * Fails if the project has no configuration, or one that cannot run the backend.
+ * @param {typeof import("wrangler")} wrangler @param {{ config?: string, env?: string }} choice @returns {Settings}
+ */
+export function readSettings(wrangler, choice) {
+  const config = read(wrangler, choice);
+  if (config.userConfigPath === undefined) {
+    const advice = fs.existsSync("conclave.toml") ? SEE_UPGRADING : "`conclave init` makes a project that has one";
+    throw new Failure(`this folder has no wrangler.jsonc; ${advice}`);
+  }
+  const file = path.relative(".", config.userConfigPath);
+  const vars = Object.fromEntries(Object.entries(config.vars).filter(([name]) => name.startsWith("CONCLAVE_")));
+  const settings = { ...config, file, name: config.name ?? "", vars };
+  const mistake = mistakeIn(settings);
+  if (mistake) throw new Failure(`${file}: ${mistake}`);
+  return settings;
+}
 
-/** Keys that the release decides. They are ignored, so that the wrangler.toml of an older checkout works as it is. */
-const RELEASE_KEYS = [
-  "main",
-  "build",
-  "no_bundle",
-  "compatibility_date",
-  "compatibility_flags",
-  "assets",
-  "durable_objects",
-  "migrations",
-];
+/** The compatibility flags that the backend is tested with, and that the project lacks. */
+export function missingFlags(/** @type {Settings} */ { compatibility_flags: own }) {
+  return (workerConfig().compatibility_flags ?? []).filter((flag) => !own.includes(flag));
+}
 
-const HEADER = `# The settings of your deployment. Commit this file, and keep secrets out of it.
-# Never change name, account_id, CONCLAVE_IDENTIFIER or CONCLAVE_JURISDICTION: your data is tied to them.
-# Your site lists all variables at /docs/configuration/. Put other keys of wrangler.toml, such as routes, above [vars].
-
-`;
-
-/** @returns {Settings | undefined} The saved settings, or nothing before the first deploy. */
-export function readSettings() {
-  if (!fs.existsSync(SETTINGS_FILE)) return undefined;
+/** @param {typeof import("wrangler")} wrangler @param {{ config?: string, env?: string }} choice @returns {Config} */
+function read(wrangler, { config, env }) {
   try {
-    const settings = /** @type {Settings} */ (parse(fs.readFileSync(SETTINGS_FILE, "utf8")));
-    if (typeof settings.name !== "string" || !WORKER_NAME.test(settings.name))
-      throw new Error("name must have only a-z, 0-9 and inner hyphens");
-    if (!settings.vars?.CONCLAVE_IDENTIFIER) throw new Error("CONCLAVE_IDENTIFIER is missing under [vars]");
-    return settings;
+    // After `vite build`, wrangler uploads the configuration that the build has written.
+    return wrangler.unstable_readConfig({ config, env }, { hideWarnings: true, useRedirectIfAvailable: true });
   } catch (error) {
-    throw new Failure(`${SETTINGS_FILE}: ${messageOf(error)}`);
+    const { message, location } = /** @type {Error & { location?: { file: string, line: number } }} */ (error);
+    throw new Failure(
+      `wrangler cannot read ${location ? `${location.file}:${location.line}` : "its configuration"}: ${message}`,
+    );
   }
 }
 
-/** Creates the file. From then on only the user changes it, so comments are never lost. */
-export function createSettings(/** @type {Settings} */ settings) {
-  fs.writeFileSync(SETTINGS_FILE, HEADER + stringify(settings), { flag: "wx" });
-}
-
-/** The whole configuration for wrangler. `site` is the folder of the static files. */
-export function wranglerConfig(/** @type {Settings} */ settings, /** @type {string} */ site) {
-  const release = workerConfig();
-  const own = Object.fromEntries(Object.entries(settings).filter(([key]) => !RELEASE_KEYS.includes(key)));
-  return { ...release, ...own, assets: { ...release.assets, directory: site } };
+function mistakeIn(/** @type {Settings} */ { name, vars, durable_objects }) {
+  if (name === "") return "`name` is missing";
+  if (!vars.CONCLAVE_IDENTIFIER) return "CONCLAVE_IDENTIFIER is missing in `vars`";
+  const secret = Object.keys(vars).find((variable) => SECRET_NAME.test(variable));
+  if (secret) return `a secret does not belong in \`vars\`; use \`npx wrangler secret put ${secret}\``;
+  const bound = durable_objects.bindings.map((binding) => binding.name);
+  const unbound = workerConfig().durable_objects?.bindings.find((binding) => !bound.includes(binding.name));
+  return unbound && `the binding ${JSON.stringify(unbound)} is missing in \`durable_objects\``;
 }

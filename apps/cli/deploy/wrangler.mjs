@@ -1,53 +1,24 @@
-// Runs wrangler, Cloudflare's tool, on the packaged Worker with the user's settings. `main` is `conclave wrangler`.
+// Runs the project's wrangler, Cloudflare's tool.
 
-/** @import { Settings } from "./settings.mjs" */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
-import { createRequire } from "node:module";
 import path from "node:path";
-import { EXIT, reportFailures } from "../shared/command_line.mjs";
+import { EXIT } from "../shared/command_line.mjs";
 import { Failure } from "../shared/failure.mjs";
-import { readJson, scratchFolder, writeJson } from "../shared/files.mjs";
-import { copySite } from "../shared/package.mjs";
-import { SETTINGS_FILE, readSettings, wranglerConfig } from "./settings.mjs";
-
-/** Passes `words` to wrangler and returns its exit code. */
-export function main(/** @type {string} */ program, /** @type {string[]} */ words) {
-  return reportFailures(program, words, async () => {
-    const wrangler = new Wrangler();
-    const settings = readSettings();
-    if (settings) wrangler.configure(settings);
-    else console.error(`warning: this folder has no ${SETTINGS_FILE}, so wrangler knows no deployment`);
-    return (await wrangler.run(words)).code;
-  });
-}
+import { scratchFolder } from "../shared/files.mjs";
 
 export class Wrangler {
   #script;
+  #flags;
+  #account;
   #folder = scratchFolder();
-  /** @type {string[]} */
-  #configOption = [];
 
-  /** Fails if this Node is too old for wrangler. */
-  constructor() {
-    const file = createRequire(import.meta.url).resolve("wrangler/package.json");
-    const { bin, engines } = readJson(file);
-    const oldest = engines.node.replace(">=", "");
-    if (process.versions.node.localeCompare(oldest, "en", { numeric: true }) < 0) {
-      throw new Failure(
-        `Cloudflare's tool needs Node ${oldest} or later, and this is ${process.versions.node}; get one from https://nodejs.org`,
-      );
-    }
-    this.#script = path.join(path.dirname(file), bin.wrangler);
-  }
-
-  /** Makes later commands work on this deployment. */
-  configure(/** @type {Settings} */ settings) {
-    const [site, config] = [path.join(this.#folder, "site"), path.join(this.#folder, "wrangler.json")];
-    copySite(site);
-    writeJson(config, wranglerConfig(settings, site));
-    this.#configOption = [`--config=${config}`];
+  /** Every command gets `flags`, and works on `account`. @param {string} script @param {string[]} flags @param {string} [account] */
+  constructor(script, flags, account) {
+    this.#script = script;
+    this.#flags = flags;
+    this.#account = account && { CLOUDFLARE_ACCOUNT_ID: account };
   }
 
   /**
@@ -57,9 +28,9 @@ export class Wrangler {
   async run(/** @type {string[]} */ words, { quiet = false } = {}) {
     const report = path.join(this.#folder, "report.jsonl");
     fs.writeFileSync(report, "");
-    const child = spawn(process.execPath, [this.#script, ...words, ...this.#configOption], {
+    const child = spawn(process.execPath, [this.#script, ...words, ...this.#flags], {
       stdio: quiet ? ["ignore", "pipe", "pipe"] : "inherit",
-      env: { WRANGLER_SEND_METRICS: "false", ...process.env, WRANGLER_OUTPUT_FILE_PATH: report },
+      env: { WRANGLER_SEND_METRICS: "false", ...process.env, ...this.#account, WRANGLER_OUTPUT_FILE_PATH: report },
     });
     const output = { stdout: "", stderr: "" };
     child.stdout?.setEncoding("utf8").on("data", (text) => (output.stdout += text));

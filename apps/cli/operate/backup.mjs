@@ -65,7 +65,7 @@ export async function restore(/** @type {Context} */ { deployment, argument, kee
   if (keepRegistry) manifest.objects = manifest.objects.filter((object) => object !== "registry");
   const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
   const replaced = keepRegistry ? stored : `${stored}, names and suspensions`;
-  await confirm(`This replaces ${replaced} at ${deployment.origin} with ${describe(manifest)}.`, identifier);
+  await confirm(`This replaces ${replaced} at ${deployment.url} with ${describe(manifest)}.`, identifier);
   /** @type {(error: unknown) => never} */
   const unfinished = (error) => {
     throw new Failure(

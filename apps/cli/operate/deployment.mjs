@@ -43,7 +43,8 @@ export class Deployment {
 
   /** @param {string} url @param {string | undefined} token */
   constructor(url, token) {
-    this.origin = secureUrl(url, "the deployment's address").origin;
+    const { origin, pathname } = secureUrl(url, "the deployment's address");
+    this.url = origin + pathname.replace(/\/+$/, "");
     this.#token = token?.trim();
   }
 
@@ -81,28 +82,26 @@ export class Deployment {
         .map((origin) => `\nThis folder has the token for --url ${origin}`)
         .join("");
       throw new Failure(
-        `no token for ${this.origin}: check the address, or set the environment variable CONCLAVE_OPERATOR_TOKEN${others}`,
+        `no token for ${this.url}: check the address, or set the environment variable CONCLAVE_OPERATOR_TOKEN${others}`,
       );
     }
     const headers = { authorization: `Bearer ${this.#token}`, "content-type": "application/octet-stream" };
     const answer = await exchange(
-      new Request(`${this.origin}/operator/${command}`, { method: "POST", headers, body: request }),
+      new Request(`${this.url}/operator/${command}`, { method: "POST", headers, body: request }),
     );
     const { status, body } = answer;
     if (!answer.headers.has("conclave-operator")) {
       throw httpFailure(
         status,
-        `a proxy or another server at ${this.origin} answered ${command} with HTTP ${status}, in place of the deployment; ` +
+        `a proxy or another server at ${this.url} answered ${command} with HTTP ${status}, in place of the deployment; ` +
           (status === 413
             ? "raise its limit for request bodies"
-            : "check the address, the proxy and the deployment's log"),
+            : "check the address and its path, the proxy and the deployment's log"),
       );
     }
-    if (status === 401) throw new Failure(`${this.origin} rejects the token in CONCLAVE_OPERATOR_TOKEN`);
+    if (status === 401) throw new Failure(`${this.url} rejects the token in CONCLAVE_OPERATOR_TOKEN`);
     if (status === 404)
-      throw new Failure(
-        `${this.origin} has no operator commands; set its secret CONCLAVE_OPERATOR_TOKEN to enable them`,
-      );
+      throw new Failure(`${this.url} has no operator commands; set its secret CONCLAVE_OPERATOR_TOKEN to enable them`);
     const lineEnd = body.indexOf("\n") + 1;
     let fields;
     try {
@@ -112,7 +111,7 @@ export class Deployment {
         status === 503
           ? 'a variable may be invalid, so search its log for "nothing is served"'
           : "check the address and the deployment's log";
-      throw httpFailure(status, `${this.origin} gave an unexpected answer (HTTP ${status}); ${advice}`);
+      throw httpFailure(status, `${this.url} gave an unexpected answer (HTTP ${status}); ${advice}`);
     }
     if (status !== 200) throw new (status === 503 ? TemporaryFailure : Refusal)(fields?.error ?? `HTTP ${status}`);
     this.#hasAnswered = true;

@@ -50,7 +50,7 @@ export async function token(/** @type {Context} */ { deployment, argument: name,
 
 /** The command `rotate-key`. */
 export async function rotateKey(/** @type {Context} */ { deployment, now, confirm }) {
-  await confirm(`This gives the Registry at ${deployment.origin} a new signing key.`, "rotate");
+  await confirm(`This gives the Registry at ${deployment.url} a new signing key.`, "rotate");
   const json = await deployment.call("rotate-key", { now });
   const from = new Date(json.signsFromMs).toISOString();
   return {

@@ -28,7 +28,7 @@ export async function status(/** @type {Context} */ { deployment }) {
     ];
   });
   const facts = [
-    ["Deployment", `${found.identifier} at ${deployment.origin}, version ${found.version}`],
+    ["Deployment", `${found.identifier} at ${deployment.url}, version ${found.version}`],
     ["Health check", found.serving ? "passes" : "fails"],
     ["Router instance", found.routerInstance ?? "unknown"],
     ["Last sequence id", found.lastSequenceId ?? "unknown"],
@@ -100,7 +100,7 @@ export async function callers(/** @type {Context} */ { deployment, limit }) {
 export async function deleteTopic(/** @type {Context} */ { deployment, allArguments: topics, confirm }) {
   const { objects } = await deployment.call("status");
   const subject = topics.length === 1 ? `the topic ${topics[0]}` : `${topics.length} topics`;
-  await confirm(`This deletes every envelope of ${subject} at ${deployment.origin}.`, "delete");
+  await confirm(`This deletes every envelope of ${subject} at ${deployment.url}.`, "delete");
   let deleted = 0;
   const report = () => `Envelopes deleted: ${deleted.toLocaleString("en")}`;
   for (const topic of topics) {
@@ -119,7 +119,7 @@ export async function deleteTopic(/** @type {Context} */ { deployment, allArgume
 /** The command `delete-file`. */
 export async function deleteFile(/** @type {Context} */ { deployment, allArguments: digests, confirm }) {
   const subject = digests.length === 1 ? `the file ${digests[0]}` : `${digests.length} files`;
-  await confirm(`This deletes ${subject} at ${deployment.origin}.`, "delete");
+  await confirm(`This deletes ${subject} at ${deployment.url}.`, "delete");
   let deleted = 0;
   for (const digest of digests) deleted += (await deployment.call("delete-file", { digest })).deleted;
   return { json: { deleted }, text: `Files deleted: ${deleted.toLocaleString("en")}` };

@@ -26,7 +26,7 @@ export function built(/** @type {string} */ name) {
   throw new Failure("this copy of the command is not built; run `cargo xtask release` and follow docs/quick-start.md");
 }
 
-/** Copies the site for a deployment, with the user's app if there is one. */
+/** Copies the site for a bundle, with the user's app if there is one. */
 export function copySite(/** @type {string} */ site) {
   copy(built("site"), site);
   // Hidden files such as .env must not become public. `dev` does not serve them either.

@@ -79,8 +79,9 @@ function render(config, modules, { variables = {}, secrets = [], site, state }) 
     (name) => `name = ${quoted(name)}, ${MODULE_KINDS.get(path.extname(name))} = embed ${quoted(`worker/${name}`)}`,
   );
   const namespaces = objects.map(({ class_name: name }) => {
-    // wrangler uses the same key. It is the name of the class's storage folder.
-    const key = `${config.name}-${name}`;
+    // The key names the class's storage folder, and decides its objects' ids. It is still that of release 0.2.0, whose
+    // classes had no prefix.
+    const key = `${config.name}-${name.replace(/^Conclave/, "")}`;
     return `className = ${quoted(name)}, uniqueKey = ${quoted(key)}, enableSql = ${withSql.includes(name)}`;
   });
   const bindings = [
@@ -91,7 +92,7 @@ function render(config, modules, { variables = {}, secrets = [], site, state }) 
         typeof value === "string" ? binding(name, "text", value) : binding(name, "json", JSON.stringify(value)),
       ),
     ...secrets.map((name) => binding(name, "fromEnvironment", name)),
-    binding("PUBLIC_NETWORK", "service", "public"),
+    binding("ConclavePublicNetwork", "service", "public"),
     ...(config.assets ? [binding(config.assets.binding, "service", "assets")] : []),
   ];
   return `using Workerd = import "/workerd/workerd.capnp";

@@ -11,6 +11,7 @@ import { archiveName, writeChecksums } from "../init/release_folder.mjs";
 import { copy, readJson, scratchFolder, writeJson } from "../shared/files.mjs";
 import { GATEWAY_PREFIX, GATEWAY_PROGRAM, manifest } from "../shared/package.mjs";
 import { copyWorker } from "../shared/runtime_config.mjs";
+import { writeVerifyPage } from "./verify_module.mjs";
 import { readWranglerFile } from "./wrangler_file.mjs";
 
 /** Names in `apps/cli` that only the repository needs. */
@@ -79,6 +80,8 @@ function packCommand(/** @type {string[]} */ gateways) {
   const { build, main, ...worker } = readWranglerFile();
   const [entry] = copyWorker(main, path.join(folder, "dist/runtime"));
   writeJson(path.join(folder, "dist/wrangler.json"), { ...worker, main: `runtime/${entry}` });
+
+  writeVerifyPage("target/site/verify/index.html", path.join(folder, "dist/verify_page.js"));
 
   // An unpublished package must not make npm look up its gateways: those names could belong to somebody else.
   const optionalDependencies = Object.fromEntries(gateways.map((name) => [name, version]));

@@ -15,7 +15,7 @@ interface Env {
 const AGENTS = ["counter"];
 
 export class Counter extends AgentObject<Env> {
-  protected options(name: string) {
+  protected override options(name: string) {
     return { url: this.env.CONCLAVE_URL, name, webhook: `${this.env.PUBLIC_URL}/${name}/webhook` };
   }
 

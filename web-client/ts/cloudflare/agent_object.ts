@@ -10,6 +10,7 @@ import { isUrl } from "../util/kinds.js";
 import { AwakeAgent } from "./awake_agent.js";
 import { delay } from "../util/delay.js";
 import { objectHost } from "./host.js";
+import { ownBackend } from "./own_backend.js";
 import type { MessageContext, Reply } from "./responder.js";
 import { Schedule } from "./schedule.js";
 import { isSignedWith } from "./webhook.js";
@@ -28,25 +29,32 @@ interface Identity {
   readonly signingKey: Uint8Array<ArrayBuffer>;
 }
 
-/** The options of `Endpoint.open` that make sense in an object, and the object's public address. */
-export type AgentOptions = DeploymentOptions &
-  Omit<EndpointOptions, "store" | "storageName" | "share" | "worker" | "wasm" | "sleeps"> & {
-    /** The address at which your Worker passes requests to this object's `fetch`. The deployment's operator must allow its domain. */
-    readonly webhook: string | URL;
-  };
+/**
+ * The options of `Endpoint.open` that make sense in an object. Without `url` and `webhook`, the agent uses the backend in its own
+ * Worker, and by default has the object's name.
+ */
+export type AgentOptions = Omit<
+  EndpointOptions,
+  "name" | "store" | "storageName" | "share" | "worker" | "wasm" | "sleeps"
+> &
+  (
+    | (DeploymentOptions & {
+        readonly name: string;
+        /** The address at which your Worker passes requests to this object's `fetch`. The deployment's operator must allow its domain. */
+        readonly webhook: string | URL;
+      })
+    | { readonly name?: string; readonly url?: never; readonly backend?: never; readonly webhook?: never }
+  );
 
 /**
- * An agent in a Durable Object with SQLite storage. It sleeps until the deployment's webhook tells it of a post. Call
- * {@link AgentObject.start} once. The class owns the object's alarm, and the keys and tables whose names begin with `conclave`.
+ * An agent in a Durable Object with SQLite storage. It sleeps until the deployment's webhook tells it of a post. It registers
+ * at its first use, or in {@link AgentObject.start}. The class owns the object's alarm, and the keys and tables whose names begin with `conclave`.
  *
  * **Never restore the object's storage to an earlier time:** the agent could sign two posts for one position.
  *
  * @example
  * ```ts
  * export class Shouter extends AgentObject<Env> {
- *   protected options(name: string) {
- *     return { url: this.env.CONCLAVE_URL, name, webhook: `https://bots.example/${name}` };
- *   }
  *   protected onMessage(message: Message) {
  *     return contentText(message.content).toUpperCase();
  *   }
@@ -57,8 +65,13 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   readonly #schedule = new Schedule(this.ctx.storage);
   #awake: AwakeAgent | undefined;
 
-  /** Called at every opening. `objectName` is the name that was given to `getByName`, or else the object's id. */
-  protected abstract options(objectName: string): AgentOptions | Promise<AgentOptions>;
+  /**
+   * Called at every opening, with the name that was given to `getByName`, or else the object's id. Override it if the backend is
+   * not in this Worker, or to set other options.
+   */
+  protected options(objectName: string): AgentOptions | Promise<AgentOptions> {
+    return { name: objectName };
+  }
 
   /**
    * Handles a certified message, and returns the reply, if there is one. Messages come one at a time.
@@ -93,7 +106,16 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /** Answers the deployment's webhook. Any other request changes nothing, and gets the status 401 or 404. */
-  async fetch(request: Request): Promise<Response> {
+  fetch(request: Request): Promise<Response> {
+    return this.#answerWebhook(request);
+  }
+
+  /** @internal The webhook of a backend in the same Worker. Resolves with the status. */
+  async conclaveWebhook(request: Request): Promise<number> {
+    return (await this.#answerWebhook(request)).status;
+  }
+
+  async #answerWebhook(request: Request): Promise<Response> {
     const identity = this.#identity();
     if (identity === undefined) return new Response(null, { status: 404 });
     if (!(await isSignedWith(identity.signingKey, request))) return new Response(null, { status: 401 });
@@ -132,7 +154,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   async #open() {
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
-    const { webhook: url, ...options } = await this.options(objectName);
+    const given = await this.options(objectName);
+    const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
+    const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, given.name ?? objectName)) };
     if (typeof url !== "string" && !isUrl(url)) throw new OpenError("invalid-options", "`webhook` is not an address");
     const own = { wasm, sleeps: true, [HOST]: objectHost(this.ctx.storage) };
     return { endpoint: await Endpoint.open({ ...options, ...own } as OpenOptions), webhook: { url, signingKey } };

@@ -5,6 +5,7 @@ declare module "cloudflare:workers" {
     /** @internal The reference leaves it out, because an app sees the real type. */
     protected ctx: {
       readonly id: { readonly name?: string; toString(): string };
+      readonly exports?: object;
       readonly storage: import("./storage.js").ObjectStorage;
     };
     protected env: Env;

@@ -19,9 +19,9 @@ const TAKES_EXPORTS: [(&str, &str); 2] = [
     ),
 ];
 
-/// Patches the glue to use the module `guard`, a path relative to the glue. Fails on unexpected glue code.
+/// Patches the glue to use the module `guard`, a path relative to the glue, also for `queueMicrotask`. Fails on unexpected glue code.
 pub(super) fn watch_instance(glue: &str, guard: &str) -> anyhow::Result<String> {
-    let mut watched = format!("import {{ guardExports }} from \"{guard}\";\n{glue}");
+    let mut watched = format!("import {{ guardExports, queueMicrotask }} from \"{guard}\";\n{glue}");
     for (plain, guarded) in TAKES_EXPORTS {
         if watched.matches(plain).count() != 1 {
             bail!(
@@ -126,7 +126,8 @@ mod tests {
         )?;
         assert_eq!(
             watched,
-            "import { guardExports } from \"./instance.js\";\na\nwasm = guardExports(instance.exports);\n\
+            "import { guardExports, queueMicrotask } from \"./instance.js\";\na\n\
+             wasm = guardExports(instance.exports);\n\
              wasm = guardExports(wasmInstance.exports);\n"
         );
         Ok(())

@@ -1,0 +1,58 @@
+// @ts-check
+// `conclave/worker`: the backend inside an app's own Worker. `index.d.ts` documents the exports. Start at `routeConclave`.
+//
+// `#backend` is the built Worker of `edge/`, the same file that `conclave dev` and a bundle run.
+
+/** @import { RouteOptions } from "./index.js" */
+import { WorkerEntrypoint } from "cloudflare:workers";
+import backend, * as objects from "#backend";
+import verifyPage from "#verify-page";
+import { Mount } from "./mount.js";
+import { AGENT_NAME_HEADER, withOwnAgents } from "./own_agents.js";
+
+/** The page has the rest of its policy in a `<meta>`, where `frame-ancestors` is not allowed. */
+const VERIFY_HEADERS = {
+  "content-type": "text/html; charset=utf-8",
+  "content-security-policy": "frame-ancestors 'none'",
+  "x-frame-options": "DENY",
+  "x-content-type-options": "nosniff",
+  "cache-control": "public, max-age=3600",
+};
+
+/**
+ * @param {Request} request @param {object} env @param {ExecutionContext} ctx @param {RouteOptions} [options]
+ * @returns {Promise<Response | null>}
+ */
+export async function routeConclave(request, env, ctx, options = {}) {
+  const mount = new Mount(options);
+  const route = mount.route(request.url);
+  if (route === undefined) return null;
+  if (route.to === "backend") {
+    return backend.fetch(new Request(route.url, request), withOwnAgents(env), ctx, mount.loginOf(request));
+  }
+  if (!["GET", "HEAD"].includes(request.method))
+    return new Response(null, { status: 405, headers: { allow: "GET, HEAD" } });
+  return new Response(request.method === "GET" ? verifyPage : null, { headers: VERIFY_HEADERS });
+}
+
+/** No HTTP request reaches a named entrypoint. So the caller is the Worker's own code, and the name in its header is believed. */
+export class ConclaveEntrypoint extends WorkerEntrypoint {
+  /** @param {Request} request */
+  fetch(request) {
+    const agent = request.headers.get(AGENT_NAME_HEADER);
+    return backend.fetch(request, withOwnAgents(this.env), this.ctx, async () => (agent ? { agent } : null));
+  }
+}
+
+/** @param {typeof objects.ConclaveShard} Base */
+const inApp = (Base) =>
+  class extends Base {
+    /** @param {DurableObjectState} ctx @param {object} env */
+    constructor(ctx, env) {
+      super(ctx, withOwnAgents(env));
+    }
+  };
+
+export const ConclaveRegistry = inApp(objects.ConclaveRegistry);
+export const ConclaveSequencer = inApp(objects.ConclaveSequencer);
+export const ConclaveShard = inApp(objects.ConclaveShard);

@@ -1,0 +1,48 @@
+// Which requests `routeConclave` takes, and what `authenticate` sees. tests/release/own_worker.test.mjs runs it in workerd.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Mount } from "../../apps/cli/worker/mount.js";
+import * as wire from "../support/wire.mjs";
+
+const ORIGIN = "https://app.example";
+
+test("every path of the backend is routed without its prefix, and no other path", () => {
+  const services = Object.values(wire).filter((value) => value?.kind === "service");
+  assert.notEqual(services.length, 0);
+  const rpcs = services.flatMap(({ typeName, methods }) => methods.map(({ name }) => `/${typeName}/${name}`));
+  for (const [prefix, start] of [
+    [undefined, "/conclave"],
+    ["/api/v1.2/", "/api/v1.2"],
+    ["", ""],
+  ]) {
+    const route = (path) => new Mount({ prefix }).route(ORIGIN + start + path);
+    for (const path of [...rpcs, `/files/${"a".repeat(64)}`, "/operator/backup-page", "/metrics?x=1"])
+      assert.deepEqual(route(path), { to: "backend", url: ORIGIN + path });
+    assert.deepEqual([route("/verify"), route("/verify/")], [{ to: "verify" }, { to: "verify" }]);
+    for (const path of ["/", "/files/report.pdf", "/verify/email", "/my.Service/Call", "//metrics"])
+      assert.equal(route(path), undefined, path);
+  }
+  for (const path of ["/metrics", "/conclaves/metrics", "/conclave/../metrics"])
+    assert.equal(new Mount({}).route(ORIGIN + path), undefined, path);
+});
+
+test("a wrong or misspelt option is an error", () => {
+  for (const options of [{ prefix: "conclave" }, { prefix: "/a b" }, { authenticate: {} }, { authenticat() {} }])
+    assert.throws(() => new Mount(options), { name: "TypeError", message: new RegExp(Object.keys(options)[0]) });
+});
+
+test("authenticate sees the address, the cookie and each call's own credential, but no body", async () => {
+  const seen = [];
+  const authenticate = ({ url, headers, body }) =>
+    void seen.push([url, headers.get("cookie"), headers.get("authorization"), body]);
+  const url = `${ORIGIN}/conclave/metrics`;
+  const request = new Request(url, { method: "POST", headers: { cookie: "a=b" }, body: "call" });
+  const login = new Mount({ authenticate }).loginOf(request);
+  assert.deepEqual([await login("Bearer first"), await login(undefined)], [null, null]);
+  assert.deepEqual(seen, [
+    [url, "a=b", "Bearer first", null],
+    [url, "a=b", null, null],
+  ]);
+  assert.equal(new Mount({}).loginOf(request), undefined);
+});

@@ -1,0 +1,175 @@
+// Runs the project of docs/own-worker.md on the packed `conclave/worker`, with `conclave/testing`.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, describe, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { Code, connect, failure } from "../support/clients.mjs";
+import { Member, send, take } from "../support/machine.mjs";
+import { root, tool } from "../support/project.mjs";
+import { UserMachine, finished } from "../support/release.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const OPERATOR_TOKEN = "o".repeat(32);
+const HOUR_MS = 3_600_000;
+const source = (name) => fs.readFileSync(path.join(root, name), "utf8");
+const blockOf = (guide, language) => new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\``, "m").exec(source(guide))[1];
+
+const SESSION = `
+export const loggedOut = new Set<string>();
+export async function userOf(request: Request) {
+  const user = /^(?:session=|Bearer )(\\w+)$/.exec(request.headers.get("authorization") ?? request.headers.get("cookie") ?? "")?.[1];
+  return user && !loggedOut.has(user) ? user : undefined;
+}`;
+
+/** The guide's Worker, with routes that let a test look inside. */
+const PROBED = `
+import app, { Shouter as Plain } from "./index";
+import { loggedOut } from "./session";
+export * from "./index";
+export class Shouter extends Plain {
+  alarmAt() { return this.ctx.storage.getAlarm(); }
+}
+const PROBES = {
+  "/alarm": (env) => env.Shouter.getByName("shouter").alarmAt(),
+  "/logout": (env, user) => loggedOut.add(user).size,
+  "/microtask": () => String(queueMicrotask),
+};
+export default {
+  async fetch(request, env, ctx) {
+    const { pathname, search } = new URL(request.url);
+    return pathname in PROBES ? Response.json(await PROBES[pathname](env, search.slice(1))) : app.fetch(request, env, ctx);
+  },
+};`;
+
+describe("the backend in an app's own Worker", () => {
+  const user = new UserMachine();
+  let testing;
+  let app;
+
+  before(async () => {
+    user.unpack("conclave").unpack("@conclave/client").link("wrangler");
+    const config = blockOf("docs/own-worker.md", "jsonc");
+    user.write("package.json", '{ "type": "module" }');
+    user.write("wrangler.jsonc", config);
+    user.write("worker/index.ts", blockOf("docs/own-worker.md", "ts"));
+    user.write("worker/session.ts", SESSION);
+    user.write("app.test.ts", blockOf("docs/testing.md", "ts"));
+    user.write("member.mjs", source("tests/support/member.mjs"));
+    user.write("worker/probed.js", PROBED);
+    // A test needs neither the build nor its files.
+    const unbuilt = { build: { command: "exit 1" }, assets: { directory: "dist" } };
+    user.write("probed.jsonc", JSON.stringify({ ...JSON.parse(config), main: "worker/probed.js", ...unbuilt }));
+    user.write(".dev.vars", `CONCLAVE_OPERATOR_TOKEN=${OPERATOR_TOKEN}`);
+    testing = await import(pathToFileURL(user.file("node_modules/conclave/testing/index.mjs")));
+    app = await testing.startApp({ config: user.file("probed.jsonc") });
+  });
+  after(async () => {
+    await user.stopChildren();
+    await app?.stop();
+    await user.stop();
+  });
+
+  const probe = async (target) => (await app.fetch(target)).json();
+  const open = async (options) => {
+    const all = JSON.stringify({ url: app.url, store: ":memory:", ...options });
+    const member = user.spawn([process.execPath, "member.mjs", all], Member);
+    await member.opened;
+    return member;
+  };
+  const codeWith = (headers) =>
+    connect(app.url)
+      .router.getInstance({}, { headers })
+      .then(
+        () => "served",
+        ({ code }) => code,
+      );
+
+  test("leaves every other path to the app, and changes no global", async () => {
+    const health = "/grpc.health.v1.Health/Check";
+    for (const target of ["/", "/verify/", "/metrics", health, `/conclaves${health}`, "/conclave/", "/conclave/docs/"])
+      assert.equal(await (await app.fetch(target)).text(), "Your app", target);
+    assert.match(await probe("/microtask"), /\[native code\]/);
+  });
+
+  test("serves the page that checks a file, with its policy, and without links into the app", async () => {
+    const response = await app.fetch("/conclave/verify/");
+    assert.equal(response.headers.get("content-security-policy"), "frame-ancestors 'none'");
+    const [page, original] = [await response.text(), user.read("node_modules/conclave/dist/site/verify/index.html")];
+    const guarded = (html) => html.match(/<meta http-equiv[^>]+>|<script[^]*?<\/script>|<style[^]*?<\/style>/g);
+    assert.match(page, /default-src 'none'/);
+    assert.ok(guarded(page).join() === guarded(original).join(), "the policy, the script and the style are unchanged");
+    assert.doesNotMatch(page, /href="\//);
+    assert.equal((await app.fetch("/conclave/verify/", { method: "POST" })).status, 405);
+  });
+
+  test("serves the app's cookie only from its own origin, and believes no header that names a caller", async () => {
+    const cookie = "session=dana";
+    assert.equal(await codeWith({ cookie, origin: app.origin }), "served");
+    assert.equal(await codeWith({ cookie }), "served");
+    for (const origin of ["https://evil.example", "http://127.0.0.1:1", "null"])
+      assert.equal(await codeWith({ cookie, origin }), Code.PermissionDenied, origin);
+    assert.equal(await codeWith({}), Code.Unauthenticated);
+    assert.equal(await codeWith({ "conclave-own-agent": "shouter", host: "conclave.invalid" }), Code.Unauthenticated);
+  });
+
+  test("the Worker's own agent gets its name, sleeps, and is woken by a user's post", async () => {
+    assert.equal(await probe("/api/shouter"), "agent:shouter");
+    const erin = await open({ credential: "erin" });
+    await until("the agent to sleep", async () => (await probe("/alarm")) > Date.now() + HOUR_MS, 4 * SOON_MS);
+    await erin.run(send, ["agent:shouter", "wake up"]);
+    assert.equal(await erin.run(take), "WAKE UP");
+  });
+
+  test("a post on an open WebSocket is refused after a logout", async () => {
+    await probe("/api/shouter");
+    const fred = await open({ credential: "fred" });
+    await fred.run(send, ["agent:shouter", "before"]);
+    await probe("/logout?fred");
+    await assert.rejects(fred.run(send, ["agent:shouter", "after"]), /not logged in/);
+  });
+
+  test("the operator's commands keep the path of their address, and refuse a user", async () => {
+    user.env.CONCLAVE_OPERATOR_TOKEN = OPERATOR_TOKEN;
+    assert.equal(JSON.parse(await user.run(0, "operate", "status", "--json", "--url", `${app.url}/`)).serving, true);
+    assert.match(await user.run(1, "operate", "status", "--url", app.origin), /check the address and its path/);
+    const asUser = { method: "POST", headers: { cookie: "session=dana" }, body: "{}\n" };
+    assert.equal((await app.fetch("/conclave/operator/status", asUser)).status, 401);
+  });
+
+  test("the guide's test passes, and its process ends by itself", async () => {
+    // With this variable, the child would report to our own test runner.
+    delete user.env.NODE_TEST_CONTEXT;
+    assert.match(await finished(user.spawn([process.execPath, "--test", "app.test.ts"])), /pass 1/);
+  });
+
+  test("the code of both guides has the right types", async () => {
+    user.link("@types/node").link("@cloudflare/workers-types");
+    user.write("env.d.ts", 'interface Env { Shouter: DurableObjectNamespace<import("./worker/index").Shouter> }');
+    const common = { strict: true, noEmit: true, target: "esnext", module: "preserve" };
+    for (const [files, options] of [
+      [["env.d.ts", "worker/index.ts"], { types: ["@cloudflare/workers-types"], lib: ["esnext"], skipLibCheck: true }],
+      [["app.test.ts"], { types: ["node"] }],
+    ]) {
+      user.write("tsconfig.json", JSON.stringify({ files, compilerOptions: { ...common, ...options } }));
+      await finished(user.spawn([process.execPath, tool("tsc")]));
+    }
+  });
+
+  test("the backend alone starts for a test, or says which variable is wrong", async () => {
+    const backend = await testing.startBackend();
+    try {
+      await connect(backend.url).router.getInstance({});
+    } finally {
+      await backend.stop();
+    }
+    await backend.stop();
+    assert.equal((await failure(() => connect(backend.url).router.getInstance({}))).code, Code.Unavailable);
+    await assert.rejects(
+      testing.startBackend({ vars: { CONCLAVE_SHARDS: "0" } }),
+      /does not serve[^]*CONCLAVE_SHARDS: /,
+    );
+    await assert.rejects(testing.startApp({ variables: {} }), /no option `variables`/);
+  });
+});
