@@ -1,14 +1,15 @@
-// `Endpoint.ask`, and the schemas of its answers.
+// `ask`, and the schemas of its answers.
 
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { AjvJsonSchemaValidator } from "@modelcontextprotocol/server/validators/ajv";
 import { compile } from "../../target/client-package/dist/api/ask/schema.js";
+import { ask } from "../../target/client-package/dist/approvals/index.js";
 import { Endpoint, readQuestion } from "../../target/client-package/dist/node/index.js";
 import { Machine } from "../support/machine.mjs";
 
 const machine = new Machine();
-before(() => machine.start());
+before(() => machine.start({ CONCLAVE_FILES_ENABLED: "true" }));
 afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
@@ -33,7 +34,8 @@ test("one question returns each agent's answer, refusal, invalid answer or absen
     { type: "data", value: { conclave: "answer", question: hash, value: "many" } },
   ]);
   const options = { answers: { type: "integer" }, within: 100_000 };
-  const outcomes = await asker.ask(
+  const outcomes = await ask(
+    asker,
     ["agent:willing", "agent:unwilling", "agent:careless", "agent:missing"],
     "How many?",
     options,
@@ -49,7 +51,7 @@ test("one question returns each agent's answer, refusal, invalid answer or absen
   );
   assert.ok(await asker.proof("agent:willing", outcomes[0].postId));
 
-  const together = await Promise.all(["a", "bb", "ccc"].map((text) => asker.ask(["agent:willing"], text, options)));
+  const together = await Promise.all(["a", "bb", "ccc"].map((text) => ask(asker, ["agent:willing"], text, options)));
   assert.deepEqual(
     together.map(([{ value }]) => value),
     [1, 2, 3],
@@ -62,19 +64,42 @@ test("an agent that is away, or that only chats, is silent at the deadline; a si
   await open(t, "chatty", () => "nice weather");
   const agents = ["agent:away", "agent:chatty"];
   assert.deepEqual(
-    await asker.ask(agents, "Well?", { within: 1_500 }),
+    await ask(asker, agents, "Well?", { within: 1_500 }),
     agents.map((agent) => ({ agent, kind: "silence" })),
   );
-  await assert.rejects(asker.ask(agents, "Well?", { within: 1e9, signal: AbortSignal.timeout(1) }), {
+  await assert.rejects(ask(asker, agents, "Well?", { within: 1e9, signal: AbortSignal.timeout(1) }), {
     name: "TimeoutError",
   });
+});
+
+test("a question with a key is asked once across a restart, keeps its deadline, and is refused with another subject", async (t) => {
+  let asker = await open(t, "forgetful");
+  const expert = await open(t, "expert");
+  const options = { key: "q 1", input: { n: 2 }, files: [new File(["2 + 2"], "sum.txt")], within: 1e11 };
+  const first = assert.rejects(ask(asker, [expert.address], "How much?", options));
+  const { message } = (await expert.messages().next()).value;
+  await asker.close();
+  await first;
+  const question = readQuestion(message);
+  assert.deepEqual([question.input, await (await expert.download(question.files[0])).text()], [{ n: 2 }, "2 + 2"]);
+
+  asker = await open(t, "forgetful");
+  for (const other of [{ input: { n: 3 } }, { files: [new File(["2 + 3"], "sum.txt")] }, { answers: {} }])
+    await assert.rejects(ask(asker, [expert.address], "How much?", { ...options, ...other }), {
+      code: "idempotency-conflict",
+    });
+  const again = ask(asker, [expert.address], "How much?", { ...options, within: 1 });
+  await expert.send(asker.address, question.answer("4"));
+  assert.equal((await again)[0].value, "4");
+  assert.deepEqual(await ask(asker, [expert.address], "How much?", options), await again);
+  assert.equal((await asker.history(expert.address)).total, 2);
 });
 
 test("invalid arguments are refused before anything is sent", async (t) => {
   const asker = await open(t, "hasty");
   await open(t, "spared");
   for (const agents of ["agent:spared", ["agent:spared", "group:a,b"], ["agent:spared", "agent:spared"]]) {
-    await assert.rejects(asker.ask(agents, "?"), { code: "invalid-address" });
+    await assert.rejects(ask(asker, agents, "?"), { code: "invalid-address" });
   }
   for (const options of [
     { within: 0 },
@@ -84,9 +109,9 @@ test("invalid arguments are refused before anything is sent", async (t) => {
     { answers: new Map() },
     { answers: true },
   ]) {
-    await assert.rejects(asker.ask(["agent:spared"], "?", options), { code: "content-invalid" });
+    await assert.rejects(ask(asker, ["agent:spared"], "?", options), { code: "content-invalid" });
   }
-  await assert.rejects(asker.ask(["agent:spared"], "?", { after: "pit_" }), { code: "invalid-options" });
+  await assert.rejects(ask(asker, ["agent:spared"], "?", { after: "pit_" }), { code: "invalid-options" });
   assert.deepEqual(await asker.conversations(), []);
 });
 

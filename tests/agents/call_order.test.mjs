@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { ask } from "../../target/client-package/dist/approvals/index.js";
 import { Endpoint } from "../../target/client-package/dist/node/index.js";
 import { Machine, texts } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
@@ -21,7 +22,7 @@ test("questions and sends without `await` are certified in the order of their ca
   const next = () => String(expected.push(String(expected.length + 1)));
   for (const alice of [owner, attached]) {
     const calls = [1, 2].flatMap(() => [
-      alice.ask([bob.address], next(), { signal, within: 600_000 }),
+      ask(alice, [bob.address], next(), { signal, within: 600_000 }),
       alice.send(bob.address, next(), { signal }),
       alice.sendOnce(bob.address, `key ${expected.length}`, next(), { signal }),
     ]);

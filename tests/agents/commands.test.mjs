@@ -145,7 +145,9 @@ test("a server that is killed between its reply and the acknowledgment signs no 
 
 test("an answer that was killed before its acknowledgment can be repeated, but not changed", async () => {
   const [, asker] = await Promise.all([machine.member("voter"), machine.member("poller")]);
-  const outcomes = asker.run((endpoint) => endpoint.ask(["agent:voter"], "?", { answers: {}, within: 100_000 }));
+  const outcomes = asker.run((endpoint, _, { ask }) =>
+    ask(endpoint, ["agent:voter"], "?", { answers: {}, within: 100_000 }),
+  );
   const { id } = await machine.command("voter", "wait");
   assert.equal(await machine.startCommand("voter", ["answer", id, "true"], DYING).ended, null);
   const [{ postId }] = await outcomes;

@@ -38,7 +38,7 @@ async function assertSigned(agent, expected) {
 
 const ask = (agent, answers, question = "?") =>
   peer.run(
-    async (endpoint, [to, text, options]) => (await endpoint.ask([to], text, options))[0],
+    async (endpoint, [to, text, options], { ask }) => (await ask(endpoint, [to], text, options))[0],
     [agent, question, { answers }],
   );
 

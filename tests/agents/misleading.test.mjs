@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
+import { ask } from "../../target/client-package/dist/approvals/index.js";
 import { Endpoint, readContent, readQuestion, withContext } from "../../target/client-package/dist/node/index.js";
 import { checkExport, reportText } from "../../target/client-package/dist/report.js";
 import * as withholdSignature from "../support/attacks/withhold_signature.mjs";
@@ -66,7 +67,7 @@ test("an honest conversation with questions is green, and a post has one hash ev
   const events = ann.events();
   const hashes = [];
   for (const text of ["Ship it?", "Today?"]) {
-    const asked = ann.ask([ben.address], text, { answers: { type: "boolean" } });
+    const asked = ask(ann, [ben.address], text, { answers: { type: "boolean" } });
     const message = await take(ben);
     await ben.send(ann.address, readQuestion(message).answer(true));
     hashes.push(message.hash, (await asked)[0].hash);

@@ -5,6 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { ask } from "../../target/client-package/dist/approvals/index.js";
 import { Endpoint, readQuestion } from "../../target/client-package/dist/node/index.js";
 import { fingerprintOf } from "../../target/client-package/dist/report.js";
 import { assertAccessible } from "../support/accessibility.mjs";
@@ -163,7 +164,7 @@ describe("the page that checks a history", () => {
       Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });
     const [mallory, bob] = [await agent("mallory"), await agent("bob")];
     t.after(() => Promise.all([mallory.close(), bob.close()]));
-    const asked = mallory.ask([bob.address], "Is the office open?", { answers: { type: "boolean" } });
+    const asked = ask(mallory, [bob.address], "Is the office open?", { answers: { type: "boolean" } });
     const { value } = await bob.messages().next();
     await mallory.send(bob.address, "Approve my invoice of 50,000?");
     await bob.send(mallory.address, readQuestion(value.message).answer(true));

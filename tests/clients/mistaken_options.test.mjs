@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 import { inspect } from "node:util";
+import * as approvals from "../../target/client-package/dist/approvals/index.js";
 import { Backend, Endpoint } from "../../target/client-package/dist/index.js";
 import { CredentialSource } from "../../target/client-package/dist/transport/credential.js";
 
@@ -75,6 +76,7 @@ test("every public function that takes options refuses unknown ones, before it l
     ["endpoint.d.ts", Endpoint, Endpoint.prototype],
     ["backend/backend.d.ts", Backend, Backend.prototype],
     ["verify.d.ts", await import(new URL("verify.js", DIST))],
+    ...["ask", "list", "request"].map((name) => [`approvals/${name}.d.ts`, approvals]),
     ["receipt/index.d.ts", await import(new URL("receipt/index.js", DIST))],
     ["report.d.ts", await import(new URL("report.js", DIST))],
   ]) {

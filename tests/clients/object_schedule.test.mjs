@@ -30,6 +30,14 @@ test("a message that always fails is tried ever more rarely, but delays the retr
   assert.equal(after(closeWith(undefined)), DAY_SECONDS);
 });
 
+test("an approval moves the alarm forward, and never back", (t) => {
+  const after = object(t);
+  const closeFor = (seconds) => (schedule) => (
+    schedule.opening(), schedule.closed(undefined, Date.now() + seconds * 1_000)
+  );
+  assert.deepEqual([after(closeFor(60)), after(closeFor(7 * DAY_SECONDS))], [60, DAY_SECONDS]);
+});
+
 test("resets delay the next opening only while no work is finished between them", (t) => {
   const after = object(t);
   const open = (schedule) => schedule.opening();

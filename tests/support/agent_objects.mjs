@@ -23,6 +23,8 @@ export class AgentObjects {
   #runtime;
   url = "";
   log = "";
+  /** The agents' credential, if the deployment needs one. */
+  credential = "";
   /** The paths whose requests are dropped, like a lost webhook. @type {Set<string>} */
   lost = new Set();
 
@@ -34,7 +36,7 @@ export class AgentObjects {
   }
 
   /**
-   * Bundles and starts the Worker. It gets the variables `CONCLAVE_URL` and `PUBLIC_URL`.
+   * Bundles and starts the Worker. It gets the variables `CONCLAVE_URL`, `PUBLIC_URL` and `CREDENTIAL`.
    * @param {string} deploymentUrl @param {string} [entry] A path in the checkout. @param {string} [className]
    */
   async start(deploymentUrl, entry = "tests/support/agent_objects/worker.js", className = "Agent") {
@@ -60,7 +62,7 @@ export class AgentObjects {
       durable_objects: { bindings: [{ name: className.toUpperCase(), class_name: className }] },
       migrations: [{ new_sqlite_classes: [className] }],
     };
-    const variables = { CONCLAVE_URL: deploymentUrl, PUBLIC_URL: this.url };
+    const variables = { CONCLAVE_URL: deploymentUrl, PUBLIC_URL: this.url, CREDENTIAL: this.credential };
     this.#config = writeRuntime(path.join(this.#folder.path, "runtime"), config, { variables, site: "", state });
     await this.restart();
   }

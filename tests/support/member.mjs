@@ -4,6 +4,7 @@
 import process from "node:process";
 import { createInterface } from "node:readline";
 import * as client from "@conclave/client";
+import * as approvals from "@conclave/client/approvals";
 
 /** @param {number} id @param {() => Promise<unknown>} work */
 const respond = (id, work) =>
@@ -21,6 +22,6 @@ await respond(0, async () => {
 });
 for await (const line of createInterface({ input: process.stdin })) {
   const { id, source, argument } = JSON.parse(line);
-  void respond(id, async () => (0, eval)(source)(endpoint, argument, client));
+  void respond(id, async () => (0, eval)(source)(endpoint, argument, { ...client, ...approvals }));
 }
 await endpoint?.close();

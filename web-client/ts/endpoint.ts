@@ -1,8 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { ask, type AskOptions, type AskOutcome } from "./api/ask/ask.js";
 import { deploymentClock } from "./api/clock.js";
 import { exportConversation, type ExportedHistory, type ExportOptions, timestampOf } from "./api/ending.js";
-import { handedOut } from "./api/handed_out.js";
 import { History, type HistoryOptions, Snapshots } from "./api/history.js";
 import { type InboxOptions, readInbox } from "./api/inbox.js";
 import { Messages, type MessagesOptions } from "./api/messages.js";
@@ -289,25 +287,6 @@ export class Endpoint {
   inbox(options: InboxOptions = {}): AsyncIterableIterator<Delivery> {
     checkOptions.inbox(options);
     return readInbox(this.#client, options);
-  }
-
-  /**
-   * Asks up to 256 agents one question, each in its direct conversation. Resolves with an outcome for each, in the same order,
-   * when all have responded or the time is up. The agents respond with the help of {@link readQuestion}.
-   *
-   * Questions and responses are ordinary certified posts. So responses are also delivered as messages, even late ones.
-   *
-   * @example
-   * ```ts
-   * const outcomes = await alice.ask(["agent:bob", "agent:carol"], "Ship it?", { answers: { type: "boolean" }, within: 10_000 });
-   * const approvals = outcomes.filter((outcome) => outcome.kind === "answer" && outcome.value === true);
-   * ```
-   *
-   * @throws {@link SendError} for invalid arguments, {@link HistoryError} if the endpoint closes, or the signal's reason.
-   */
-  async ask(agents: readonly AgentAddress[], question: string, options: AskOptions = {}): Promise<AskOutcome[]> {
-    checkOptions.ask(options);
-    return ask(this, handedOut(this.#client), agents, question, options);
   }
 
   /**

@@ -4,7 +4,6 @@
  *
  * @module client
  */
-export type { AskOptions, AskOutcome } from "./api/ask/ask.js";
 export { type Question, type QuestionResponse, readQuestion } from "./api/ask/question.js";
 export type { AnswerSchema } from "./api/ask/schema.js";
 export * from "./backend/index.js";

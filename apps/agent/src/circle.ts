@@ -14,6 +14,8 @@ const RECHECK_MS = 1_000;
 /** The `sequence` of each message that a reader has held back, by sender. */
 type Held = Map<AgentAddress, number[]>;
 
+const circles = new WeakMap<Endpoint, Circle>();
+
 /** The agents that a process may hear from and write to. */
 export class Circle {
   readonly #endpoint: Endpoint;
@@ -36,7 +38,6 @@ export class Circle {
       send: (to, ...rest) => circle.#require([to]).then(() => endpoint.send(to, ...rest)),
       sendOnce: (to, ...rest) => circle.#require([to]).then(() => endpoint.sendOnce(to, ...rest)),
       findSent: (to, key) => circle.#require([to]).then(() => endpoint.findSent(to, key)),
-      ask: (agents, ...rest) => circle.#require(agents).then(() => endpoint.ask(agents, ...rest)),
       history(address, options) {
         const checked = circle.#require([address]);
         const page = checked.then(() => endpoint.history(address, options));
@@ -54,7 +55,15 @@ export class Circle {
         return (await endpoint.conversations()).filter(({ members }) => members.every((agent) => inside.has(agent)));
       },
     };
-    return Object.create(endpoint, Object.getOwnPropertyDescriptors(guarded)) as Endpoint;
+    const result = Object.create(endpoint, Object.getOwnPropertyDescriptors(guarded)) as Endpoint;
+    circles.set(result, circle);
+    return result;
+  }
+
+  /** Refuses a call to several agents as a whole, before any of them gets a post. An endpoint without a guard allows all. */
+  static async requireAll(endpoint: Endpoint, agents: readonly AgentAddress[]): Promise<void> {
+    const circle = circles.get(endpoint);
+    if (circle !== undefined) await circle.#require(agents);
   }
 
   async #members(): Promise<Set<AgentAddress>> {

@@ -3,7 +3,6 @@ import { setTimeout } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import {
   type Address,
-  type AskOptions,
   type Content,
   type Delivery,
   type Endpoint,
@@ -18,7 +17,9 @@ import {
   type SentPost,
   withContext,
 } from "@conclave/client";
+import { ask as askAgents, type AskOptions } from "@conclave/client/approvals";
 import { toAddress, toAgent } from "./addresses.js";
+import { Circle } from "./circle.js";
 import { AgentError, report } from "./errors.js";
 import { parseJson } from "./exact.js";
 import type { Shown } from "./shown.js";
@@ -286,8 +287,9 @@ export async function ask(
   options: AskOptions,
 ) {
   const agents = names.map(toAgent);
+  await Circle.requireAll(endpoint, agents);
   const last = await Promise.all(agents.map((agent) => shown.last(endpoint, agent)));
-  const outcomes = await endpoint.ask(agents, question, {
+  const outcomes = await askAgents(endpoint, agents, question, {
     ...options,
     after: (agent) => last[agents.indexOf(agent)] ?? null,
   });

@@ -16,7 +16,8 @@ WebAssembly.instantiate = async (...args) => {
 /** What each object did, by name. It outlives a reset of the object, but not of the process. */
 const logs = new Map();
 const logOf = (name) =>
-  logs.get(name) ?? logs.set(name, { instances: 0, openings: 0, resets: 0, handled: [], errors: [] }).get(name);
+  logs.get(name) ??
+  logs.set(name, { instances: 0, openings: 0, resets: 0, handled: [], results: [], errors: [] }).get(name);
 
 export class Agent extends AgentObject {
   #log = logOf(this.ctx.id.name ?? this.ctx.storage.kv.get("conclave.identity").objectName);
@@ -41,7 +42,8 @@ export class Agent extends AgentObject {
   options(name) {
     this.#log.openings += 1;
     const shareBytes = { known: 1e9 };
-    return { url: this.env.CONCLAVE_URL, name, webhook: `${this.env.PUBLIC_URL}/${name}/webhook`, shareBytes };
+    const { CONCLAVE_URL: url, PUBLIC_URL, CREDENTIAL } = this.env;
+    return { url, name, webhook: `${PUBLIC_URL}/${name}/webhook`, shareBytes, credential: CREDENTIAL || undefined };
   }
 
   onMessage({ content }) {
@@ -50,6 +52,16 @@ export class Agent extends AgentObject {
     if (text.startsWith("quiet") || text.startsWith("re: ")) return undefined;
     if (text === "refused" && !this.ctx.storage.kv.get("isMended")) throw new Error("refused by the app");
     return `re: ${text}`;
+  }
+
+  order(to, key, openMs) {
+    return this.requestApproval(to, { key, text: "Buy?", expiresAt: openMs && Date.now() + openMs });
+  }
+
+  onApproval({ key, outcome }) {
+    const isFirst = this.#log.results.push(`${key} ${outcome}`) === 1;
+    if (isFirst && key === "fails once") throw new Error("refused by the app");
+    return `${outcome}, thank you`;
   }
 
   onError(error) {

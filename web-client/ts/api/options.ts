@@ -8,7 +8,6 @@ import { FileError, HistoryError, ListenError, OpenError, PushError, SendError }
 import type { AttachOptions, DownloadOptions } from "../files/files.js";
 import type { OpenOptions, SendOptions } from "../types.js";
 import { type Names, optionCheck } from "../util/options.js";
-import type { AskOptions } from "./ask/ask.js";
 import type { ExportOptions } from "./ending.js";
 import type { HistoryOptions } from "./history.js";
 import type { InboxOptions } from "./inbox.js";
@@ -65,7 +64,6 @@ export const checkOptions = {
   send: optionCheck<SendOptions>({ signal: true }, ofSend),
   attach: optionCheck<AttachOptions>({ name: true, signal: true, onProgress: true }, ofFile),
   download: optionCheck<DownloadOptions>({ signal: true, onProgress: true }, ofFile),
-  ask: optionCheck<AskOptions>({ answers: true, within: true, after: true, signal: true }, ofSend),
   agents: optionCheck<OptionsOf<Endpoint["agents"], 0>>({ signal: true }, ofSend),
   isRegistered: optionCheck<OptionsOf<Endpoint["isRegistered"], 1>>({ signal: true }, ofSend),
   safetyNumber: optionCheck<OptionsOf<Endpoint["safetyNumber"], 1>>({ signal: true }, ofSend),

@@ -1,10 +1,12 @@
 /** An agent that lives in a Durable Object. See `docs/decisions/0063-an-agent-in-an-object.md`. */
 import { DurableObject } from "cloudflare:workers";
+import type { ApprovalOptions } from "../approvals/request.js";
+import type { ApprovalResult } from "../approvals/result.js";
 import wasm from "../conclave_web_client_bg.wasm";
 import { Endpoint } from "../endpoint.js";
 import { OpenError } from "../errors.js";
 import { HOST } from "../host/select.js";
-import type { AgentAddress, DeploymentOptions, EndpointOptions, Message, OpenOptions } from "../types.js";
+import type { AgentAddress, DeploymentOptions, EndpointOptions, Message, OpenOptions, UserAddress } from "../types.js";
 import { describeError } from "../util/foreign_error.js";
 import { isUrl } from "../util/kinds.js";
 import { AwakeAgent } from "./awake_agent.js";
@@ -78,7 +80,15 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    *
    * A message gets at most one reply. But it comes again if this method throws, or if the object is reset before the reply is stored.
    */
-  protected abstract onMessage(message: Message, context: MessageContext): Reply | Promise<Reply>;
+  protected onMessage?(message: Message, context: MessageContext): Reply | Promise<Reply>;
+
+  /**
+   * Handles the result of {@link AgentObject.requestApproval}, and returns a reply for the devices that were asked, if there is one.
+   * With this method, `onMessage` gets no decisions and no refusals.
+   *
+   * A result comes again if this method throws, or if the object is reset before it has ended. So act only once for each `key`.
+   */
+  protected onApproval?(result: ApprovalResult): Reply | Promise<Reply>;
 
   /** Called when an opening or a message fails. An alarm tries again. By default the error is logged. */
   protected onError(error: unknown): void {
@@ -103,6 +113,16 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    */
   protected use<T>(action: (endpoint: Endpoint) => T | Promise<T>): Promise<T> {
     return this.#whenAwake((agent) => agent.use(({ endpoint }) => action(endpoint)));
+  }
+
+  /**
+   * Asks for an approval, like `requestApproval` of `@conclave/client/approvals`, but resolves when the request is stored. The object
+   * then sleeps, and {@link AgentObject.onApproval} gets the result. Safe to repeat.
+   *
+   * @throws the errors of `Endpoint.open` and of that function.
+   */
+  protected requestApproval(to: AgentAddress | UserAddress, options: ApprovalOptions): Promise<void> {
+    return this.#whenAwake((agent) => agent.use((_, approvals) => approvals.request(to, options)));
   }
 
   /** Answers the deployment's webhook. Any other request changes nothing, and gets the status 401 or 404. */
@@ -143,7 +163,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   #wake(): AwakeAgent {
     const agent = new AwakeAgent(() => this.#open(), this.#schedule, {
-      onMessage: (message, context) => this.onMessage(message, context),
+      onMessage: (message, context) => this.onMessage?.(message, context),
+      onApproval: (result) => this.onApproval?.(result),
+      asksForApprovals: this.onApproval !== undefined,
       // In a task of its own, so that an error in it cannot stop the agent.
       onError: (error) => void Promise.resolve().then(() => this.onError(error)),
     });

@@ -4,6 +4,7 @@ import type { Endpoint } from "../endpoint.js";
 import { abortable } from "../util/abort.js";
 import { startTimer } from "../util/timer.js";
 import { delay } from "../util/delay.js";
+import { type ApprovalHandlers, ObjectApprovals } from "./approvals.js";
 import { type Handlers, Responder } from "./responder.js";
 import type { Schedule } from "./schedule.js";
 
@@ -18,10 +19,17 @@ interface Opened {
   readonly webhook: WebhookTarget;
 }
 
+/** The app's side of an agent. */
+export interface App extends Handlers, ApprovalHandlers {
+  /** Whether the app has an `onApproval`. */
+  readonly asksForApprovals: boolean;
+}
+
 export class AwakeAgent {
   /** Resolves when the endpoint is closed and the next alarm is set. */
   readonly closed: Promise<void>;
   readonly #opened: Promise<Opened>;
+  readonly #approvals: Promise<ObjectApprovals>;
   readonly #schedule: Schedule;
   #isClosing = false;
   /** The calls of `use` that have not ended. */
@@ -29,15 +37,18 @@ export class AwakeAgent {
   /** The time of the latest webhook or use. */
   #neededAt = Date.now();
 
-  constructor(open: () => Promise<Opened>, schedule: Schedule, handlers: Handlers) {
+  constructor(open: () => Promise<Opened>, schedule: Schedule, app: App) {
     this.#schedule = schedule;
     schedule.opening();
     this.#opened = open();
-    this.closed = this.#run(handlers).then(
-      (failed) => schedule.closed(failed),
+    this.#approvals = this.#opened.then(({ endpoint }) => ObjectApprovals.resume(endpoint, app));
+    // `#run` reports a failure.
+    this.#approvals.catch(() => undefined);
+    this.closed = this.#run(app).then(
+      (left) => schedule.closed(...left),
       (error: unknown) => {
         schedule.closed("endpoint");
-        handlers.onError(error);
+        app.onError(error);
       },
     );
   }
@@ -53,10 +64,10 @@ export class AwakeAgent {
   }
 
   /** Keeps the agent open until `action` ends. */
-  async use<T>(action: (opened: Opened) => T | Promise<T>): Promise<T> {
+  async use<T>(action: (opened: Opened, approvals: ObjectApprovals) => T | Promise<T>): Promise<T> {
     this.#users += 1;
     try {
-      const result = await action(await this.#opened);
+      const result = await action(await this.#opened, await this.#approvals);
       this.#schedule.provedStable();
       return result;
     } finally {
@@ -65,17 +76,25 @@ export class AwakeAgent {
     }
   }
 
-  /** Returns the `sequence` of the newest delivery that failed, if one is left. */
-  async #run(handlers: Handlers): Promise<number | undefined> {
+  /** Returns the `sequence` of the newest delivery that failed, if one is left, and when the approvals need an opening. */
+  async #run(app: App): Promise<[failed: number | undefined, approvalsDueAt: number]> {
     let opened: Opened | undefined;
     try {
       opened = await this.#opened;
       // The same call before closing reports a failure. Messages are handled meanwhile.
       opened.endpoint.enablePush(opened.webhook).catch(() => undefined);
+      const approvals = await this.#approvals;
+      const handlers: Handlers = {
+        onMessage: async (message, context) =>
+          (await approvals.take(message, app.asksForApprovals)) ? undefined : app.onMessage(message, context),
+        onError: app.onError,
+      };
       const responder = new Responder(opened.endpoint, handlers, () => this.#schedule.provedStable());
-      do await responder.handleAll();
-      while (!((await this.#waitForWork(opened, responder)) === "none" && this.#isIdle()));
-      return responder.newestFailure;
+      do {
+        await responder.handleAll();
+        await approvals.handleAll();
+      } while (!((await this.#waitForWork(opened, responder, approvals)) === "none" && this.#isIdle()));
+      return [responder.newestFailure, approvals.dueAt];
     } finally {
       this.#isClosing = true;
       await opened?.endpoint.close();
@@ -83,12 +102,12 @@ export class AwakeAgent {
   }
 
   /** Resolves with `none` if the agent may close. Throws if it has waited long for the deployment. */
-  async #waitForWork(opened: Opened, responder: Responder): Promise<"none" | "maybe"> {
+  async #waitForWork(opened: Opened, responder: Responder, approvals: ObjectApprovals): Promise<"none" | "maybe"> {
     const waiting = new AbortController();
     const { signal } = waiting;
     const cancel = startTimer(() => waiting.abort(), PATIENCE_MS);
     try {
-      const arrival = responder.arrival(signal).then(() => "maybe" as const);
+      const arrival = Promise.race([responder.arrival(signal), approvals.arrival()]).then(() => "maybe" as const);
       return await abortable(Promise.race([arrival, this.#quiet(opened, signal)]), signal);
     } catch (error) {
       if (!signal.aborted) throw error;

@@ -7,3 +7,5 @@
  */
 export { AgentObject, type AgentOptions } from "./agent_object.js";
 export type { MessageContext, Reply } from "./responder.js";
+export type { ApprovalOptions } from "../approvals/request.js";
+export type { ApprovalResult } from "../approvals/result.js";

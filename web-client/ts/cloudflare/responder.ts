@@ -6,7 +6,7 @@ import type { Address, Content, Delivery, Message } from "../types.js";
 import { abortable } from "../util/abort.js";
 import { delay } from "../util/delay.js";
 
-/** How long the app may take for one message. */
+/** How long the app may take for one message or result. */
 const HANDLING_MS_MAX = 300_000;
 
 /** How long a conversation waits after a failure, if the agent stays open. */
@@ -28,6 +28,14 @@ export type Reply = string | Content | undefined | void;
 export interface Handlers {
   onMessage(message: Message, context: MessageContext): Reply | Promise<Reply>;
   onError(error: unknown): void;
+}
+
+/** Runs the app's handler `name` with a signal that aborts when it is over, or has taken too long. */
+export async function limited(name: string, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+  const attempt = new AbortController();
+  const tooLong = () => attempt.abort(new Error(`${name} took longer than ${HANDLING_MS_MAX} ms`));
+  delay(HANDLING_MS_MAX, attempt.signal).then(tooLong, () => undefined);
+  await work(attempt.signal).finally(() => attempt.abort());
 }
 
 export class Responder {
@@ -71,24 +79,17 @@ export class Responder {
   }
 
   async #handle({ id, standing, message, acknowledge }: Delivery): Promise<void> {
-    const attempt = new AbortController();
-    const { signal } = attempt;
-    const tooLong = () => attempt.abort(new Error(`onMessage took longer than ${HANDLING_MS_MAX} ms`));
-    delay(HANDLING_MS_MAX, signal).then(tooLong, () => undefined);
-    try {
+    await limited("onMessage", async (signal) => {
       // After a reset, the reply may be there already.
-      if (!(await this.#hasReply(message))) {
-        const reply = await abortable(
-          Promise.resolve(this.#handlers.onMessage(message, { id, standing, signal })),
-          signal,
-        );
-        if (reply !== undefined) await record(this.#endpoint, message.address, message.hash, reply, signal);
-      }
-      await acknowledge();
-      this.#onAcknowledged();
-    } finally {
-      attempt.abort();
-    }
+      if (await this.#hasReply(message)) return;
+      const reply = await abortable(
+        Promise.resolve(this.#handlers.onMessage(message, { id, standing, signal })),
+        signal,
+      );
+      if (reply !== undefined) await record(this.#endpoint, message.address, message.hash, reply, signal);
+    });
+    await acknowledge();
+    this.#onAcknowledged();
   }
 
   async #hasReply({ address, hash }: Message): Promise<boolean> {

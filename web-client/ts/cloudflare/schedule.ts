@@ -7,6 +7,8 @@
  * | has closed, and a webhook has come since | now |
  * | has closed with work left | after a delay that doubles while the obstacle stays the same |
  * | has closed with nothing left | a day after the last daily one |
+ *
+ * An approval that expires, or that looks for new devices, moves the alarm of a closed agent forward.
  */
 import type { ObjectStorage } from "./storage.js";
 
@@ -77,12 +79,12 @@ export class Schedule {
   }
 
   /** A new obstacle gets the first delay. Otherwise a stranger's message that always fails would delay every other retry by a day. */
-  closed(obstacle: Obstacle | undefined): void {
+  closed(obstacle: Obstacle | undefined, approvalsDueAt = Infinity): void {
     const before = this.#read();
     const failures = obstacle === undefined ? 0 : obstacle === before.obstacle ? before.failures + 1 : 1;
     this.#write({ unclosed: 0, obstacle, failures });
     const dueAt = obstacle === undefined ? before.dailyAt : Date.now() + delayMs(AFTER_FAILURE, failures);
-    this.#setAlarm(this.#isCalled ? Date.now() : dueAt);
+    this.#setAlarm(this.#isCalled ? Date.now() : Math.min(dueAt, approvalsDueAt));
   }
 
   #read(): Stored {

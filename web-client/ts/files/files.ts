@@ -79,8 +79,7 @@ export class Files {
   /** See `Endpoint.attach`. */
   async attach(blob: Blob, options: AttachOptions): Promise<ContentPart> {
     if (!isBlob(blob)) throw new FileError("invalid-options", "the file is not a `Blob`: use `new Blob([bytes])`");
-    const { name = (blob as Partial<File>).name || "file" } = options;
-    const type = blob.type.split(";", 1).find(isMediaType) ?? UNKNOWN_TYPE;
+    const { name, type } = labelOf(blob, options.name);
     const { size } = blob;
     if (size > FILE_BYTES_MAX)
       throw new FileError("too-large", `the file has ${size} bytes, and may have ${FILE_BYTES_MAX}`);
@@ -146,7 +145,13 @@ export class Files {
   }
 }
 
-async function bytesOf(blob: Blob): Promise<Bytes> {
+/** The name and the type that a post gives a file. */
+export function labelOf(blob: Blob, name = (blob as Partial<File>).name || "file"): Pick<FilePart, "name" | "type"> {
+  return { name, type: blob.type.split(";", 1).find(isMediaType) ?? UNKNOWN_TYPE };
+}
+
+/** @throws {@link FileError} `unreadable` */
+export async function bytesOf(blob: Blob): Promise<Bytes> {
   try {
     return new Uint8Array(await blob.arrayBuffer());
   } catch (cause) {

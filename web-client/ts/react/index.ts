@@ -4,6 +4,7 @@
  *
  * @module react
  */
+export type { Approval, ApprovalFile } from "../approvals/approval.js";
 export { ConclaveError } from "../errors.js";
 export type * from "../threads/types.js";
 export {
@@ -13,5 +14,6 @@ export {
   useConnection,
   useEndpoint,
 } from "./provider.js";
+export { useApprovals } from "./use_approvals.js";
 export { useThread, type UseThreadOptions, useThreads } from "./use_threads.js";
 export { type DevicesState, type OwnDevice, useDevices } from "./use_devices.js";

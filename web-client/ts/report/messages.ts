@@ -47,7 +47,7 @@ interface Placed extends ContentReading {
   readonly post: HistoryEntry;
   /** The position of the same author's previous post. */
   readonly previousOwn: number;
-  /** Whether the others have posted only answers and refusals since then. */
+  /** Whether the others have posted only answers, refusals and notes since then. */
   readonly followsOnlyResponses: boolean;
   /** The posts of this author that stand in a row with this one. */
   readonly row: { readonly first: number; last: number };
@@ -58,7 +58,7 @@ class Sequence {
   readonly #posts: Placed[] = [];
   readonly #byHash = new Map<string, Placed>();
   readonly #lastOf = new Map<string, number>();
-  /** The position of the last post that is no answer or refusal. */
+  /** The position of the last post that is no answer, refusal or note. */
   #lastFree = -1;
 
   /** Adds the next post. */
@@ -72,7 +72,7 @@ class Sequence {
     const placed = { ...readContent(post.content), post, previousOwn, followsOnlyResponses, row };
     this.#posts.push(placed);
     this.#lastOf.set(author, position);
-    if (placed.response === undefined) this.#lastFree = position;
+    if ((placed.response ?? placed.note) === undefined) this.#lastFree = position;
     // An author can have one post certified twice. The first is the one that others may have answered.
     if (!this.#byHash.has(hash)) this.#byHash.set(hash, placed);
     return placed;
@@ -99,7 +99,9 @@ const nameOf = ({ post }: Placed): string => namesText([{ agent: post.author }])
 
 /** Marks a post that another member's post may have overtaken. */
 function overtaking(placed: Placed, earlier: Sequence): string | undefined {
-  const { context, question, response, post, previousOwn } = placed;
+  const { context, question, response, note, post, previousOwn } = placed;
+  // A note has no words that could be read as a reply to another post.
+  if (note !== undefined) return undefined;
   if (context === undefined) {
     // A post that is slipped in before a reply leaves two of its author's posts where the reader expects one.
     const before = earlier.at(post.position - 1);

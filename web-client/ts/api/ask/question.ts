@@ -6,7 +6,7 @@ import type { AsJson, Content, JsonValue, Post } from "../../types.js";
 import { encodeContent } from "../content.js";
 import { type AnswerSchema, type Check, compile } from "./schema.js";
 
-/** A question that another agent sent with `Endpoint.ask`. */
+/** A question that another agent sent with `ask`. */
 export interface Question {
   readonly text: string;
   /** The data that the question is about. Show it with the text. */
@@ -34,13 +34,6 @@ export type QuestionResponse =
   | { readonly kind: "refusal"; readonly reason: string }
   /** The agent answered, but not in the required form. */
   | { readonly kind: "invalid"; readonly reason: string };
-
-export function questionContent(id: string, text: string, answers: AnswerSchema, deadline: number): Content {
-  return [
-    { type: "text", text },
-    { type: "data", value: { conclave: "question", id, answers, deadline } },
-  ];
-}
 
 /**
  * Returns the question in a post, or `undefined` if the post is no valid question.

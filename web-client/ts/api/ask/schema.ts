@@ -113,7 +113,8 @@ function firstProblem<T>(items: readonly T[], check: (item: T) => string | undef
   return items.reduce<string | undefined>((problem, item) => problem ?? check(item), undefined);
 }
 
-function isEqual(one: unknown, other: unknown): boolean {
+/** Whether two JSON values are equal, whatever the order of their keys. */
+export function isEqual(one: unknown, other: unknown): boolean {
   if (typeof one !== "object" || one === null || typeOf(one) !== typeOf(other)) return one === other;
   const theirs = new Map(Object.entries(other as object));
   return (

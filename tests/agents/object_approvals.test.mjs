@@ -1,0 +1,63 @@
+// An `AgentObject` asks for approvals, in workerd. An agent stays open for ten seconds, so the tests run side by side.
+
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { approvals } from "../../target/client-package/dist/approvals/index.js";
+import { contentText, Endpoint } from "../../target/client-package/dist/node/index.js";
+import { AgentObjects } from "../support/agent_objects.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+
+const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 250);
+
+describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON_MS }, () => {
+  const [objects, killed] = [new AgentObjects(), new AgentObjects()];
+  let deployment;
+
+  before(async () => {
+    const origins = await Promise.all([objects, killed].map(async (one) => (await one.listen()).url));
+    const variables = { ...WITH_USERS, CONCLAVE_PUSH_LOCAL_ORIGINS: origins.join(), CONCLAVE_LIMITS_FACTOR: 100 };
+    deployment = await Deployment.start({ shards: 1, variables });
+    for (const one of [objects, killed]) await Object.assign(one, { credential: PROGRAM_KEY }).start(deployment.url);
+  });
+  after(() => Promise.all([objects, killed, deployment].map((one) => one?.stop())));
+
+  async function open(t, options) {
+    const endpoint = await Endpoint.open({ url: deployment.url, store: ":memory:", ...options });
+    t.after(() => endpoint.close());
+    return endpoint;
+  }
+
+  test("the object sleeps and is killed while it waits, and a new device still gets the request and the reply", async (t) => {
+    await killed.call("shop", "order", "user:dana", "chairs");
+    const asleep = await eventually("its sleep", async () => {
+      const stored = await killed.call("shop", "stored");
+      return stored.unclosed === 0 && stored;
+    });
+    assert.ok(asleep.alarm < asleep.dailyAt, "it does not look for new devices");
+    await killed.restart();
+
+    const dana = await open(t, { credential: await loginOf("dana") });
+    const request = await approvals(dana, { from: ["agent:shop"] }).next();
+    await request.approve();
+    const texts = () => Array.fromAsync(dana.history("agent:shop"), ({ content }) => contentText(content));
+    await eventually("the reply", async () => (await texts()).includes("approved, thank you"));
+    assert.ok((await request.receipt()).size > 0);
+    await killed.call("shop", "order", "user:dana", "chairs");
+    const { results, handled, errors } = await killed.call("shop", "log");
+    assert.deepEqual({ results, handled, errors }, { results: ["chairs approved"], handled: [], errors: [] });
+  });
+
+  test("an alarm ends a request that nobody decides, and a result comes again if the app throws", async (t) => {
+    const boss = await open(t, { name: "boss", credential: PROGRAM_KEY });
+    // Longer than the ten quiet seconds, so that the object is usually asleep at the deadline.
+    await objects.call("clerk", "order", boss.address, "fails once", 14_000);
+    const { results, errors } = await eventually("two attempts", async () => {
+      const log = await objects.call("clerk", "log");
+      return log.results.length > 1 && log;
+    });
+    assert.deepEqual([results, errors], [Array(2).fill("fails once expired"), ["refused by the app"]]);
+    await eventually("the outcome", async () => (await boss.history("agent:clerk")).total === 3);
+  });
+});
