@@ -78,6 +78,7 @@ test("every public function that takes options refuses unknown ones, before it l
     ["verify.d.ts", await import(new URL("verify.js", DIST))],
     ...["ask", "list", "request"].map((name) => [`approvals/${name}.d.ts`, approvals]),
     ["receipt/index.d.ts", await import(new URL("receipt/index.js", DIST))],
+    ["users.d.ts", await import(new URL("users.js", DIST))],
     ["report.d.ts", await import(new URL("report.js", DIST))],
   ]) {
     for (const [name, position] of takingOptions(file)) {

@@ -141,7 +141,7 @@ describe("the npm package", () => {
       assert.equal(right.status, 0, right.stdout);
       const wrong = compile(`
         import { Endpoint } from "@conclave/client";
-        const endpoint = await Endpoint.open({ url: "https://conclave.example" });
+        const endpoint = await Endpoint.open({ name: "alice" });
         await endpoint.send("bob", 1);
       `);
       assert.notEqual(wrong.status, 0);

@@ -355,7 +355,7 @@ export class Endpoint {
    */
   async export(address: Address, options: ExportOptions = {}): Promise<ExportedHistory> {
     checkOptions.export(options);
-    return exportConversation(this.#client, this.address, address, options);
+    return exportConversation(this.#client, this, address, options);
   }
 
   /**

@@ -73,10 +73,11 @@ function checkAgent(agent: AgentAddress): void {
  */
 export async function listDevices(
   endpoint: Endpoint,
-  user: UserAddress | undefined = endpoint.user,
+  user?: UserAddress,
   options: LookupOptions = {},
 ): Promise<readonly Device[]> {
   const maxAgeMs = maxAgeOf(options);
+  user ??= endpoint.user;
   checkUser(user);
   return (await abortable(Directory.of(endpoint).devices(user, maxAgeMs), options.signal)).devices;
 }
@@ -87,6 +88,9 @@ export async function recipientsOf(
   user: UserAddress,
   options: LookupOptions = {},
 ): Promise<readonly AgentAddress[]> {
+  maxAgeOf(options);
+  // `listDevices` would take a missing user for the own one.
+  checkUser(user ?? "user:");
   const agents = (await listDevices(endpoint, user, options))
     .filter(({ agent, state, isAccepted }) => state === "active" && isAccepted && agent !== endpoint.address)
     .map(({ agent }) => agent);
@@ -144,10 +148,11 @@ export async function checkAuthor(
  */
 export async function retireDevice(
   endpoint: Endpoint,
-  agent: AgentAddress = endpoint.address,
+  agent?: AgentAddress,
   options: CancelOptions = {},
 ): Promise<void> {
   checkCancel(options);
+  if (agent === undefined) agent = endpoint.address;
   checkAgent(agent);
   const { user } = endpoint;
   checkUser(user);

@@ -17,6 +17,7 @@ import {
   readDescriptor,
   type TimestampLine,
 } from "./api/certified.js";
+import { isDeviceOf } from "./api/principal.js";
 import { keyJson } from "./api/registry_key.js";
 import { loadCore } from "./core.js";
 import { VerifyError } from "./errors.js";
@@ -29,7 +30,16 @@ import { pause } from "./util/pause.js";
 
 export type { AnchorEntry, Member } from "./api/certified.js";
 export { ConclaveError, OpenError, VerifyError, type VerifyErrorCode } from "./errors.js";
-export type { Content, ContentPart, Ed25519Jwk, HistoryEntry, JsonValue, Post, SignerEntry } from "./types.js";
+export type {
+  Content,
+  ContentPart,
+  Ed25519Jwk,
+  HistoryEntry,
+  JsonValue,
+  Post,
+  SignerEntry,
+  UserAddress,
+} from "./types.js";
 
 /** The accepted forms of an export. Streams and iterables may yield chunks of any length. */
 export type ExportFile =
@@ -215,6 +225,8 @@ export async function verify(
         const refusal = verifier.line(line);
         if (refusal !== undefined) return refuse(refusal);
         found.take(line);
+        // The members are in the second line of a file with a header.
+        if (progress.lines === 1) await found.nameUsers();
         progress.lines += 1;
         progress.bytes += line.length + 1;
         progress.posts = found.posts.length;
@@ -248,6 +260,7 @@ const LINE_FEED = 0x0a;
 class Collector {
   #conversationId: string | undefined;
   #members: Members = new Map();
+  #userIds: readonly string[] = [];
   readonly posts: HistoryEntry[] = [];
   readonly #anchors: AnchorEntry[] = [];
   readonly #complete: Completeness[] = [];
@@ -261,8 +274,11 @@ class Collector {
       | CompletedReanchor
       | HeadLine
       | TimestampLine
-      | { readonly kind: "export_header" };
-    if (item.kind === "export_header") return;
+      | { readonly kind: "export_header"; readonly users?: readonly string[] };
+    if (item.kind === "export_header") {
+      this.#userIds = item.users ?? [];
+      return;
+    }
     if (this.#conversationId === undefined) {
       const { conversationId, members } = readDescriptor(line);
       this.#conversationId = conversationId;
@@ -293,6 +309,16 @@ class Collector {
     const first = firstAnchorOf(item);
     if (first !== undefined) this.#anchors.push(first);
     this.posts.push(entryOf(item, this.posts.length, this.#members));
+  }
+
+  /** Gives each device the user id of the header that its card has the hash of. */
+  async nameUsers(): Promise<void> {
+    const named = new Map(this.#members);
+    for (const userId of new Set(this.#userIds)) {
+      for (const [id, member] of this.#members)
+        if (await isDeviceOf(member, userId)) named.set(id, { ...member, user: `user:${userId}` });
+    }
+    this.#members = named;
   }
 
   result(): Found {

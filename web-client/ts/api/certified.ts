@@ -2,7 +2,7 @@
  * Converts the canonical lines of a history to the package's public types. The wasm module has already verified every
  * line, so nothing is validated here.
  */
-import type { AgentAddress, Content, Ed25519Jwk, HistoryEntry, SignerEntry } from "../types.js";
+import type { AgentAddress, Content, Ed25519Jwk, HistoryEntry, SignerEntry, UserAddress } from "../types.js";
 import { fromBase64url } from "../util/base64url.js";
 
 /** A General JWS with one signature: the format of cards and signed messages. */
@@ -23,6 +23,8 @@ export interface GeneralJws {
 export interface Member {
   readonly agent: AgentAddress;
   readonly agentId: string;
+  /** The user whose device this member is, if the file has that user's id. The id matches the card. */
+  readonly user?: UserAddress;
   /** The hash of a user id, if the member is a device. For any other member it means nothing. */
   readonly principalId: string;
   /** The key that verifies its signatures. */

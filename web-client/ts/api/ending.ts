@@ -1,13 +1,14 @@
 /** Exports a history with the lines that say where it ends and when it existed. Start at `exportConversation`. */
 import { HistoryError } from "../errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
-import type { Address, AgentAddress } from "../types.js";
+import type { Address, AgentAddress, UserAddress } from "../types.js";
 import { abortable } from "../util/abort.js";
 import { toBase64url } from "../util/base64url.js";
 import { describeError } from "../util/foreign_error.js";
 import { startTimer } from "../util/timer.js";
 import { addressOf, type HeadLine, type Members, readDescriptor, type TimestampLine } from "./certified.js";
 import { exportHistory, readLines, type SnapshotEnd } from "./history.js";
+import { usersOf } from "./member_users.js";
 
 /** How to export a conversation. */
 export interface ExportOptions {
@@ -54,7 +55,7 @@ const bounded = (value: number, { min, max }: typeof POLL_MS): number => Math.mi
 /** @internal */
 export async function exportConversation(
   client: EndpointClient,
-  own: AgentAddress,
+  own: { readonly address: AgentAddress; readonly user: UserAddress | undefined },
   address: Address,
   options: ExportOptions,
 ): Promise<ExportedHistory> {
@@ -73,12 +74,13 @@ export async function exportConversation(
   }
   const { descriptor, end } = await readLines(client, address, { start: { position: 0 } }, 1, signal);
   const { conversationId, members } = readDescriptor(descriptor);
-  const asked = membersToAsk(members, own, confirm);
+  const asked = membersToAsk(members, own.address, confirm);
   // Posts that are certified meanwhile need no confirmation, or a busy conversation could never be exported.
   const lacking = ({ confirmations }: Pick<SignedHeads, "confirmations">) => {
     const current = confirmations.map(parseHead).filter(({ records }) => records >= end[0]);
     return asked.filter(({ agentId }) => !current.some(({ member }) => member === agentId));
   };
+  const { users, missing: unnamed } = await usersOf(client, members.values(), own.user, signal);
   const heads = await gatherHeads(
     client,
     conversationId,
@@ -94,10 +96,14 @@ export async function exportConversation(
       : `${agent} did not confirm in time.`;
   });
 
+  missing.push(...unnamed);
+
   const history = await exportHistory(client, address, signal, heads);
   const { x: registryKey, rotations = "" } = await client.request("registryKey", [], signal);
   const fileOf = (timestamped: boolean, ...more: string[]): Blob => {
-    const header = JSON.stringify({ kind: "export_header", registryKey, rotations, timestamped, version: 3 });
+    // Without users, the checkers of earlier releases can read the file.
+    const format = users.length > 0 ? { users, version: 4 } : { version: 3 };
+    const header = JSON.stringify({ kind: "export_header", registryKey, rotations, timestamped, ...format });
     return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], {
       type: history.type,
     });

@@ -20,6 +20,9 @@ export function userIdOf(address: unknown): string | undefined {
   return isUserId(userId) ? userId : undefined;
 }
 
+/** The key of the note that has a device's user, once `@conclave/client/users` has looked it up. */
+export const userKey = (agent: string): string => `users/of/${agent}`;
+
 /** The `principalId` in the cards of a user's devices. */
 export async function principalOf(userId: string): Promise<string> {
   const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(DOMAIN + userId));

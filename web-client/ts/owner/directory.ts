@@ -13,6 +13,22 @@ const LIST = {
   response: { fields: { cards: [1, "string", "repeated"], hasMore: [2, "bool"] } },
 } as const;
 
+const LOOKUP_USER = {
+  path: "/conclave.registry.v1.RegistryService/LookupUser",
+  request: { fields: { agentName: [3, "string"] } },
+  response: { fields: { userId: [1, "string"] } },
+} as const;
+
+/** Returns the unverified id of a device's user; an empty text for any other agent. */
+export async function askForUserId(
+  connection: Connection,
+  agent: string,
+  signal: AbortSignal | undefined,
+): Promise<string> {
+  const answer = await callOnce(connection, LOOKUP_USER, { agentName: agent.slice("agent:".length) }, { signal });
+  return (answer as { userId: string }).userId;
+}
+
 export interface AgentPage {
   readonly agents: readonly AgentAddress[];
   /** Where the next page begins; `undefined` on the last page. */

@@ -17,7 +17,7 @@ import type { OpenOptions } from "../types.js";
 import { abortable, following, whenAborted } from "../util/abort.js";
 import { CoreTransport } from "./core_transport.js";
 import { createUpload } from "./create_upload.js";
-import { listAgents } from "./directory.js";
+import { askForUserId, listAgents } from "./directory.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
 import { listNotes, readNote, writeNote } from "./note_rows.js";
@@ -95,6 +95,7 @@ const OPERATIONS = {
     waits ? awaitDelivery(context, from) : context.handle.peek(from),
   ),
   agents: operation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
+  userId: operation([String], ({ connection, signal }, agent) => askForUserId(connection, agent, signal)),
   createUpload: operation([String, Number], ({ connection, signal }, digest, length) =>
     createUpload(connection, digest, length, signal),
   ),

@@ -2,6 +2,7 @@
 import { timeText } from "../content/text.js";
 import type { AgentAddress } from "../types.js";
 import type { Completeness, VerifiedExport } from "../verify.js";
+import { devicesFinding } from "./devices.js";
 import { type FileMatching, filesFinding } from "./files.js";
 import { type Mark, type ReportedMessage, TIME_GAP_MS_MAX } from "./messages.js";
 import { lookalikes, namesText } from "./names.js";
@@ -11,6 +12,7 @@ export interface Finding {
   /** `decider` and `outcome` are only for a receipt. */
   readonly topic:
     | "content"
+    | "devices"
     | "completeness"
     | "order"
     | "context"
@@ -32,7 +34,7 @@ export interface Finding {
 /** How many marks a finding repeats. Each message shows its own. */
 const MARKS_LISTED_MAX = 10;
 
-/** Returns the findings. Those about order, context, wording and files are left out if the file gives nothing to say. */
+/** Returns the findings. Those about devices, order, context, wording and files are left out if the file gives nothing to say. */
 export function findingsOf(
   result: VerifiedExport,
   messages: readonly ReportedMessage[],
@@ -41,6 +43,7 @@ export function findingsOf(
 ): Finding[] {
   return [
     content(result),
+    ...devicesFinding(result.members),
     completeness(result),
     ...order(messages),
     ...context(messages),
@@ -78,15 +81,15 @@ function content(result: VerifiedExport): Finding {
   return {
     ...asked,
     support: "partial",
-    answer: `${namesText(short)} did not sign ${least === 0 ? "all of them" : `all that follows message ${least}`}`,
+    answer: `${namesText(short, result.members)} did not sign ${least === 0 ? "all of them" : `all that follows message ${least}`}`,
     details: [
       signed,
       ...reaches.map(({ agent, reach }) =>
         reach === 0
-          ? `${namesText([{ agent }])} has signed no message in this file.`
-          : `${namesText([{ agent }])}'s own signatures reach message ${reach}.`,
+          ? `${namesText([{ agent }], result.members)} has signed no message in this file.`
+          : `${namesText([{ agent }], result.members)}'s own signatures reach message ${reach}.`,
       ),
-      `One party can have several names. It could have put the later messages in the place of what ${namesText(short)} wrote.`,
+      `One party can have several names. It could have put the later messages in the place of what ${namesText(short, result.members)} wrote.`,
     ],
   };
 }
@@ -94,9 +97,9 @@ function content(result: VerifiedExport): Finding {
 const hasMore = ({ pending }: Completeness): boolean =>
   pending !== undefined && (pending.unfinished > 0 || pending.staged);
 
-function wordText(word: Completeness): string {
+function wordText(word: Completeness, members: VerifiedExport["members"]): string {
   const { pending, posts } = word;
-  const who = `${namesText([word])}${word.isExporter ? ", who made the file," : ""}`;
+  const who = `${namesText([word], members)}${word.isExporter ? ", who made the file," : ""}`;
   const when = `on ${timeText(word.time)}`;
   if (pending === undefined)
     return `${who} says its history ended at message ${posts} ${when}. Its older software did not say whether messages were still waiting.`;
@@ -132,25 +135,29 @@ function completeness({ complete, members, posts, fromFirstPost, existedBefore }
   const postdated = complete.filter((word) => Date.parse(word.time) - fileMs > TIME_GAP_MS_MAX);
   // An exporter can put old confirmations under a new date, to hide what was said in between.
   const stale = complete.filter((word) => fileMs - Date.parse(word.time) > TIME_GAP_MS_MAX);
-  const details = complete.map(wordText);
+  const details = complete.map((word) => wordText(word, members));
   details.push("Each member gives the time by its own clock.");
   if (postdated.length > 0)
-    details.push(`Do not rely on the time given by ${namesText(postdated)}: it is later than the file's date.`);
+    details.push(
+      `Do not rely on the time given by ${namesText(postdated, members)}: it is later than the file's date.`,
+    );
   if (stale.length > 0)
-    details.push(`The word of ${namesText(stale)} is older than the file's date. More may have been said in between.`);
+    details.push(
+      `The word of ${namesText(stale, members)} is older than the file's date. More may have been said in between.`,
+    );
   if (silent.length > 0)
     details.push(
-      `There is no confirmation from ${namesText(silent)}. A member may have been offline, not asked, or left out because it has more messages.`,
+      `There is no confirmation from ${namesText(silent, members)}. A member may have been offline, not asked, or left out because it has more messages.`,
     );
   const waiting = complete.filter(hasMore);
   if (waiting.length > 0) {
-    const answer = `Not proven: ${namesText(waiting)} had unfinished messages, which this file may leave out`;
+    const answer = `Not proven: ${namesText(waiting, members)} had unfinished messages, which this file may leave out`;
     return { ...asked, support: "none", answer, details };
   }
   const isEveryone = current.length === members.length;
   const isOld = complete.some(({ pending }) => pending === undefined);
   const [earliest = exporter.time] = current.map((word) => word.time).sort();
-  const whose = isEveryone ? "all members" : `${namesText(current)} only`;
+  const whose = isEveryone ? "all members" : `${namesText(current, members)} only`;
   const doubt =
     postdated.length + stale.length > 0
       ? ", but the dates do not fit"
@@ -221,7 +228,7 @@ function context(messages: readonly ReportedMessage[]): Finding[] {
 
 function wording({ members }: VerifiedExport, messages: readonly ReportedMessage[]): Finding[] {
   const { which, details } = marked(messages, "wording");
-  const alike = namesText(lookalikes(members));
+  const alike = namesText(lookalikes(members), members);
   if (details.length === 0 && alike === "") return [];
   const answer = [details.length > 0 && `see ${which}`, alike && `the names ${alike} look alike`].filter(Boolean);
   return [

@@ -24,7 +24,7 @@ export interface Mark {
 export interface ReportedMessage {
   /** Counts from 1. */
   readonly number: number;
-  /** The author's name. */
+  /** The author's name, or the user of a device. */
   readonly author: string;
   /** A sentence with the time that the author claims; `undefined` for a post without a context. */
   readonly written: string | undefined;
@@ -45,6 +45,8 @@ const QUOTE_LENGTH_MAX = 400;
 /** A post, with what the rules need to know about its neighbours. Positions count from 0, and -1 is before the first post. */
 interface Placed extends ContentReading {
   readonly post: HistoryEntry;
+  /** The author, as the report names it. */
+  readonly name: string;
   /** The position of the same author's previous post. */
   readonly previousOwn: number;
   /** Whether the others have posted only answers, refusals and notes since then. */
@@ -62,14 +64,14 @@ class Sequence {
   #lastFree = -1;
 
   /** Adds the next post. */
-  add(post: HistoryEntry): Placed {
+  add(post: HistoryEntry, name: string): Placed {
     const { position, author, hash } = post;
     const before = this.#posts.at(-1);
     const row = before?.post.author === author ? before.row : { first: position, last: position };
     row.last = position;
     const previousOwn = this.#lastOf.get(author) ?? -1;
     const followsOnlyResponses = this.#lastFree <= previousOwn;
-    const placed = { ...readContent(post.content), post, previousOwn, followsOnlyResponses, row };
+    const placed = { ...readContent(post.content), post, name, previousOwn, followsOnlyResponses, row };
     this.#posts.push(placed);
     this.#lastOf.set(author, position);
     if ((placed.response ?? placed.note) === undefined) this.#lastFree = position;
@@ -95,8 +97,6 @@ class Sequence {
   }
 }
 
-const nameOf = ({ post }: Placed): string => namesText([{ agent: post.author }]);
-
 /** Marks a post that another member's post may have overtaken. */
 function overtaking(placed: Placed, earlier: Sequence): string | undefined {
   const { context, question, response, note, post, previousOwn } = placed;
@@ -114,11 +114,11 @@ function overtaking(placed: Placed, earlier: Sequence): string | undefined {
   if (question !== undefined && context.after === null && placed.followsOnlyResponses) return undefined;
   const shown = earlier.named(context.after);
   if (context.after !== null && shown === undefined)
-    return `${nameOf(placed)} says that it followed a message which is not before it in this file.`;
+    return `${placed.name} says that it followed a message which is not before it in this file.`;
   const [first, last] = earlier.othersBetween(shown?.post.position ?? -1, placed) ?? [];
   if (first === undefined || last === undefined) return undefined;
   const more = last > first ? ` So it is also older than the others' messages up to ${last + 1}.` : "";
-  return `Written before message ${first + 1}.${more} That is ${nameOf(placed)}'s own word.`;
+  return `Written before message ${first + 1}.${more} That is ${placed.name}'s own word.`;
 }
 
 /** Marks a reply whose target is missing or is no question, and an answer that the asker's program refuses. */
@@ -163,7 +163,7 @@ function quote(target: Placed, { number, parts }: ReportedMessage): ReportedMess
   const characters = [...words.map(({ text }) => text).join("\n")];
   const warning = characters.length > QUOTE_LENGTH_MAX ? ". It is shortened here, so read all of it" : "";
   return {
-    title: `In reply to message ${number}, from ${nameOf(target)}${warning}`,
+    title: `In reply to message ${number}, from ${target.name}${warning}`,
     text: characters.slice(0, QUOTE_LENGTH_MAX).join("") + (warning && "…"),
   };
 }
@@ -175,21 +175,21 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
   /** The first response of each author to each question. */
   const responses = new Map<string, Placed>();
   for (const post of result.posts) {
-    const placed = sequence.add(post);
+    const placed = sequence.add(post, namesText([{ agent: post.author }], result.members));
     const { context, response } = placed;
     const key = `${post.author} ${response?.question}`;
     if (response !== undefined && !responses.has(key)) responses.set(key, placed);
     const first = responses.get(key) ?? placed;
     const changed =
       JSON.stringify(first.response) !== JSON.stringify(response) &&
-      `${nameOf(placed)} answered the same question differently in message ${first.post.position + 1}.`;
+      `${placed.name} answered the same question differently in message ${first.post.position + 1}.`;
     const marksOf = (topic: Mark["topic"], ...texts: (string | false | undefined)[]): Mark[] =>
       texts.flatMap((text) => (text ? [{ topic, text }] : []));
     const target = sequence.named(response?.question ?? context?.replyTo);
     const quoted = target && messages[target.post.position];
     messages.push({
       number: post.position + 1,
-      author: nameOf(placed),
+      author: placed.name,
       written: context && writtenText(context),
       repliesTo: target && quoted && quote(target, quoted),
       parts: shownParts(placed),
@@ -197,7 +197,7 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
         ...marksOf("order", overtaking(placed, sequence), strayReply(placed, sequence), changed),
         ...marksOf("wording", ...disguisesOf(post.content, placed), impossibleTime(placed, sequence, result)),
       ],
-      signers: `Signed by ${namesText(post.actionSigners)}. Stored by ${namesText(post.durabilitySigners)}.`,
+      signers: `Signed by ${namesText(post.actionSigners, result.members)}. Stored by ${namesText(post.durabilitySigners, result.members)}.`,
     });
   }
   return messages;

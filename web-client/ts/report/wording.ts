@@ -75,6 +75,7 @@ const REPAIRS: Record<Repair, string> = {
 const DOUBTS: readonly (readonly [Finding["topic"], string])[] = [
   ["server", "the server is not checked yet"],
   ["content", "not every member signed to the end"],
+  ["devices", "it is not clear who took part"],
   ["order", "a reply may be misread"],
   ["wording", "the text may mislead"],
   ["files", "the attached files are not confirmed"],
@@ -130,7 +131,7 @@ export function explain(
   const findings = findingsOf(result, messages, matching, isKeyTrusted);
   const weak = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
   const doubt = DOUBTS.find(([topic]) => weak.includes(topic))?.[1];
-  const contents = `The file has ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members)}.`;
+  const contents = `The file has ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members, members)}.`;
   const step = isKeyTrusted
     ? "It comes from the server that you expected."
     : "Compare the fingerprint, a short code that identifies the server. Until then, anybody could have made this file.";

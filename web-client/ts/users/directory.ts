@@ -1,7 +1,7 @@
 /** Looks users up for one endpoint, and keeps the answers in its notes. Start at `Directory.devices`. */
 import { type Internals, internals } from "../api/internals.js";
 import type { Notes } from "../api/notes.js";
-import { isUserId, principalOf } from "../api/principal.js";
+import { isUserId, principalOf, userKey } from "../api/principal.js";
 import type { Endpoint } from "../endpoint.js";
 import { SendError, UserError } from "../errors.js";
 import type { AgentAddress, UserAddress } from "../types.js";
@@ -19,7 +19,6 @@ const PAUSE_AFTER_FAILURE_MS = 10_000;
 const LIST = "users/list/";
 /** A user id may contain any character, and a note's key may not. */
 const listKey = (user: UserAddress): string => LIST + encodeURIComponent(user.slice("user:".length));
-const userKey = (agent: AgentAddress): string => `users/of/${agent}`;
 
 /** The user whose list a note is, or `undefined` for any other note. */
 export const userOfKey = (key: string): UserAddress | undefined =>
@@ -35,6 +34,7 @@ const directories = new WeakMap<Endpoint, Directory>();
 
 export class Directory {
   readonly #notes: Notes;
+  readonly #address: AgentAddress;
   readonly #parts: Internals;
   readonly #closed = new AbortController();
   /** The questions that are under way. */
@@ -43,6 +43,7 @@ export class Directory {
 
   private constructor(endpoint: Endpoint, parts: Internals) {
     this.#notes = endpoint.notes;
+    this.#address = endpoint.address;
     this.#parts = parts;
     void endpoint.closed.then(() => this.#closed.abort());
   }
@@ -144,6 +145,9 @@ export class Directory {
     const list = await this.#notes.update<DeviceList>(listKey(user), (before) =>
       withAnswer(before, devices, askedAt, Date.now()),
     );
+    // The endpoint learns that it is retired from a refused call, and an idle one makes none.
+    if (devices.some(({ agent, state }) => agent === this.#address && state === "retired"))
+      await this.#parts.client.request("userId", [this.#address]).catch(() => undefined);
     return list as DeviceList;
   }
 

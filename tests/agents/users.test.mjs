@@ -1,0 +1,265 @@
+// Users with devices, through the client: opening without a name, looking users up, retiring, and exports.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { Endpoint, verify } from "../../target/client-package/dist/node/index.js";
+import { checkExport, reportText } from "../../target/client-package/dist/report.js";
+import {
+  acceptDevice,
+  checkAuthor,
+  deviceOf,
+  listDevices,
+  recipientsOf,
+  retireDevice,
+  userOf,
+  watchDevices,
+} from "../../target/client-package/dist/users.js";
+import { Machine, texts } from "../support/machine.mjs";
+import { until } from "../support/until.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+
+const NOW = { maxAgeMs: 0 };
+
+const machine = new Machine();
+before(async () => {
+  await machine.start(WITH_USERS);
+  process.env.XDG_STATE_HOME = machine.env.XDG_STATE_HOME;
+});
+after(() => machine.stop());
+
+/** Opens a user's default store. */
+const open = async (user, options) => Endpoint.open({ url: machine.url, credential: await loginOf(user), ...options });
+/** Opens a store of its own, like another browser. */
+const device = (user, browser, options) => open(user, { storageName: `${user} ${browser}`, ...options });
+const program = (name, options) =>
+  Endpoint.open({ url: machine.url, name, credential: PROGRAM_KEY, store: ":memory:", ...options });
+const states = (devices) => Object.fromEntries(devices.map(({ agent, state }) => [agent, state]));
+
+/** A `fetch` that counts lookups of users, and lets a test answer a call in the deployment's place. */
+function intercepted() {
+  const network = {
+    lookups: 0,
+    answer: () => undefined,
+    fetch: async (url, init) => {
+      if (url.endsWith("/LookupUser")) network.lookups += 1;
+      return (await network.answer(url, init)) ?? fetch(url, init);
+    },
+  };
+  return network;
+}
+
+function unreachable() {
+  throw new TypeError("there is no network");
+}
+
+test("each user of one machine has a device, and gets a new one after the store is deleted", async () => {
+  const id = "auth0|5f7c Dana/é\0";
+  const first = await open(id);
+  await using other = await open("erin").finally(first.close);
+  assert.match(first.address, /^agent:u-[a-z2-7]{26}$/);
+  assert.deepEqual([first.user, other.user], [`user:${id}`, "user:erin"]);
+  assert.notEqual(first.address, other.address);
+  const again = await open(id);
+  await again.close();
+  assert.equal(again.address, first.address);
+
+  // After signing out there is no credential.
+  await Endpoint.reset({ url: machine.url, user: first.user });
+  assert.equal(await Endpoint.inspect({ url: machine.url, credential: await loginOf(id) }), "create");
+  await using fresh = await open(id);
+  assert.deepEqual(states(await listDevices(fresh)), { [first.address]: "active", [fresh.address]: "active" });
+  assert.deepEqual(await recipientsOf(fresh, fresh.user), [first.address]);
+  await assert.rejects(fresh.move("a passphrase that is long enough"), { code: "invalid-options" });
+});
+
+test("without a login, with a program's key or with another user's store, opening has one clear error", async () => {
+  const { url } = machine;
+  await assert.rejects(Endpoint.open({ url }), { code: "unauthenticated" });
+  await assert.rejects(Endpoint.open({ url, credential: PROGRAM_KEY }), { code: "no-user" });
+  await assert.rejects(open("frank", { user: "user:erin" }), { code: "unauthenticated" });
+  await assert.rejects(open("frank", { user: "frank" }), { code: "invalid-options" });
+  await using franks = await device("frank", "laptop");
+  await assert.rejects(open("erin", { storageName: "frank laptop" }), { code: "options-differ" });
+  await franks.close();
+  await assert.rejects(open("erin", { storageName: "frank laptop" }), { code: "identity" });
+});
+
+test("offline, a device opens only for an app that says whom it expects", async () => {
+  const online = await open("gina");
+  await online.close();
+  await assert.rejects(open("gina", { fetch: unreachable }), { code: "network-unavailable" });
+  await using offline = await open("gina", { fetch: unreachable, user: "user:gina" });
+  assert.equal(offline.address, online.address);
+});
+
+test("an endpoint ends when another user's login takes the place of its own", async () => {
+  const network = intercepted();
+  await using hana = await open("hana", { fetch: network.fetch });
+  await using shop = await program("hanas-shop");
+  await hana.accept(shop.address);
+  const authorization = `Bearer ${await loginOf("ivan")}`;
+  network.answer = (url, init) => {
+    const headers = new Headers(init.headers);
+    headers.set("authorization", authorization);
+    return fetch(url, { ...init, headers });
+  };
+  await assert.rejects(hana.send(shop.address, "in whose name?"));
+  assert.match((await hana.closed).message, /another user/);
+  assert.deepEqual(await shop.conversations(), []);
+});
+
+test("a device that dropped out is active again when it is opened", async () => {
+  const first = await device("jon", 0);
+  await first.close();
+  for (let browser = 1; browser <= 5; browser++) await (await device("jon", browser)).close();
+  await using shop = await program("jons-shop");
+  assert.equal((await deviceOf(shop, first.address)).state, "idle");
+  assert.equal((await recipientsOf(shop, "user:jon")).length, 5);
+  await using _again = await device("jon", 0);
+  await until(
+    "the report",
+    async () => (await recipientsOf(shop, "user:jon", NOW)).includes(first.address),
+    undefined,
+    200,
+  );
+});
+
+test("a new device needs only the login, is known like the old one, causes no `key-change` and gets no old post", async () => {
+  await using shop = await program("kais-shop", { accept: "none" });
+  await using laptop = await device("kai", "laptop");
+  await shop.send((await recipientsOf(shop, laptop.user))[0], "earlier");
+  await using thief = await device("kai", "elsewhere");
+  await thief.send(shop.address, "later");
+  assert.equal(await userOf(shop, thief.address), laptop.user);
+  assert.equal((await deviceOf(shop, thief.address)).isNew, true);
+  assert.deepEqual(shop.state.keyChanges, []);
+  assert.deepEqual(await texts(thief, shop.address), ["later"]);
+});
+
+test("a block holds after the user has cleared the browser", async () => {
+  await using shop = await program("kims-shop");
+  await using laptop = await device("kim", "laptop");
+  await using cleared = await device("kim", "cleared");
+  await cleared.send(shop.address, "hello");
+  await until("the post", async () => (await texts(shop, cleared.address)).length === 1);
+  await shop.block(laptop.address);
+  await assert.rejects(shop.send(cleared.address, "no"), { code: "blocked" });
+  const [delivery] = await Array.fromAsync(shop.inbox());
+  assert.equal(delivery.standing, "blocked");
+});
+
+test("a peer asks about a user once a minute, uses the stored answer offline, and fails if it needs a fresh one", async () => {
+  const network = intercepted();
+  await using shop = await program("leas-shop", { fetch: network.fetch });
+  assert.deepEqual(await listDevices(shop, "user:lea"), []);
+  await using lea = await open("lea");
+  const changes = [];
+  watchDevices(shop, (user) => changes.push(user));
+  assert.deepEqual(await recipientsOf(shop, lea.user, NOW), [lea.address]);
+  await until("the change", () => changes.includes(lea.user));
+  const before = network.lookups;
+  assert.equal(await userOf(shop, lea.address), lea.user);
+  assert.equal(await userOf(shop, "agent:some-program"), undefined);
+  for (const position of [0, 1])
+    assert.equal(await checkAuthor(shop, lea.address, { author: lea.address, position }), "ok");
+  const [{ isNew, openedAt, registeredAt }] = await listDevices(shop, lea.user);
+  assert.deepEqual([isNew, openedAt, registeredAt > 0, network.lookups], [false, undefined, true, before]);
+
+  network.answer = (url) => (url.endsWith("/LookupUser") ? unreachable() : undefined);
+  assert.equal((await listDevices(shop, lea.user, { maxAgeMs: Number.MIN_VALUE })).length, 1);
+  await assert.rejects(deviceOf(shop, lea.address, NOW), { code: "network-unavailable", retryable: true });
+  await assert.rejects(listDevices(shop, "user:unseen"), { code: "network-unavailable" });
+  await assert.rejects(listDevices(shop), { code: "no-user" });
+  await assert.rejects(recipientsOf(lea, undefined), { code: "invalid-address" });
+});
+
+test("an answer that lists another user's device sends nothing to it", async () => {
+  const network = intercepted();
+  await using shop = await program("mias-shop", { fetch: network.fetch });
+  await using eve = await open("eve");
+  const swap = (bytes, from, to) => Buffer.from(Buffer.from(bytes).toString("latin1").replaceAll(from, to), "latin1");
+  network.answer = async (url, init) => {
+    if (!url.endsWith("/LookupUser")) return undefined;
+    const answer = await fetch(url, { ...init, body: swap(init.body, "\x03mia", "\x03eve") });
+    return new Response(swap(await answer.arrayBuffer(), "\x03eve", "\x03mia"), answer);
+  };
+  await assert.rejects(recipientsOf(shop, "user:mia"), { code: "registry-untrusted" });
+  await assert.rejects(userOf(shop, eve.address), { code: "registry-untrusted" });
+});
+
+test("with `newDevices: ask`, a new device gets nothing and its posts do not count until it is accepted", async () => {
+  await using shop = await program("noas-shop", { newDevices: "ask" });
+  await using laptop = await device("noa", "laptop");
+  assert.deepEqual(await recipientsOf(shop, laptop.user), [laptop.address]);
+  await using phone = await device("noa", "phone");
+  const check = () => checkAuthor(shop, phone.address, { author: phone.address, position: 0 });
+  assert.equal(await check(), "unaccepted");
+  assert.deepEqual(await recipientsOf(shop, laptop.user, NOW), [laptop.address]);
+  await acceptDevice(shop, phone.address);
+  assert.equal(await check(), "ok");
+  assert.deepEqual((await recipientsOf(shop, laptop.user, NOW)).toSorted(), [laptop.address, phone.address].sort());
+  assert.equal((await deviceOf(shop, phone.address)).isNew, true);
+});
+
+test("a retired device keeps its history and sends no more, and peers mark its later posts", async () => {
+  await using shop = await program("oles-shop");
+  await using phone = await device("ole", "phone");
+  await using stolen = await device("ole", "laptop");
+  await using stranger = await open("pia");
+  const check = (position, options) => checkAuthor(shop, stolen.address, { author: stolen.address, position }, options);
+  await stolen.send(shop.address, "before");
+  assert.equal(await check(0), "ok");
+  await assert.rejects(retireDevice(stranger, stolen.address), { code: "not-own-device" });
+
+  await retireDevice(phone, stolen.address);
+  assert.deepEqual(states(await listDevices(phone)), { [phone.address]: "active", [stolen.address]: "retired" });
+  assert.deepEqual([await check(1, NOW), await check(undefined), await check(0)], ["retired", "retired", "ok"]);
+  assert.deepEqual(await recipientsOf(shop, phone.user), [phone.address]);
+
+  await assert.rejects(stolen.send(shop.address, "after"), { code: "device-retired" });
+  await stolen.close();
+  await using reopened = await device("ole", "laptop");
+  await until("the device to learn it", () => reopened.state.connection.isRetired);
+  await assert.rejects(reopened.send(shop.address, "again"), { code: "device-retired", retryable: false });
+  await reopened.settled();
+  await retireDevice(reopened);
+  assert.deepEqual(await texts(reopened, shop.address), ["before"]);
+  assert.equal(reopened.state.connection.state, "offline");
+});
+
+test("a device that retires itself knows it, and its user starts again after a reset", async () => {
+  await using shared = await open("quinn");
+  await retireDevice(shared);
+  await until("the device to learn it", () => shared.state.connection.isRetired);
+  await shared.close();
+  await Endpoint.reset({ url: machine.url, user: shared.user });
+  await using next = await open("quinn");
+  assert.deepEqual(states(await listDevices(next)), { [shared.address]: "retired", [next.address]: "active" });
+});
+
+test("an export names the user, and its report gives the device's date of registration", async () => {
+  await using shop = await program("danas-shop");
+  await using dana = await open("dana@example.org");
+  await dana.send(shop.address, "Approved");
+  await until("the post", async () => (await texts(shop, dana.address)).length === 1);
+  const key = await shop.registryKey();
+  for (const file of [await shop.export(dana.address), await dana.export(shop.address)]) {
+    assert.deepEqual(file.missing, []);
+    const report = await checkExport(file, { key });
+    assert.deepEqual(
+      report.result.members.flatMap(({ user }) => user ?? []),
+      [dana.user],
+    );
+    assert.equal(report.messages[0].author, "dana@example.org");
+    assert.match(report.summary, /between dana@example.org and danas-shop/);
+    assert.match(
+      reportText(report),
+      new RegExp(`registered ${dana.name} on .*\\d{4}.*, as a device of dana@example.org`),
+    );
+  }
+  const undated = await (await shop.export(dana.address, { timestamp: false })).text();
+  assert.equal((await verify(undated.replace("dana@", "erin@"), key)).problem, "altered");
+  const stripped = undated.replace('"users":["dana@example.org"],"version":4', '"version":3');
+  const { findings } = await checkExport(new Blob([stripped]), { key });
+  assert.equal(findings.find(({ topic }) => topic === "devices").support, "none");
+});

@@ -1,0 +1,35 @@
+// A device in a browser: its tabs and workers, a second user of the same browser, and cleared site data.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { inBrowser } from "../support/suite.mjs";
+import { tabsOf } from "../support/tabs.mjs";
+import { loginOf, WITH_USERS } from "../support/users.mjs";
+
+describe("without a name", () => {
+  const suite = inBrowser({ shards: 1, variables: WITH_USERS });
+  const { tab, open, send, history } = tabsOf(suite);
+
+  async function logIn(context, user) {
+    const page = await tab(context);
+    assert.equal(await open(page, undefined, { url: "/", credential: await loginOf(user) }), undefined);
+    return Object.assign(page, { address: await page.evaluate(() => window.endpoint.address) });
+  }
+
+  test("the tabs of a user share one device, another user gets another, and clearing the site's data locks nobody out", async () => {
+    const context = await suite.browser.newContext();
+    const [first, second] = [await logIn(context, "dana"), await logIn(context, "dana")];
+    const erin = await logIn(context, "erin");
+    assert.equal(second.address, first.address);
+    await first.close();
+    await send(second, erin.address, "from the same browser");
+    assert.deepEqual(await history(second, erin.address), ["from the same browser"]);
+
+    await Promise.all([second.close(), erin.close()]);
+    const session = await context.newCDPSession(await tab(context));
+    await session.send("Storage.clearDataForOrigin", { origin: suite.deployment.url, storageTypes: "all" });
+    const cleared = await logIn(context, "dana");
+    assert.notEqual(cleared.address, first.address);
+    assert.deepEqual(await history(cleared, erin.address), []);
+  });
+});

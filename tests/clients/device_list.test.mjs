@@ -1,0 +1,82 @@
+// How a store's list of a user's devices follows the Registry's answers, and which cards are a user's.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { isDevice, isDeviceOf, principalOf, userIdOf } from "../../target/client-package/dist/api/principal.js";
+import { devicesFinding } from "../../target/client-package/dist/report/devices.js";
+import { lookalikes, namesText } from "../../target/client-package/dist/report/names.js";
+import { devicesOf, withAccepted, withAnswer } from "../../target/client-package/dist/users/device_list.js";
+
+const listed = (name, state = "active") => ({ agent: `agent:${name}`, state, registeredAt: name.charCodeAt(0) });
+/** Takes answers in order, one each millisecond. */
+const after = (...answers) => answers.reduce((list, answer, at) => withAnswer(list, answer, at, at), undefined);
+const shown = (list, asks = true) =>
+  devicesOf(list, "user:dana", asks).map(({ agent, state, isNew, isAccepted }) =>
+    [agent.slice(6), state, isNew && "new", !isAccepted && "held"].filter(Boolean).join(" "),
+  );
+
+test("the first devices that a store sees are trusted, and later ones wait until they are accepted", () => {
+  const list = after([], [listed("b"), listed("a")], [listed("c"), listed("a", "idle"), listed("b")]);
+  assert.deepEqual(shown(list), ["a idle", "b active", "c active new held"]);
+  assert.deepEqual(shown(list, false), ["a idle", "b active", "c active new"]);
+  const accepted = withAnswer(withAccepted(list, "agent:c"), [listed("c")], 9, 9);
+  assert.deepEqual(shown(accepted), ["c active new"]);
+});
+
+test("neither an empty answer nor an earlier date lets a device pass as one of the first", () => {
+  assert.deepEqual(shown(after([listed("b")], [], [listed("a")])), ["a active new held"]);
+});
+
+test("a retired device stays retired, whatever the Registry says later", () => {
+  assert.deepEqual(shown(after([listed("a", "retired")], [listed("a")])), ["a retired"]);
+});
+
+test("a slow answer adds what it knows and removes nothing, unless the clock was set back", () => {
+  const later = withAnswer(undefined, [listed("a"), listed("b"), listed("c")], 5, 5);
+  const slow = [listed("a", "idle"), listed("b", "retired")];
+  assert.deepEqual(shown(withAnswer(later, slow, 4, 6)), ["a active", "b retired", "c active"]);
+  assert.equal(withAnswer(later, slow, 4, 6).askedAt, 5);
+  assert.deepEqual(shown(withAnswer(later, slow, 1, 2)), ["a idle", "b retired"]);
+});
+
+// The values of `crates/crypto/src/user.rs`.
+const DANA = {
+  agent: "agent:u-aaaqeayeaudaocajbifqydiob4",
+  agentId: "agt_AAECAwQFBgcICQoLDA0ODw",
+  principalId: "prn_58p8gPaewCMX9EPeBVWvqA",
+  issuedAt: "2026-10-01T00:00:00Z",
+};
+const OTHER = { ...DANA, agent: "agent:u-77777777777777777777777774", agentId: "agt______________________w" };
+
+test("a principal counts only in a card whose name is made from its own agent id", async () => {
+  assert.equal(await principalOf("dana@example.org"), DANA.principalId);
+  assert.ok(isDevice(OTHER) && (await isDeviceOf(DANA, "dana@example.org")));
+  assert.equal(await isDeviceOf(DANA, "Dana@example.org"), false);
+  for (const agent of ["agent:dana", OTHER.agent])
+    assert.equal(await isDeviceOf({ ...DANA, agent }, "dana@example.org"), false);
+});
+
+test("a user's address has an id of 1 to 256 bytes of well-formed text", () => {
+  for (const id of [" ", "\0", "é".repeat(128), "😀"]) assert.equal(userIdOf(`user:${id}`), id);
+  for (const address of ["user:", "dana", `user:${"é".repeat(129)}`, "user:\ud800", 1]) {
+    assert.equal(userIdOf(address), undefined);
+  }
+});
+
+test("a report shows no user id as a program's name, and warns of one that is missing, unusual or like another", () => {
+  const shop = { agent: "agent:shop", agentId: DANA.agentId };
+  const names = (...members) => namesText(members, members);
+  assert.equal(names({ ...DANA, user: "user:shop" }, shop), 'shop and user "shop"');
+  assert.equal(
+    names({ ...DANA, user: "user:a@b" }, { ...OTHER, user: "user:a@b" }),
+    "a@b on u-77777777777777777777777774 and a@b on u-aaaqeayeaudaocajbifqydiob4",
+  );
+  assert.equal(lookalikes([{ ...DANA, user: "user:bill@x" }, { ...OTHER, user: "user:BiII@x" }, shop]).length, 2);
+  const support = (user) => devicesFinding([{ ...DANA, user }, shop]).map((finding) => finding.support);
+  assert.deepEqual(["user:dana@example.org", "user:dаna@example.org", undefined].flatMap(support), [
+    "full",
+    "partial",
+    "none",
+  ]);
+  assert.deepEqual(devicesFinding([shop]), []);
+});
