@@ -1,4 +1,5 @@
-// Bob's browser has no page open. Its service worker gets real push events, and lets him sign Alice's posts.
+// Bob's browser has no page open. Its service worker gets real push events, and lets him sign Alice's posts. Both are users
+// with a login, so the service worker must find Bob's device, and name Alice by her user id.
 //
 // Chromium cannot reach its push service here. So Bob subscribes at a local one, and DevTools delivers that service's payload.
 
@@ -17,8 +18,8 @@ import { listen } from "../support/listen.mjs";
 import { makeProject, root } from "../support/project.mjs";
 import { PushReceiver } from "../support/push.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
-const KEY = "the-key-of-the-app-which-only-a-logged-in-user-gets";
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 
 /** Runs in the service worker. Reports each notification and the end of each push. */
@@ -46,17 +47,19 @@ function serviceWorker(handlePush, options) {
 
 const project = makeProject();
 const [shown, outcomes] = [[], new Map()];
-let receiver, deployment, server, origin, browser, devtools, subscription, alice;
+let receiver, deployment, server, origin, browser, devtools, subscription, alice, bob;
 let registrationId, workerStatus;
 
-const openAgent = (name) => Endpoint.open({ url: deployment.url, name, store: ":memory:", credential: KEY });
+const openAgent = (name) => Endpoint.open({ url: deployment.url, name, store: ":memory:", credential: PROGRAM_KEY });
+const openAlice = async () =>
+  Endpoint.open({ url: deployment.url, store: ":memory:", credential: await loginOf("alice") });
 const bundle = async (contents) =>
   (await build({ stdin: { contents, resolveDir: project.path }, bundle: true, format: "esm", write: false }))
     .outputFiles[0].text;
 
 /** Serves the app. Only a request with the cookie of its page gets a token. */
 async function serveApp() {
-  const options = `{ url: "${deployment.url}", name: "bob", wasm: "/client.wasm", credential: async () => (await fetch("/token")).text() }`;
+  const options = `{ url: "${deployment.url}", wasm: "/client.wasm", credential: async () => (await fetch("/token")).text() }`;
   const files = {
     "/": ["text/html", "<title>app</title>"],
     "/app.js": [
@@ -72,7 +75,8 @@ async function serveApp() {
     "/client.wasm": ["application/wasm", fs.readFileSync(MODULE)],
   };
   server = http.createServer(async (request, response) => {
-    if (request.url === "/token") return response.end(request.headers.cookie === "session=bob" ? KEY : "");
+    if (request.url === "/token")
+      return response.end(request.headers.cookie === "session=bob" ? await loginOf("bob") : "");
     if (request.url === "/report") {
       const entry = await json(request).catch(() => ({}));
       if ("shown" in entry) shown.push(entry.shown);
@@ -97,10 +101,10 @@ async function openPage() {
 
 before(async () => {
   receiver = await PushReceiver.start();
-  const variables = { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_AUTH_ENABLED: "true", CONCLAVE_AUTH_API_KEY_app: KEY };
+  const variables = { CONCLAVE_ALLOWED_ORIGINS: "*", ...WITH_USERS };
   deployment = await Deployment.start({ shards: 1, variables: { ...variables, ...receiver.variables } });
   await serveApp();
-  alice = await openAgent("alice");
+  alice = await openAlice();
   // Neither a private profile nor the headless shell has notifications.
   browser = await chromium.launchPersistentContext(path.join(project.path, "profile"), LAUNCH);
   await browser.grantPermissions(["notifications"], { origin });
@@ -115,13 +119,14 @@ before(async () => {
 
   subscription = receiver.subscription();
   const page = await openPage();
+  bob = await page.evaluate(() => window.bob.address);
+  await page.evaluate((address) => window.bob.accept(address), alice.address);
   await page.evaluate(async ({ endpoint, keys }) => {
     PushManager.prototype.subscribe = async () => ({
       endpoint,
       getKey: (name) => Uint8Array.fromBase64(keys[name], { alphabet: "base64url" }).buffer,
     });
     await navigator.serviceWorker.register("/sw.js", { type: "module" });
-    await window.bob.accept("agent:alice");
     await window.bob.enablePush({
       registration: await navigator.serviceWorker.ready,
       title: "News for Bob",
@@ -168,7 +173,7 @@ async function stopWorker() {
 
 /** Resolves when the backend has the posts. */
 async function send(from, ...texts) {
-  for (const text of texts) from.send("agent:bob", text).catch(() => undefined);
+  for (const text of texts) from.send(bob, text).catch(() => undefined);
   await until(
     "the posts to leave",
     () => from.state.posts.filter(({ stage }) => stage !== "recorded").length === texts.length,
@@ -187,7 +192,7 @@ test("a first post is certified while no page is open, and replaces the plain no
   await stopWorker();
   await send(alice, "first");
   await pushUntilCertified();
-  assert.equal((await alice.history("agent:bob")).total, 1);
+  assert.equal((await alice.history(bob)).total, 1);
   assert.equal(shown[0], "News for Bob");
   assert.deepEqual(postsShown(), ["alice: first"]);
 
@@ -219,9 +224,9 @@ test("the posts of an author who has left are shown as not certified, and not ag
     "alice (not certified yet): gone",
     "alice (not certified yet): too",
   ]);
-  alice = await openAgent("alice");
+  alice = await openAlice();
   await pushUntilCertified();
-  assert.equal((await alice.history("agent:bob")).total, 8);
+  assert.equal((await alice.history(bob)).total, 8);
   assert.deepEqual(postsShown(), []);
 });
 
@@ -245,7 +250,7 @@ test("a page that opens during a push takes over, and while it is visible a push
   await until("the page to own the store", () => page.evaluate(() => window.bob.state.role === "owner"));
   assert.deepEqual(postsShown(), ["alice: race"]);
 
-  await alice.send("agent:bob", "to the page");
+  await alice.send(bob, "to the page");
   assert.equal(await push({ pages: 1 }), "done");
   assert.deepEqual(shown, []);
 });

@@ -5,13 +5,15 @@
  */
 import { checkOptions } from "./api/options.js";
 import type { StoreOptions } from "./api/store.js";
+import { markHidden } from "./content/hidden.js";
 import { contentText } from "./content/text.js";
 import { Endpoint } from "./endpoint.js";
 import { PushError } from "./errors.js";
 import type { PostEvent } from "./events.js";
 import { unseenPosts } from "./notifications/unseen.js";
 import { Tray } from "./notifications/tray.js";
-import type { Message, OpenOptions } from "./types.js";
+import type { AgentAddress, Message, OpenOptions, UserAddress } from "./types.js";
+import { checkAuthor, userOf } from "./users.js";
 
 export { ConclaveError, OpenError, PushError, type PushErrorCode, StoreError } from "./errors.js";
 
@@ -44,9 +46,12 @@ export interface NotificationClickEvent {
 
 /**
  * Words the notification for a post. A `PostEvent` is signed by its author, but not certified yet. If it throws, the error is
- * reported as uncaught, and that post gets no notification of its own.
+ * reported as uncaught, and that post gets no notification of its own. `from` is the author's user, or else the author.
  */
-export type DescribePost = (post: PostEvent | Message) => { readonly title: string; readonly body: string };
+export type DescribePost = (
+  post: PostEvent | Message,
+  from: AgentAddress | UserAddress,
+) => { readonly title: string; readonly body: string };
 
 /**
  * Handles a push of `Endpoint.enablePush`. Shows a plain notification at once, opens the agent, lets it sign and vote, and replaces that
@@ -100,7 +105,18 @@ async function handle(
       await endpoint.settled({ ...quiet, signal }).catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       });
-      await unseenPosts(endpoint, (posts, hasOthers) => tray.add(posts, describe, hasOthers));
+      await unseenPosts(endpoint, async (posts, hasOthers) => {
+        const names = new Map<AgentAddress, AgentAddress | UserAddress>();
+        for (const { author } of posts) {
+          if (names.has(author)) continue;
+          // A retired device must not speak as its user.
+          const check = await checkAuthor(endpoint, author, { author });
+          if (check === "ok") names.set(author, (await userOf(endpoint, author).catch(() => undefined)) ?? author);
+        }
+        const shown = posts.filter(({ author }) => names.has(author));
+        const words = (post: PostEvent | Message) => describe(post, names.get(post.author) ?? post.author);
+        await tray.add(shown, words, hasOthers || shown.length < posts.length);
+      });
     };
     await visit({});
     if (endpoint.state.connection.isRetired) {
@@ -114,7 +130,7 @@ async function handle(
   }
 }
 
-function authorAndText(post: PostEvent | Message): ReturnType<DescribePost> {
-  const name = post.author.slice("agent:".length);
+function authorAndText(post: PostEvent | Message, from: AgentAddress | UserAddress): ReturnType<DescribePost> {
+  const name = markHidden(from.slice(from.indexOf(":") + 1));
   return { title: post.kind === "post" ? `${name} (not certified yet)` : name, body: contentText(post.content) };
 }

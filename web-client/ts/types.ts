@@ -206,7 +206,7 @@ export interface EndpointOptions extends RequestOptions {
    */
   readonly name?: string;
   /** Without `name`: the user whom the app expects. Another login is refused, and a device that exists also opens offline. */
-  readonly user?: UserAddress;
+  readonly user?: UserAddress | undefined;
   /**
    * With `"ask"`, threads and approvals leave out a user's later devices until `acceptDevice` of `@conclave/client/users` is
    * called. The default is `"accept"`.

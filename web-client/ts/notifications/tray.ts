@@ -1,6 +1,9 @@
 /** The notifications of one push. The browsers' rules differ, and all of them are here. Start at `Tray.open`. */
 import type { DescribePost, PushMessageEvent } from "../service_worker.js";
 
+type ShownPost = Parameters<DescribePost>[0];
+type Describe = (post: ShownPost) => ReturnType<DescribePost>;
+
 /** The tag of the plain notification, and the start of every post's tag. */
 const TAG = "conclave";
 
@@ -64,7 +67,7 @@ export class Tray {
   }
 
   /** Shows posts in place of the plain notification. `hasOthers` keeps the plain one if there is no post to show. */
-  async add(posts: readonly Parameters<DescribePost>[0][], describe: DescribePost, hasOthers: boolean): Promise<void> {
+  async add(posts: readonly ShownPost[], describe: Describe, hasOthers: boolean): Promise<void> {
     if (this.#state === "hidden") return;
     let shown = 0;
     for (const post of posts) {
@@ -103,7 +106,7 @@ export class Tray {
 }
 
 /** A member chooses a post's content. One that the app's function cannot word must not hide all later posts. */
-function wordsFor(post: Parameters<DescribePost>[0], describe: DescribePost): ReturnType<DescribePost> | undefined {
+function wordsFor(post: ShownPost, describe: Describe): ReturnType<DescribePost> | undefined {
   try {
     const { title, body } = describe(post);
     return { title, body: body.slice(0, BODY_LENGTH_MAX) };
