@@ -72,6 +72,18 @@ test("a user who has never opened the app gets the request on the first device, 
   await assert.rejects(list.get()[0].receipt(), { code: "not-found", retryable: false });
 });
 
+test("a new device's hello brings an old request before the asker's next look", async (t) => {
+  const patient = await program(t, "patient");
+  await submitApproval(patient, "user:cleo", ORDER);
+  // At the age of a day, the next look is a minute away. That is longer than this test waits.
+  const [[note, stored]] = await patient.notes.list("approvals/asked/");
+  await patient.notes.put(note, { ...stored, askedAt: stored.askedAt - 86_400_000 });
+  await submitApproval(patient, "user:cleo", ORDER);
+  const list = approvals(await device(t, "cleo", "laptop"), { from: [patient.address, "agent:not-registered"] });
+  t.after(list.subscribe(() => undefined));
+  await until("the request", () => list.get()[0]?.isKnown);
+});
+
 test("an agent that is killed between request and decision resumes by its key, and asks only once", async (t) => {
   const laptop = await device(t, "erin", "laptop");
   const start = () => machine.member("mortal", { credential: PROGRAM_KEY });

@@ -51,6 +51,7 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
 
   test("an alarm ends a request that nobody decides, and a result comes again if the app throws", async (t) => {
     const boss = await open(t, { name: "boss", credential: PROGRAM_KEY });
+    await objects.call("clerk", "start");
     // Longer than the ten quiet seconds, so that the object is usually asleep at the deadline.
     await objects.call("clerk", "order", boss.address, "fails once", 14_000);
     const { results, errors } = await eventually("two attempts", async () => {

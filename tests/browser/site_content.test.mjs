@@ -15,6 +15,7 @@ const ORIGIN = "http://site.invalid";
 /** The pages whose TypeScript blocks are complete, apart from an open `endpoint`. */
 const GUIDES = [
   "README.md",
+  "docs/approvals.md",
   "docs/messages.md",
   "docs/history.md",
   "docs/progress.md",

@@ -72,11 +72,12 @@ function takingOptions(file) {
 
 test("every public function that takes options refuses unknown ones, before it looks at anything else", async () => {
   const checked = [];
+  const list = approvals.approvals({ closed: new Promise(() => {}) });
   for (const [file, ...holders] of [
     ["endpoint.d.ts", Endpoint, Endpoint.prototype],
     ["backend/backend.d.ts", Backend, Backend.prototype],
     ["verify.d.ts", await import(new URL("verify.js", DIST))],
-    ...["ask", "list", "request"].map((name) => [`approvals/${name}.d.ts`, approvals]),
+    ...["ask", "list", "request"].map((name) => [`approvals/${name}.d.ts`, approvals, list]),
     ["receipt/index.d.ts", await import(new URL("receipt/index.js", DIST))],
     ["users.d.ts", await import(new URL("users.js", DIST))],
     ["report.d.ts", await import(new URL("report.js", DIST))],

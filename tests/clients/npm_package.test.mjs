@@ -189,7 +189,7 @@ describe("the npm package", () => {
       "an endpoint needs the module's glue",
     );
     assert.deepEqual(
-      whole.filter((file) => /\/dist\/(threads|react)\//.test(file)),
+      whole.filter((file) => /\/dist\/(approvals|threads|react)\//.test(file)),
       [],
     );
     const error = await kept(`import { ConclaveError } from "@conclave/client"; console.log(ConclaveError);`);

@@ -64,7 +64,10 @@ export class Follower {
       if (pass.status === "rejected") this.#passed.reject(pass.reason);
       else this.#passed.resolve(this.#inquiry.result() && this.stored);
       const now = this.#endpoint.now();
-      if (pass.status === "fulfilled" && this.#inquiry.isOver(now)) return void (this.#phase = "over");
+      if (pass.status === "fulfilled" && this.#inquiry.isOver(now)) {
+        this.#phase = "over";
+        return;
+      }
       this.#passed = new Deferred();
       if (closed.aborted) break;
       // A store that fails must not make this loop spin at the deadline.

@@ -4,7 +4,7 @@ import type { Endpoint } from "../endpoint.js";
 import { HistoryError } from "../errors.js";
 import { type Live, LiveValue } from "../threads/live.js";
 import type { Address, AgentAddress } from "../types.js";
-import { abortable } from "../util/abort.js";
+import { abortable, following } from "../util/abort.js";
 import { Deferred } from "../util/deferred.js";
 import { optionCheck } from "../util/options.js";
 import { unwrap } from "../util/proxy.js";
@@ -83,12 +83,17 @@ class ApprovalList {
   readonly #from: ReadonlySet<AgentAddress> | undefined;
   readonly #live: LiveValue<readonly Approval[]>;
   readonly #requests = new Map<AgentAddress, Requests>();
+  readonly #closed = new AbortController();
   #items = new Map<string, Item>();
   #cancelTimer: (() => void) | undefined;
 
   constructor(endpoint: Endpoint, from: ReadonlySet<AgentAddress> | undefined) {
     this.#endpoint = endpoint;
     this.#from = from;
+    void closingOf(endpoint).then((error) => {
+      this.#closed.abort(error);
+      this.#cancelTimer?.();
+    });
     this.#live = new LiveValue<readonly Approval[]>(
       [],
       () => this.#read(),
@@ -141,14 +146,20 @@ class ApprovalList {
     const [{ hash }, version] = [view.request, JSON.stringify([view.state, isKnown])];
     const earlier = this.#items.get(hash);
     if (earlier?.version === version) return { ...earlier, view };
-    const approval = approvalOf(this.#endpoint, view, isKnown, async (isReady, signal) => {
-      const current = () => this.#items.get(hash)?.view;
-      await this.#until(() => [current()].find((view) => view && isReady(view)), signal).catch((thrown: unknown) => {
-        if (!signal.aborted) throw thrown;
-      });
-      return current();
-    });
+    const approval = approvalOf(this.#endpoint, view, isKnown, (isReady, signal) => this.#await(hash, isReady, signal));
     return { view, approval, version };
+  }
+
+  /** Returns a request's view when it passes a test, or when the signal aborts. */
+  async #await(hash: string, isReady: (view: RequestView) => boolean, signal: AbortSignal) {
+    const ready = (): RequestView | undefined => {
+      const view = this.#items.get(hash)?.view;
+      return view && isReady(view) ? view : undefined;
+    };
+    return this.#until(ready, signal).catch((thrown: unknown) => {
+      if (!signal.aborted) throw thrown;
+      return this.#items.get(hash)?.view;
+    });
   }
 
   #refreshAtExpiry(approvals: readonly Approval[]): void {
@@ -157,7 +168,8 @@ class ApprovalList {
       (time, { status, expiresAt }) => (status === "open" ? Math.min(time, expiresAt) : time),
       Infinity,
     );
-    if (first === Infinity || !this.#live.isWatched) return;
+    // A timer keeps a process alive.
+    if (first === Infinity || !this.#live.isWatched || this.#closed.signal.aborted) return;
     const refresh = (): void => void this.#live.load().catch(() => undefined);
     this.#cancelTimer = startTimer(refresh, Math.max(first - this.#endpoint.now(), 1));
   }
@@ -173,8 +185,6 @@ class ApprovalList {
         if (event.kind === "request" && event.isWaiting && this.#from && this.#includes(event.address))
           endpoint.accept(event.address).catch(() => undefined);
       }
-      // The timer would keep a process alive after the endpoint has closed.
-      if (!signal.aborted) this.#cancelTimer?.();
     };
     void follow();
     const stopListening = endpoint.onChange(({ kind }) => kind === "contacts" && refresh());
@@ -190,13 +200,8 @@ class ApprovalList {
     const endpoint = this.#endpoint;
     const greet = async (asker: AgentAddress): Promise<void> => {
       if ((await endpoint.conversations()).some(({ address }) => address === asker)) return;
-      await record(
-        endpoint,
-        asker,
-        HELLO_KEY,
-        noteContent({ kind: "hello" }, { at: endpoint.now(), after: null }),
-        signal,
-      );
+      const hello = noteContent({ kind: "hello" }, { at: endpoint.now(), after: null });
+      await record(endpoint, asker, HELLO_KEY, hello, signal);
     };
     if (endpoint.user !== undefined) for (const asker of this.#from ?? []) greet(asker).catch(() => undefined);
   }
@@ -205,17 +210,17 @@ class ApprovalList {
   async #until<T>(find: () => T | undefined, signal: AbortSignal | undefined): Promise<T> {
     let changed = new Deferred();
     const unsubscribe = this.#live.subscribe(() => changed.resolve());
-    const closing = closingOf(this.#endpoint).then((error) => Promise.reject(error));
-    closing.catch(() => undefined);
+    const waiting = following(signal, this.#closed.signal);
     try {
-      await abortable(this.#live.load(), signal);
+      await abortable(this.#live.load(), waiting.signal);
       for (;;) {
         changed = new Deferred();
         const found = find();
         if (found !== undefined) return found;
-        await abortable(Promise.race([changed.promise, closing]), signal);
+        await abortable(changed.promise, waiting.signal);
       }
     } finally {
+      waiting.abort();
       unsubscribe();
     }
   }

@@ -51,7 +51,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<ApprovalOptions>(
  * ```
  *
  * @throws {@link client!SendError SendError} `idempotency-conflict` if the key was used with another text, input or file. Also the
- * final errors of `send`, `attach` and `listDevices`, a `HistoryError` if the endpoint closes, or the signal's reason.
+ * errors of `attach` and `isRegistered`, the final ones of `send` and `listDevices`, a `HistoryError` if the endpoint closes, or the signal's reason.
  */
 export async function requestApproval(
   endpoint: Endpoint,
@@ -107,7 +107,8 @@ export async function storeRequest(
   checkOptions(options);
   const key = parseKey(options?.key);
   const subject = new Subject(options.text, options.input, options.files, { answers: APPROVAL_ANSWERS, key });
-  const { expiresAt: given = endpoint.now() + OPEN_MS_DEFAULT, signal } = options;
+  const askedAt = endpoint.now();
+  const { expiresAt: given = askedAt + OPEN_MS_DEFAULT, signal } = options;
   const expiresAt = tagOf(given) === "Date" ? Number(given) : given;
   if (!isTime(expiresAt))
     throw new SendError(
@@ -117,7 +118,6 @@ export async function storeRequest(
   signal?.throwIfAborted();
   const entry = await LedgerEntry.of(endpoint, to, key);
   const create = async (): Promise<StoredApproval> => {
-    const askedAt = endpoint.now();
     if (expiresAt <= askedAt)
       throw new SendError("invalid-options", "`expiresAt` has passed: it is a time in milliseconds, not a duration");
     await requireAddressee(endpoint, to, signal);
