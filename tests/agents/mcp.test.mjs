@@ -20,7 +20,7 @@ const server = (name, ...more) => ({
 });
 
 for (const [revision, options] of Object.entries(REVISIONS)) {
-  test(`a client of revision ${revision} lists and uses every tool`, async (t) => {
+  test(`a client of revision ${revision} lists every tool and uses those for messages`, async (t) => {
     const [me, other] = [`agent:model-${revision}`, `agent:peer-${revision}`];
     const { client, call } = await connect(t, server(`model-${revision}`), options);
     assert.equal(client.getNegotiatedProtocolVersion(), revision);
@@ -32,6 +32,7 @@ for (const [revision, options] of Object.entries(REVISIONS)) {
       "find_agents",
       "history",
       "receive",
+      "request_approval",
       "send",
       "status",
     ]);

@@ -5,7 +5,9 @@
  * process beside this one, or a known agent with a group can all let a stranger in. So the process checks for itself.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Address, AgentAddress, Delivery, Endpoint } from "@conclave/client";
+import type { Address, AgentAddress, Delivery, Endpoint, UserAddress } from "@conclave/client";
+import { listDevices } from "@conclave/client/users";
+import { isUser } from "./addresses.js";
 import { AgentError } from "./errors.js";
 
 /** How often a reader that holds messages back looks whether the owner has decided about their senders. */
@@ -21,17 +23,24 @@ export class Circle {
   readonly #endpoint: Endpoint;
   /** The names of `--known`. Without them, the circle is every agent that the store knows. */
   readonly #listed: readonly AgentAddress[] | undefined;
+  /** The users of `--known`. They can only be asked for approval. */
+  readonly #users: readonly UserAddress[];
   /** The senders that the owner has been told about. The strangers' share of the store limits their number. */
   readonly #reported = new Set<AgentAddress>();
 
-  private constructor(endpoint: Endpoint, listed: readonly AgentAddress[] | undefined) {
+  private constructor(endpoint: Endpoint, listed: readonly AgentAddress[] | undefined, users: readonly UserAddress[]) {
+    this.#users = users;
     this.#endpoint = endpoint;
     this.#listed = listed;
   }
 
   /** Returns an endpoint that shows no words of an agent outside the circle, and sends it none. */
-  static guard(endpoint: Endpoint, listed: readonly AgentAddress[] | undefined): Endpoint {
-    const circle = new Circle(endpoint, listed);
+  static guard(
+    endpoint: Endpoint,
+    listed: readonly AgentAddress[] | undefined,
+    users: readonly UserAddress[],
+  ): Endpoint {
+    const circle = new Circle(endpoint, listed, users);
     const guarded: Partial<Endpoint> = {
       messages: (options) => circle.#sift(endpoint.messages(options)),
       inbox: (options) => circle.#sift(endpoint.inbox(options)),
@@ -64,6 +73,29 @@ export class Circle {
   static async requireAll(endpoint: Endpoint, agents: readonly AgentAddress[]): Promise<void> {
     const circle = circles.get(endpoint);
     if (circle !== undefined) await circle.#require(agents);
+  }
+
+  /**
+   * Returns the endpoint without its guard, if `to` may be asked for approval. A user's devices change, so the guard cannot list
+   * them. Use the result for that one request only.
+   */
+  static async admit(endpoint: Endpoint, to: AgentAddress | UserAddress): Promise<Endpoint> {
+    const circle = circles.get(endpoint);
+    if (circle === undefined) return endpoint;
+    await (isUser(to) ? circle.#requireUser(to) : circle.#require([to]));
+    return circle.#endpoint;
+  }
+
+  /** Without `--known`, a user is inside if one of their devices is. */
+  async #requireUser(user: UserAddress): Promise<void> {
+    if (this.#users.includes(user)) return;
+    const inside = await this.#members();
+    const devices = this.#listed ? [] : await listDevices(this.#endpoint, user);
+    if (!devices.some(({ agent }) => inside.has(agent)))
+      throw new AgentError(
+        "not-accepted",
+        `${user} is not accepted here, because of --accept none, until the agent's owner adds it to --known`,
+      );
   }
 
   async #members(): Promise<Set<AgentAddress>> {

@@ -15,12 +15,14 @@ import {
 import { EXIT_BY_VERDICT, fingerprintOf, isKeyText, reportText } from "@conclave/client/report";
 import { Command, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
+import { addApprovalCommand } from "./approval_command.js";
 import { each, integer, once, parseJson } from "./arguments.js";
+import { type Context, EXIT, SECONDS_MAX } from "./context.js";
 import { AgentError } from "./errors.js";
 import { Input } from "./exact.js";
 import { attachFiles, saveFile } from "./files.js";
 import { Folder } from "./folder.js";
-import { type AgentOptions, listedAgents, openAgent } from "./open.js";
+import { listedAgents, openAgent } from "./open.js";
 import * as operations from "./operations.js";
 import { fileLines, historyLines, postText, printLine } from "./output.js";
 import { programHandler, webhookHandler } from "./serve/handlers.js";
@@ -29,32 +31,15 @@ import { Shown } from "./shown.js";
 import { verifyFile } from "./verify.js";
 import { messageView, toContent } from "./views.js";
 
-/** Exit statuses. 2 is never used: in a hook of Claude Code it wakes the model. */
-export const EXIT = { failure: 1, timeout: 3, interrupted: 130 };
-
 const FOOTER = `
 An address is a name (bob) or a group (bob,carol).
 Secrets come from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE_WEBHOOK_SECRET.
 Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post is then stored, and sent later),
-${EXIT_BY_VERDICT.intact} a file is intact, but verify had no key to compare it with, ${EXIT_BY_VERDICT.partial} the report on a file warns.`;
+${EXIT_BY_VERDICT.intact} a file is intact, but verify had no key to compare it with, ${EXIT_BY_VERDICT.partial} the report on a file warns,
+${EXIT.notApproved} a request for approval was rejected or has expired.`;
 
 /** The commands that admit strangers by default. Another, such as `requests`, must not admit them in passing. */
 const LISTENERS = ["mcp", "serve", "wait"];
-
-/** A little less than the longest delay of a timer. */
-const SECONDS_MAX = 2_000_000;
-
-interface Context {
-  readonly signal: AbortSignal;
-  readonly options: () => AgentOptions;
-  readonly shown: () => Shown;
-  /** Prints `value` with `--json`, and `lines` without. */
-  readonly print: (value: object, ...lines: string[]) => Promise<void>;
-  /** Makes a command's action, which gets the open agent before its arguments. */
-  readonly withAgent: <A extends unknown[]>(
-    action: (endpoint: Endpoint, ...args: A) => Promise<void>,
-  ) => (...args: A) => Promise<void>;
-}
 
 export function commands(signal: AbortSignal): Command {
   const { version } = createRequire(import.meta.url)("../package.json") as { version: string };
@@ -79,9 +64,10 @@ export function commands(signal: AbortSignal): Command {
         .env("CONCLAVE_ACCEPT"),
     )
     .addOption(
-      new Option("--known <names>", "known agents, separated by commas; with --accept none, the only ones").env(
-        "CONCLAVE_KNOWN",
-      ),
+      new Option(
+        "--known <names>",
+        "known agents and user:ID, separated by commas; with --accept none, the only ones",
+      ).env("CONCLAVE_KNOWN"),
     )
     .addOption(
       new Option("--registry-key <key>", "refuse another Registry; the output of registry-key, or its fingerprint").env(
@@ -115,6 +101,7 @@ export function commands(signal: AbortSignal): Command {
   };
   addServers(program.commandsGroup("Stay online:"), context, version);
   addMessages(program.commandsGroup("Messages:"), context);
+  addApprovalCommand(program, context);
   addHistory(program.commandsGroup("History:"), context);
   addContacts(program.commandsGroup("Agents:"), context);
   return program.commandsGroup("Help:").helpCommand(true);

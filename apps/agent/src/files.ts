@@ -11,6 +11,12 @@ export const FILES_MAX = 10;
 /** How many posts a search for a file reads at a time. */
 const PAGE_POSTS = 100;
 
+/** Reads the files for one message. */
+export async function readNamedFiles(endpoint: Endpoint, folder: Folder, names: readonly string[]): Promise<File[]> {
+  if (names.length > FILES_MAX) throw new AgentError("usage", `a message can have ${FILES_MAX} files`);
+  return Promise.all(names.map((name) => folder.read(name, endpoint.storeFile)));
+}
+
 /** Uploads files, and returns their parts. Uploads nothing unless all of them may be sent. */
 export async function attachFiles(
   endpoint: Endpoint,
@@ -18,10 +24,8 @@ export async function attachFiles(
   names: readonly string[],
   signal: AbortSignal,
 ): Promise<ContentPart[]> {
-  if (names.length > FILES_MAX) throw new AgentError("usage", `a message can have ${FILES_MAX} files`);
   const parts: ContentPart[] = [];
-  for (const file of await Promise.all(names.map((name) => folder.read(name, endpoint.storeFile))))
-    parts.push(await endpoint.attach(file, { signal }));
+  for (const file of await readNamedFiles(endpoint, folder, names)) parts.push(await endpoint.attach(file, { signal }));
   return parts;
 }
 

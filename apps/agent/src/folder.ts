@@ -19,6 +19,7 @@ const TYPES = new Map([
   [".jpeg", "image/jpeg"],
   [".jpg", "image/jpeg"],
   [".json", "application/json"],
+  [".jsonl", "application/jsonl"],
   [".md", "text/markdown"],
   [".mp3", "audio/mpeg"],
   [".mp4", "video/mp4"],
@@ -94,7 +95,7 @@ export class Folder {
    *
    * @throws {@link AgentError} `file-refused`, or an error of the file system.
    */
-  async save({ name, sha256 }: FilePart, blob: Blob): Promise<string> {
+  async save({ name, sha256 }: Pick<FilePart, "name" | "sha256">, blob: Blob): Promise<string> {
     const extension = TYPES.has(extensionOf(name)) ? extensionOf(name) : ".bin";
     const file = path.join(this.path, `${sha256.slice(0, 16)}${extension}`);
     const handle = await fs.promises.open(file, "wx", 0o600).catch((error: NodeJS.ErrnoException) => {

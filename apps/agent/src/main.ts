@@ -4,7 +4,8 @@ import { setMaxListeners } from "node:events";
 import process from "node:process";
 import { markHidden } from "@conclave/client";
 import { CommanderError } from "commander";
-import { commands, EXIT } from "./commands.js";
+import { commands } from "./commands.js";
+import { EXIT } from "./context.js";
 import { AgentError, describe, report } from "./errors.js";
 import { checkArguments } from "./exact.js";
 

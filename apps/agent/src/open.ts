@@ -1,7 +1,7 @@
 /** Opens the agent that the common options describe. */
 import process from "node:process";
 import { type AgentAddress, Endpoint, OpenError } from "@conclave/client";
-import { toAgent } from "./addresses.js";
+import { isUser, toAgent } from "./addresses.js";
 import { Circle } from "./circle.js";
 import { AgentError } from "./errors.js";
 import { limitAdvice, shareAdvice } from "./operations.js";
@@ -34,7 +34,12 @@ export interface AgentOptions {
 
 /** The agents of `--known`. */
 export const listedAgents = ({ known }: AgentOptions): AgentAddress[] | undefined =>
-  known ? known.split(",").map(toAgent) : undefined;
+  known
+    ? known
+        .split(",")
+        .filter((name) => !isUser(name))
+        .map(toAgent)
+    : undefined;
 
 /** With `--accept none`, the endpoint is limited to its {@link Circle}. */
 export async function openAgent(options: AgentOptions, signal: AbortSignal): Promise<Endpoint> {
@@ -63,7 +68,8 @@ export async function openAgent(options: AgentOptions, signal: AbortSignal): Pro
     .catch(withOwnAdvice)
     .finally(() => showProgress(""));
   void warn(endpoint);
-  return accept === "none" ? Circle.guard(endpoint, known) : endpoint;
+  const users = options.known?.split(",").filter(isUser) ?? [];
+  return accept === "none" ? Circle.guard(endpoint, known, users) : endpoint;
 }
 
 function withOwnAdvice(error: unknown): never {

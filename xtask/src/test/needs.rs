@@ -20,6 +20,7 @@ enum Need {
     Browser(Browser),
     Python,
     XmtpSdk,
+    ModelSdks,
     Gateway,
     Agent,
     StoreSuite,
@@ -34,14 +35,15 @@ const CHROMIUM: Need = Need::Browser(Browser::Chromium);
 /// The needs of a layer's main paths, and the further needs of its other files.
 fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
     use Need::{
-        Agent, Gateway, HistoryChecker, Python, Release, StoreSuite, TestWorker, TonicClient, XmtpSdk,
+        Agent, Gateway, HistoryChecker, ModelSdks, Python, Release, StoreSuite, TestWorker, TonicClient,
+        XmtpSdk,
     };
     match layer {
         Layer::Unit => (&[], &[]),
         Layer::Platform => (&[Gateway], &[TestWorker, HistoryChecker]),
         Layer::Clients => (&[Gateway], &[TestWorker, Python, TonicClient]),
         Layer::Browser => (&[Gateway, CHROMIUM], &[TestWorker, StoreSuite]),
-        Layer::Agents => (&[Gateway, Agent], &[CHROMIUM, Python, StoreSuite]),
+        Layer::Agents => (&[Gateway, Agent], &[CHROMIUM, Python, ModelSdks, StoreSuite]),
         Layer::Xmtp => (&[], &[Gateway, XmtpSdk]),
         Layer::Release => (&[], &[Gateway, CHROMIUM, Release]),
     }
@@ -61,6 +63,7 @@ impl Need {
             Self::Browser(Browser::WebKit) => "finding WebKit",
             Self::Python => "installing Python packages",
             Self::XmtpSdk => "installing XMTP's SDK",
+            Self::ModelSdks => "installing the model SDKs",
             Self::Gateway => "building the gateway",
             Self::Agent => "building the agent",
             Self::StoreSuite => "building the store suite",
@@ -78,6 +81,7 @@ impl Need {
             Self::Browser(browser) => browser.find_or_install().map(drop),
             Self::Python => python::install(workspace),
             Self::XmtpSdk => tools.install_apart(workspace, "tests/xmtp"),
+            Self::ModelSdks => tools.install_apart(workspace, "tests/sdks"),
             Self::Gateway => gateway::for_tests(workspace),
             Self::Agent => build(Part::Agent, options),
             Self::StoreSuite => build(Part::StoreSuite, options),
