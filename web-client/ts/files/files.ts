@@ -150,7 +150,10 @@ export function labelOf(blob: Blob, name = (blob as Partial<File>).name || "file
   return { name, type: blob.type.split(";", 1).find(isMediaType) ?? UNKNOWN_TYPE };
 }
 
-/** @throws {@link FileError} `unreadable` */
+/**
+ * @throws {@link FileError} `unreadable`
+ * @internal
+ */
 export async function bytesOf(blob: Blob): Promise<Bytes> {
   try {
     return new Uint8Array(await blob.arrayBuffer());
