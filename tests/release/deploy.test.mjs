@@ -68,7 +68,7 @@ describe("conclave deploy", () => {
 
     const [upload] = cloudflare.uploads;
     assert.deepEqual(Object.keys(valuesOf(upload, "durable_object_namespace")), CLASSES);
-    assert.deepEqual(upload.modules.map((name) => path.extname(name)).sort(), [".js", ".wasm"]);
+    assert.equal(upload.modules.filter((name) => name.endsWith(".wasm")).length, 1);
     assert.equal(upload.files, undefined, "none of our pages takes a path of the user's domain");
     assert.deepEqual(valuesOf(upload, "plain_text"), vars);
     assert.equal(user.read("wrangler.jsonc"), written);

@@ -1,25 +1,34 @@
 // Runs the project of docs/own-worker.md on the packed `conclave/worker`, with `conclave/testing`.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { Code, connect, failure } from "../support/clients.mjs";
+import { groupId, groupMessage } from "../support/envelopes.mjs";
 import { Member, send, take } from "../support/machine.mjs";
 import { root, tool } from "../support/project.mjs";
+import { frame, headFrame, request } from "../support/raw.mjs";
 import { UserMachine, finished } from "../support/release.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
+import { encode } from "../support/wire.mjs";
 
 const OPERATOR_TOKEN = "o".repeat(32);
+const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
+const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const HOUR_MS = 3_600_000;
 const source = (name) => fs.readFileSync(path.join(root, name), "utf8");
+const publish = () =>
+  frame(Buffer.from(encode("xmtp.backend.v1.PublishRequest", { envelopes: [groupMessage(groupId(), "hi")] })));
 const blockOf = (guide, language) => new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\``, "m").exec(source(guide))[1];
 
 const SESSION = `
 export const loggedOut = new Set<string>();
 export async function userOf(request: Request) {
   const user = /^(?:session=|Bearer )(\\w+)$/.exec(request.headers.get("authorization") ?? request.headers.get("cookie") ?? "")?.[1];
+  if (user === "throws") throw new Error("the session store is away");
   return user && !loggedOut.has(user) ? user : undefined;
 }`;
 
@@ -86,6 +95,29 @@ describe("the backend in an app's own Worker", () => {
         ({ code }) => code,
       );
 
+  /** Opens a socket that carries calls. `publish` resolves with the answer as text. */
+  async function openSocket(t, headers) {
+    const socket = new WebSocket(app.url.replace("http", "ws") + SUBSCRIBE, {
+      protocols: ["conclave.calls", "grpc-web"],
+      headers,
+    });
+    t.after(() => socket.close());
+    const messages = [];
+    socket.binaryType = "arraybuffer";
+    socket.onmessage = ({ data }) => messages.push(Buffer.from(data).toString("latin1"));
+    const closed = new Promise((resolve) => (socket.onclose = ({ code }) => resolve(code)));
+    await once(socket, "open");
+    socket.send(headFrame({}));
+    return {
+      closed,
+      greeted: () => until("the greeting", () => messages.length > 0),
+      publish(id) {
+        socket.send(Buffer.concat([headFrame({ id, path: PUBLISH }), publish()]));
+        return until("the answer", () => messages.find((text) => text.includes(`\nid:${id}\r`)));
+      },
+    };
+  }
+
   test("leaves every other path to the app, and changes no global", async () => {
     const health = "/grpc.health.v1.Health/Check";
     for (const target of ["/", "/verify/", "/metrics", health, `/conclaves${health}`, "/conclave/", "/conclave/docs/"])
@@ -122,12 +154,31 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await erin.run(take), "WAKE UP");
   });
 
-  test("a post on an open WebSocket is refused after a logout", async () => {
-    await probe("/api/shouter");
-    const fred = await open({ credential: "fred" });
-    await fred.run(send, ["agent:shouter", "before"]);
+  test("a foreign page cannot use the cookie by a request without a preflight, for a file, or on a WebSocket", async (t) => {
+    const headers = { cookie: "session=dana", origin: "https://evil.example" };
+    const simple = { ...headers, "content-type": "text/plain; format=grpc-web" };
+    const body = Buffer.concat([headFrame({}), publish()]);
+    assert.equal((await request(app.origin, `/conclave${PUBLISH}`, { headers: simple, body })).status, 415);
+    for (const method of ["GET", "PUT"]) {
+      const answer = await request(app.origin, `/conclave/files/${"a".repeat(64)}`, { method, headers });
+      assert.equal(answer.status, 403, method);
+    }
+    const { closed } = await openSocket(t, headers);
+    assert.equal(await closed, 4_000 + Code.PermissionDenied);
+  });
+
+  test("a call on an open WebSocket is refused after a logout", async (t) => {
+    const socket = await openSocket(t, { cookie: "session=fred", origin: app.origin });
+    await socket.greeted();
+    assert.match(await socket.publish(1), /grpc-status:0\r/);
     await probe("/logout?fred");
-    await assert.rejects(fred.run(send, ["agent:shouter", "after"]), /not logged in/);
+    assert.match(await socket.publish(2), /grpc-status:16\r/);
+  });
+
+  test("a call is refused and logged if authenticate throws, or names no valid user", async () => {
+    assert.equal(await codeWith({ cookie: "session=throws" }), Code.Unavailable);
+    assert.equal(await codeWith({ cookie: `session=${"x".repeat(257)}` }), Code.Internal);
+    await until("the log line", () => app.logs().some((line) => line.includes("`authenticate` has failed")));
   });
 
   test("the operator's commands keep the path of their address, and refuse a user", async () => {
