@@ -170,7 +170,9 @@ impl<P: ObjectPlatform> Store<P> {
 
     fn bucket(&self) -> Result<P::Bucket, Status> {
         let unbound = || {
-            Status::unavailable("old envelopes or files are in a bucket that is no longer bound as ARCHIVE")
+            Status::unavailable(
+                "old envelopes or files are in a bucket that is no longer bound as ConclaveArchive",
+            )
         };
         self.platform.bucket().ok_or_else(unbound)
     }
