@@ -158,7 +158,7 @@ describe("the backend in an app's own Worker", () => {
     const headers = { cookie: "session=dana", origin: "https://evil.example" };
     const simple = { ...headers, "content-type": "text/plain; format=grpc-web" };
     const body = Buffer.concat([headFrame({}), publish()]);
-    assert.equal((await request(app.origin, `/conclave${PUBLISH}`, { headers: simple, body })).status, 415);
+    assert.equal((await request(app.origin, `/conclave${PUBLISH}`, { headers: simple, body })).status, 403);
     for (const method of ["GET", "PUT"]) {
       const answer = await request(app.origin, `/conclave/files/${"a".repeat(64)}`, { method, headers });
       assert.equal(answer.status, 403, method);

@@ -37,7 +37,7 @@ export async function devices(/** @type {Context} */ { deployment, argument: use
 
 /** The command `retire-device`. */
 export async function retireDevice(/** @type {Context} */ { deployment, argument: name, confirm }) {
-  await confirm(`This retires the device ${name} at ${deployment.origin} for ever.`, "retire");
+  await confirm(`This retires the device ${name} at ${deployment.url} for ever.`, "retire");
   const json = await deployment.call("retire-device", { name });
   return { json, text: `The device ${name} ${json.changed ? "is now" : "was already"} retired.` };
 }
