@@ -1,24 +1,47 @@
 // Tests `@conclave/client/threads` on real endpoints. Two endpoints of one name are two tabs of one store.
 
 import assert from "node:assert/strict";
+import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { Endpoint, readContent } from "../../target/client-package/dist/node/index.js";
 import { thread, threads } from "../../target/client-package/dist/threads/index.js";
-import { Deployment } from "../support/deployment.mjs";
+import { listDevices, retireDevice } from "../../target/client-package/dist/users.js";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 let deployment;
+const folder = temporaryFolder();
 const opened = [];
-before(async () => (deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_FILES_ENABLED: "true" } })));
+before(
+  async () =>
+    (deployment = await Deployment.start({ shards: 1, variables: { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" } })),
+);
 afterEach(async () => {
   for (const endpoint of opened.splice(0)) await endpoint.close();
 });
-after(() => deployment?.stop());
+after(async () => {
+  await deployment?.stop();
+  folder.remove();
+});
 
 async function open(name, options = {}) {
-  opened.push(await Endpoint.open({ url: deployment.url, name, store: ":memory:", ...options }));
+  opened.push(
+    await Endpoint.open({ url: deployment.url, name, store: ":memory:", credential: PROGRAM_KEY, ...options }),
+  );
   return opened.at(-1);
 }
+
+/** Opens one of a user's devices. */
+const device = async (user, browser, options) =>
+  open(undefined, {
+    credential: await loginOf(user),
+    store: path.join(folder.path, `${user}-${browser}.db`),
+    ...options,
+  });
+
+/** Stands for the minute after which a list of devices is looked up again. */
+const lookUp = (endpoint, user) => listDevices(endpoint, user, { maxAgeMs: 0 });
 
 /** Subscribes, as a page does. Nothing calls `load`, so a missing notification fails the test. */
 function watched(live) {
@@ -106,4 +129,56 @@ test("a group has one thread, however its address is written", async () => {
   await watched(thread(iris, "group:jane,iris,hank")).shows("hello all certified");
   const [{ address, members }] = await threads(iris).load();
   assert.deepEqual([address, members], ["group:hank,iris,jane", ["agent:hank", "agent:jane"]]);
+});
+
+test("a message waits through a restart for a user who has never opened the app", async () => {
+  const shop = await open("shop");
+  await thread(shop, "user:kim").send("welcome");
+  assert.deepEqual((await thread(shop, "user:kim").load()).waitingFor, ["user:kim"]);
+  await shop.close();
+
+  const writer = watched(thread(await open("shop"), "user:kim"));
+  await writer.shows("welcome waiting");
+  const kim = await device("kim", "laptop");
+  await writer.shows("welcome certified");
+  await watched(thread(kim, "agent:shop")).shows("welcome certified");
+});
+
+test("a message reaches every device of both users, and is one row on each", async () => {
+  const [laptop, phone] = [await device("dana", "laptop"), await device("dana", "phone")];
+  const [desk, tablet] = [await device("lee", "desk"), await device("lee", "tablet")];
+  const writer = watched(thread(laptop, "user:lee"));
+  await writer.send("lunch?");
+  await writer.shows("lunch? certified");
+  for (const reader of [desk, tablet]) await watched(thread(reader, "user:dana")).shows("lunch? certified");
+  const [copy, ...others] = await watched(threads(phone)).when("the copy", ([first]) => first?.last?.entry);
+  assert.deepEqual([copy.address, copy.last.mine, copy.last.status, copy.unread], ["user:lee", true, "sent", 0]);
+  assert.deepEqual(others, []);
+  await until("the copy to be acknowledged", async () => (await Array.fromAsync(phone.inbox())).length === 0);
+});
+
+test("a new device is announced, and is held until it is accepted; a retired device's later post is marked", async () => {
+  const [bank, laptop] = [await open("bank", { newDevices: "ask" }), await device("max", "laptop")];
+  const reader = watched(thread(bank, "user:max"));
+  await thread(laptop, "agent:bank").send("first");
+  await reader.shows("first certified");
+
+  const phone = await device("max", "phone");
+  await phone.send("agent:bank", "it is me");
+  await reader.when("the news", ({ rows }) => rows.some(({ text }) => text === "max signed in on a new device"));
+  const held = await reader.load();
+  assert.deepEqual([held.rows.length, held.unread, held.heldDevices], [2, 1, [phone.address]]);
+  await reader.acceptDevice(phone.address);
+  await reader.when("the held post", ({ rows, unread }) => rows.length === 3 && unread === 2);
+  await bank.close();
+
+  // Nobody looks at the thread while this post comes, so it is not known to be from before the retirement.
+  const back = await open("bank", { newDevices: "ask" });
+  await laptop.send("agent:bank", "later");
+  await retireDevice(phone, laptop.address);
+  await lookUp(back, "user:max");
+  await watched(thread(back, "user:max")).when("only the later post to be marked", ({ rows }) => {
+    const marked = rows.filter(({ isRetired }) => isRetired);
+    return rows.length === 4 && marked.length === 1 && marked[0].text === "later" && marked[0].entry;
+  });
 });

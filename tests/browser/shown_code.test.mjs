@@ -31,14 +31,12 @@ describe("the code that we show", () => {
       .replace(/^for await [^]*/m, (loop) => `(async () => {${loop}})();\nwindow.version = "${version}";`)
       .concat("import.meta.hot.accept();");
 
-  /** The guide's component, with `version` in each line of its list. */
+  /** The guide's app, with a name in place of a login, and with `version` on its list. */
   const component = (version) =>
     /^```jsx\n([^]*?)^```$/m
-      .exec(read("docs/messages.md"))[1]
-      .replace("http://127.0.0.1:8787", suite.deployment.url)
-      .replace('name: "alice"', 'name: "reactor"')
-      .replace("<ul>", `<ul data-version="${version}">`)
-      .replace("setMessages((before)", `console.log("${version}", message.content); $&`);
+      .exec(read("docs/react.md"))[1]
+      .replace('url="/conclave"', `url="${suite.deployment.url}" name="reactor" onOpening={globalThis.onOpening}`)
+      .replace("<ul>", `<ul data-version="${version}">`);
 
   before(async () => {
     for (const name of ["react", "react-dom"])
@@ -46,13 +44,15 @@ describe("the code that we show", () => {
     project.write("readme.html", html("/readme.js"));
     project.write("readme.js", readmeApp("old"));
     project.write("react.html", html("/main.jsx"));
-    project.write("Inbox.jsx", component("old"));
+    project.write("App.jsx", component("old"));
     project.write(
       "main.jsx",
       `import { StrictMode } from "react";
       import { createRoot } from "react-dom/client";
-      import { Inbox } from "./Inbox.jsx";
-      createRoot(document.getElementById("root")).render(<StrictMode><Inbox /></StrictMode>);`,
+      import { App } from "./App.jsx";
+      window.openings = 0;
+      window.onOpening = ({ phase }) => (window.openings += phase === "waiting-for-store");
+      createRoot(document.getElementById("root")).render(<StrictMode><App /></StrictMode>);`,
     );
     const [{ createServer }, { default: react }] = await Promise.all([import("vite"), import("@vitejs/plugin-react")]);
     vite = await createServer({
@@ -143,18 +143,49 @@ describe("the code that we show", () => {
     await readsAlone("alice", first, "new", [first]);
   });
 
-  test("the guide's component works in StrictMode, and after a fast refresh", async () => {
-    const page = await visit(await suite.browser.newContext(), "react.html");
-    await until("the agent to register", () => bob.isRegistered("agent:reactor"), 2 * SOON_MS, 250);
-    await readsAlone("reactor", page, "old", [page]);
-    edit("Inbox.jsx", component("new"));
-    await page.locator('[data-version="new"]').waitFor();
-    await readsAlone("reactor", page, "new", [page]);
-    const texts = new Set((await handled(page)).map((line) => line.split(" ")[1]));
-    await until(
-      "each message to be listed once",
-      async () => (await page.getByRole("listitem").count()) === texts.size,
-    );
+  test("the guide's app works in StrictMode, in two tabs, after a fast refresh and after the first tab closes", async () => {
+    const context = await suite.browser.newContext();
+    const online = (page) => page.getByRole("status").getByText("online").waitFor();
+    const button = (page, unread) => page.getByRole("button", { name: `agent:bob (${unread})` });
+    const shows = (page, ...texts) =>
+      until(texts.join(), async () => String(await page.getByRole("listitem").allTextContents()) === String(texts));
+    const write = async (page, text) => {
+      await page.getByLabel("Message").fill(text);
+      await page.getByLabel("Message").press("Enter");
+    };
+    const first = await visit(context, "react.html");
+    await online(first);
+    const second = await visit(context, "react.html");
+    await online(second);
+
+    await send("reactor", "hello");
+    await button(first, 1).waitFor();
+    await button(second, 1).click();
+    await button(first, 0).click();
+    await write(second, "hi");
+    const posts = ["agent:bob: hello (certified)", "You: hi (certified)"];
+    for (const page of [first, second]) await shows(page, ...posts);
+
+    edit("App.jsx", component("new"));
+    await first.locator('[data-version="new"]').waitFor();
+    await second.locator('[data-version="new"]').waitFor();
+    await shows(first, ...posts);
+    assert.equal(await first.evaluate(() => window.openings), 1);
+    await first.close();
+    await write(second, "still here");
+    await shows(second, ...posts, "You: still here (certified)");
+    assert.deepEqual([...first.said, ...second.said], []);
+  });
+
+  test("the provider and its hooks render on a server, and open nothing there", async () => {
+    const entry = path.join(project.path, "node_modules/@conclave/client/dist/react/index.js");
+    const { ConclaveProvider, useConnection, useDevices, useThread, useThreads } = await import(entry);
+    const [{ createElement }, { renderToString }] = await Promise.all([import("react"), import("react-dom/server")]);
+    const Page = () =>
+      [useConnection().status, useThreads(), useThread("agent:bob").isLoading, useDevices().devices].join();
+    const props = { url: "/conclave", onOpening: assert.fail };
+    assert.equal(renderToString(createElement(ConclaveProvider, props, createElement(Page))), "opening,,true,");
+    assert.throws(() => renderToString(createElement(Page)), /needs a <ConclaveProvider>/);
   });
 
   test("every page shows the loop that these tests run", () => {

@@ -18,7 +18,7 @@ const GUIDES = [
   "docs/approvals.md",
   "docs/messages.md",
   "docs/history.md",
-  "docs/progress.md",
+  "docs/react.md",
   "docs/login.md",
   "docs/push.md",
 ];

@@ -41,7 +41,7 @@ describe("the npm package", () => {
       fs.readFileSync(path.join(project.path, "node_modules/@conclave/client/package.json"), "utf8"),
     );
     // The entry for Cloudflare needs that runtime and its types. tests/agents/agent_object.test.mjs has both.
-    // The entry for React needs React, which this project must do without. tests/browser/react.test.mjs has it.
+    // The entry for React needs React, which this project must do without. tests/browser/shown_code.test.mjs has it.
     entries = Object.entries(exports)
       .filter(([name, target]) => typeof target === "object" && name !== "./cloudflare" && name !== "./react")
       .map(([name]) => name.slice(1));

@@ -149,9 +149,15 @@ function isShown(post: HistoryEntry | PostEvent, { isOwnDevice }: Strand, isCopy
 /** No row's time is before that of the row above it, so sorting by time keeps the conversation's order. */
 function place(strand: Strand, isCopy: boolean, facts: Facts): Placed[] {
   let time = startOf(strand, facts.now);
+  const keys = new Set<string>();
   return postsOf(strand).flatMap((post) => {
     time = Math.max(time, credibleTime(post.content, facts.now) ?? 0);
-    return isShown(post, strand, isCopy, facts) ? [{ row: postRow(post, strand.address, isCopy, facts), time }] : [];
+    if (!isShown(post, strand, isCopy, facts)) return [];
+    const row = postRow(post, strand.address, isCopy, facts);
+    // An author can use one id twice. The second post must not hide behind the first.
+    const key = keys.has(row.key) ? `${row.key} ${row.entry?.position}` : row.key;
+    keys.add(key);
+    return [{ row: { ...row, key }, time }];
   });
 }
 

@@ -1,0 +1,69 @@
+// Tests when React's provider opens and closes its endpoint, without React.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as nextTask } from "node:timers/promises";
+import { OpenError } from "../../target/client-package/dist/index.js";
+import { Session } from "../../target/client-package/dist/react/session.js";
+import { Broadcast } from "../../target/client-package/dist/util/broadcast.js";
+
+/** `openings` has a `resolve` and a `reject` for each call of `open`. `steps` lists what was closed and reset. */
+function scene(context) {
+  context.mock.timers.enable({ apis: ["setTimeout"] });
+  const [openings, steps] = [[], []];
+  const session = new Session({
+    open: () => new Promise((resolve, reject) => openings.push({ resolve, reject })),
+    reset: async ({ name }) => steps.push(`reset ${name}`),
+  });
+  const endpoint = (name, connection = { state: "online" }) => ({
+    name,
+    state: { connection },
+    events: ({ signal }) => new Broadcast().subscribe([connection], signal),
+    close: async () => steps.includes(`close ${name}`) || steps.push(`close ${name}`),
+  });
+  const pass = async (ms) => {
+    await nextTask();
+    context.mock.timers.tick(ms);
+    await nextTask();
+  };
+  return { session, openings, steps, endpoint, pass };
+}
+
+test("an endpoint that finishes opening after the provider has gone is closed", async (context) => {
+  const { session, openings, steps, endpoint, pass } = scene(context);
+  session.start();
+  await pass(1);
+  session.stop();
+  openings[0].resolve(endpoint("late"));
+  await pass(1);
+  assert.deepEqual([session.get().status, steps], ["opening", ["close late"]]);
+});
+
+test("opening is repeated by itself only after a retryable error", async (context) => {
+  const { session, openings, endpoint, pass } = scene(context);
+  session.start();
+  await pass(1);
+  openings[0].reject(new OpenError("network-unavailable", "no network", { retryable: true }));
+  await pass(1_000);
+  openings[1].reject(new OpenError("unauthenticated", "no login"));
+  await pass(60_000);
+  assert.deepEqual([openings.length, session.get().status, session.get().error.code], [2, "failed", "unauthenticated"]);
+  session.retry();
+  await pass(1);
+  openings[2].resolve(endpoint("third"));
+  await pass(1);
+  assert.equal(session.get().status, "online");
+});
+
+test("a retired device keeps its endpoint, and a reset closes it before the store is deleted", async (context) => {
+  const { session, openings, steps, endpoint, pass } = scene(context);
+  session.start();
+  await pass(1);
+  openings[0].resolve(endpoint("old", { state: "offline", isRetired: true }));
+  await pass(1);
+  const { status, error, endpoint: old } = session.get();
+  assert.deepEqual([status, error.code, old.name], ["retired", "device-retired", "old"]);
+  await session.reset();
+  await pass(1);
+  assert.deepEqual([steps, openings.length], [["close old", "reset old"], 2]);
+});

@@ -1,0 +1,191 @@
+// Tests how a thread sends, pages and waits for the Registry, on an imitation of the endpoint's public methods.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as nextTask } from "node:timers/promises";
+import { readContent, SendError } from "../../target/client-package/dist/index.js";
+import { Answers } from "../../target/client-package/dist/threads/answers.js";
+import { Source } from "../../target/client-package/dist/threads/source.js";
+import { OpenThread } from "../../target/client-package/dist/threads/thread.js";
+import { Broadcast } from "../../target/client-package/dist/util/broadcast.js";
+import { until } from "../support/until.mjs";
+
+const [ME, MY_PHONE, LAPTOP, PHONE] = ["agent:me-laptop", "agent:me-phone", "agent:lee-laptop", "agent:lee-phone"];
+
+/** One store. Its posts are certified at once, unless `refusals` has an error for their receiver. */
+class Store {
+  notes = new Map();
+  histories = new Map();
+  keys = new Set();
+  inbox = new Map();
+  refusals = new Map();
+  devices = { "user:me": [MY_PHONE], "user:lee": [LAPTOP, PHONE] };
+  listeners = new Set();
+
+  append(address, author, content) {
+    const history = this.histories.get(address) ?? [];
+    const [position, hash] = [history.length, `pit_${String(history.length).padStart(43, "0")}`];
+    this.histories.set(address, [...history, { position, hash, postId: address + position, author, content }]);
+    if (author !== ME)
+      this.inbox.set(hash, { id: hash, sequence: position, message: { address, author, hash, content } });
+  }
+
+  texts(address) {
+    return (this.histories.get(address) ?? []).map(({ content }) => readContent(content).text);
+  }
+
+  /** Opens a tab, which closes at the end of the test. */
+  open(context, address = "user:lee") {
+    const events = new Broadcast();
+    const own = new Set();
+    const update = async (key, change) => {
+      const value = change(structuredClone(this.notes.get(key)));
+      if (JSON.stringify(value) === JSON.stringify(this.notes.get(key))) return value;
+      if (value === undefined) this.notes.delete(key);
+      else this.notes.set(key, JSON.parse(JSON.stringify(value)));
+      for (const listener of this.listeners) listener({ kind: "note", key });
+      return value;
+    };
+    const endpoint = {
+      address: ME,
+      now: Date.now,
+      state: { connection: { state: "online" }, posts: [], stalls: [], recoveries: [], shares: [] },
+      events: ({ signal } = {}) => events.subscribe([], signal),
+      onChange: (listener) => [own, this.listeners].forEach((set) => set.add(listener)),
+      notes: {
+        update,
+        get: async (key) => this.notes.get(key),
+        put: (key, value) => update(key, () => value),
+        delete: (key) => update(key, () => undefined),
+        list: async (prefix) => [...this.notes].filter(([key]) => key.startsWith(prefix)),
+      },
+      conversations: async () => [...this.histories].map(([address, { length }]) => ({ address, posts: length })),
+      requests: async () => [],
+      contacts: async () => [],
+      history: async (to, { after, limit }) => ({ entries: this.histories.get(to).slice(after, after + limit) }),
+      inbox: ({ from }) =>
+        [...this.inbox.values()]
+          .filter(({ sequence }) => sequence >= from)
+          .map((delivery) => ({ ...delivery, acknowledge: async () => this.inbox.delete(delivery.id) })),
+      sendOnce: async (to, key, content) => {
+        if (this.refusals.has(to)) throw this.refusals.get(to);
+        if (!this.keys.has(to + key)) this.append(to, ME, content);
+        this.keys.add(to + key);
+      },
+    };
+    const source = new Source(endpoint, () => ({
+      own: "user:me",
+      partyOf: async (agent) => `user:${/:(\w+)/.exec(agent)[1]}`,
+      devicesOf: async () => [],
+      recipientsOf: async (user) => this.devices[user],
+      judge: async () => "ok",
+    }));
+    const close = () => {
+      for (const listener of own) this.listeners.delete(listener);
+      events.end();
+    };
+    context.after(close);
+    return Object.assign(new OpenThread(source, address), { close });
+  }
+}
+
+const OFFLINE = new SendError("network-unavailable", "no network", { retryable: true });
+const FULL = new SendError("certification-unavailable", "too many unfinished posts", { retryable: true });
+const emptied = (store) => until("the messages to leave", () => store.notes.size === 0);
+
+test("after a crash, two tabs finish the messages in order: no device is left out, and a later one gets no old message", async (context) => {
+  const store = new Store();
+  store.refusals.set(PHONE, OFFLINE);
+  const tab = store.open(context);
+  await Promise.all([tab.send("one"), tab.send("two")]);
+  assert.deepEqual([store.texts(LAPTOP), store.texts(PHONE)], [["one"], []]);
+  tab.close();
+
+  store.refusals.clear();
+  store.devices["user:lee"].push("agent:lee-new");
+  store.open(context);
+  store.open(context);
+  await emptied(store);
+  for (const device of [LAPTOP, PHONE, MY_PHONE]) assert.deepEqual(store.texts(device), ["one", "two"], device);
+  assert.deepEqual(store.texts("agent:lee-new"), ["two"]);
+});
+
+test("a full device is left out, and a message waits only while all are full", async (context) => {
+  const store = new Store();
+  const tab = store.open(context);
+  store.refusals.set(PHONE, FULL);
+  await tab.send("one");
+  assert.equal(store.notes.size, 0);
+  store.refusals.set(LAPTOP, FULL);
+  await tab.send("two");
+  assert.deepEqual(store.texts(MY_PHONE), ["one"], "no copy of a message that nobody has");
+
+  store.devices["user:lee"].push("agent:lee-new");
+  store.open(context);
+  await emptied(store);
+  assert.deepEqual(store.texts("agent:lee-new"), ["two"]);
+});
+
+test("a message that is refused after it has waited is a failed row until it is discarded", async (context) => {
+  const store = new Store();
+  store.refusals.set("agent:shop", OFFLINE);
+  const tab = store.open(context, "agent:shop");
+  await tab.send("one");
+  store.refusals.set("agent:shop", new SendError("unknown-agent", "there is no shop"));
+  await assert.rejects(tab.send("two"), { code: "unknown-agent" });
+  const { rows } = await tab.load();
+  assert.deepEqual(
+    rows.map(({ text, status, error }) => [text, status, error]),
+    [["one", "failed", "there is no shop"]],
+  );
+  await tab.discard(rows[0]);
+  assert.deepEqual((await tab.load()).rows, []);
+});
+
+test("one thread's waiting messages are limited, and hold up no other thread", async (context) => {
+  const store = new Store();
+  store.devices["user:kim"] = [];
+  const absent = store.open(context, "user:kim");
+  for (let count = 0; count < 256; count++) await absent.send("hello");
+  await assert.rejects(absent.send("hello"), { code: "certification-unavailable", retryable: true });
+  await store.open(context).send("one");
+  assert.deepEqual(store.texts(LAPTOP), ["one"]);
+});
+
+test("marking a page as read covers the older pages, and no post that was not shown", async (context) => {
+  const store = new Store();
+  const receive = (text) => store.append(LAPTOP, LAPTOP, [{ type: "text", text }]);
+  for (let number = 0; number < 60; number++) receive(String(number));
+  const tab = store.open(context);
+  const page = await tab.load();
+  assert.deepEqual([page.rows[0].text, page.rows.length, page.hasOlder, page.unread], ["10", 50, true, 60]);
+  receive("not shown yet");
+  await tab.load();
+  await tab.markRead(page.rows);
+  const read = await tab.load();
+  assert.deepEqual([read.unread, store.inbox.size, read.rows.at(-1).isUnread], [1, 1, true]);
+
+  await tab.loadOlder();
+  const { rows, hasOlder } = tab.get();
+  assert.deepEqual([rows.length, hasOlder], [61, false]);
+  assert.equal(rows[10], read.rows[0]);
+  assert.equal(await tab.load(), tab.get());
+});
+
+test("a reader goes on without a late or failed answer, and is told when to ask again", async (context) => {
+  context.mock.timers.enable({ apis: ["setTimeout"] });
+  const onChange = context.mock.fn();
+  const answers = new Answers(onChange);
+  const slow = Promise.withResolvers();
+  const waiting = answers.get("slow", () => slow.promise);
+  context.mock.timers.tick(3_000);
+  assert.equal(await waiting, undefined);
+  slow.resolve("late");
+  await nextTask();
+  assert.deepEqual([await answers.get("slow", assert.fail), onChange.mock.callCount()], ["late", 1]);
+
+  assert.equal(await answers.get("failing", () => Promise.reject(OFFLINE)), undefined);
+  assert.equal(await answers.get("failing", assert.fail), undefined);
+  context.mock.timers.tick(10_000);
+  assert.deepEqual([await answers.get("failing", async () => "again"), onChange.mock.callCount()], ["again", 2]);
+});
