@@ -27,8 +27,11 @@ export type StoreChange =
  * Every method throws {@link StoreError}, or {@link HistoryError} for an invalid key or value and if the endpoint is closed.
  */
 export interface Notes {
+  /** Returns `undefined` if the key has no note. Nothing checks that the value is a `T`. */
   get<T = unknown>(key: string): Promise<T | undefined>;
+  /** Stores a value as `JSON.stringify` writes it, in place of any other. */
   put(key: string, value: unknown): Promise<void>;
+  /** Deletes the note, if there is one. */
   delete(key: string): Promise<void>;
   /** Stores the value unless the key has one, in one step. Resolves with the value that the key has afterwards. */
   putIfAbsent<T>(key: string, value: T): Promise<T>;

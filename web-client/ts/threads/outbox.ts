@@ -4,10 +4,10 @@
  * No lock is needed. Any tab may deliver any message, because all make the same posts, in the same order, with `sendOnce`.
  */
 import type { StoreChange } from "../api/notes.js";
-import { readContext } from "../content/read.js";
+import { record } from "../api/record.js";
 import type { Endpoint } from "../endpoint.js";
 import { SendError, type SendErrorCode } from "../errors.js";
-import type { Address, AgentAddress, Content, Post } from "../types.js";
+import type { Address, AgentAddress, Content } from "../types.js";
 import { Rerun } from "../util/rerun.js";
 import { startTimer } from "../util/timer.js";
 import { isGroup, isUser } from "./address.js";
@@ -233,28 +233,13 @@ export class Outbox {
     tell?.(error);
   }
 
-  /** Waits until a conversation has stored a post. `sendOnce` itself waits for the other members, which can take days. */
   async #record(to: Address, id: string, content: Content): Promise<Outcome> {
-    const endpoint = this.#endpoint;
-    const done = new AbortController();
-    const { signal } = done;
-    const isIt = (post: Post & { readonly address: Address }): boolean =>
-      post.address === to && post.author === endpoint.address && readContext(post.content)?.id === id;
-    const untilListed = async (): Promise<void> => {
-      if (endpoint.state.posts.some(isIt)) return;
-      for await (const event of endpoint.events({ signal })) if (event.kind === "post" && isIt(event)) return;
-      throw new SendError("closed", "the endpoint is closed");
-    };
     try {
-      await Promise.race([endpoint.sendOnce(to, `threads/${id}`, content, { signal }), untilListed()]);
+      await record(this.#endpoint, to, `threads/${id}`, content, this.#closed);
       return "recorded";
     } catch (thrown) {
-      if (!(thrown instanceof SendError)) throw thrown;
-      if (thrown.code === "delivery-pending" && endpoint.state.posts.some(isIt)) return "recorded";
-      if (!REFUSALS.includes(thrown.code)) throw thrown;
+      if (!(thrown instanceof SendError && REFUSALS.includes(thrown.code))) throw thrown;
       return thrown.retryable ? "full" : thrown;
-    } finally {
-      done.abort();
     }
   }
 }

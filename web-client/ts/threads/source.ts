@@ -162,12 +162,14 @@ export class Source {
   async #judge(strands: readonly Strand[], overview: Overview) {
     const verdicts = new Map<HistoryEntry | PostEvent, AuthorCheck>();
     for (const strand of strands) {
-      const cleared = new Set([this.endpoint.address]);
+      const cleared = new Set<string>();
       for (const post of postsOf(strand).reverse()) {
         const party = overview.partyOf(post.author);
-        if (cleared.has(post.author) || !isUser(party)) continue;
+        // The last certified post is checked even after a notice, because only its check is stored for later.
+        const run = `${post.author} ${"position" in post}`;
+        if (cleared.has(run) || post.author === this.endpoint.address || !isUser(party)) continue;
         const verdict = await this.people.judge(party, strand.address, post);
-        if (verdict === "ok") cleared.add(post.author);
+        if (verdict === "ok") cleared.add(run);
         else verdicts.set(post, verdict);
       }
     }

@@ -18,7 +18,7 @@ export interface Device {
   readonly retiredAt?: number;
   /** Whether it appeared after this store had first seen devices of its user. Show that to the people in the thread. */
   readonly isNew: boolean;
-  /** `false` for a new device that waits for {@link acceptDevice}, which happens only with `newDevices: "ask"`. */
+  /** `false` for a new device that waits for {@link users!acceptDevice acceptDevice}, which happens only with `newDevices: "ask"`. */
   readonly isAccepted: boolean;
 }
 
