@@ -204,9 +204,15 @@ describe("the code that we show", () => {
   test("the starter shows every post in both tabs of one agent, and goes on in either", async () => {
     const context = await suite.browser.newContext();
     context.setDefaultTimeout(2 * SOON_MS);
-    await context.route("**/app/**", (route) => {
-      const file = new URL(route.request().url()).pathname.replace(/\/$/, "/index.html");
-      return route.fulfill({ path: path.join(root, "apps/cli/init/template", file) });
+    // This deployment serves the backend at `/` and the client at `/client/`.
+    await context.route(/\/(app\/|src\/)/, (route) => {
+      const file = new URL(route.request().url()).pathname.replace("/app/", "/index.html");
+      const body = read(`apps/cli/init/templates/plain${file}`)
+        .replace('url: "/conclave"', "url: location.origin")
+        .replace('"@conclave/client"', '"/client/index.js"')
+        .replace('"@conclave/client/threads"', '"/client/threads/index.js"');
+      const contentType = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css" }[path.extname(file)];
+      return route.fulfill({ body, contentType });
     });
     const [first, second] = [await context.newPage(), await context.newPage()];
     await first.goto(`${suite.deployment.url}/app/`);

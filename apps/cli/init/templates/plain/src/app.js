@@ -1,6 +1,7 @@
-// A chat between two agents. The address names them: /app/?name=alice&to=bob
+// A chat between two agents. The address names them: /?name=alice&to=bob
 
-import { contentText, Endpoint, withContext } from "@conclave/client";
+import { Endpoint } from "@conclave/client";
+import { thread } from "@conclave/client/threads";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const other = `agent:${to}`;
@@ -20,7 +21,7 @@ else element("start").hidden = false;
 /** Opens the agent. The first time, this makes its key and registers its name. */
 async function open() {
   try {
-    return await Endpoint.open({ url: location.origin, name, credential: localStorage.getItem("key") ?? undefined });
+    return await Endpoint.open({ url: "/conclave", name, credential: localStorage.getItem("key") ?? undefined });
   } catch (error) {
     const key = error.code === "unauthenticated" && prompt("This deployment needs a key:");
     if (!key) throw error;
@@ -34,48 +35,51 @@ function askAgain(error) {
   showProblem(error);
 }
 
-async function chat(endpoint) {
+function chat(endpoint) {
   document.title = document.querySelector("h1").textContent = `${name}, talking to ${to}`;
   element("other").textContent = `Open ${to}'s window`;
   element("other").href = `?${new URLSearchParams({ name: to, to: name })}`;
 
-  // The context names the last message on the page when the user began to type, so nobody can slip another in before a "yes".
-  let after = null;
+  // The thread has the stored posts and the new ones, in every tab.
+  const talk = thread(endpoint, other);
+  talk.subscribe(() => {
+    const { rows, hasOlder, error } = talk.get();
+    show(rows);
+    element("older").hidden = !hasOlder;
+    if (error) showProblem(error);
+    talk.markRead().catch(showProblem);
+  });
+
+  // A post says which rows were on the page when its author began to type, so nobody can slip another in before a "yes".
+  let shown = [];
   element("send").onbeforeinput = ({ target }) => {
-    if (target.value === "")
-      after = [...element("posts").querySelectorAll("li:not(.mine)")].at(-1)?.dataset.hash ?? null;
+    if (target.value === "") shown = talk.get().rows;
   };
   element("send").onsubmit = (event) => {
     event.preventDefault();
     element("problem").textContent = "";
-    const text = event.target.elements.text.value;
+    talk.send(event.target.elements.text.value, { shown }).catch(showProblem);
     event.target.reset();
-    endpoint.send(other, withContext(text, { at: endpoint.now(), after })).catch(showProblem);
   };
+  element("older").onclick = () => talk.loadOlder().catch(showProblem);
   element("export").onclick = () => save(endpoint).catch(showProblem);
-
-  const events = endpoint.events(); // before the history is read, so that no post falls in between
-  const conversations = await endpoint.conversations();
-  if (conversations.some(({ address }) => address === other)) {
-    for await (const post of endpoint.history(other)) show(post, "certified");
-  }
   element("chat").hidden = false;
-  await Promise.all([receive(endpoint), followPosts(events)]);
 }
 
-/** One tab at a time receives an agent's messages. With `takeOver`, it is the newest. */
-async function receive(endpoint) {
-  for await (const { message, acknowledge } of endpoint.messages({ takeOver: true })) {
-    if (message.address === other) show(message, "certified");
-    await acknowledge(); // without this, the message is delivered again after a reload
-  }
-}
-
-/** Every tab sees the posts of both agents before they are certified, even if their author has left. Show those, but never act on them. */
-async function followPosts(events) {
-  for await (const event of events) {
-    if (event.kind === "post" && event.address === other) show(event, event.stage);
-  }
+/** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
+function show(rows) {
+  const items = rows.map(({ text, mine, at, status }) => {
+    const [item, note] = [document.createElement("li"), document.createElement("small")];
+    const time = at && new Date(at).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
+    const state = status === "certified" ? status : `${status}, not final`;
+    note.textContent = [mine ? name : to, time, state].filter(Boolean).join(" · ");
+    item.className = `${mine ? "mine" : "theirs"} ${status}`;
+    item.append(text, note);
+    return item;
+  });
+  element("posts").replaceChildren(...items);
+  const newest = rows.findLast(({ mine }) => !mine)?.text ?? "";
+  if (element("newest").textContent !== newest) element("newest").textContent = newest;
 }
 
 async function save(endpoint) {
@@ -87,23 +91,7 @@ async function save(endpoint) {
   element("problem").textContent = file.missing.join(" ");
 }
 
-/** Adds a post to the list, or updates it. Until it is certified, a dishonest author can still change its text. */
-function show({ hash, postId, author, content }, stage) {
-  const [list, id] = [element("posts"), `${author}/${postId}`];
-  if (element(id)?.dataset.stage === "certified") return;
-  const item = element(id) ?? list.appendChild(document.createElement("li"));
-  const firstOpen = list.querySelector("li:not([data-stage=certified])");
-  if (stage === "certified" && item !== firstOpen) firstOpen.before(item);
-  const note = document.createElement("small");
-  note.textContent = `${author === other ? to : name} · ${stage}${stage === "certified" ? "" : ", not final"}`;
-  item.id = id;
-  Object.assign(item.dataset, { hash, stage });
-  item.className = author === other ? "" : "mine";
-  item.replaceChildren(contentText(content), note);
-}
-
 function showProblem(error) {
-  if (error.code === "delivery-pending") return; // the post is still on its way
   element("problem").textContent =
     error.code === "unknown-agent" ? `Open ${to}'s window first.` : `${error.code ?? error.name}: ${error.message}`;
 }
