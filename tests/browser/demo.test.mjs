@@ -1,13 +1,16 @@
 // Two agents talk through the demo in real windows. The tests share the conversation, and each adds its posts to `texts`.
 
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import fs from "node:fs";
 import { before, describe, test } from "node:test";
+import { assertAccessible } from "../support/accessibility.mjs";
 import { demoOf } from "../support/demo.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
 describe("the demo", () => {
-  const { pair } = demoOf(inBrowser());
+  const { pair } = demoOf(inBrowser({ variables: { CONCLAVE_FILES_ENABLED: "true" } }));
   let alice, bob;
   before(async () => {
     [alice, bob] = await pair();
@@ -29,6 +32,17 @@ describe("the demo", () => {
     await alice.holds(texts);
     assert.deepEqual(alice.said, []);
     assert.deepEqual(bob.said, []);
+  });
+
+  test("signatures are hidden until they are asked for, for one post or for all", async () => {
+    const { page } = bob;
+    const circles = page.getByRole("img", { name: `Signed by You and ${alice.name}` });
+    const counts = [await circles.count()];
+    for (const control of ["proof-summary", "proof-summary", "show-signatures", "show-signatures"]) {
+      await page.getByTestId(control).first().click();
+      counts.push(await circles.count());
+    }
+    assert.deepEqual(counts, [0, 1, 0, texts.length, 0]);
   });
 
   test("an open post shows its hashes and signers, and verifies in the browser", async () => {
@@ -87,6 +101,59 @@ describe("the demo", () => {
     await input.press("Enter");
     await bob.holds(grownBy("日本語"));
     await alice.holds(texts);
+  });
+
+  test("a file is sent with a text, shows its progress, and is downloaded only when asked", async () => {
+    const file = { name: "quote\u202efdp.txt", mimeType: "text/plain", buffer: randomBytes(300_000) };
+    const isTransfer = (request) => new URL(request.url()).pathname.startsWith("/files/");
+    /** Holds the page's transfers until the returned function is called. */
+    const hold = async ({ page }) => {
+      const { promise, resolve } = Promise.withResolvers();
+      // A cancelled transfer cannot be continued.
+      await page.route("**/files/**", (route) => promise.then(() => route.continue()).catch(() => undefined));
+      return resolve;
+    };
+    const [releaseUpload, releaseDownload] = [await hold(alice), await hold(bob)];
+    const downloads = [];
+    bob.page.on("request", (request) => isTransfer(request) && downloads.push(request));
+
+    const attached = alice.page.getByTestId("attachments");
+    await alice.page.getByTestId("file-input").setInputFiles(file);
+    await alice.say("the quote");
+    await attached.getByRole("progressbar").waitFor();
+    await assertAccessible(alice.page);
+    await attached.getByRole("button", { name: "Cancel" }).click();
+    await attached.getByRole("button", { name: "Remove" }).waitFor();
+    assert.equal(await alice.page.getByTestId("post-input").inputValue(), "the quote", "cancelling keeps the draft");
+    await alice.page.getByTestId("post-submit").click();
+    releaseUpload();
+    await bob.holds(grownBy("the quote"));
+    await alice.holds(texts);
+    await attached.waitFor({ state: "hidden" });
+
+    const card = bob.page.getByTestId("file");
+    assert.equal(await card.textContent(), "quote⟨U+202E⟩fdp.txt300.0 kBDownload");
+    assert.equal(downloads.length, 0);
+    await card.getByRole("button", { name: "Download" }).click();
+    await card.getByRole("progressbar").waitFor();
+    const [download] = await Promise.all([bob.page.waitForEvent("download"), releaseDownload()]);
+    assert.ok(fs.readFileSync(await download.path()).equals(file.buffer));
+    assert.doesNotMatch(download.suggestedFilename(), /\u202e/);
+    assert.equal(downloads.length, 1);
+  });
+
+  test("a file can be removed before it is sent, and can be sent without a text", async () => {
+    const attach = (name) =>
+      alice.page.getByTestId("file-input").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(name) });
+    await attach("wrong.txt");
+    await alice.page.getByRole("button", { name: "Remove wrong.txt" }).click();
+    await alice.say("no file");
+    await bob.holds(grownBy("no file"));
+    await attach("alone.txt");
+    await alice.page.getByTestId("post-submit").click();
+    await bob.holds(grownBy(""));
+    await alice.holds(texts);
+    assert.deepEqual((await bob.page.getByTestId("file-name").allTextContents()).slice(1), ["alone.txt"]);
   });
 
   test("16,000 combining marks are shortened, and clipped to their post", async () => {

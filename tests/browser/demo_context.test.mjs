@@ -1,10 +1,11 @@
-// What the demo signs about the posts that its user had seen, when another member slips one in before a "yes".
+// Contexts in the demo: what it signs about the posts that its user had seen, and the times that it shows.
 
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, describe, test } from "node:test";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { Endpoint, withContext } from "../../target/client-package/dist/node/index.js";
 import { checkExport } from "../../target/client-package/dist/report.js";
+import { AgentWindow } from "../support/browser.mjs";
 import { demoOf } from "../support/demo.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -53,5 +54,29 @@ describe("a post in the demo", () => {
       own.map(({ marks }) => marks[0]?.text.split(".")[0]),
       [undefined, "Written before message 3", undefined, "Written before message 6"],
     );
+  });
+
+  test("shows its author's time in the reader's time zone, with the day unless it is today", async (t) => {
+    const context = await suite.browser.newContext({ locale: "en-GB", timezoneId: "Asia/Tokyo" });
+    const bob = await AgentWindow.open(context, suite.deployment.url, "reader");
+    const ann = await Endpoint.open({ url: suite.deployment.url, name: "ann", store: ":memory:" });
+    t.after(() => ann.close());
+    await bob.talkTo("ann");
+    await bob.say("now");
+    await bob.holds(["now"]);
+    await ann.send("agent:reader", withContext("long ago", { at: Date.parse("2025-03-04T20:06:00Z"), after: null }));
+    await ann.send("agent:reader", "without a time");
+    await bob.holds(["now", "long ago", "without a time"]);
+
+    const times = bob.page.getByTestId("post-time");
+    const [own] = (await ann.history("agent:reader")).entries;
+    const { at } = own.content.at(-1).value;
+    assert.equal(await times.nth(0).getAttribute("datetime"), new Date(at).toISOString());
+    assert.equal(await times.nth(1).textContent(), "5 Mar 2025, 5:06");
+    assert.equal(await times.nth(2).isVisible(), false);
+    // The page's clock is set, because a real midnight could come between the post and the look.
+    await bob.page.clock.setFixedTime(at);
+    await bob.page.reload();
+    assert.match(await times.first().textContent(), /^\d?\d:\d\d$/);
   });
 });

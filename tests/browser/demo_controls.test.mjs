@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { Endpoint } from "../../target/client-package/dist/node/index.js";
 import { AgentWindow } from "../support/browser.mjs";
 import { demoOf } from "../support/demo.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -87,6 +88,27 @@ describe("the demo's controls", () => {
       "a refused text goes back into the field",
     );
     assert.equal(await bob.page.getByRole("alert").evaluate(isInView), true);
+  });
+
+  test("a long conversation opens at its last 50 posts, and older ones appear without moving those", async (t) => {
+    const alice = await agent("alice");
+    const writer = await Endpoint.open({ url: suite.deployment.url, name: "writer", store: ":memory:" });
+    t.after(() => writer.close());
+    await alice.talkTo("writer");
+    await alice.say("first");
+    await alice.holds(["first"]);
+    const texts = Array.from({ length: 50 }, (_, number) => `post ${number}`);
+    for (const text of texts) await writer.send(`agent:${alice.name}`, text);
+    await alice.holds(["first", ...texts]);
+    await alice.reload();
+    await alice.holds(texts);
+    const [older, oldest] = [alice.page.getByTestId("older"), alice.page.getByText("post 0", { exact: true })];
+    await older.scrollIntoViewIfNeeded();
+    const { y } = await oldest.boundingBox();
+    await older.click();
+    await alice.holds(["first", ...texts]);
+    assert.ok(Math.abs((await oldest.boundingBox()).y - y) < 2);
+    assert.deepEqual([await older.isVisible(), await alice.page.getByTestId("jump").isVisible()], [false, false]);
   });
 
   test("a link that is cut in the middle of a character opens the agent all the same", async () => {

@@ -25,6 +25,7 @@ describe("the demo's playground", () => {
     await click("enter");
     await certified("I’m a small program");
     await byId("slow-motion").uncheck();
+    await byId("show-signatures").check();
   });
 
   const byId = (id) => page.getByTestId(id);
@@ -242,8 +243,10 @@ describe("the demo's playground", () => {
     await friend.holds(["may I join?"]);
     await byId("conversation-item").filter({ hasText: "1 unread" }).click();
     await byId("unread-mark").waitFor();
+    await byId("show-signatures").check();
     await receipt("may I join?", "Signed by You, Ada, Ben, friend and Tally");
-    await byId("conversation-item").first().click();
+    assert.match(await byId("conversation-item").first().textContent(), /may I join\?/, "the newest is first");
+    await byId("conversation-item").filter({ hasNotText: "may I join?" }).click();
     assert.equal(await byId("post-input").inputValue(), "a draft");
     await second.close();
   });

@@ -32,6 +32,7 @@ describe("the demo across restarts", () => {
     await alice.say("are you there?");
     await alice.sees("are you there?");
     await alice.reload();
+    await alice.sees("are you there?");
     assert.deepEqual(
       (await alice.posts()).map(({ stage }) => stage === "certified"),
       [true, false],

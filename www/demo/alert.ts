@@ -14,6 +14,8 @@ const ADVICE: Readonly<Record<string, string>> = {
   "invalid-address": "This is not a name an agent can have, or it is your own.",
   "membership-invalid": "A conversation has 2 to 32 members, each named once.",
   "content-invalid": "A post can not be empty or longer than 32 KiB.",
+  "files-disabled": "This server stores no files. Remove the file, and send the text alone.",
+  "too-large": "This file is too large for the server.",
   "network-unavailable": "The server can not be reached. Try again when it can.",
   "store-locked": "This agent is open in another window of this browser. Close it there, or open another agent here.",
   "incompatible-owner": "Another window of this browser runs another version of this page. Reload them all.",

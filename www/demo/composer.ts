@@ -1,8 +1,9 @@
 /** The form for a new post. */
-import { type Address, type Endpoint, SendError, withContext } from "@conclave/client";
+import type { Row, Thread } from "@conclave/client/threads";
 
 import { element } from "../shared/dom.js";
 import { clearFailure, showFailure } from "./alert.js";
+import { FileCard } from "./files.js";
 
 /** The `keyCode` of a key that an input method has handled (UI Events, "Legacy key models"). */
 const INPUT_METHOD_KEY_CODE = 229;
@@ -12,17 +13,10 @@ function isFromInputMethod(event: KeyboardEvent): boolean {
   return event.isComposing || event.keyCode === INPUT_METHOD_KEY_CODE;
 }
 
-/**
- * Sends a post. `after` is the hash of the last post of another member that its author was shown. A post that is recorded but must
- * wait is no failure: it is shown as pending.
- */
-export async function say(endpoint: Endpoint, address: Address, text: string, after: string | null): Promise<void> {
-  await endpoint.send(address, withContext(text, { at: endpoint.now(), after })).catch((failure: unknown) => {
-    if (!(failure instanceof SendError && failure.code === "delivery-pending")) throw failure;
-  });
+interface Attachment {
+  readonly file: File;
+  readonly card: FileCard;
 }
-
-type Deliver = (text: string, after: string | null) => Promise<void>;
 
 export class Composer {
   readonly element: HTMLFormElement;
@@ -35,23 +29,26 @@ export class Composer {
     "aria-describedby": "post-hint",
     "data-testid": "post-input",
   });
-  readonly #deliver: Deliver;
-  readonly #lastShown: () => string | null;
-  /** The last post shown when the draft was begun. A later one can arrive an instant before the Enter key. */
-  #draftAfter: string | null | undefined;
+  /** The file of the next post, after those that are being uploaded. */
+  readonly #cards = element("div", { class: "files", "data-testid": "attachments" });
+  readonly #deliver: Thread["send"];
+  readonly #shown: () => readonly Row[];
+  /** The rows that were shown when the draft was begun. A later one can arrive an instant before the Enter key. */
+  #shownAtDraft: readonly Row[] | undefined;
+  #attached: Attachment | undefined;
 
-  /** `lastShown` returns the hash of the last post of another member that the user could see. */
+  /** `shown` returns the rows that the user could see. `options` stand below the field. */
   constructor(
-    deliver: Deliver,
-    lastShown: () => string | null,
+    deliver: Thread["send"],
+    shown: () => readonly Row[],
     suggestions: readonly string[],
-    option: HTMLElement | undefined,
+    options: readonly (HTMLElement | undefined)[],
   ) {
     this.#deliver = deliver;
-    this.#lastShown = lastShown;
+    this.#shown = shown;
     const chips = suggestions.map((text) => {
       const chip = element("button", { type: "button" }, text);
-      chip.addEventListener("click", () => this.#send(text, lastShown()));
+      chip.addEventListener("click", () => this.#send(text, shown()));
       return chip;
     });
     const submit = element("button", { class: "primary", "aria-label": "Send", "data-testid": "post-submit" }, "↑");
@@ -64,16 +61,17 @@ export class Composer {
       chips.length === 0
         ? null
         : element("div", { class: "chips", role: "group", "aria-label": "Suggested posts" }, ...chips),
-      element("div", { class: "field" }, this.#input, submit),
-      element("div", { class: "options" }, option, keys),
+      this.#cards,
+      element("div", { class: "field" }, ...this.#filePicker(), this.#input, submit),
+      element("div", { class: "options" }, ...options, keys),
     );
     this.element.addEventListener("submit", (event) => {
       event.preventDefault();
-      const text = this.#input.value;
-      if (text.trim() === "") return;
-      const after = this.#draftAfter === undefined ? lastShown() : this.#draftAfter;
+      const [text, attached, rows] = [this.#input.value, this.#attached, this.#shownAtDraft];
+      if (rows === undefined || (text.trim() === "" && attached === undefined)) return;
+      this.#attached = undefined;
       this.#setText("");
-      this.#send(text, after);
+      void this.#send(text, rows, attached);
     });
     this.#input.addEventListener("input", () => this.#onEdit());
     this.#input.addEventListener("keydown", (event) => {
@@ -88,13 +86,43 @@ export class Composer {
     if (!matchMedia("(pointer: coarse)").matches) this.#input.focus();
   }
 
-  #send(text: string, after: string | null): void {
-    clearFailure();
-    this.#deliver(text, after).catch((failure: unknown) => {
-      // Restore the rejected text, unless the user has started typing again.
-      if (this.#input.value === "") this.#setText(text);
-      showFailure(failure);
+  #filePicker(): HTMLElement[] {
+    const picker = element("input", { type: "file", hidden: true, "data-testid": "file-input" });
+    const button = element(
+      "button",
+      { type: "button", class: "attach", "aria-label": "Attach a file", title: "Attach a file" },
+      "+",
+    );
+    button.addEventListener("click", () => picker.click());
+    picker.addEventListener("change", () => {
+      const [file] = picker.files ?? [];
+      // Otherwise choosing the same file again would cause no event.
+      picker.value = "";
+      if (file === undefined) return;
+      this.#attach({ file, card: new FileCard(file, "Remove", () => (this.#attach(undefined), this.focus())) });
+      this.focus();
     });
+    return [button, picker];
+  }
+
+  #attach(attachment: Attachment | undefined): void {
+    this.#attached?.card.element.remove();
+    this.#attached = attachment;
+    if (attachment !== undefined) this.#cards.append(attachment.card.element);
+    this.#onEdit();
+  }
+
+  async #send(text: string, shown: readonly Row[], attached?: Attachment): Promise<void> {
+    clearFailure();
+    const isSent =
+      attached === undefined
+        ? await this.#deliver(text, { shown }).then(() => true, showFailure)
+        : await attached.card.run((transfer) => this.#deliver(text, { shown, files: [attached.file], ...transfer }));
+    attached?.card.element.remove();
+    if (isSent) return;
+    // Put back what was refused, unless the user has replaced it.
+    if (this.#input.value === "") this.#setText(text);
+    if (this.#attached === undefined) this.#attach(attached);
   }
 
   #setText(text: string): void {
@@ -103,8 +131,8 @@ export class Composer {
   }
 
   #onEdit(): void {
-    if (this.#input.value === "") this.#draftAfter = undefined;
-    else if (this.#draftAfter === undefined) this.#draftAfter = this.#lastShown();
+    if (this.#input.value === "" && this.#attached === undefined) this.#shownAtDraft = undefined;
+    else this.#shownAtDraft ??= this.#shown();
     this.#input.style.height = "";
     if (this.#input.value !== "") this.#input.style.height = `${this.#input.scrollHeight}px`;
   }

@@ -1,62 +1,61 @@
-import { type Address, type Endpoint, type HistoryEntry, type Post, type PostEvent, verify } from "@conclave/client";
+import { type Address, type Endpoint, type HistoryEntry, verify } from "@conclave/client";
+import { type Row, type Thread, thread } from "@conclave/client/threads";
 
 import { element, setText } from "../shared/dom.js";
 import { othersIn } from "./addresses.js";
 import { showFailure } from "./alert.js";
-import { Composer, say } from "./composer.js";
+import { Composer } from "./composer.js";
 import { hint } from "./controls.js";
 import { Details } from "./details.js";
 import { paneButton } from "./panes.js";
 import { avatar, labelOf, titleOf } from "./people.js";
 import type { Experiments } from "./playground/experiments.js";
 import { SUGGESTIONS } from "./playground/scripts.js";
-import { keyOf, ofEntry, ofEvent, type PostState, PostView } from "./post.js";
+import { PostView } from "./post.js";
 import { Timeline } from "./timeline.js";
 
-/** Votes that arrive after the certificate cause no event. So this many posts are read once more, this much later. */
+/** Votes that arrive after the certificate change no row. So the circles of this many posts are read once more, this much later. */
 const LATE_VOTES = { posts: 4, afterMs: 1_500 };
 
-/** Shows one conversation: its posts, the form for a new post, and its details. */
+/** Shows one thread: its posts, the form for a new post, and its details. Start at `#render`. */
 export class ConversationView {
   readonly panes: readonly HTMLElement[];
   readonly address: Address;
   readonly #endpoint: Endpoint;
+  readonly #thread: Thread;
   readonly #members: readonly string[];
-  readonly #views = new Map<string, PostView>();
-  readonly #byHash = new Map<string, Post>();
-  readonly #find = (hash: string): Post | undefined => this.#byHash.get(hash);
+  /** The posts on the page, by the keys of their rows. */
+  #views = new Map<string, PostView>();
   readonly #note = element("p", { role: "status", "data-testid": "conversation-note" });
   readonly #announcement = element("p", { role: "status", class: "visually-hidden" });
   readonly #timeline: Timeline;
   readonly #composer: Composer;
   readonly #details: Details;
-  /** The number of certified posts that are shown. */
-  #certified = 0;
-  #reading = Promise.resolve();
-  #isReadQueued = false;
+  /** While `opening`, the rows may be those of an earlier visit. `returning` lasts until the user can see the new ones. */
+  #phase: "opening" | "returning" | "reading" = "opening";
   #lateVotesTimer: number | undefined;
 
   /** `experiments` is given for the playground's room. */
   constructor(endpoint: Endpoint, address: Address, experiments: Experiments | undefined) {
     this.#endpoint = endpoint;
+    this.#thread = thread(endpoint, address);
     this.address = address;
     this.#members = [endpoint.name, ...othersIn(address, endpoint.name)];
-    this.#timeline = new Timeline(this.#introduction(experiments !== undefined));
+    this.#timeline = new Timeline(this.#introduction(experiments !== undefined), () => this.#thread.loadOlder());
     this.#details = new Details(endpoint, address, this.#members, experiments);
-    const send = (text: string, after: string | null): Promise<void> => {
-      this.#timeline.follow();
-      return say(endpoint, address, text, after);
-    };
+    const signatures = element("input", { type: "checkbox", class: "signatures", "data-testid": "show-signatures" });
     this.#composer = new Composer(
-      send,
-      () => this.#timeline.lastOfOthers(),
+      (text, options) => {
+        this.#timeline.follow();
+        return this.#thread.send(text, options);
+      },
+      () => [...this.#views.values()].filter((view) => !this.#timeline.isUnseen(view.element)).map(({ row }) => row),
       experiments === undefined ? [] : SUGGESTIONS,
-      experiments?.slowMotion,
+      [element("label", { class: "hint" }, signatures, "Show signatures"), experiments?.slowMotion],
     );
     if (experiments !== undefined) {
       experiments.onRemark = (remark) => {
         this.#timeline.remark(remark);
-        this.#timeline.follow();
         // A member that returns signs the posts that it has missed.
         this.#expectLateVotes();
       };
@@ -89,15 +88,19 @@ export class ConversationView {
     this.panes = [posts, this.#details.element];
   }
 
-  /** Call this when the panes are on the page. Loads the history, then adds the posts that were already pending. */
-  async open(unread: number): Promise<void> {
+  /** Call this when the panes are on the page. They follow the thread until the signal aborts. */
+  async open(signal: AbortSignal): Promise<void> {
+    const render = () => this.#render();
+    signal.addEventListener("abort", this.#thread.subscribe(render));
+    document.addEventListener("visibilitychange", render, { signal });
     this.#composer.focus();
     this.#timeline.follow();
-    this.#timeline.setLoading(true);
-    await this.refresh();
-    for (const post of this.#endpoint.state.posts) if (post.address === this.address) this.advance(post);
-    this.#timeline.markUnread(unread);
-    this.#timeline.setLoading(false);
+    this.#phase = "opening";
+    render();
+    await this.#thread.load();
+    if (signal.aborted) return;
+    this.#phase = "returning";
+    render();
   }
 
   /** Shows why the conversation is blocked. An empty list hides the note. */
@@ -105,31 +108,33 @@ export class ConversationView {
     setText(this.#note, notes.join(" "));
   }
 
-  /** Reads the new certified posts. Calls made during a read are merged into one further read. */
-  refresh(): Promise<void> {
-    if (!this.#isReadQueued) this.#reading = this.#reading.then(() => this.#read()).catch(showFailure);
-    this.#isReadQueued = true;
-    return this.#reading;
-  }
-
-  /** Shows the progress of a post. */
-  advance(event: PostEvent): void {
-    this.#show(ofEvent(event));
-    if (event.author === this.#endpoint.address)
-      setText(this.#announcement, event.stage === "certified" ? "Your post is certified." : "");
-    if (event.stage === "certified") void this.refresh();
-  }
-
-  async #read(): Promise<void> {
-    this.#isReadQueued = false;
-    const posts = (await this.#endpoint.conversations()).find(({ address }) => address === this.address)?.posts ?? 0;
-    if (posts <= this.#certified) return;
-    for await (const entry of this.#endpoint.history(this.address, { after: this.#certified })) {
-      this.#timeline.settle(this.#show(ofEntry(entry)).element);
-      this.#certified += 1;
-    }
-    this.#details.offerHistory();
+  #render(): void {
+    const { rows, hasOlder, error } = this.#thread.get();
+    if (error !== undefined) showFailure(error);
+    this.#views = new Map(rows.map((row) => [row.key, this.#viewOf(row, rows)]));
+    const views = [...this.#views.values()];
+    this.#timeline.show(
+      views.map((view) => view.element),
+      hasOlder,
+      this.#phase !== "reading",
+    );
+    if (rows.some(({ status }) => status === "certified")) this.#details.offerHistory();
     this.#expectLateVotes();
+    if (this.#phase === "opening") return;
+    if (this.#phase === "returning" && !document.hidden)
+      this.#timeline.markUnread(views.find(({ row }) => row.isUnread)?.element);
+    this.#phase = document.hidden ? "returning" : "reading";
+    // The endpoint may be closing. The posts then stay unread.
+    if (!document.hidden) this.#thread.markRead(rows).catch(() => undefined);
+  }
+
+  #viewOf(row: Row, rows: readonly Row[]): PostView {
+    const known = this.#views.get(row.key);
+    if (row.mine && known !== undefined && known.row.status !== row.status)
+      setText(this.#announcement, row.status === "certified" ? "Your post is certified." : "");
+    const view = known ?? new PostView(this.#endpoint, this.#thread, row, this.#members, (entry) => this.#prove(entry));
+    if (known?.row !== row) view.update(row, rows);
+    return view;
   }
 
   #expectLateVotes(): void {
@@ -139,21 +144,11 @@ export class ConversationView {
   }
 
   async #readLateVotes(): Promise<void> {
-    const after = Math.max(this.#certified - LATE_VOTES.posts, 0);
+    const views = [...this.#views.values()].filter(({ row }) => row.entry !== undefined).slice(-LATE_VOTES.posts);
+    const after = views[0]?.row.entry?.position;
+    if (after === undefined) return;
     for await (const entry of this.#endpoint.history(this.address, { after }))
-      this.#views.get(keyOf(entry))?.update(ofEntry(entry), this.#find);
-  }
-
-  #show(post: PostState): PostView {
-    let view = this.#views.get(keyOf(post));
-    if (view === undefined) {
-      view = new PostView(post, this.#members, this.#endpoint.name, (entry) => this.#prove(entry));
-      this.#views.set(keyOf(post), view);
-      this.#timeline.add(view.element);
-    }
-    this.#byHash.set(post.hash, post);
-    view.update(post, this.#find);
-    return view;
+      views.find(({ row }) => row.hash === entry.hash)?.showSigners(entry);
   }
 
   /** Exports one post's proof and verifies it as a third party would. */

@@ -1,58 +1,19 @@
-import {
-  contentText,
-  type HistoryEntry,
-  markHidden,
-  type Post,
-  type PostEvent,
-  type PostStage,
-  readContent,
-} from "@conclave/client";
+import { type Endpoint, type HistoryEntry, markHidden, readContent } from "@conclave/client";
+import type { Row, Thread } from "@conclave/client/threads";
 
+import { element, setAttribute, setText } from "../shared/dom.js";
 import { nameOf } from "./addresses.js";
-import { element, setText } from "../shared/dom.js";
+import { action } from "./controls.js";
+import { fileCard } from "./files.js";
 import { avatar, labelOf, tagOf } from "./people.js";
 import { proof, type Verify } from "./proof.js";
 import { Receipt } from "./receipt.js";
 
-/** The displayed state of a certified or pending post. */
-export interface PostState extends Post {
-  readonly stage: PostStage;
-  readonly signedBy: readonly string[];
-  readonly storedBy: readonly string[];
-  /** The signatures and votes required to certify a pending post. */
-  readonly needed?: { readonly signatures: number; readonly votes: number };
-  /** The history entry with the proof, once the post is certified. */
-  readonly entry?: HistoryEntry;
-}
-
-export function ofEvent(event: PostEvent): PostState {
-  const { hash, postId, author, content, stage, signedBy, storedBy } = event;
-  const needed = { signatures: event.signaturesNeeded, votes: event.votesNeeded };
-  return { hash, postId, author, content, stage, signedBy, storedBy, needed };
-}
-
-export function ofEntry(entry: HistoryEntry): PostState {
-  return {
-    hash: entry.hash,
-    postId: entry.postId,
-    author: entry.author,
-    content: entry.content,
-    stage: "certified",
-    signedBy: entry.actionSigners.map((signer) => signer.agent),
-    storedBy: entry.durabilitySigners.map((signer) => signer.agent),
-    entry,
-  };
-}
-
-/** Returns a unique key for a post. A post id alone is unique only per author. */
-export function keyOf(post: { readonly author: string; readonly postId: string }): string {
-  return `${post.author} ${post.postId}`;
-}
-
-/** One post. It is updated in place, so that an open proof and the focus stay where they are. */
+/** One post. It is updated in place, so that an open proof, a running download and the focus stay where they are. */
 export class PostView {
   readonly element: HTMLLIElement;
-  readonly #text = element("div", { class: "post-text", dir: "auto", "data-testid": "post-text" });
+  readonly #text = element("div", { dir: "auto", "data-testid": "post-text" });
+  readonly #files = element("div", { class: "files" });
   readonly #receipt: Receipt;
   readonly #proof = element(
     "div",
@@ -60,50 +21,63 @@ export class PostView {
     "The proof appears when enough members have signed and stored this post.",
   );
   readonly #details: HTMLDetailsElement;
+  readonly #discard: HTMLElement;
+  readonly #endpoint: Endpoint;
   readonly #verify: Verify;
+  #row: Row;
+  #filesShown = "";
   #entry: HistoryEntry | undefined;
 
   /** Builds the frame of a post. `update` fills it. */
-  constructor(post: PostState, members: readonly string[], own: string, verify: Verify) {
+  constructor(endpoint: Endpoint, thread: Thread, row: Row, members: readonly string[], verify: Verify) {
+    this.#endpoint = endpoint;
     this.#verify = verify;
-    const author = nameOf(post.author);
-    this.#receipt = new Receipt(members, own);
+    this.#row = row;
+    const author = nameOf(row.author);
+    this.#receipt = new Receipt(members, endpoint.name);
     this.#details = element("details", { "data-testid": "proof" }, this.#receipt.element, this.#proof);
     this.#details.addEventListener("toggle", () => {
       this.#showProof();
       if (this.#details.open) this.element.scrollIntoView({ block: "nearest" });
     });
+    this.#discard = action("Discard", "discard", () => thread.discard(this.#row));
     this.element = element(
       "li",
-      {
-        class: "post",
-        "data-testid": "post",
-        "data-post-id": post.postId,
-        "data-author": author,
-        "data-own": String(author === own),
-      },
+      { class: "post", "data-testid": "post", "data-author": author, "data-own": String(row.mine) },
       avatar(author),
-      element("h3", { "data-testid": "post-author" }, labelOf(author, own), " ", tagOf(author)),
-      this.#text,
+      element("h3", { "data-testid": "post-author" }, labelOf(author, endpoint.name), " ", tagOf(author)),
+      element("div", { class: "post-text" }, this.#text, this.#files),
       this.#details,
+      this.#discard,
     );
   }
 
-  /** `find` returns the post with a hash, if it is shown. */
-  update(post: PostState, find: (hash: string) => Post | undefined): void {
-    // Ignore late progress events for a post that was read from the history.
-    if (this.#entry !== undefined && post.entry === undefined) return;
-    // A dishonest author can propose two texts under one id. The certified one must be shown.
-    const text = contentText(post.content);
-    const { response } = readContent(post.content);
+  get row(): Row {
+    return this.#row;
+  }
+
+  /** Until a post is certified, a dishonest author can still change its text and its files. */
+  update(row: Row, rows: readonly Row[]): void {
+    this.#row = row;
+    const { response } = readContent(row.content);
     // An answer may stand below another question than its own.
-    const question = response && find(response.question);
+    const question = response && rows.find(({ hash }) => hash === response.question);
     const asked = question ? `“${markHidden(readContent(question.content).text)}”` : "a question that is not shown";
-    setText(this.#text, response ? `To ${asked}\n${text}` : text);
-    this.element.dataset["hash"] = post.hash;
-    this.#receipt.update(post);
-    this.element.dataset["stage"] = post.stage;
-    this.#entry = post.entry;
+    setText(this.#text, response ? `To ${asked}\n${row.text}` : row.text);
+    const files = JSON.stringify(row.files);
+    if (files !== this.#filesShown)
+      this.#files.replaceChildren(...row.files.map((file) => fileCard(this.#endpoint, file)));
+    this.#filesShown = files;
+    this.element.dataset["stage"] = row.status;
+    setAttribute(this.#discard, "hidden", row.status !== "failed");
+    this.#receipt.update(row);
+    if (this.#entry === undefined && row.entry !== undefined) this.showSigners(row.entry);
+  }
+
+  /** Shows who is in the post's certificates. More members can join them later. */
+  showSigners(entry: HistoryEntry): void {
+    this.#entry = entry;
+    this.#receipt.showSigners(entry);
     this.#showProof();
   }
 

@@ -1,8 +1,14 @@
-/** The line under a post that shows its way to the certificate: a circle fills for each member that has signed, or has stored. */
+/**
+ * The line under a post: its time and its state. When asked, it also shows a circle for each member, which fills when that member has
+ * signed, or has stored. See `.steps` in styles/posts.css.
+ */
+import type { HistoryEntry } from "@conclave/client";
+import type { Row } from "@conclave/client/threads";
+
 import { element, setAttribute, setText } from "../shared/dom.js";
 import { nameOf } from "./addresses.js";
 import { avatar, labelOf } from "./people.js";
-import type { PostState } from "./post.js";
+import { setTime } from "./time.js";
 import { listed } from "./words.js";
 
 /** A larger group gets a count in place of circles. */
@@ -12,6 +18,7 @@ export class Receipt {
   readonly element: HTMLElement;
   readonly #signed: Step;
   readonly #stored: Step;
+  readonly #time = element("time", { "data-testid": "post-time" });
   readonly #outcome = element("span", { class: "outcome", "data-testid": "outcome" });
 
   constructor(members: readonly string[], own: string) {
@@ -19,21 +26,31 @@ export class Receipt {
     this.#stored = new Step("Stored", members, own);
     // Screen readers announce new posts, but not each signature.
     const attributes = { class: "receipt", "aria-live": "off", "data-testid": "proof-summary" };
-    this.element = element("summary", attributes, this.#signed.element, this.#stored.element, this.#outcome);
+    const steps = element("span", { class: "steps" }, this.#signed.element, this.#stored.element);
+    this.element = element("summary", attributes, element("span", {}, this.#time, this.#outcome), steps);
   }
 
-  update(post: PostState): void {
-    this.#signed.update(post.signedBy);
-    this.#stored.update(post.storedBy);
-    setText(this.#outcome, outcomeOf(post));
+  update(row: Row): void {
+    setTime(this.#time, row.at);
+    setText(this.#outcome, outcomeOf(row));
+    if (row.entry !== undefined) return;
+    this.#signed.update(row.progress?.signedBy ?? []);
+    this.#stored.update(row.progress?.storedBy ?? []);
+  }
+
+  showSigners({ actionSigners, durabilitySigners }: HistoryEntry): void {
+    this.#signed.update(actionSigners.map(({ agent }) => agent));
+    this.#stored.update(durabilitySigners.map(({ agent }) => agent));
   }
 }
 
-function outcomeOf({ stage, signedBy, storedBy, needed }: PostState): string {
-  if (stage === "certified" || needed === undefined) return "Certified";
-  if (stage === "sent") return "Sent, not certified";
-  if (stage === "recorded" || signedBy.length === 0) return "Sending";
-  const missing = stage === "stored" ? needed.votes - storedBy.length : needed.signatures - signedBy.length;
+function outcomeOf({ status, error, progress }: Row): string {
+  if (status === "certified") return "Certified";
+  if (status === "failed") return `Not sent: ${error}`;
+  if (progress?.stage === "sent") return "Sent, not certified";
+  if (progress === undefined || progress.stage === "recorded" || progress.signedBy.length === 0) return "Sending";
+  const { stage, signedBy, storedBy, signaturesNeeded, votesNeeded } = progress;
+  const missing = stage === "stored" ? votesNeeded - storedBy.length : signaturesNeeded - signedBy.length;
   // Enough others may have signed while the author's own signature is still missing.
   return `Needs ${Math.max(missing, 1)} more`;
 }

@@ -1,11 +1,12 @@
-import { type Address, type Conversation, type Endpoint, type EndpointEvent, ListenError } from "@conclave/client";
+import type { Address, Endpoint } from "@conclave/client";
+import { thread, threads } from "@conclave/client/threads";
 
 import { element, setText } from "../shared/dom.js";
 import { addressOf, parseOthers } from "./addresses.js";
 import { clearFailure, showFailure } from "./alert.js";
 import { action, hint, section } from "./controls.js";
 import { ConversationView } from "./conversation.js";
-import { ConversationList } from "./conversation_list.js";
+import { ConversationList, type Listed } from "./conversation_list.js";
 import { invitation } from "./invite.js";
 import { moveForm } from "./move.js";
 import { showPane } from "./panes.js";
@@ -30,11 +31,12 @@ export class Room {
   readonly #requests: RequestList;
   readonly #list: ConversationList;
   readonly #main = element("div", { class: "selected" });
-  readonly #unread = new Map<Address, number>();
+  readonly #threads: ReturnType<typeof threads>;
   /** The conversations that the user has opened. Each keeps its draft. */
   readonly #views = new Map<Address, ConversationView>();
-  #conversations: readonly Conversation[] = [];
   #shown: ConversationView | undefined;
+  /** Aborted when the conversation is no longer shown. */
+  #showing: AbortController | undefined;
   /** Aborted when the user chooses another conversation, so that a slow lookup does not replace it. */
   #lookup: AbortController | undefined;
 
@@ -42,7 +44,8 @@ export class Room {
     this.#endpoint = endpoint;
     this.#playground = playground;
     this.#requests = new RequestList(endpoint, (address) => this.#show(address));
-    this.#list = new ConversationList(endpoint, (address) => this.#show(address));
+    this.#threads = threads(endpoint);
+    this.#list = new ConversationList(endpoint.name, (address) => this.#show(address));
     const advice = hint(
       "Choose a conversation, enter a name under “Talk to”, or open a second window and be both people.",
     );
@@ -76,7 +79,7 @@ export class Room {
     );
   }
 
-  /** Renders the current state and applies events until the endpoint closes. */
+  /** Follows the threads and the endpoint's state until the endpoint closes. */
   async run(): Promise<void> {
     const address = conversationOfWindow();
     if (this.#playground !== undefined) this.#show(roomAddress());
@@ -84,95 +87,54 @@ export class Room {
       showPane("list");
       this.element.querySelector("input")?.focus();
     }
-    await this.#reload();
-    if (address !== undefined && address !== this.#shown?.address) void this.#begin(address);
-    const onVisible = (): void => {
-      if (!document.hidden && this.#shown !== undefined && this.#unread.has(this.#shown.address))
-        this.#show(this.#shown.address);
-    };
-    document.addEventListener("visibilitychange", onVisible);
-    for await (const event of this.#endpoint.events()) this.#take(event);
-    document.removeEventListener("visibilitychange", onVisible);
-  }
-
-  #take(event: EndpointEvent): void {
-    switch (event.kind) {
-      case "connection":
-        this.#status.dataset["state"] = event.state;
-        setText(this.#status, event.state);
-        this.#status.title = event.detail ?? "";
-        this.#render();
-        break;
-      case "role":
-        // The window that was receiving the messages may have closed.
-        if (event.role !== "waiting") void this.#takeMessages();
-        break;
-      case "request":
-      case "share":
-      case "member-full":
-        void this.#requests.refresh();
-        break;
-      case "conversation":
-        void this.#reload();
-        break;
-      case "key-change":
-      case "recovery":
-      case "stall":
-        this.#render();
-        break;
-      case "post":
-        if (this.#shown?.address === event.address) this.#shown.advance(event);
-        if (event.stage === "certified") void this.#reload();
-        break;
-    }
-  }
-
-  /** Shows each message or counts it as unread, then acknowledges it. A reload reads it from the store. */
-  async #takeMessages(): Promise<void> {
+    const stop = this.#threads.subscribe(() => this.#render());
     try {
-      for await (const { message, acknowledge } of this.#endpoint.messages({ takeOver: true })) {
-        const isShown = this.#shown?.address === message.address;
-        if (isShown) await this.#shown?.refresh();
-        if (!isShown || document.hidden) {
-          this.#unread.set(message.address, (this.#unread.get(message.address) ?? 0) + 1);
-        }
-        await this.#reload();
-        await acknowledge();
-      }
-    } catch (failure) {
-      if (!(failure instanceof ListenError)) showFailure(failure);
+      // If this fails, the endpoint has ended, and reports why.
+      await this.#threads.load().catch(() => undefined);
+      if (address !== undefined && address !== this.#shown?.address) void this.#begin(address);
+      // A post's progress reaches the page through the threads.
+      for await (const { kind } of this.#endpoint.events()) if (kind !== "post") this.#render();
+    } finally {
+      stop();
+      this.#showing?.abort();
     }
-  }
-
-  async #reload(): Promise<void> {
-    void this.#requests.refresh();
-    try {
-      this.#conversations = await this.#endpoint.conversations();
-    } catch {
-      // The endpoint has closed, so this page is about to be replaced.
-      return;
-    }
-    this.#render();
   }
 
   #render(): void {
+    const { state, detail } = this.#endpoint.state.connection;
+    this.#status.dataset["state"] = state;
+    setText(this.#status, state);
+    this.#status.title = detail ?? "";
+    void this.#requests.refresh();
     const shown = this.#shown?.address;
-    this.#list.render(this.#conversations, shown, this.#unread);
-    const unread = [...this.#unread.values()].reduce((sum, count) => sum + count, 0);
+    const listed = this.#listed();
+    this.#list.render(listed, shown);
+    const unread = listed.reduce((sum, one) => sum + one.unread, 0);
     document.title = `${unread === 0 ? "" : `(${unread}) `}${this.#endpoint.name} · Conclave`;
     this.#shown?.setNote(shown === undefined ? [] : [...keyWarnings(this.#endpoint, shown), ...this.#notesOf(shown)]);
   }
 
+  /** The threads, after the opened ones that are empty or blocked. A waiting request is in the list of requests. */
+  #listed(): Listed[] {
+    const waiting = this.#endpoint.state.requests.map(({ address }) => address);
+    const stored = (this.#threads.get() ?? []) as readonly Listed[];
+    const opened = [...this.#views.keys()].filter((address) => !stored.some((one) => one.address === address));
+    return [
+      ...opened.map((address) => ({ address, last: thread(this.#endpoint, address).get().rows.at(-1), unread: 0 })),
+      ...stored.filter(({ address }) => !waiting.includes(address)),
+    ];
+  }
+
   /** Returns why a conversation is blocked and which members it waits for, if any. */
   #notesOf(shown: Address): string[] {
-    const { connection, recoveries, stalls } = this.#endpoint.state;
+    const { connection, conversations, recoveries, stalls } = this.#endpoint.state;
     // A running experiment has its own explanation.
     const playground = shown === roomAddress() ? this.#playground : undefined;
     if (playground?.link.isCut) return [];
     if (connection.state === "offline")
       return ["The server cannot be reached. Your posts are kept here, and sent when it is back."];
     if (playground !== undefined && playground.present.size < ROLES.length) return [];
-    const conversation = this.#conversations.find(({ address }) => address === shown);
+    const conversation = conversations.find(({ address }) => address === shown);
     const waits = [...recoveries, ...stalls].find(({ address }) => address === shown)?.waits;
     const whom = waits?.missing.map((address) => titleOf(address, this.#endpoint.name)).join(", ");
     return [conversation?.detail && `Paused: ${conversation.detail}.`, whom && `Waiting for ${whom}.`].filter(
@@ -187,7 +149,7 @@ export class Room {
     try {
       const others = parseOthers(text, this.#endpoint.name);
       const address = addressOf(others, this.#endpoint.name);
-      if (!this.#conversations.some((known) => known.address === address)) {
+      if (!this.#threads.get()?.some((known) => known.address === address)) {
         const found = await Promise.all(others.map((name) => this.#endpoint.isRegistered(`agent:${name}`, { signal })));
         const unknown = others.filter((_, index) => !found[index]).join(" or ");
         if (unknown !== "")
@@ -208,8 +170,8 @@ export class Room {
     this.#shown = view;
     setConversationOfWindow(address);
     showPane("posts");
-    void view.open(this.#unread.get(address) ?? 0);
-    this.#unread.delete(address);
+    this.#showing?.abort();
+    void view.open((this.#showing = new AbortController()).signal);
     this.#render();
   }
 

@@ -1,5 +1,6 @@
-/** The scrolling list of a conversation: certified posts in their order, then the pending posts. Remarks stay where they were added. */
-import { element } from "../shared/dom.js";
+/** The scrolling list of a conversation: the posts in the order that it is given. Remarks stay where they were added. */
+import { arrange, element } from "../shared/dom.js";
+import { action } from "./controls.js";
 import { counted } from "./words.js";
 
 /** A reader this close to the end follows new posts. */
@@ -13,16 +14,17 @@ export class Timeline {
   readonly #scroller: HTMLElement;
   readonly #jump = element("button", { type: "button", class: "jump primary", hidden: true, "data-testid": "jump" });
   readonly #unreadMark = element("li", { class: "unread-mark", "data-testid": "unread-mark" }, "New");
-  /** The last post whose place is final. */
-  #settled: Element | undefined;
-  #newestReceipt: Element | null = null;
+  readonly #older: HTMLElement;
+  #posts: readonly HTMLElement[] = [];
   #isFollowing = true;
   #lastTop = 0;
   /** The posts that arrived since the reader was last at the end. */
   readonly #unseen = new Set<Element>();
 
-  constructor(introduction: HTMLElement) {
-    const content = element("div", {}, introduction, this.#list);
+  constructor(introduction: HTMLElement, loadOlder: () => Promise<void>) {
+    this.#older = action("Show older posts", "older", loadOlder);
+    this.#older.className = "older";
+    const content = element("div", {}, this.#older, introduction, this.#list);
     this.#scroller = element(
       "div",
       { class: "scroller", role: "log", tabindex: "0", "aria-label": "Posts", "aria-description": KEYS },
@@ -50,67 +52,57 @@ export class Timeline {
     this.#onScroll();
   }
 
-  /** Keeps screen readers from reading out a whole history while it loads. */
-  setLoading(isLoading: boolean): void {
-    this.#scroller.setAttribute("aria-live", isLoading ? "off" : "polite");
-  }
-
-  /** Adds a post at the end. */
-  add(post: HTMLElement): void {
+  /** Shows exactly these posts. `isQuiet` keeps screen readers from reading out a whole history. */
+  show(posts: readonly HTMLElement[], hasOlder: boolean, isQuiet: boolean): void {
     this.#onScroll();
-    this.#list.append(post);
-    this.#moveTabStop();
-    group(post);
+    const [first] = this.#posts;
+    const olderCount = first === undefined ? 0 : Math.max(posts.indexOf(first), 0);
+    const added = posts.slice(olderCount).filter((post) => post.parentElement === null);
+    const top = topOf(first);
+    this.#scroller.setAttribute("aria-live", isQuiet || olderCount > 0 ? "off" : "polite");
+    if (!hasOlder && this.#older === document.activeElement) this.#scroller.focus();
+    this.#older.hidden = !hasOlder;
+    this.#posts = posts;
+    arrange(this.#list, posts, ".post");
+    this.#decorate();
     if (this.#isFollowing) return;
-    this.#unseen.add(post);
+    // Older posts must not move the one that the user reads.
+    if (olderCount > 0) this.#scroller.scrollTop += topOf(first) - top;
+    for (const post of added) this.#unseen.add(post);
     this.#jump.textContent = `${counted(this.#unseen.size, "new post")} ↓`;
-    this.#jump.hidden = false;
+    this.#jump.hidden = this.#unseen.size === 0;
   }
 
-  /** Gives a certified post its final place, above all pending posts. */
-  settle(item: HTMLElement): void {
-    let there = this.#settled === undefined ? this.#list.firstElementChild : this.#settled.nextElementSibling;
-    while (there?.matches(".remark")) there = there.nextElementSibling;
-    const follower = item.nextElementSibling;
-    if (there !== item) this.#list.insertBefore(item, there);
-    this.#settled = item;
-    this.#moveTabStop();
-    for (const changed of [item, there, follower]) group(changed);
+  /** Whether a post arrived below the visible part, and the user has not scrolled to the end since. */
+  isUnseen(post: HTMLElement): boolean {
+    return this.#unseen.has(post);
   }
 
-  /** The hash of the lowest post of another member, certified or not. One that arrived below the visible part does not count. */
-  lastOfOthers(): string | null {
-    const others = [...this.#list.querySelectorAll('[data-own="false"]')];
-    return others.findLast((post) => !this.#unseen.has(post))?.getAttribute("data-hash") ?? null;
-  }
-
-  /** Adds something that is no part of the history. */
+  /** Adds something that is no part of the history, and scrolls to it. */
   remark(content: HTMLElement | string): void {
     this.#list.append(element("li", { class: "remark", "data-testid": "remark" }, content));
+    this.follow();
   }
 
-  /** Draws a line above the last `count` certified posts of others, and scrolls to it. */
-  markUnread(count: number): void {
-    const first =
-      count === 0
-        ? undefined
-        : [...this.#list.querySelectorAll('[data-own="false"][data-stage="certified"]')].at(-count);
+  /** Draws a line above the first unread post, and scrolls to it. */
+  markUnread(first: HTMLElement | undefined): void {
     this.#unreadMark.remove();
+    first?.before(this.#unreadMark);
+    this.#decorate();
     if (first === undefined) return;
-    first.before(this.#unreadMark);
-    group(first);
     this.follow();
     this.#unreadMark.scrollIntoView({ block: "nearest" });
     this.#onScroll();
   }
 
-  /** Only the last post's receipt is a stop for the Tab key. The arrow keys reach the others. */
-  #moveTabStop(): void {
-    let last = this.#list.lastElementChild;
-    while (last && !last.matches(".post")) last = last.previousElementSibling;
-    this.#newestReceipt?.setAttribute("tabindex", "-1");
-    this.#newestReceipt = last?.querySelector(".receipt") ?? null;
-    this.#newestReceipt?.removeAttribute("tabindex");
+  #decorate(): void {
+    for (const post of this.#posts) {
+      // A post that follows one of the same author does not repeat the name.
+      const before = post.previousElementSibling?.getAttribute("data-author");
+      post.toggleAttribute("data-continues", before === post.dataset["author"]);
+      // Only the last post's receipt is a stop for the Tab key. The arrow keys reach the others.
+      post.querySelector(".receipt")?.setAttribute("tabindex", post === this.#posts.at(-1) ? "0" : "-1");
+    }
   }
 
   #onKey(event: KeyboardEvent): void {
@@ -137,9 +129,6 @@ export class Timeline {
   }
 }
 
-/** Marks a post that follows one of the same author, so that the name is shown once. */
-function group(item: Element | null): void {
-  const author = item?.getAttribute("data-author");
-  if (author)
-    item?.toggleAttribute("data-continues", item.previousElementSibling?.getAttribute("data-author") === author);
-}
+/** Where a post's text is in the window. The name above it goes when an older post of the same author appears. */
+const topOf = (post: Element | undefined): number =>
+  post?.querySelector(".post-text")?.getBoundingClientRect().top ?? 0;

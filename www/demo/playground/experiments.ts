@@ -41,7 +41,7 @@ export class Experiments {
     this.banner = element("div", { class: "banner" }, explanation, end);
     const slow = element("input", { type: "checkbox", checked: playground.link.isSlow, "data-testid": "slow-motion" });
     slow.addEventListener("change", () => playground.setLink({ isSlow: slow.checked }));
-    this.slowMotion = element("label", { class: "hint" }, slow, "Slow the network down, to see each step");
+    this.slowMotion = element("label", { class: "hint" }, slow, "Slow the network down");
     playground.onChange = () => this.#render();
     this.#render();
   }

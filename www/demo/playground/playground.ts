@@ -2,11 +2,18 @@
  * The playground: a room of four for a visitor who came alone. Each member is an ordinary endpoint with its own key, store and
  * connection, and they talk only through the server. Start at `Playground.open`.
  */
-import { ConclaveError, Endpoint, type Message, type RefusalEvent } from "@conclave/client";
+import {
+  type Address,
+  ConclaveError,
+  Endpoint,
+  type Message,
+  type RefusalEvent,
+  SendError,
+  withContext,
+} from "@conclave/client";
 
 import { deployment } from "../access.js";
 import { showFailure } from "../alert.js";
-import { say } from "../composer.js";
 import { addressFor, drawCast, hasCast, nameFor, type Role, ROLES, roomAddress, storeFor } from "./cast.js";
 import { answer, FIRST_POST } from "./scripts.js";
 import type { Link } from "./worker.js";
@@ -157,6 +164,13 @@ export class Playground {
     await Promise.allSettled(ROLES.map((role) => this.leave(role)));
     this.#worker.terminate();
   }
+}
+
+/** Sends a scripted post, which answers the post with the hash `after`. A post that is recorded but must wait is no failure. */
+async function say(endpoint: Endpoint, address: Address, text: string, after: string | null): Promise<void> {
+  await endpoint.send(address, withContext(text, { at: endpoint.now(), after })).catch((failure: unknown) => {
+    if (!(failure instanceof SendError && failure.code === "delivery-pending")) throw failure;
+  });
 }
 
 async function roomAt(endpoint: Endpoint) {

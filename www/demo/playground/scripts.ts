@@ -42,7 +42,7 @@ export async function answer(
     !SUGGESTIONS.some((known) => known === text) &&
     (await isFirstWord(endpoint))
   ) {
-    return "That’s on the record. The circles under your post show who signed it and who stored it. Open them for the proof.";
+    return "That’s on the record. Choose “Certified” under your post to see who signed it and who stored it.";
   }
   return undefined;
 }
