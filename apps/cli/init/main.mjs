@@ -1,13 +1,28 @@
-// `conclave init`: copies the app in `template/` to a new folder, and installs its packages.
+// `conclave init`: copies an app from `templates/` to a new folder, and installs its packages.
 
 import { spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { defineCommand } from "../shared/command_line.mjs";
-import { Failure } from "../shared/failure.mjs";
-import { copy, writeJson } from "../shared/files.mjs";
+import { Failure, UsageFailure } from "../shared/failure.mjs";
+import { copy, readJson, writeJson } from "../shared/files.mjs";
 import { built, manifest } from "../shared/package.mjs";
 import { archiveName, checkArchive, gatewaysIn, ownReleaseFolder } from "./release_folder.mjs";
+
+/**
+ * The folders in `templates/`, each with its `.dev.vars`. The folder `common` is added to each.
+ * @type {Map<string, string | undefined>}
+ */
+const TEMPLATES = new Map([
+  ["react", "# Only for your own machine: see worker/login.ts.\nSTAND_IN_LOGIN=local\n"],
+  ["plain", undefined],
+]);
+
+const PACKAGES = ["@conclave/client", "conclave"];
+
+/** Cloudflare's limit for a Worker that has preview addresses. */
+const WORKER_NAME_LENGTH_MAX = 54;
 
 /** The app's copy of an unpublished release. With it, the app installs on another machine too. */
 const VENDOR = "vendor";
@@ -15,6 +30,7 @@ const VENDOR = "vendor";
 /** The guides put backups, agents' stores and an export into the app's folder. They contain private keys or messages. */
 const IGNORED = [
   "node_modules/",
+  "/dist/",
   ".conclave/",
   ".wrangler/",
   ".dev.vars",
@@ -32,9 +48,14 @@ const MANAGER = /^(bun|pnpm)\//.exec(process.env.npm_config_user_agent ?? "")?.[
 
 export const main = defineCommand(
   {
-    about: "Creates a small chat app, and installs its packages.",
+    about: "Creates an app in which an agent asks a person for approval, and installs its packages.",
     argument: "FOLDER",
     options: {
+      template: {
+        type: "string",
+        usage: "--template NAME",
+        help: "react: the approval app; plain: a chat without a framework [default: react]",
+      },
       from: {
         type: "string",
         usage: "--from DIR",
@@ -45,12 +66,17 @@ export const main = defineCommand(
     details: "FOLDER must be new or empty.",
   },
   async (options, folder) => {
+    const { template = "react" } = options;
+    if (!TEMPLATES.has(template)) {
+      throw new UsageFailure(`there is no template "${template}"; choose ${[...TEMPLATES.keys()].join(" or ")}`);
+    }
     // The repository's own copy is not marked private, and must not send npm to the registry for these names.
     built("runtime");
     if (fs.existsSync(path.resolve(folder)) && fs.readdirSync(path.resolve(folder)).some((name) => name !== ".git")) {
       throw new Failure(`${folder} is not empty; choose another name`);
     }
-    writeApp(folder, options.from ?? (manifest.private ? ownReleaseFolder() : undefined));
+    const sources = takePackages(folder, options.from ?? (manifest.private ? ownReleaseFolder() : undefined));
+    writeApp(folder, template, sources);
     if (!options["no-install"]) install(folder);
     const steps = [
       `cd ${/\s/.test(folder) ? `"${folder}"` : folder}`,
@@ -61,32 +87,53 @@ export const main = defineCommand(
   },
 );
 
-/** Without a `release` folder, the app gets its packages from the registry. */
-function writeApp(/** @type {string} */ folder, /** @type {string | undefined} */ release) {
+/** Returns where the app gets Conclave's packages: from its copy of a `release` folder, or else from the registry. */
+function takePackages(/** @type {string} */ folder, /** @type {string | undefined} */ release) {
   const gateways = release === undefined ? [] : gatewaysIn(release);
   if (release !== undefined) {
-    const names = ["conclave", "@conclave/client", ...gateways];
+    const names = [...PACKAGES, ...gateways];
     for (const name of names) checkArchive(release, name);
     for (const file of names.map(archiveName)) copy(path.join(release, file), path.join(folder, VENDOR, file));
   }
-  const sources = (/** @type {string[]} */ ...names) =>
+  const sources = (/** @type {string[]} */ names) =>
     Object.fromEntries(
       names.map((name) => [
         name,
         release === undefined ? `^${manifest.version}` : `file:${VENDOR}/${archiveName(name)}`,
       ]),
     );
-  copy(new URL("template", import.meta.url), folder);
-  // npm leaves a .gitignore out of a package, so the template cannot have one.
-  fs.writeFileSync(path.join(folder, ".gitignore"), `${IGNORED.join("\n")}\n`);
-  writeJson(path.join(folder, "package.json"), {
-    private: true,
-    type: "module",
-    scripts: { dev: "conclave dev", deploy: "conclave deploy" },
-    dependencies: sources("@conclave/client"),
-    devDependencies: sources("conclave"),
-    ...(gateways.length > 0 && { optionalDependencies: sources(...gateways) }),
+  return { required: sources(PACKAGES), optional: gateways.length > 0 ? sources(gateways) : undefined };
+}
+
+/** @param {string} folder @param {string} template @param {ReturnType<typeof takePackages>} sources */
+function writeApp(folder, template, { required, optional }) {
+  const file = (/** @type {string} */ name) => path.join(folder, name);
+  for (const part of ["common", template]) copy(new URL(`templates/${part}`, import.meta.url), folder);
+  // Neither git nor npm would carry these two files in a template.
+  fs.writeFileSync(file(".gitignore"), `${IGNORED.join("\n")}\n`);
+  const variables = TEMPLATES.get(template);
+  if (variables !== undefined) fs.writeFileSync(file(".dev.vars"), variables);
+
+  const { dependencies, devDependencies, ...rest } = readJson(file("package.json"));
+  writeJson(file("package.json"), {
+    ...rest,
+    dependencies: { ...required, ...dependencies },
+    devDependencies,
+    optionalDependencies: optional,
   });
+
+  const name = workerName(folder);
+  const settings = fs
+    .readFileSync(file("wrangler.jsonc"), "utf8")
+    .replace("{{name}}", name)
+    .replace("{{identifier}}", `${name}-${randomBytes(4).toString("hex")}`);
+  fs.writeFileSync(file("wrangler.jsonc"), settings);
+}
+
+/** The folder's name, as far as Cloudflare allows it in the name of a Worker. */
+function workerName(/** @type {string} */ folder) {
+  const start = path.basename(path.resolve(folder)).toLowerCase().slice(0, WORKER_NAME_LENGTH_MAX);
+  return start.match(/[a-z\d]+/g)?.join("-") ?? "my-app";
 }
 
 function install(/** @type {string} */ folder) {

@@ -1,0 +1,32 @@
+import { useDevices } from "@conclave/client/react";
+import { Action, Time } from "./parts.tsx";
+
+/** Each browser in which the user has signed in is a device, with a key of its own. */
+export function Devices() {
+  const { devices = [], error, retire } = useDevices();
+
+  return (
+    <section className="card" aria-labelledby="devices">
+      <h2 id="devices">Your devices</h2>
+      <ul className="devices">
+        {devices.map(({ agent, state, isCurrent, registeredAt }) => (
+          <li key={agent} className="row">
+            <span>
+              {isCurrent ? "This device" : "Another device"}
+              <small>
+                Added <Time at={registeredAt} />
+              </small>
+            </span>
+            {state === "retired" && <span className="badge">Retired</span>}
+            {state !== "retired" && !isCurrent && (
+              <Action run={() => confirm("This device can then never approve again. Retire it?") && retire(agent)}>
+                Retire
+              </Action>
+            )}
+          </li>
+        ))}
+      </ul>
+      {error && <p role="alert">{error.message}</p>}
+    </section>
+  );
+}

@@ -1,0 +1,50 @@
+import { useThread } from "@conclave/client/react";
+import type { ThreadAddress } from "@conclave/client/threads";
+import { useState } from "react";
+import { Action, Time, useAction } from "./parts.tsx";
+
+/** The whole conversation with the agent, including its requests and your decisions. */
+export function Messages({ address }: { address: ThreadAddress }) {
+  const { rows, hasOlder, loadOlder, send } = useThread(address, { markRead: true });
+  const [text, setText] = useState("");
+  const sending = useAction(async () => {
+    await send(text);
+    setText("");
+  });
+
+  return (
+    <section className="card" aria-labelledby="messages">
+      <h2 id="messages">Messages</h2>
+      {rows.length === 0 && <p className="quiet">The agent has not written yet.</p>}
+      <div className="messages" role="log" aria-labelledby="messages" tabIndex={0} hidden={rows.length === 0}>
+        <ol>
+          {hasOlder && (
+            <li>
+              <Action run={loadOlder}>Show older messages</Action>
+            </li>
+          )}
+          {rows.map((row) => (
+            <li key={row.key} className={row.mine ? "mine" : undefined} data-status={row.status}>
+              <p>{row.text}</p>
+              <small>
+                {row.mine ? "you" : row.from} · <Time at={row.at} /> · {row.isRetired ? "retired device" : row.status}
+              </small>
+            </li>
+          ))}
+        </ol>
+      </div>
+      <form
+        className="composer"
+        hidden={rows.length === 0}
+        onSubmit={(event) => {
+          event.preventDefault();
+          sending.start();
+        }}
+      >
+        <input aria-label="Message" value={text} onChange={({ target }) => setText(target.value)} required />
+        <button>Send</button>
+      </form>
+      {sending.problem}
+    </section>
+  );
+}

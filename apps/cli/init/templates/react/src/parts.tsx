@@ -1,0 +1,44 @@
+// Small parts that know nothing of Conclave.
+
+import { type ReactNode, useState } from "react";
+
+/** Runs `run` once at a time. `problem` shows its last error. */
+export function useAction(run: () => unknown) {
+  const [state, setState] = useState<"idle" | "running" | { error: string }>("idle");
+  async function start() {
+    if (state === "running") return;
+    setState("running");
+    try {
+      await run();
+      setState("idle");
+    } catch (error) {
+      setState({ error: error instanceof Error ? error.message : String(error) });
+    }
+  }
+  const problem = typeof state === "object" && <p role="alert">{state.error}</p>;
+  return { start, isRunning: state === "running", problem };
+}
+
+/** A button for something that takes time and can fail. */
+export function Action({ run, ...rest }: { run: () => unknown; className?: string; children: ReactNode }) {
+  const { start, isRunning, problem } = useAction(run);
+  return (
+    <>
+      <button type="button" onClick={start} aria-disabled={isRunning} {...rest} />
+      {problem}
+    </>
+  );
+}
+
+const TIME = new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric", hour: "numeric", minute: "2-digit" });
+
+export function Time({ at }: { at: number | undefined }) {
+  return at !== undefined && <time dateTime={new Date(at).toISOString()}>{TIME.format(at)}</time>;
+}
+
+/** Downloads a file. Never open another's file at your own origin: an HTML file could then use this device's key. */
+export function save(file: Blob, name: string) {
+  const link = Object.assign(document.createElement("a"), { href: URL.createObjectURL(file), download: name });
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+}

@@ -1,0 +1,21 @@
+import { cloudflare } from "@cloudflare/vite-plugin";
+import react from "@vitejs/plugin-react";
+import { defineConfig, type Plugin } from "vite";
+
+// An injected script could use the device's key, and a site that frames this page could steal a click on "Approve".
+const POLICY =
+  "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; object-src 'none'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
+
+/** Adds the policy to the built page. Hot reloading needs inline scripts, so `npm run dev` has none. */
+const contentSecurityPolicy: Plugin = {
+  name: "content-security-policy",
+  generateBundle() {
+    this.emitFile({ type: "asset", fileName: "_headers", source: `/*\n  Content-Security-Policy: ${POLICY}\n` });
+  },
+};
+
+// `vite` runs the Worker beside the page. `vite build` builds only the page: wrangler calls it, and then bundles the Worker.
+export default defineConfig(({ command }) => ({
+  plugins: [react(), command === "serve" ? cloudflare() : contentSecurityPolicy],
+  server: { host: "127.0.0.1", port: 8787, strictPort: true },
+}));
