@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
-import { RELEASE, UserMachine, finished, pressCtrlC, ready } from "../support/release.mjs";
+import { RELEASE, UserMachine, finished, pressCtrlC, serving } from "../support/release.mjs";
 import { isQuick, reportValue } from "./support/figures.mjs";
 import { median } from "./support/load.mjs";
 
@@ -18,8 +18,8 @@ async function seconds(work) {
 }
 
 async function timeStart() {
-  const dev = user.shell("cd my-app; npm run dev");
-  const time = await seconds(async () => (await fetch(`${await ready(dev)}/app/`)).text());
+  const dev = user.shell("cd my-app; npm run dev -- --port 0");
+  const time = await seconds(async () => (await fetch(`${await serving(dev)}/api/me`)).text());
   await pressCtrlC(dev);
   return time;
 }

@@ -1,15 +1,16 @@
-// Follows docs/quick-start.md on a machine without Rust. The commands, addresses and buttons come from the page. Only the port
-// differs. Each test continues where the one before ended.
+// Follows docs/quick-start.md on a machine without Rust, and tests the app that it makes. The commands, addresses and buttons come
+// from the page. Only the port differs. There is one install, so each test continues where the one before ended.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { assertAccessible } from "../support/accessibility.mjs";
+import { ApprovalApp, USER, approveAfterLosingData } from "../support/approval_app.mjs";
 import { launch } from "../support/browser.mjs";
 import { root } from "../support/project.mjs";
-import { RELEASE, UserMachine, finished, pressCtrlC, ready } from "../support/release.mjs";
-import { SOON_MS } from "../support/until.mjs";
+import { request } from "../support/raw.mjs";
+import { RELEASE, UserMachine, finished, pressCtrlC, ready, serving } from "../support/release.mjs";
 
 const guide = fs.readFileSync(path.join(root, "docs/quick-start.md"), "utf8");
 
@@ -18,112 +19,167 @@ const blocks = Object.fromEntries(
   [...guide.matchAll(/^```\w+ ?(\S*)\n([^]*?)^```$/gm)].map(([, name, text]) => [name, text]),
 );
 const [APP, VERIFY] = guide.match(/(?<=<http:\/\/127\.0\.0\.1:8787)[^>]+/g);
-const [START, OTHER_WINDOW, MESSAGE, SEND, EXPORT] = [
-  ...guide.slice(guide.indexOf("## 2.")).matchAll(/\*\*(.+?)\*\*/g),
-].map(([, label]) => label);
+const PRESSES = [...guide.matchAll(/[Pp]ress \*\*(.+?)\*\*/g)].map(([, label]) => label);
 
-const press = (page, label) => page.getByText(label, { exact: true }).click();
-const showsCertified = (page, text) =>
-  page.getByRole("listitem").filter({ hasText: text }).filter({ hasText: "certified" }).waitFor();
+const WRANGLER_DEV = "npx wrangler dev --ip 127.0.0.1 --port 0";
+const COOKIE = { cookie: `stand-in-user=${USER}` };
+
+const press = (page, name) => page.getByRole("button", { name }).click();
+
+async function assertAccessibleInBothSchemes(page) {
+  for (const colorScheme of ["dark", "light"]) {
+    await page.emulateMedia({ colorScheme });
+    await assertAccessible(page);
+  }
+}
 
 describe("the quick start", () => {
   const user = new UserMachine();
-  let browser, dev, url, alice, bob;
+  let browser, server, app, story;
 
   before(async () => {
+    Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", NO_COLOR: "1" });
     fs.cpSync(RELEASE, user.file("packages"), { recursive: true });
-    dev = user.install(blocks.start);
-    url = await ready(dev);
+    server = user.install(`${blocks.start.trim()} -- --port 0`);
+    const origin = await serving(server);
     user.folder = user.file("my-app");
-    user.env.CONCLAVE_PORT = new URL(url).port;
     browser = await launch();
+    app = new ApprovalApp(browser, origin);
   });
   after(async () => {
     await browser?.close();
     await user.stop();
   });
 
-  async function openInNewProfile(address) {
-    const context = await browser.newContext();
-    context.setDefaultTimeout(2 * SOON_MS);
-    const page = await context.newPage();
-    await page.goto(url + address);
-    return page;
-  }
-
-  async function say(author, text) {
-    for (const page of [alice, bob]) await page.getByLabel(MESSAGE).waitFor();
-    await author.getByLabel(MESSAGE).fill(text);
-    await press(author, SEND);
-    for (const page of [alice, bob]) await showsCertified(page, text);
-  }
-
+  /** Closes the pages, stops the server, and starts `command` on the same data. */
   async function restart(command) {
-    await pressCtrlC(dev);
-    dev = user.shell(command);
-    await ready(dev);
-    for (const page of [alice, bob]) await page.reload();
+    for (const context of browser.contexts()) await context.close();
+    await pressCtrlC(server);
+    server = user.shell(command);
+    app = new ApprovalApp(browser, await serving(server));
   }
 
-  test("three commands give two windows that talk", async () => {
-    assert.deepEqual(Object.keys(blocks), ["start", "check", "excerpt"]);
+  test("three commands and the page's buttons lead to a receipt, for a user who is new", async () => {
     assert.equal(blocks.start.trim().split("\n").length, 3);
     await finished(user.shell("! command -v cargo && ! command -v rustc"));
-    assert.match(dev.stderr, /Native gRPC +on the same port/);
-    alice = await openInNewProfile(APP);
-    await press(alice, START);
-    [bob] = await Promise.all([alice.context().waitForEvent("page"), press(alice, OTHER_WINDOW)]);
-    await say(alice, "hello, Bob");
-    await say(bob, "hello, Alice");
-    await assertAccessible(alice);
+    const page = await app.open(await app.newDevice(), APP);
+    await page.getByLabel("Email").fill("reader@example.org");
+    await assertAccessibleInBothSchemes(page);
+    const downloads = [];
+    for (const label of PRESSES) {
+      if (label === "Approve") await assertAccessibleInBothSchemes(page);
+      const download = /pdf|receipt/.test(label) && page.waitForEvent("download");
+      await press(page, label);
+      if (download) downloads.push((await download).suggestedFilename());
+    }
+    assert.deepEqual(downloads, ["quote.pdf", "receipt.jsonl"]);
+    assert.equal(await page.getByRole("link", { name: "Check a receipt" }).getAttribute("href"), VERIFY);
+
+    await page.getByRole("log").getByText("I have ordered the chairs").waitFor();
+    await page.getByRole("textbox", { name: "Message" }).fill("Do you sell tables?");
+    await press(page, "Send");
+    await page.getByRole("log").getByText("all I can buy is chairs").waitFor();
+    assert.deepEqual(app.errors, []);
   });
 
-  test("a link from elsewhere registers no name, and the page runs no injected script", async () => {
-    const page = await openInNewProfile(`${APP}?name=lured&to=bob`);
-    await page.getByRole("button", { name: new RegExp(`${START}|${SEND}`) }).waitFor();
-    assert.deepEqual(await page.evaluate(() => indexedDB.databases()), []);
-    assert.equal(await page.getByLabel("Your name").inputValue(), "lured");
-    await assert.rejects(page.addScriptTag({ content: "window.injected = true" }), /Content Security Policy/);
-    await page.context().close();
+  test("with plain wrangler dev, a person who has cleared the site's data approves, a second device shows it, and an outsider checks it", async () => {
+    await restart(WRANGLER_DEV);
+    story = await approveAfterLosingData(app, user.folder);
+    for (const page of [story.laptop, story.phone]) await assertAccessibleInBothSchemes(page);
+    assert.deepEqual(app.errors, []);
   });
 
-  test("everything is still there after Ctrl-C", async () => {
-    await restart("npm run dev");
-    for (const page of [alice, bob]) await showsCertified(page, "hello, Bob");
-    await say(alice, "I owe you 5");
+  test("the person retires the device that was lost, and rejects the next request on the phone", async () => {
+    const { laptop, phone } = story;
+    const devices = laptop.getByRole("region", { name: "Your devices" }).getByRole("listitem");
+    await devices.nth(2).waitFor();
+    laptop.once("dialog", (dialog) => dialog.accept());
+    await press(devices.first(), "Retire");
+    await devices.first().getByText("Retired").waitFor();
+
+    await press(laptop, "Start a purchase");
+    await press(phone, "Reject");
+    await laptop.getByRole("status").filter({ hasText: "Rejected on another device" }).waitFor();
   });
 
-  test("somebody else checks the export, in a browser and in a terminal, and notices a changed letter", async () => {
-    const [download] = await Promise.all([alice.waitForEvent("download"), press(alice, EXPORT)]);
-    const file = download.suggestedFilename();
-    await download.saveAs(user.file(file));
-    const check = async (verdict) => {
-      const page = await openInNewProfile(VERIFY);
-      await page.context().setOffline(true);
-      await page.getByTestId("file").setInputFiles(user.file(file));
-      await page.locator(`[data-testid=verdict][data-verdict=${verdict}]`).waitFor();
-      return page;
-    };
-    await (await check("intact")).getByTestId("post").filter({ hasText: "I owe you 5" }).waitFor();
-    const [fingerprint] = /([\dA-F]{4} ){3,}[\dA-F]{4}/.exec(await finished(user.shell(blocks.check), 4));
-    user.write(fingerprint, "a forger's file, which must not be read");
-    await user.run(0, "verify", file, "--key", fingerprint);
-    await user.run(2, "verify", file, "--key", "no key");
+  test("the built page runs no injected script, and another site cannot start an order", async () => {
+    await assert.rejects(story.phone.addScriptTag({ content: "window.injected = true" }), /Content Security Policy/);
+    const headers = { ...COOKIE, origin: "https://elsewhere.example" };
+    assert.equal((await request(app.origin, "/api/orders", { headers })).status, 403);
+  });
 
-    user.write(file, user.read(file).replace("I owe you 5", "I owe you 9"));
-    await check("failed");
+  test("the command checks the receipt, and notices a changed price", async () => {
+    assert.ok((await finished(user.shell(blocks.check), 4)).includes(`${USER} approved`));
+    await user.run(0, "verify", ...story.files, "--key", await app.serverKey());
+    user.write("receipt.jsonl", user.read("receipt.jsonl").replaceAll("1,240", "1,249"));
     await finished(user.shell(blocks.check), 1);
   });
 
-  test("the same names work on a fresh backend, and the app asks for a key if one is needed", async () => {
-    const key = "k".repeat(32);
-    for (const page of [alice, bob]) page.on("dialog", (dialog) => dialog.accept(key));
-    await restart(`npm run dev -- --fresh --var CONCLAVE_AUTH_ENABLED=true --var CONCLAVE_AUTH_API_KEY_app=${key}`);
-    await say(bob, "once more");
-    assert.equal(await alice.getByRole("listitem").count(), 1);
+  test("the stand-in login believes nobody under a public name, even with its variable", async () => {
+    const order = async (host) => (await request(app.origin, "/api/orders", { headers: { ...COOKIE, host } })).status;
+    assert.deepEqual([await order("my-app.example"), await order(new URL(app.origin).host)], [401, 202]);
+    const login = { headers: { host: "my-app.example" }, body: `email=${USER}` };
+    assert.equal((await request(app.origin, "/api/login", login)).status, 403);
+    for (const context of browser.contexts()) await context.close();
+    await pressCtrlC(server);
+  });
+
+  test("the app's own test passes", async () => {
+    assert.match(await finished(user.shell(blocks.test)), /pass 1$/m);
+  });
+
+  // Cloudflare starts a Worker before it accepts the upload. A deploy sends no `.dev.vars`.
+  test("a dry run of wrangler deploy works, but the Worker that it would upload does not start", async () => {
+    const output = await finished(user.shell("npx wrangler deploy --dry-run --outdir upload"));
+    assert.match(output, /env\.Shop/);
+    assert.doesNotMatch(output, /STAND_IN_LOGIN/);
+    const { build, assets, ...settings } = JSON.parse(user.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
+    user.write("upload/wrangler.json", JSON.stringify({ ...settings, main: "index.js", no_bundle: true }));
+    const start = `import("conclave/testing").then(({ startApp }) => startApp({ config: "upload/wrangler.json" })).then((app) => app.stop())`;
+    assert.match(await finished(user.spawn(["node", "-e", start]), 1), /To deploy, replace worker\/login\.ts/);
+  });
+
+  test("the backend also runs alone", async () => {
+    server = user.shell(blocks.backend);
+    assert.ok((await fetch(`${await ready(server)}/demo/`)).ok);
+    assert.match(server.stderr, /Native gRPC +on the same port/);
+  });
+
+  test("the plain template gives two windows that talk, and a link from elsewhere registers no name", async () => {
+    // Inside the first app, it finds that app's packages. So it must need no others.
+    await user.run(0, "init", "plain", "--template", "plain", "--from", RELEASE, "--no-install");
+    const [plain, installed] = ["plain/", ""].map((folder) => JSON.parse(user.read(`${folder}package.json`)));
+    assert.partialDeepStrictEqual(installed, { dependencies: plain.dependencies, devDependencies: plain.devDependencies });
+    await finished(user.shell("cd plain; npx wrangler deploy --dry-run"));
+    await restart("cd plain; npm run dev -- --port 0");
+
+    const alice = await app.open(await app.newDevice(), "/?name=lured&to=bob");
+    await alice.getByRole("button", { name: /Start|Send/ }).waitFor();
+    assert.deepEqual(await alice.evaluate(() => indexedDB.databases()), []);
+    await assert.rejects(alice.addScriptTag({ content: "window.injected = true" }), /Content Security Policy/);
+    await alice.getByLabel("Your name").fill("alice");
+    await press(alice, "Start");
+    const [bob] = await Promise.all([alice.context().waitForEvent("page"), alice.getByText("Open bob's window").click()]);
+    for (const page of [alice, bob]) await page.getByLabel("Message").waitFor();
+    await alice.getByLabel("Message").fill("hello, Bob");
+    await press(alice, "Send");
+    await bob.getByRole("listitem").filter({ hasText: "hello, Bob" }).filter({ hasText: "certified" }).waitFor();
+    await assertAccessible(bob);
+
+    const [download] = await Promise.all([bob.waitForEvent("download"), press(bob, "Export")]);
+    await download.saveAs(user.file("history.jsonl"));
+    const output = await user.run(4, "verify", "history.jsonl");
+    const [fingerprint] = /([\dA-F]{4} ){3,}[\dA-F]{4}/.exec(output);
+    user.write(fingerprint, "a forger's file, which must not be read");
+    await user.run(0, "verify", "history.jsonl", "--key", fingerprint);
+    await user.run(2, "verify", "history.jsonl", "--key", "no key");
   });
 
   test("the code on the page is in the app", () => {
-    for (const line of blocks.excerpt.split("\n")) assert.ok(user.read("app/app.js").includes(line.trim()), line);
+    const files = ["worker/shop.ts", "src/App.tsx"];
+    assert.deepEqual(Object.keys(blocks), ["start", "check", ...files, "test", "backend"]);
+    for (const file of files) {
+      for (const line of blocks[file].split("\n")) assert.ok(user.read(file).includes(line.trim()), line);
+    }
   });
 });

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { Child } from "./machine.mjs";
@@ -13,7 +14,7 @@ import { SOON_MS, until } from "./until.mjs";
 export const RELEASE = path.join(root, "target/packages-test");
 
 /** How long a start may take that first downloads packages, in milliseconds. */
-const INSTALL_MS = 8 * SOON_MS;
+const INSTALL_MS = 12 * SOON_MS;
 
 export class UserMachine {
   #temporary = temporaryFolder();
@@ -151,16 +152,26 @@ export async function finished(child, code = 0) {
 }
 
 /**
+ * Waits until a server prints a line that `pattern` matches, and returns the pattern's group.
+ * @param {Child} child @param {RegExp} pattern
+ */
+async function printedAddress(child, pattern) {
+  const find = () => pattern.exec(stripVTControlCharacters(child.lines.join("\n")))?.[1];
+  await until("the server's address", () => find() ?? child.process.exitCode ?? child.process.signalCode, INSTALL_MS);
+  return find() ?? assert.fail([...child.lines, child.stderr].join("\n"));
+}
+
+/**
  * Waits until `conclave dev` serves, and returns its address.
  * @param {Child} child
  */
-export async function ready(child) {
-  const find = () => child.lines.find((line) => line.startsWith("ready "));
-  await until("the ready line", () => find() ?? child.process.exitCode ?? child.process.signalCode, INSTALL_MS);
-  const line = find();
-  assert.ok(line, child.stderr);
-  return line.slice("ready ".length);
-}
+export const ready = (child) => printedAddress(child, /^ready (.+)/m);
+
+/**
+ * Waits until Vite or wrangler serves, and returns its origin.
+ * @param {Child} child
+ */
+export const serving = (child) => printedAddress(child, /(?:Local:|Ready on) +(http:[^\s]+:\d+)/);
 
 /**
  * Resolves with the exit code, when every process that shares the command's output has ended.

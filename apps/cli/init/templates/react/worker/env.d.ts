@@ -1,11 +1,9 @@
-/** The bindings of wrangler.jsonc, and the variables of .dev.vars. */
-interface Env extends Cloudflare.Env {}
-
 declare namespace Cloudflare {
-  type ConclaveEnv = import("conclave/worker").ConclaveEnv;
-
-  interface Env extends ConclaveEnv {
+  /** What the app's own code uses from wrangler.jsonc and .dev.vars. */
+  interface Env {
     Shop: DurableObjectNamespace<import("./shop.ts").Shop>;
     STAND_IN_LOGIN?: string;
   }
 }
+
+type Env = Cloudflare.Env;

@@ -1,0 +1,40 @@
+// Takes docs/approval.webp and docs/receipt.webp again, from a new app of `conclave init` that is running:
+//
+//   node www/home/make_pictures.mjs http://127.0.0.1:8787
+
+import fs from "node:fs";
+import { ApprovalApp } from "../../tests/support/approval_app.mjs";
+import { launch } from "../../tests/support/browser.mjs";
+import { temporaryFolder } from "../../tests/support/deployment.mjs";
+
+/** Narrow, so that a phone can show the pictures' text. Twice the pixels, for sharp screens. */
+const WINDOW = { viewport: { width: 560, height: 1200 }, deviceScaleFactor: 2, locale: "en-GB" };
+const MARGIN = 14;
+
+/** Writes the part of the page from the top of `first` to the bottom of `last`. Playwright itself cannot write WebP. */
+async function takePicture(name, first, last = first) {
+  const page = first.page();
+  await page.mouse.move(0, 0);
+  await page.evaluate(() => (document.activeElement.blur(), scrollTo(0, 0)));
+  const [top, bottom] = [await first.boundingBox(), await last.boundingBox()];
+  const [y, height] = [top.y - MARGIN, bottom.y + bottom.height - top.y + 2 * MARGIN];
+  const clip = { x: 0, y, width: WINDOW.viewport.width, height, scale: WINDOW.deviceScaleFactor };
+  const session = await page.context().newCDPSession(page);
+  const { data } = await session.send("Page.captureScreenshot", { format: "webp", quality: 85, clip });
+  fs.writeFileSync(new URL(`../../docs/${name}.webp`, import.meta.url), data, "base64");
+}
+
+const [browser, folder] = [await launch(), temporaryFolder()];
+try {
+  const app = new ApprovalApp(browser, process.argv[2]);
+  const page = await app.signIn(await app.newDevice(WINDOW));
+  await app.ask(page.context());
+  await takePicture("approval", page.getByRole("article").filter({ hasText: "Waiting for you" }));
+  await app.approve(page);
+  await app.showsApproved(page);
+  const report = await app.check(await app.newDevice(WINDOW), await app.saveEvidence(page, folder.path));
+  await takePicture("receipt", report.getByTestId("verdict"));
+} finally {
+  await browser.close();
+  folder.remove();
+}
