@@ -2,7 +2,7 @@
 // The `conclave` command. It loads only the subcommand that it runs.
 
 const SUBCOMMANDS = new Map([
-  ["init", { summary: "Create a small chat app in a new folder", module: "./init/main.mjs" }],
+  ["init", { summary: "Create an approval app in a new folder", module: "./init/main.mjs" }],
   ["dev", { summary: "Serve the backend, the site and your app on this machine", module: "./dev/main.mjs" }],
   ["deploy", { summary: "Check your Worker, and put it on your Cloudflare account", module: "./deploy/main.mjs" }],
   [

@@ -23,7 +23,7 @@ describe("the code that we show", () => {
 
   /** The README's example without its own post. It logs `version` with each message. */
   const readmeApp = (version) =>
-    /^```ts\n([^]*?)^```$/m
+    /^```ts\n(import \{ Endpoint [^]*?)^```$/m
       .exec(read("README.md"))[1]
       .replace("http://127.0.0.1:8787", suite.deployment.url)
       .replace(/^.*alice\.(send|export).*$/gm, "")
@@ -194,7 +194,6 @@ describe("the code that we show", () => {
       "web-client/README.md",
       "web-client/ts/endpoint.ts",
       "docs/messages.md",
-      "docs/quick-start.md",
     ]) {
       assert.notDeepEqual(loopsIn(file), [], file);
       for (const loop of loopsIn(file)) assert.match(loop, /takeOver: true/, file);

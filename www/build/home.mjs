@@ -1,4 +1,4 @@
-// Builds the landing page. Its picture, commands, example and comparison are the README's, so that the two cannot disagree.
+// Builds the landing page. Its pictures, commands, examples and comparison are the README's, so that the two cannot disagree.
 
 import { read, write } from "./files.mjs";
 import { renderMarkdown } from "./markdown.mjs";
@@ -19,7 +19,8 @@ export function buildHome(site) {
   return buildPage(site, "home", "/", {
     picture: before + after,
     start: section("Your own app, without Rust"),
-    example: section("Example"),
+    approval: section("Ask for approval"),
+    example: section("Send and receive"),
     fit: section("Is it for you?"),
     weak: section("Where it is weak"),
   });

@@ -1,0 +1,38 @@
+// An app pays only for what it imports: users, threads, approvals, receipts and React live in entry points of their own.
+
+import assert from "node:assert/strict";
+import { after, describe, test } from "node:test";
+import { build } from "esbuild";
+import { makeProject } from "../support/project.mjs";
+
+/** Each is an entry point, and the name of its file or folder in `dist/`. */
+const LAYERS = ["approvals", "react", "receipt", "threads", "users"];
+
+describe("the bundle of an app", () => {
+  const project = makeProject();
+  after(() => project.remove());
+
+  /** The layers of which the bundler reads a file, even if it would then drop that file's code. */
+  async function layersIn(contents) {
+    const { metafile } = await build({
+      stdin: { contents, resolveDir: project.path },
+      absWorkingDir: project.path,
+      bundle: true,
+      format: "esm",
+      external: ["react"],
+      metafile: true,
+      write: false,
+    });
+    const files = Object.keys(metafile.inputs);
+    return LAYERS.filter((layer) => files.some((file) => new RegExp(`/dist/${layer}[/.]`).test(file)));
+  }
+
+  test("has none of the layers above Endpoint if the app imports only Endpoint, in the page or in its worker", async () => {
+    assert.deepEqual(await layersIn('export { Endpoint } from "@conclave/client";'), []);
+    assert.deepEqual(await layersIn('import "./node_modules/@conclave/client/dist/conclave_worker.js";'), []);
+  });
+
+  test("has each layer that the app imports", async () => {
+    assert.deepEqual(await layersIn(LAYERS.map((layer) => `export * as ${layer} from "@conclave/client/${layer}";`).join("")), LAYERS);
+  });
+});
