@@ -16,8 +16,11 @@ export function ApprovalCard({ approval }: { approval: Approval }) {
   return (
     <article className="card approval" data-status={status} aria-label={text}>
       <div className="row">
-        <span className="quiet">
-          {asker} · <Time at={approval.at} />
+        <span className="asker">
+          {asker}
+          <small>
+            <Time at={approval.at} />
+          </small>
         </span>
         <span className="badge" role="status">
           {STATUS[status]}
