@@ -189,12 +189,7 @@ describe("the code that we show", () => {
   });
 
   test("every page shows the loop that these tests run", () => {
-    for (const file of [
-      "README.md",
-      "web-client/README.md",
-      "web-client/ts/endpoint.ts",
-      "docs/messages.md",
-    ]) {
+    for (const file of ["README.md", "web-client/README.md", "web-client/ts/endpoint.ts", "docs/messages.md"]) {
       assert.notDeepEqual(loopsIn(file), [], file);
       for (const loop of loopsIn(file)) assert.match(loop, /takeOver: true/, file);
     }

@@ -33,6 +33,9 @@ describe("the bundle of an app", () => {
   });
 
   test("has each layer that the app imports", async () => {
-    assert.deepEqual(await layersIn(LAYERS.map((layer) => `export * as ${layer} from "@conclave/client/${layer}";`).join("")), LAYERS);
+    assert.deepEqual(
+      await layersIn(LAYERS.map((layer) => `export * as ${layer} from "@conclave/client/${layer}";`).join("")),
+      LAYERS,
+    );
   });
 });

@@ -149,7 +149,10 @@ describe("the quick start", () => {
     // Inside the first app, it finds that app's packages. So it must need no others.
     await user.run(0, "init", "plain", "--template", "plain", "--from", RELEASE, "--no-install");
     const [plain, installed] = ["plain/", ""].map((folder) => JSON.parse(user.read(`${folder}package.json`)));
-    assert.partialDeepStrictEqual(installed, { dependencies: plain.dependencies, devDependencies: plain.devDependencies });
+    assert.partialDeepStrictEqual(installed, {
+      dependencies: plain.dependencies,
+      devDependencies: plain.devDependencies,
+    });
     await finished(user.shell("cd plain; npx wrangler deploy --dry-run"));
     await restart("cd plain; npm run dev -- --port 0");
 
@@ -159,7 +162,10 @@ describe("the quick start", () => {
     await assert.rejects(alice.addScriptTag({ content: "window.injected = true" }), /Content Security Policy/);
     await alice.getByLabel("Your name").fill("alice");
     await press(alice, "Start");
-    const [bob] = await Promise.all([alice.context().waitForEvent("page"), alice.getByText("Open bob's window").click()]);
+    const [bob] = await Promise.all([
+      alice.context().waitForEvent("page"),
+      alice.getByText("Open bob's window").click(),
+    ]);
     for (const page of [alice, bob]) await page.getByLabel("Message").waitFor();
     await alice.getByLabel("Message").fill("hello, Bob");
     await press(alice, "Send");

@@ -12,7 +12,7 @@ async function startOrder() {
 }
 
 export function App({ user }: { user: string }) {
-  const { status, error, retry } = useConnection();
+  const { status, error, retry, reset } = useConnection();
   const approvals = useApprovals({ from: [SHOP] });
 
   return (
@@ -35,12 +35,19 @@ export function App({ user }: { user: string }) {
             <h2 id="approvals">Approvals</h2>
             <Action run={startOrder}>Start a purchase</Action>
           </div>
-          {error && (
-            <p role="alert">
-              {error.message} <button onClick={retry}>Try again</button>
-            </p>
+          {status === "failed" && (
+            <div role="alert" className="row">
+              {error?.message} <Action run={retry}>Try again</Action>
+            </div>
           )}
-          {approvals.length === 0 && <p className="empty">Nothing to approve. Start a purchase, and the agent asks you.</p>}
+          {status === "retired" && (
+            <div role="alert" className="row">
+              This device is retired. <Action run={reset}>Delete its history and start again</Action>
+            </div>
+          )}
+          {approvals.length === 0 && (
+            <p className="empty">Nothing to approve. Start a purchase, and the agent asks you.</p>
+          )}
           {approvals.map((approval) => (
             <ApprovalCard key={approval.id} approval={approval} />
           ))}

@@ -41,7 +41,13 @@ export function Messages({ address }: { address: ThreadAddress }) {
           sending.start();
         }}
       >
-        <input aria-label="Message" placeholder="Write to the agent" value={text} onChange={({ target }) => setText(target.value)} required />
+        <input
+          aria-label="Message"
+          placeholder="Write to the agent"
+          value={text}
+          onChange={({ target }) => setText(target.value)}
+          required
+        />
         <button>Send</button>
       </form>
       {sending.problem}

@@ -21,7 +21,10 @@ const isLocal = (request: Request) => LOCAL_HOSTS.includes(new URL(request.url).
 
 /** Says who sent a request. */
 export function authenticate(request: Request): { user: string } | null {
-  const cookie = request.headers.get("cookie")?.split("; ").find((pair) => pair.startsWith(`${COOKIE}=`));
+  const cookie = request.headers
+    .get("cookie")
+    ?.split("; ")
+    .find((pair) => pair.startsWith(`${COOKIE}=`));
   const user = cookie?.slice(COOKIE.length + 1) ?? "";
   return isLocal(request) && EMAIL.test(user) ? { user } : null;
 }
