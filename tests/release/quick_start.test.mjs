@@ -40,7 +40,9 @@ describe("the quick start", () => {
   before(async () => {
     Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", NO_COLOR: "1" });
     fs.cpSync(RELEASE, user.file("packages"), { recursive: true });
-    server = user.install(`${blocks.start.trim()} -- --port 0`);
+    const [init, ...start] = blocks.start.trim().split("\n");
+    await finished(user.install(init));
+    server = user.shell(`${start.join("\n")} -- --port 0`);
     const origin = await serving(server);
     user.folder = user.file("my-app");
     browser = await launch();
@@ -139,6 +141,14 @@ describe("the quick start", () => {
     assert.match(await finished(user.spawn(["node", "-e", start]), 1), /To deploy, replace worker\/login\.ts/);
   });
 
+  test("the code on the page is in the app", () => {
+    const files = ["worker/shop.ts", "src/App.tsx"];
+    assert.deepEqual(Object.keys(blocks), ["start", "check", ...files, "test", "backend"]);
+    for (const file of files) {
+      for (const line of blocks[file].split("\n")) assert.ok(user.read(file).includes(line.trim()), line);
+    }
+  });
+
   test("the backend also runs alone", async () => {
     server = user.shell(blocks.backend);
     assert.ok((await fetch(`${await ready(server)}/demo/`)).ok);
@@ -146,15 +156,18 @@ describe("the quick start", () => {
   });
 
   test("the plain template gives two windows that talk, and a link from elsewhere registers no name", async () => {
-    // Inside the first app, it finds that app's packages. So it must need no others.
+    // It takes over the first app's packages, so it must need no others.
     await user.run(0, "init", "plain", "--template", "plain", "--from", RELEASE, "--no-install");
     const [plain, installed] = ["plain/", ""].map((folder) => JSON.parse(user.read(`${folder}package.json`)));
     assert.partialDeepStrictEqual(installed, {
       dependencies: plain.dependencies,
       devDependencies: plain.devDependencies,
     });
-    await finished(user.shell("cd plain; npx wrangler deploy --dry-run"));
-    await restart("cd plain; npm run dev -- --port 0");
+    await pressCtrlC(server);
+    fs.renameSync(user.file("node_modules"), user.file("plain/node_modules"));
+    user.folder = user.file("plain");
+    await finished(user.shell("npx wrangler deploy --dry-run"));
+    await restart("npm run dev -- --port 0");
 
     const alice = await app.open(await app.newDevice(), "/?name=lured&to=bob");
     await alice.getByRole("button", { name: /Start|Send/ }).waitFor();
@@ -179,13 +192,5 @@ describe("the quick start", () => {
     user.write(fingerprint, "a forger's file, which must not be read");
     await user.run(0, "verify", "history.jsonl", "--key", fingerprint);
     await user.run(2, "verify", "history.jsonl", "--key", "no key");
-  });
-
-  test("the code on the page is in the app", () => {
-    const files = ["worker/shop.ts", "src/App.tsx"];
-    assert.deepEqual(Object.keys(blocks), ["start", "check", ...files, "test", "backend"]);
-    for (const file of files) {
-      for (const line of blocks[file].split("\n")) assert.ok(user.read(file).includes(line.trim()), line);
-    }
   });
 });

@@ -14,7 +14,7 @@ import { SOON_MS, until } from "./until.mjs";
 export const RELEASE = path.join(root, "target/packages-test");
 
 /** How long a start may take that first downloads packages, in milliseconds. */
-const INSTALL_MS = 12 * SOON_MS;
+const INSTALL_MS = 8 * SOON_MS;
 
 export class UserMachine {
   #temporary = temporaryFolder();
