@@ -26,12 +26,12 @@ let deployment, relay, site, browser;
 let lastName = 0;
 const newName = () => `agent-${(lastName += 1)}`;
 
-/** What docs/operations.md says a post among four members costs. A million rows cost one dollar. */
+/** What docs/deploy.md says a post among four members costs. A million rows cost one dollar. */
 function documentedCosts() {
   const text =
-    /A million certified posts.*?\n\n/s.exec(fs.readFileSync(path.join(root, "docs/operations.md"), "utf8"))?.[0] ?? "";
+    /A million certified posts.*?\n\n/s.exec(fs.readFileSync(path.join(root, "docs/deploy.md"), "utf8"))?.[0] ?? "";
   const find = (pattern) =>
-    Number(pattern.exec(text)?.[1] ?? assert.fail(`the cost of a post in docs/operations.md lacks ${pattern}`));
+    Number(pattern.exec(text)?.[1] ?? assert.fail(`the cost of a post in docs/deploy.md lacks ${pattern}`));
   return { calls: find(/(\d+)\s+publishes/), rows: find(/\$([\d.]+)\s+for\s+rows/), KiB: find(/(\d+)\s+KiB/) };
 }
 
@@ -175,7 +175,7 @@ async function reportCosts({ post }) {
   ]) {
     const [floor, backend] = [documented[unit], total / COUNTED_POSTS];
     report({
-      what: `a post of 4 members against operations.md: ${what}`,
+      what: `a post of 4 members against deploy.md: ${what}`,
       floor,
       backend,
       ratio: backend / floor,

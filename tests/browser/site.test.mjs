@@ -37,7 +37,7 @@ describe("the site", () => {
         "request",
         (request) => new URL(request.url()).origin === suite.deployment.url || faults.push(request.url()),
       );
-      for (const address of ["/", "/docs/", "/docs/history/", "/reference/"]) {
+      for (const address of ["/", "/docs/", "/docs/messages/", "/reference/"]) {
         await page.goto(address);
         await page.locator("h1").waitFor();
         // TypeDoc's menu puts links inside summary elements, and has no option against that.

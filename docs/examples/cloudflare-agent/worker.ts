@@ -1,4 +1,4 @@
-// Agents that sleep in Durable Objects. Each one counts the words that it is sent. See docs/cloudflare-agents.md.
+// Agents that sleep in Durable Objects. Each one counts the words that it is sent. See docs/own-worker.md.
 
 import { contentText, type Message } from "@conclave/client";
 import { AgentObject } from "@conclave/client/cloudflare";
