@@ -11,7 +11,7 @@ import { groupId, groupMessage } from "../support/envelopes.mjs";
 import { Member, send, take } from "../support/machine.mjs";
 import { root, tool } from "../support/project.mjs";
 import { frame, headFrame, request } from "../support/raw.mjs";
-import { UserMachine, finished } from "../support/release.mjs";
+import { UserMachine, finished, serving } from "../support/release.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 import { encode } from "../support/wire.mjs";
 
@@ -154,6 +154,13 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await erin.run(take), "WAKE UP");
   });
 
+  test("a file that one user uploads under the prefix reaches another", async () => {
+    const [gina, hans] = await Promise.all([open({ credential: "gina" }), open({ credential: "hans" })]);
+    const part = await gina.run((endpoint) => endpoint.attach(new File(["the quote"], "quote.txt")));
+    const read = async (endpoint, file, { readFiles }) => (await endpoint.download(readFiles([file])[0])).text();
+    assert.equal(await hans.run(read, part), "the quote");
+  });
+
   test("a foreign page cannot use the cookie by a request without a preflight, for a file, or on a WebSocket", async (t) => {
     const headers = { cookie: "session=dana", origin: "https://evil.example" };
     const simple = { ...headers, "content-type": "text/plain; format=grpc-web" };
@@ -187,6 +194,28 @@ describe("the backend in an app's own Worker", () => {
     assert.match(await user.run(1, "operate", "status", "--url", app.origin), /check the address and its path/);
     const asUser = { method: "POST", headers: { cookie: "session=dana" }, body: "{}\n" };
     assert.equal((await app.fetch("/conclave/operator/status", asUser)).status, 401);
+  });
+
+  test("where anybody may call, a stranger cannot take the name of the Worker's agent before its first use", async () => {
+    const fresh = await testing.startApp({ config: user.file("wrangler.jsonc"), vars: { CONCLAVE_OPEN: "true" } });
+    try {
+      await assert.rejects(open({ url: fresh.url, name: "shouter" }), { code: "not-admitted" });
+      assert.equal(await (await fresh.fetch("/api/shouter")).json(), "agent:shouter");
+    } finally {
+      await fresh.stop();
+    }
+    assert.match(source("apps/cli/init/templates/react/wrangler.jsonc"), /^ +"CONCLAVE_REGISTRY_POLICY": "token"/m);
+  });
+
+  test("the guide's wrangler dev serves the local page of an app that has a domain", async () => {
+    const routes = [{ pattern: "app.example.org", custom_domain: true }];
+    user.write("routed.jsonc", JSON.stringify({ ...JSON.parse(user.read("wrangler.jsonc")), routes }));
+    Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
+    const [, words] = /`wrangler (dev --\S+)`/.exec(source("docs/own-worker.md"));
+    const flags = "--config routed.jsonc --ip 127.0.0.1 --port 0 --inspector-port 0";
+    const origin = await serving(user.shell(`node node_modules/wrangler/bin/wrangler.js ${words} ${flags}`));
+    await connect(`${origin}/conclave`).router.getInstance({}, { headers: { cookie: "session=dana", origin } });
+    await user.stopChildren();
   });
 
   test("the guide's test passes, and its process ends by itself", async () => {
