@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { approvals } from "../../target/client-package/dist/approvals/index.js";
+import { approvals, requestApproval } from "../../target/client-package/dist/approvals/index.js";
 import { Endpoint } from "../../target/client-package/dist/node/index.js";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
@@ -125,6 +125,28 @@ test("an agent that is asked sees the request's input, and its answer is a decis
   assert.deepEqual(question.input, { euros: 5 });
   await machine.command("boss", "answer", id, '"approve"');
   assert.partialDeepStrictEqual(await asked, { exit: 0, by: "agent:boss" });
+});
+
+test("a served program gets a request, but no hello, decision or outcome", async (t) => {
+  const script = `const { text, question } = JSON.parse(fs.readFileSync(0));
+    fs.appendFileSync("served.txt", JSON.stringify(text) + "\\n");
+    if (question) console.log("approve");`;
+  machine.project.write("served.cjs", `const fs = require("node:fs");\n${script}`);
+  await machine.command("served", "status");
+  machine.spawn([process.execPath, AGENT, "serve", "--name", "served", "--reply", "--exec", "node served.cjs"]);
+
+  const gita = await device(t, "gita");
+  t.after(approvals(gita, { from: ["agent:served"] }).subscribe(() => undefined));
+  await until("the hello", async () => (await gita.history("agent:served")).total === 1);
+  const asked = machine.command("served", "request-approval", "user:gita", "Pay?", "--key", "k", "--input", "1");
+  await (await requestOn(gita, 1)).approve();
+  assert.equal((await asked).exit, 0);
+  assert.equal((await requestApproval(gita, "agent:served", { key: "k", text: "May I?" })).outcome, "approved");
+  // A conversation keeps its order, so this comes after all the others.
+  await gita.send("agent:served", "Bye");
+  const served = () => fs.readFileSync(machine.file("served.txt"), "utf8");
+  await until("the last message", () => served().endsWith('"Bye"\n'));
+  assert.equal(served(), '"May I?"\n"Bye"\n');
 });
 
 /** Runs before the example. Its model calls `pay` twice, and then repeats the results. */

@@ -4,13 +4,15 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import {
   approvals,
+  ask,
   findApproval,
+  isApprovalMessage,
   requestApproval,
   submitApproval,
   verifyApproval,
 } from "../../target/client-package/dist/approvals/index.js";
 import { Endpoint, readContent, readQuestion } from "../../target/client-package/dist/node/index.js";
-import { retireDevice } from "../../target/client-package/dist/users.js";
+import { listDevices, retireDevice } from "../../target/client-package/dist/users.js";
 import { Machine } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
@@ -143,7 +145,14 @@ test("a decision of a device that was retired before the asker looked does not c
   wary = await program(t, "wary");
   await theirs.approve();
   await until("the decision", async () => !(await wary.inbox().next()).done);
+  const list = approvals(stolen);
+  t.after(list.subscribe(() => undefined));
+  await shows(stolen, { status: "deciding" });
   await retireDevice(phone, stolen.address);
+  // An idle device learns of its end at its next call.
+  await listDevices(stolen, undefined, { maxAgeMs: 0 }).catch(() => undefined);
+  await until("the end of the wait", () => list.get()[0].status === "unknown");
+  await assert.rejects(theirs.receipt(), { code: "not-found", retryable: false });
 
   assert.equal(await submitApproval(wary, "user:hugo", ORDER), undefined);
   await own.reject();
@@ -177,6 +186,25 @@ test("a key is refused for another amount, text or file, before and after the de
   assert.equal((await requestApproval(clerk, boss.address, same)).by, boss.address);
   await refusesOthers();
   assert.equal((await findApproval(clerk, boss.address, order.key)).outcome, "approved");
+});
+
+test("a decision on an own request is a message of an approval, and the same answer to another question is not", async (t) => {
+  const [buyer, chief] = [await program(t, "buyer"), await program(t, "chief")];
+  const questions = chief.messages();
+  for (const [isApproval, asks] of [
+    [true, () => requestApproval(buyer, chief.address, ORDER)],
+    [false, () => ask(buyer, [chief.address], "Which word?")],
+  ]) {
+    const asked = asks();
+    let message;
+    do ({ message } = (await questions.next()).value);
+    while (await isApprovalMessage(chief, message));
+    await chief.send(buyer.address, readQuestion(message).answer("approve"));
+    await asked;
+    const answer = await until("the answer", async () => (await buyer.inbox().next()).value);
+    assert.equal(await isApprovalMessage(buyer, answer.message), isApproval);
+    await answer.acknowledge();
+  }
 });
 
 test("a decision that stays uncertified gets `received`, and counts when its device returns", async (t) => {

@@ -125,12 +125,12 @@ test("a user with ever new devices cannot make a request grow without end", () =
 });
 
 /** The states that a device shows for these posts. */
-function shown(certified, unfinished = [], now = 1) {
+function shown(certified, unfinished = [], now = 1, isRetired = false) {
   const requests = new Requests(SHOP);
   for (const one of certified) requests.add(one);
   const words = ({ status, decidedOn, isTooLate, hasReceipt }) =>
     [status, decidedOn, isTooLate && "too late", hasReceipt && "receipt"].filter(Boolean).join(", ");
-  return requests.view(unfinished, now).map(({ state }) => words(state));
+  return requests.view(unfinished, now, isRetired).map(({ state }) => words(state));
 }
 
 test("a device shows where a request stands", () => {
@@ -148,6 +148,9 @@ test("a device shows where a request stands", () => {
     ["rejected, other-device", [asking, outcome(asking, "rejected", elsewhere)]],
     ["rejected, other-device, too late", [asking, yes, outcome(asking, "rejected", elsewhere)]],
     ["expired, too late", [asking, outcome(asking, "expired")], [yes]],
+    ["unknown", [asking], [], 1, true],
+    ["unknown", [asking, yes], [], DAY_MS, true],
+    ["approved, this-device, receipt", [asking, yes, confirmed], [], DAY_MS, true],
   ])
     assert.deepEqual(shown(...posts), [expected]);
 });
@@ -159,6 +162,15 @@ test("a lying asker cannot decide for a device, turn its rejection round, or cha
   assert.deepEqual(shown([asking, no, outcome(asking, "approved", no)]), ["deciding"]);
   assert.deepEqual(shown([asking, outcome(asking, "expired"), outcome(asking, "approved", no)]), ["expired"]);
   assert.deepEqual(shown([{ ...asking, author: LAPTOP }]), []);
+});
+
+test("a lying asker cannot hide a device's decision from it, or turn it round, by the order of the posts", () => {
+  const asking = request();
+  const [yes, no] = [decision(asking, "approved"), decision(asking, "rejected")];
+  assert.deepEqual(shown([yes, asking], [], DAY_MS), ["deciding"]);
+  assert.deepEqual(shown([yes, asking, outcome(asking, "approved", yes)]), ["approved, this-device, receipt"]);
+  assert.deepEqual(shown([asking, outcome(asking, "approved", no), no]), ["deciding"]);
+  assert.deepEqual(shown([asking, outcome(asking, "approved", no)], [no]), ["deciding"]);
 });
 
 test("a request that was closed before it came is shown only with its outcome", () => {

@@ -57,7 +57,7 @@ describe("an honest receipt", () => {
     assert.deepEqual([report.verdict, reportText(report).split("\n")[0]], ["verified", HONEST]);
     assert.match(
       reportText(report),
-      /Request:\n  \| Buy 3.*Input:.*"total": 1240.*It is exactly the supplied file "quote.pdf".*registered on 3 November 2026.*Not proven:.*withdrawal.*operator/s,
+      /Request:\n  \| Buy 3.*Input:.*"total": 1240.*It is exactly the supplied file "quote.pdf".*apps do not show:\n  \| order-7.*registered on 3 November 2026.*Not proven:.*withdrawal.*operator/s,
     );
   });
 

@@ -36,7 +36,7 @@ export interface Approval extends ApprovalState {
   readonly asker: AgentAddress;
   /** `false` if the asker is neither in the option `from` nor known to this device. Anybody who can register can ask. */
   readonly isKnown: boolean;
-  /** The asker's name for the request. */
+  /** The asker's name for the request. You need not show it. */
   readonly key: string;
   readonly text: string;
   readonly input: JsonValue | undefined;
@@ -118,7 +118,7 @@ function marked(value: JsonValue): JsonValue {
 }
 
 async function receiptOf(endpoint: Endpoint, asker: AgentAddress, id: string, wait: Await): Promise<Blob> {
-  const isLost = ({ state }: RequestView): boolean => state.isTooLate;
+  const isLost = ({ state }: RequestView): boolean => state.isTooLate || state.status === "unknown";
   const hasDecided = (await endpoint.findSent(asker, id)) !== undefined;
   const view = hasDecided
     ? await wait((view) => view.state.hasReceipt || isLost(view), AbortSignal.timeout(RECEIPT_WAIT_MS))

@@ -11,6 +11,7 @@ export type { Approval, ApprovalFile } from "./approval.js";
 export { ask, type AskOptions, type AskOutcome } from "./ask.js";
 export type { Verdict } from "./format.js";
 export { approvals, type Approvals, type ApprovalsOptions } from "./list.js";
+export { isApprovalMessage } from "./message.js";
 export { type ApprovalOptions, findApproval, requestApproval, submitApproval } from "./request.js";
 export type { ApprovalState, ApprovalStatus } from "./requests.js";
 export type { ApprovalResult } from "./result.js";

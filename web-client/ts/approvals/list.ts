@@ -130,7 +130,7 @@ class ApprovalList {
         for await (const post of endpoint.history(asker, { after: requests.read })) requests.add(post);
       const isKnown = this.#from !== undefined || standings.get(asker) === "known";
       const posts = unfinished.filter(({ address }) => address === asker);
-      for (const view of requests.view(posts, endpoint.now()))
+      for (const view of requests.view(posts, endpoint.now(), endpoint.state.connection.isRetired === true))
         items.set(view.request.hash, this.#itemOf(view, isKnown));
     }
     this.#items = items;
@@ -180,6 +180,7 @@ class ApprovalList {
     const follow = async (): Promise<void> => {
       for await (const event of endpoint.events({ signal })) {
         if (event.kind === "role" || (event.kind === "post" && this.#includes(event.address))) refresh();
+        if (event.kind === "connection" && event.isRetired) refresh();
         if (event.kind === "connection" && event.state === "online") this.#sayHello(signal);
         // A request that cannot be accepted now keeps waiting, and `Endpoint.requests` lists it.
         if (event.kind === "request" && event.isWaiting && this.#from && this.#includes(event.address))

@@ -7,6 +7,7 @@ import { Asker } from "../approvals/asker.js";
 import type { Follower } from "../approvals/follower.js";
 import { readDecision } from "../approvals/format.js";
 import { LedgerEntry } from "../approvals/ledger.js";
+import { isApprovalMessage } from "../approvals/message.js";
 import { type ApprovalOptions, storeRequest } from "../approvals/request.js";
 import { type ApprovalResult, resultOf } from "../approvals/result.js";
 import { readContent } from "../content/read.js";
@@ -63,11 +64,12 @@ export class ObjectApprovals {
     await abortable((await this.#follow(entry)).passed(), options.signal);
   }
 
-  /** Takes a hello or a decision, which are not for `onMessage`. Returns `false` for any other message. */
-  async take({ author, content }: Message, asksForApprovals: boolean): Promise<boolean> {
-    const { note } = readContent(content);
-    if (note?.kind === "hello") await Asker.of(this.#endpoint).knock(author);
-    return note !== undefined || (asksForApprovals && readDecision(content) !== undefined);
+  /** Takes a note or a decision, which are not for `onMessage`. Returns `false` for any other message. */
+  async take(message: Message, asksForApprovals: boolean): Promise<boolean> {
+    const { author, content } = message;
+    if (readContent(content).note?.kind === "hello") await Asker.of(this.#endpoint).knock(author);
+    // The first test needs no history, so it also finds the decision on a request that is far back.
+    return (asksForApprovals && readDecision(content) !== undefined) || isApprovalMessage(this.#endpoint, message);
   }
 
   /** Hands the results that are due to the app, one at a time. */

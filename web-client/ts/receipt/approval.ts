@@ -7,7 +7,7 @@ import { standingOf } from "./findings.js";
 import type { Party, Receipt } from "./read.js";
 
 /**
- * What a valid receipt proves. Anybody can ask anybody for an approval, so compare `asker`, `by`, `key` and `input` with what you expect.
+ * What a valid receipt proves. Anybody can ask anybody for an approval, so compare `asker`, `by`, `key`, `text` and `input` with what you expect.
  * The strings are as they were signed: show them with `markHidden`.
  */
 export interface VerifiedApproval {
@@ -21,7 +21,7 @@ export interface VerifiedApproval {
   readonly device: AgentAddress;
   /** When the Registry issued that agent's card: RFC 3339, in UTC. */
   readonly deviceRegistered: string;
-  /** The asker's name for the request. Accept each key only once: a receipt can be shown any number of times. */
+  /** The asker's name for the request, which apps do not show. Accept each key only once: a receipt can be shown any number of times. */
   readonly key: string;
   readonly text: string;
   readonly input: JsonValue | undefined;

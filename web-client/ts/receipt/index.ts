@@ -41,8 +41,9 @@ const checkOptions = /* @__PURE__ */ optionCheck<VerifyApprovalOptions>(
  *
  * @example
  * ```ts
- * const { decision, asker, by, key, filesMatch } = await verifyApproval(receipt, { registryKey, files: [quote] });
- * const isApproved = decision === "approved" && asker === "agent:shop" && by === "user:dana" && key === orderId && filesMatch;
+ * const { decision, asker, by, key, text, filesMatch, confirmed } = await verifyApproval(receipt, { registryKey, files: [quote] });
+ * const isOurs = asker === "agent:shop" && by === "user:dana" && key === orderId && text === question;
+ * const isApproved = isOurs && decision === "approved" && filesMatch && confirmed;
  * ```
  *
  * @throws {@link VerifyError} `invalid-receipt`, `disputed-receipt` or `invalid-options`. Also the signal's reason, an `OpenError` if

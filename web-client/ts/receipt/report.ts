@@ -88,7 +88,8 @@ function quotationsOf({ request, decision }: Receipt, { files }: FileMatching): 
     { label: "Request", kind: "text", text: markHidden(text) },
     input !== undefined && { label: "Input", kind: "data", text: markedJson(input, indent) },
     ...fileParts.map(({ text }, at) => ({ label: `File ${at + 1}`, kind: "file", text, file: files[at] }) as const),
-    { label: "Asker's reference", kind: "text", text: markHidden(key) },
+    // The key has room for a sentence, and must not read as a part of what was approved.
+    { label: "Asker's reference, which apps do not show", kind: "text", text: markHidden(key) },
     decision.reason !== undefined && { label: "Reason for rejecting", kind: "text", text: markHidden(decision.reason) },
   ];
   return quotations.filter((quotation) => quotation !== false);

@@ -4,6 +4,7 @@ import { Action, save, Time } from "./parts.tsx";
 const STATUS = {
   open: "Waiting for you",
   deciding: "Sending your decision",
+  unknown: "Not known on this device",
   approved: "Approved",
   rejected: "Rejected",
   expired: "Expired",
