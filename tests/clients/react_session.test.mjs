@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTask } from "node:timers/promises";
-import { OpenError } from "../../target/client-package/dist/index.js";
+import { Endpoint, OpenError } from "../../target/client-package/dist/index.js";
+import { openerOf } from "../../target/client-package/dist/react/opener.js";
 import { Session } from "../../target/client-package/dist/react/session.js";
 import { Broadcast } from "../../target/client-package/dist/util/broadcast.js";
 
@@ -66,4 +67,39 @@ test("a retired device keeps its endpoint, and a reset closes it before the stor
   await session.reset();
   await pass(1);
   assert.deepEqual([steps, openings.length], [["close old", "reset old"], 2]);
+});
+
+test("a reset after the provider has gone deletes its own store, and opens nothing", async (context) => {
+  const { session, openings, steps, endpoint, pass } = scene(context);
+  session.start();
+  await pass(1);
+  openings[0].resolve(endpoint("dana"));
+  await pass(1);
+  session.stop();
+  await session.reset();
+  await pass(1);
+  assert.deepEqual([steps, openings.length], [["close dana", "reset dana"], 1]);
+});
+
+test("after an endpoint has ended, a double click on reset deletes that endpoint's store once", async (context) => {
+  const { session, openings, steps, endpoint, pass } = scene(context);
+  session.start();
+  await pass(1);
+  openings[0].resolve({ ...endpoint("dana"), events: () => [], closed: new OpenError("identity", "another user") });
+  await pass(1);
+  assert.equal(session.get().status, "failed");
+  await Promise.all([session.reset(), session.reset()]);
+  await pass(1);
+  assert.deepEqual([steps, openings.length], [["close dana", "reset dana"], 2]);
+});
+
+test("a reset selects the store that was opened, whatever the props are by then", async (context) => {
+  context.mock.method(Endpoint, "open", () => Promise.reject(new OpenError("key-lost", "no key")));
+  const reset = context.mock.method(Endpoint, "reset", async () => undefined);
+  let props = { url: "/conclave", name: "alice", children: [] };
+  const opener = openerOf(props, () => props);
+  await assert.rejects(opener.open(new AbortController().signal), { code: "key-lost" });
+  props = { ...props, name: "bob" };
+  await opener.reset(undefined);
+  assert.deepEqual(reset.mock.calls[0].arguments, [{ url: "/conclave", name: "alice" }]);
 });

@@ -9,13 +9,11 @@ import {
   useRef,
   useSyncExternalStore,
 } from "react";
-import type { StoreOptions } from "../api/store.js";
-import { Endpoint } from "../endpoint.js";
+import type { Endpoint } from "../endpoint.js";
 import { OpenError } from "../errors.js";
-import { threads } from "../threads/index.js";
 import type { AgentAddress, OpenOptions, UserAddress } from "../types.js";
-import { following } from "../util/abort.js";
-import { type Opener, OPENING, Session, type SessionState } from "./session.js";
+import { openerOf, withThreads } from "./opener.js";
+import { OPENING, Session, type SessionState } from "./session.js";
 
 /** The options of `Endpoint.open`, or an `endpoint` that the app opens and closes itself. */
 export type ConclaveProviderProps = (OpenOptions | { readonly endpoint: Endpoint }) & { readonly children?: ReactNode };
@@ -38,32 +36,6 @@ export interface ConnectionState {
 
 const SessionContext = /* @__PURE__ */ createContext<Session | undefined>(undefined);
 
-/** `latest` returns the props of the last render, so that an endpoint never keeps an old `credential`. */
-function openerOf(latest: () => ConclaveProviderProps): Opener {
-  const optionsNow = (): OpenOptions => {
-    const { children: _, ...options } = latest();
-    const credential = async (): Promise<string> => {
-      const current = (latest() as OpenOptions).credential ?? "";
-      return typeof current === "function" ? current() : current;
-    };
-    return { ...options, ...((options as OpenOptions).credential !== undefined && { credential }) } as OpenOptions;
-  };
-  return {
-    async open(stopped) {
-      const options = optionsNow();
-      return withThreads(await Endpoint.open({ ...options, signal: following(stopped, options.signal).signal }));
-    },
-    // The login may have changed, and must not select another user's store.
-    reset: (closed) => Endpoint.reset({ ...optionsNow(), ...(closed?.user && { user: closed.user }) } as StoreOptions),
-  };
-}
-
-/** Resumes the waiting messages, even if no component shows a thread. */
-function withThreads(endpoint: Endpoint): Endpoint {
-  threads(endpoint);
-  return endpoint;
-}
-
 /**
  * Opens an endpoint while it is mounted. Its children always render, also on a server, where nothing is opened.
  *
@@ -83,7 +55,10 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
   const { endpoint, ...options } = props as OpenOptions & { readonly endpoint?: Endpoint };
   const { url, backend, name, user, store, storageName, credential } = options;
   const session = useMemo(
-    () => new Session(endpoint ? { open: async () => withThreads(endpoint) } : openerOf(() => latest.current)),
+    () =>
+      new Session(
+        endpoint ? { open: async () => withThreads(endpoint) } : openerOf(options, () => latest.current as OpenOptions),
+      ),
     [endpoint, String(url), backend, name, user, String(store), storageName, credential === undefined],
   );
   useEffect(() => {

@@ -31,6 +31,9 @@ export class Session {
   /** Ends the current attempt, or the pause before it. `undefined` while the session is stopped. */
   #cancel: (() => void) | undefined;
   #pauseMs = 0;
+  /** What the last attempt opened. It stays after its end, because another user may be logged in by the time of a reset. */
+  #opened: Endpoint | undefined;
+  #resetting: Promise<void> | undefined;
 
   constructor(opener: Opener) {
     this.#opener = opener;
@@ -62,21 +65,24 @@ export class Session {
     this.start();
   };
 
-  /** Deletes the store, and opens a new one. If the store cannot be deleted, it is opened again. */
-  readonly reset = async (): Promise<void> => {
+  /** Deletes the store, and opens a new one unless the session is stopped. If the store cannot be deleted, it is opened again. */
+  readonly reset = (): Promise<void> =>
+    (this.#resetting ??= this.#reset().finally(() => (this.#resetting = undefined)));
+
+  async #reset(): Promise<void> {
     if (this.#opener.reset === undefined)
       throw new ConclaveError("invalid-options", "reset an `endpoint` with `Endpoint.reset`");
-    const { endpoint } = this.#state;
+    const endpoint = this.#opened;
+    let isWanted = this.#cancel !== undefined;
     this.stop();
-    let isWanted = true;
-    this.#cancel = () => (isWanted = false);
+    if (isWanted) this.#cancel = () => (isWanted = false);
     try {
       await endpoint?.close();
       await this.#opener.reset(endpoint);
     } finally {
       if (isWanted) this.start();
     }
-  };
+  }
 
   #openAfter(delayMs: number): void {
     this.#cancel?.();
@@ -99,7 +105,9 @@ export class Session {
 
   /** Follows the endpoint until the signal aborts or the endpoint ends. Returns the reason for its end. */
   async #use(signal: AbortSignal): Promise<unknown> {
+    this.#opened = undefined;
     const endpoint = await this.#opener.open(signal);
+    if (!signal.aborted) this.#opened = endpoint;
     this.#pauseMs = 0;
     for await (const _ of endpoint.events({ signal })) {
       const { state, isRetired } = endpoint.state.connection;
