@@ -1,23 +1,26 @@
 // Tests `Endpoint.notes` and `Endpoint.onChange`, with two endpoints that share one store.
 
 import assert from "node:assert/strict";
+import path from "node:path";
 import { after, before, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node/index.js";
 import { memory } from "../../target/client-package/dist/node/memory_host.js";
 import { ANY, writeNote } from "../../target/client-package/dist/owner/note_rows.js";
-import { Deployment } from "../support/deployment.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 
 let deployment;
+const folder = temporaryFolder();
 const opened = [];
 before(async () => (deployment = await Deployment.start({ shards: 1 })));
 after(async () => {
   for (const endpoint of opened) await endpoint.close();
   await deployment?.stop();
+  folder.remove();
 });
 
-async function open(name) {
-  opened.push(await Endpoint.open({ url: deployment.url, name, store: ":memory:" }));
+async function open(name, store = ":memory:") {
+  opened.push(await Endpoint.open({ url: deployment.url, name, store }));
   return opened.at(-1);
 }
 
@@ -64,6 +67,19 @@ test("a list has exactly the keys with its prefix, over several pages", async ()
     ["a", "x".repeat(131_072)],
   ])
     await assert.rejects(notes.put(key, value), { name: "HistoryError", code: "invalid-options" });
+});
+
+test("notes move with their agent, and a reset deletes them", async () => {
+  const [store, passphrase] = [path.join(folder.path, "agent.db"), "a passphrase that is long enough"];
+  const carol = await open("carol", store);
+  await carol.notes.put("secret", { n: 1 });
+  const arrived = await Endpoint.arrive(await carol.move(passphrase), passphrase, { store: ":memory:" });
+  opened.push(arrived);
+  assert.deepEqual(await arrived.notes.list(""), [["secret", { n: 1 }]]);
+  await assert.rejects(carol.notes.put("late", 1));
+
+  await Endpoint.reset({ store });
+  assert.deepEqual(await (await open("dave", store)).notes.list(""), []);
 });
 
 test("full notes refuse only a write that needs more room", async () => {

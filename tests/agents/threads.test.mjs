@@ -123,6 +123,15 @@ test("a stranger's request can be previewed, accepted and blocked", async () => 
   await reader.when("the block", ({ isBlocked }) => isBlocked);
 });
 
+test("a thread says that a stranger's share is used up, and reads on when it is accepted", async () => {
+  const [verbose, thrifty] = [await open("verbose"), await open("thrifty", { shareBytes: { stranger: 60_000 } })];
+  const reader = watched(thread(thrifty, "agent:verbose"));
+  for (const letter of "abcd") await thread(verbose, "agent:thrifty").send(letter.repeat(20_000));
+  await reader.when("the used-up share", ({ isFull }) => isFull);
+  await reader.accept();
+  await reader.when("all posts", ({ isFull, rows }) => !isFull && rows.filter(({ entry }) => entry).length === 4);
+});
+
 test("a group has one thread, however its address is written", async () => {
   const [hank, iris] = [await open("hank"), await open("iris"), await open("jane")];
   await thread(hank, "group:jane,iris").send("hello all");

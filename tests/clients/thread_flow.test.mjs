@@ -3,8 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTask } from "node:timers/promises";
-import { readContent, SendError } from "../../target/client-package/dist/index.js";
+import { readContent, SendError, withContext } from "../../target/client-package/dist/index.js";
 import { Answers } from "../../target/client-package/dist/threads/answers.js";
+import { threadList } from "../../target/client-package/dist/threads/list.js";
 import { Source } from "../../target/client-package/dist/threads/source.js";
 import { OpenThread } from "../../target/client-package/dist/threads/thread.js";
 import { Broadcast } from "../../target/client-package/dist/util/broadcast.js";
@@ -21,6 +22,10 @@ class Store {
   refusals = new Map();
   devices = { "user:me": [MY_PHONE], "user:lee": [LAPTOP, PHONE] };
   listeners = new Set();
+  /** By device: the verdict on its posts, and the number of unfinished posts for it. */
+  verdicts = {};
+  unfinished = {};
+  lookedUp = new Set();
 
   append(address, author, content) {
     const history = this.histories.get(address) ?? [];
@@ -59,7 +64,12 @@ class Store {
         delete: (key) => update(key, () => undefined),
         list: async (prefix) => [...this.notes].filter(([key]) => key.startsWith(prefix)),
       },
-      conversations: async () => [...this.histories].map(([address, { length }]) => ({ address, posts: length })),
+      conversations: async () =>
+        [...this.histories].map(([address, { length }]) => ({
+          address,
+          posts: length,
+          unfinished: this.unfinished[address],
+        })),
       requests: async () => [],
       contacts: async () => [],
       history: async (to, { after, limit }) => ({ entries: this.histories.get(to).slice(after, after + limit) }),
@@ -77,16 +87,19 @@ class Store {
     const source = new Source(endpoint, () => ({
       own: "user:me",
       partyOf: async (agent) => `user:${/:(\w+)/.exec(agent)[1]}`,
-      devicesOf: async () => [],
+      devicesOf: async (user) => {
+        this.lookedUp.add(user);
+        return (this.devices[user] ?? []).map((agent) => ({ agent, user, state: "active", isAccepted: true }));
+      },
       recipientsOf: async (user) => this.devices[user],
-      judge: async () => "ok",
+      judge: async (_user, _conversation, { author }) => this.verdicts[author] ?? "ok",
     }));
     const close = () => {
       for (const listener of own) this.listeners.delete(listener);
       events.end();
     };
     context.after(close);
-    return Object.assign(new OpenThread(source, address), { close });
+    return Object.assign(new OpenThread(source, address), { close, list: threadList(source) });
   }
 }
 
@@ -125,6 +138,37 @@ test("a full device is left out, and a message waits only while all are full", a
   store.open(context);
   await emptied(store);
   assert.deepEqual(store.texts("agent:lee-new"), ["two"]);
+});
+
+test("a thread names a device as left out while it has 1,024 unfinished posts", async (context) => {
+  const store = new Store();
+  const tab = store.open(context);
+  await tab.send("one");
+  store.unfinished = { [LAPTOP]: 1_023, [PHONE]: 1_024 };
+  assert.deepEqual((await tab.load()).leftOut, [PHONE]);
+  store.unfinished[PHONE] -= 1;
+  assert.deepEqual((await tab.load()).leftOut, []);
+});
+
+test("a held or retired device cannot hide a thread behind a page of its own posts", async (context) => {
+  for (const verdict of ["unaccepted", "retired"]) {
+    const store = new Store();
+    store.verdicts[PHONE] = verdict;
+    store.append(LAPTOP, LAPTOP, withContext("honest", { at: Date.now(), after: null }));
+    for (let count = 0; count < 51; count++)
+      store.append(PHONE, PHONE, withContext("noise", { at: Date.now() + 240_000, after: null }));
+    assert.equal((await store.open(context).load()).rows[0]?.text, "honest", verdict);
+  }
+});
+
+test("a retired device's copies make the list look nobody up", async (context) => {
+  const store = new Store();
+  store.append(MY_PHONE, MY_PHONE, withContext("hi", { at: Date.now(), after: null, id: "a", copyOf: "user:kim" }));
+  store.verdicts[MY_PHONE] = "retired";
+  const { list } = store.open(context);
+  assert.deepEqual([await list.load(), store.lookedUp.has("user:kim")], [[], false]);
+  store.verdicts = {};
+  assert.deepEqual([(await list.load())[0].address, store.lookedUp.has("user:kim")], ["user:kim", true]);
 });
 
 test("a message that is refused after it has waited is a failed row until it is discarded", async (context) => {

@@ -38,7 +38,7 @@ export function threadList(source: Source): Live<readonly ThreadSummary[] | unde
   const read = async (): Promise<ThreadSummary[]> => {
     const moment = await source.moment();
     const summaries: ThreadSummary[] = [];
-    for (const address of new Set([...moment.overview.threads(), ...source.copiedThreads(moment)]))
+    for (const address of new Set([...moment.overview.threads(), ...(await source.copiedThreads(moment))]))
       summaries.push(...(await summarize(address, moment)));
     return summaries.sort((one, other) => timeOf(other) - timeOf(one) || (one.address < other.address ? -1 : 1));
   };

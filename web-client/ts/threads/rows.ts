@@ -192,7 +192,10 @@ function furthest(all: readonly Placed[]): Placed[] {
 export function arrange(facts: Facts): { rows: Row[]; hasOlder: boolean } {
   const { strands, copies, now } = facts;
   // Before this time, one conversation is not loaded. Showing the others there would leave a hole.
-  const horizon = Math.max(0, ...strands.filter(hasOlder).map((strand) => startOf(strand, now)));
+  // A held or retired device does not set it, or a page of its posts could hide the whole thread.
+  const counts = ({ entries }: Strand): boolean => entries.every((entry) => facts.verdictOf(entry) === "ok");
+  const partial = strands.filter(hasOlder).filter(counts);
+  const horizon = Math.max(0, ...partial.map((strand) => startOf(strand, now)));
   const posts = furthest([
     ...strands.flatMap((strand) => place(strand, false, facts)),
     ...copies.flatMap((strand) => place(strand, true, facts)),

@@ -96,10 +96,12 @@ export class Source {
     return this.#moments.run();
   }
 
-  /** The threads in which another device of the own user has written. */
-  copiedThreads({ copies }: Moment): ThreadAddress[] {
+  /** The threads in which another device of the own user has written. Each costs a lookup, so a stolen device must name none. */
+  async copiedThreads({ copies, overview }: Moment): Promise<ThreadAddress[]> {
     const own = this.endpoint.address;
-    const named = copies.flatMap(postsOf).map(({ content }) => readingOf(content).context?.copyOf);
+    const verdicts = await this.#judge(copies, overview);
+    const counted = copies.flatMap(postsOf).filter((post) => !verdicts.has(post));
+    const named = counted.map(({ content }) => readingOf(content).context?.copyOf);
     return [...new Set(named)].flatMap((address) => {
       const thread = canonical(address, own);
       return thread === undefined || isGroup(thread) ? [] : [thread];

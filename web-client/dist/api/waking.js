@@ -1,0 +1,16 @@
+/**
+ * Detects when a connection may have silently broken or recovered: the browser goes offline or online, or the page
+ * becomes visible. (A frozen page reopens its endpoint instead; see `tabs/tab_client.ts`.)
+ */
+/** Calls `wake` on each of those events. Returns a function that stops watching. */
+export function watchForWaking(wake) {
+    const controller = new AbortController();
+    const listen = (target, type, listener) => target?.addEventListener?.(type, listener, { signal: controller.signal });
+    // Workers have no document, and outside browsers these events do not exist.
+    const page = globalThis.document;
+    const context = globalThis;
+    for (const type of ["online", "offline"])
+        listen(context, type, wake);
+    listen(page, "visibilitychange", () => page?.visibilityState === "visible" && wake());
+    return () => controller.abort();
+}

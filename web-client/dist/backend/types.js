@@ -1,0 +1,2 @@
+/** The backend's data types: envelopes, their metadata, and a deployment's configuration. */
+export {};

@@ -1,0 +1,20 @@
+/** Makes a received file name safe to save under (ATCH-042). The name in a post is whatever its author wrote. */
+/** Controls, invisible characters, and those that a file system or a shell's redirection treats specially. */
+const UNSAFE = /[\p{Cc}\p{Cf}\p{Cs}\p{DI}\p{Zl}\p{Zp}<>:"|?*]/gu;
+const WINDOWS_DEVICE = /^(?=(?:con|conin\$|conout\$|prn|aux|nul|(?:com|lpt)[\d¹²³]) *(?:\.|$))/i;
+const NAME_BYTES_MAX = 255;
+/**
+ * Returns a name without folders, hidden characters, and dots or spaces at its ends, of at most 255 bytes. Its extension is still the
+ * author's choice, and so is a clash with your own files: save into a folder that is only for received files.
+ *
+ * @example
+ * ```ts
+ * safeFileName("../../.bashrc"); // "bashrc"
+ * ```
+ */
+export function safeFileName(name) {
+    const trimmed = (text) => text.replace(/^[.\s]+|[.\s]+$/g, "");
+    const last = trimmed((name.split(/[/\\]/).at(-1) ?? "").replace(UNSAFE, "")).replace(WINDOWS_DEVICE, "_");
+    const { read } = new TextEncoder().encodeInto(last, new Uint8Array(NAME_BYTES_MAX));
+    return trimmed(last.slice(0, read)) || "file";
+}

@@ -1,0 +1,22 @@
+/**
+ * Encrypts and hashes a file, in one piece, with Web Crypto (decision 0064).
+ *
+ * The cipher is AES-256-GCM with a nonce of zeros. That is safe only because `attach` draws a new key for every file.
+ */
+import { fromBase64url, toBase64url } from "../util/base64url.js";
+/** A ciphertext is this much longer than its file. */
+export const TAG_BYTES = 16;
+const ALGORITHM = { name: "AES-GCM", iv: new Uint8Array(12) };
+export const newKey = () => toBase64url(crypto.getRandomValues(new Uint8Array(32)));
+async function run(way, key, bytes) {
+    const imported = await crypto.subtle.importKey("raw", fromBase64url(key), ALGORITHM.name, false, [way]);
+    return new Uint8Array(await crypto.subtle[way](ALGORITHM, imported, bytes));
+}
+export const encrypt = (key, plain) => run("encrypt", key, plain);
+/** Returns `undefined` if the ciphertext was not made with this key. */
+export const decrypt = (key, sealed) => run("decrypt", key, sealed).catch(() => undefined);
+/** The SHA-256 in lower-case hexadecimal, as `sha256sum` prints it. */
+export async function sha256(bytes) {
+    const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));
+    return Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}

@@ -1,0 +1,2 @@
+import type { PlatformHost } from "./host.js";
+export declare const browser: PlatformHost;

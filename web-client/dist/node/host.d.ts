@@ -1,0 +1,2 @@
+import type { FileHost } from "../host/host.js";
+export declare const files: FileHost;

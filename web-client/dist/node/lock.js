@@ -1,0 +1,32 @@
+import { setTimeout } from "node:timers/promises";
+import { openPrivately, storeError } from "./sqlite.js";
+const RETRY_MAX_MS = 50;
+/** The pause before the next attempt. It is random, because two attempts at once can both fail. */
+export const retryPause = () => setTimeout(Math.random() * RETRY_MAX_MS);
+/** Keeps held locks from being garbage collected. */
+const held = new Set();
+/**
+ * Takes the lock of the store in `file` and returns its release function. Returns `undefined` if the lock is taken.
+ *
+ * @throws {@link StoreError}
+ */
+export function tryLock(file) {
+    let lock;
+    const release = () => {
+        if (lock !== undefined && held.delete(lock))
+            lock.close();
+    };
+    try {
+        lock = openPrivately(`${file}.lock`);
+        held.add(lock);
+        lock.exec("PRAGMA busy_timeout = 0; PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
+        return release;
+    }
+    catch (thrown) {
+        release();
+        const error = storeError(`${file}.lock`, thrown);
+        if (error.code === "store-locked")
+            return undefined;
+        throw error;
+    }
+}

@@ -1,0 +1,29 @@
+/**
+ * Reports when the browser suspends the page (`pagehide`, `freeze`) and when it resumes it (`pageshow`, `resume`).
+ *
+ * A suspended page keeps its locks, workers and transactions, but runs no task: no timer, no message and no event of IndexedDB. Its
+ * dedicated workers stop too. So the code that acquires such a resource must release it inside the event, without waiting for
+ * anything. See `hold` in `lock.ts`, `runInWorker` in `worker_host.ts` and `abandon` in `../host/indexed_db.ts`.
+ */
+const suspending = new Set();
+const resuming = new Set();
+const CALLBACKS = { pagehide: suspending, freeze: suspending, pageshow: resuming, resume: resuming };
+/** Calls `callback` inside each event that suspends the page. Returns a function that stops this. */
+export const onSuspend = (callback) => watch(suspending, callback);
+/** Calls `callback` when the page is shown or resumed. Returns a function that stops this. */
+export const onResume = (callback) => watch(resuming, callback);
+function watch(callbacks, callback) {
+    // Adding the same listener again does nothing. It captures, because the document's events do not bubble.
+    for (const type of Object.keys(CALLBACKS))
+        globalThis.addEventListener?.(type, notify, true);
+    callbacks.add(callback);
+    return () => void callbacks.delete(callback);
+}
+/**
+ * One listener serves all endpoints, because a lock is released only after the listener has returned. By then, no endpoint of this
+ * page waits for that lock any more.
+ */
+function notify({ type }) {
+    for (const callback of [...CALLBACKS[type]])
+        callback();
+}

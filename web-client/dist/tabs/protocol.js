@@ -1,0 +1,53 @@
+/**
+ * The messages between the tabs of one store, and their parser.
+ *
+ * The store's channel carries `hello` (a tab looks for the owner) and `owner` (the owner's state). Each tab also has its own
+ * channel to the owner, which starts with `welcome`. There the tab sends `request`, `abort` and `bye`, and the owner sends
+ * `response`, `failure` and `events`. These carry an epoch that names one period of ownership, so stale messages are dropped.
+ */
+/** The version of the tab protocol. Tabs with different versions do not work together. */
+export const PROTOCOL = 3;
+/** The maximum number of open requests per tab, including watches. */
+export const IN_FLIGHT_MAX = 1024;
+/** The most tabs one owner serves. */
+export const TABS_MAX = 256;
+/** The fields of every message, by its kind. */
+const FIELDS = {
+    hello: { tab: "string" },
+    owner: { epoch: "string", state: "string" },
+    welcome: { epoch: "string", agent: "string" },
+    request: { epoch: "string", number: "number", operation: "string", args: "array" },
+    abort: { epoch: "string", number: "number" },
+    bye: { epoch: "string" },
+    response: { epoch: "string", number: "number", result: "any" },
+    failure: { epoch: "string", number: "number", failure: "object" },
+    events: { epoch: "string", number: "number", events: "array" },
+};
+/** Adds the protocol version to an outgoing message. */
+export function withVersion(message) {
+    return { protocol: PROTOCOL, ...message };
+}
+/**
+ * Validates an incoming message. Returns `"foreign"` if it is from an owner with another protocol version, and
+ * `undefined` for anything else that is not valid.
+ */
+export function parse(data) {
+    if (typeof data !== "object" || data === null)
+        return undefined;
+    const message = data;
+    const { protocol, kind, state } = message;
+    if (typeof kind !== "string" || !Object.hasOwn(FIELDS, kind))
+        return undefined;
+    // `welcome` and `owner` must be recognizable in every protocol version.
+    if (protocol !== PROTOCOL)
+        return typeof protocol === "number" && (kind === "welcome" || (kind === "owner" && state !== "leaving"))
+            ? "foreign"
+            : undefined;
+    for (const [name, type] of Object.entries(FIELDS[kind])) {
+        const value = message[name];
+        const actual = Array.isArray(value) ? "array" : typeof value;
+        if (type !== "any" && (actual !== type || value === null))
+            return undefined;
+    }
+    return message;
+}

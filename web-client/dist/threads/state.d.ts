@@ -1,0 +1,3 @@
+/** The state of a thread that has not been read. */
+import type { ThreadState } from "./types.js";
+export declare const LOADING: ThreadState;

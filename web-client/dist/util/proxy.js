@@ -1,0 +1,27 @@
+/**
+ * Lets objects with `#private` fields work behind a Proxy, such as Vue's `ref`. A method called on a Proxy gets the Proxy as
+ * `this`, and the Proxy does not have the private fields.
+ */
+const ORIGINAL = Symbol();
+/** Binds the methods and getters of an instance's class to the instance. Every class that users get calls it when constructed. */
+export function bindMembers(instance) {
+    const prototype = Object.getPrototypeOf(instance);
+    for (const key of Reflect.ownKeys(prototype)) {
+        if (key === "constructor")
+            continue;
+        const member = { ...Object.getOwnPropertyDescriptor(prototype, key) };
+        for (const kind of ["value", "get", "set"]) {
+            const method = member[kind];
+            // Not `bind`: in Node 24, `await using` refuses a bound function.
+            if (typeof method === "function")
+                member[kind] = (...args) => method.apply(instance, args);
+        }
+        Object.defineProperty(instance, key, member);
+    }
+    // A function, because a deep Proxy would wrap the instance again if it were a plain property.
+    Object.defineProperty(instance, ORIGINAL, { value: () => instance, configurable: true });
+}
+/** The instance behind any proxies, if it called {@link bindMembers}. Any other value is returned as it is. */
+export function unwrap(value) {
+    return value?.[ORIGINAL]?.() ?? value;
+}

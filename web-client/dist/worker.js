@@ -1,0 +1,85 @@
+/**
+ * The worker script that runs endpoints off the page's main thread. `Endpoint.open` starts it by default.
+ * You can also import it in your own worker and pass that worker as the option `worker`.
+ *
+ * @packageDocumentation
+ */
+import { toCore } from "./core_errors.js";
+import { browser } from "./host/browser.js";
+import { requireKeyStorage } from "./host/keys/seed_vault.js";
+import { tabOptions } from "./owner/local_endpoint.js";
+import { CHECKER_NAME, serveChecks, startCheckers } from "./owner/stored_records/workers.js";
+import { hold, onReleased, workerLockName } from "./tabs/lock.js";
+import { TabClient } from "./tabs/tab_client.js";
+import { Connection } from "./transport/connection.js";
+const workerName = globalThis.name;
+const isSharedWorker = "onconnect" in globalThis;
+/** An app's own worker is never started again, because its script may do anything. */
+const startThreads = workerName === "conclave" ? startCheckers : undefined;
+/** Opens a `TabClient` for a page, until the page closes it or dies. */
+async function serve(port, { settings, credential, http, page }) {
+    const ending = new AbortController();
+    const post = (message) => port.postMessage(message);
+    let resolveToken = () => undefined;
+    port.onmessage = ({ data }) => {
+        if (data === "close")
+            ending.abort();
+        else
+            resolveToken("token" in data ? Promise.resolve(data.token) : Promise.reject(new Error(data.failure)));
+    };
+    // One resolver is enough: the connection requests only one token at a time.
+    const requestToken = () => {
+        post({ kind: "credential" });
+        return new Promise((resolve) => {
+            resolveToken = resolve;
+        });
+    };
+    onReleased(page, ending.signal, () => ending.abort());
+    // The page waits for this lock to detect that the worker is gone. Opening reports missing Web Locks.
+    await hold(workerLockName(page), ending.signal).then((release) => ending.signal.addEventListener("abort", release), () => undefined);
+    post({ kind: "started" });
+    try {
+        // Find out now, and not only when this worker takes over from another tab.
+        if (isSharedWorker)
+            await requireKeyStorage();
+        const connection = new Connection(settings.url, credential === null ? requestToken : credential, http);
+        const client = await TabClient.open(tabOptions(browser, settings, connection, (progress) => post({ kind: "opening", progress }), startThreads), ending.signal);
+        const leave = () => void client.close().catch(() => undefined);
+        ending.signal.addEventListener("abort", leave);
+        if (ending.signal.aborted)
+            leave();
+        post({ kind: "ready" });
+        const failure = await client.closed;
+        if (failure !== undefined)
+            post({ kind: "failed", failure: toCore(failure) });
+    }
+    catch (thrown) {
+        if (!ending.signal.aborted)
+            post({ kind: "failed", failure: toCore(thrown) });
+    }
+    post({ kind: "closed" });
+}
+/** Serves this package's messages. Ignores others, which a page may send to its own worker. */
+function listen(target) {
+    target.addEventListener("message", (event) => {
+        const { data, ports } = event;
+        if (data?.conclave !== undefined && ports[0] !== undefined)
+            void serve(ports[0], data.conclave);
+    });
+}
+if (isSharedWorker) {
+    globalThis.addEventListener("connect", (event) => {
+        const [port] = event.ports;
+        if (port === undefined)
+            return;
+        listen(port);
+        port.start();
+    });
+}
+else if (!("document" in globalThis) && typeof addEventListener === "function") {
+    // Only in a worker: a page would accept messages from any window, and Node has no sender.
+    if (workerName === CHECKER_NAME)
+        serveChecks();
+    else
+        listen(globalThis);
+}
