@@ -72,7 +72,8 @@ describe("a post in the demo", () => {
     const [own] = (await ann.history("agent:reader")).entries;
     const { at } = own.content.at(-1).value;
     assert.equal(await times.nth(0).getAttribute("datetime"), new Date(at).toISOString());
-    assert.equal(await times.nth(1).textContent(), "5 Mar 2025, 5:06");
+    // Versions of Chromium differ in the hour's leading zero.
+    assert.match(await times.nth(1).textContent(), /^5 Mar 2025, 0?5:06$/);
     assert.equal(await times.nth(2).isVisible(), false);
     // The page's clock is set, because a real midnight could come between the post and the look.
     await bob.page.clock.setFixedTime(at);

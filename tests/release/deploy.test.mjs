@@ -10,7 +10,7 @@ import { Code, connect, failure } from "../support/clients.mjs";
 import { Cloudflare } from "../support/cloudflare.mjs";
 import { OLDEST_NODE, root } from "../support/project.mjs";
 import { UserMachine, finished, ready } from "../support/release.mjs";
-import { until } from "../support/until.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
 
 const SECRETS = ".conclave/secrets/chat.json";
 const CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
@@ -59,7 +59,8 @@ describe("conclave deploy", () => {
     user.write(".dev.vars", "LOCAL_ONLY=yes");
     const written = user.read("wrangler.jsonc");
     const deploy = user.start(["deploy"], [process.execPath, "--import=data:text/javascript,process.stdin.isTTY=true"]);
-    await until("the question", () => deploy.stderr.includes('Type "deploy"') || deploy.process.exitCode);
+    // Several runs of wrangler come first.
+    await until("the question", () => deploy.stderr.includes('Type "deploy"') || deploy.process.exitCode, 4 * SOON_MS);
     assert.deepEqual(cloudflare.uploads, []);
     deploy.process.stdin.end("deploy\n");
     const output = await finished(deploy);

@@ -219,8 +219,6 @@ describe("the backend in an app's own Worker", () => {
   });
 
   test("the guide's test passes, and its process ends by itself", async () => {
-    // With this variable, the child would report to our own test runner.
-    delete user.env.NODE_TEST_CONTEXT;
     assert.match(await finished(user.spawn([process.execPath, "--test", "app.test.ts"])), /pass 1/);
   });
 

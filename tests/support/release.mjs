@@ -35,9 +35,9 @@ export class UserMachine {
         path.join(PATH, name),
       );
     }
-    // A developer's own Cloudflare account must stay out of reach.
+    // A developer's own Cloudflare account must stay out of reach. With `NODE_TEST_CONTEXT`, an app's `node --test` runs nothing.
     const inherited = Object.entries(process.env).filter(
-      ([name]) => !/^(CONCLAVE|CLOUDFLARE|CF|WRANGLER|CARGO|RUSTUP)_/.test(name),
+      ([name]) => !/^(CONCLAVE|CLOUDFLARE|CF|WRANGLER|CARGO|RUSTUP|NODE_TEST)_/.test(name),
     );
     // npx installs into npm's cache. With its own cache, the machine starts empty and leaves nothing behind.
     const npm = {
