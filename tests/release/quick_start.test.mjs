@@ -21,7 +21,7 @@ const blocks = Object.fromEntries(
 const [APP, VERIFY] = guide.match(/(?<=<http:\/\/127\.0\.0\.1:8787)[^>]+/g);
 const PRESSES = [...guide.matchAll(/[Pp]ress \*\*(.+?)\*\*/g)].map(([, label]) => label);
 
-const WRANGLER_DEV = "npx wrangler dev --ip 127.0.0.1 --port 0";
+const WRANGLER_DEV = "npx wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0";
 const COOKIE = { cookie: `stand-in-user=${USER}` };
 
 const press = (page, name) => page.getByRole("button", { name }).click();
