@@ -38,7 +38,7 @@ describe("the quick start", () => {
   let browser, server, app, story;
 
   before(async () => {
-    Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", NO_COLOR: "1" });
+    Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
     fs.cpSync(RELEASE, user.file("packages"), { recursive: true });
     const [init, ...start] = blocks.start.trim().split("\n");
     await finished(user.install(init));

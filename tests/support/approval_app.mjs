@@ -17,6 +17,8 @@ export class ApprovalApp {
   #browser;
   /** The errors of all its pages. @type {string[][]} */
   #said = [];
+  /** Of the last sign-in. */
+  #cookie = "";
 
   /** @param {Browser} browser @param {string} origin */
   constructor(browser, origin, prefix = "/conclave") {
@@ -56,6 +58,7 @@ export class ApprovalApp {
     await page.getByLabel(/e-?mail/i).fill(user);
     await control(page, /sign in|log in/i).click();
     await this.isReady(page);
+    this.#cookie = (await device.cookies()).map(({ name, value }) => `${name}=${value}`).join("; ");
     return page;
   }
 
@@ -102,15 +105,15 @@ export class ApprovalApp {
   }
 
   /**
-   * What the operator would publish: the Registry's key. It does not come from the receipt.
+   * What the operator would publish: the Registry's key. It comes from the backend, not from the receipt.
    * @returns {Promise<string>}
    */
   async serverKey() {
-    const { body } = await request(this.origin, `${this.backend}/conclave.registry.v1.RegistryService/GetSigner`, {
-      headers: { "content-type": "application/grpc-web+proto" },
+    const { body, headers } = await request(this.origin, `${this.backend}/conclave.registry.v1.RegistryService/GetSigner`, {
+      headers: { "content-type": "application/grpc-web+proto", cookie: this.#cookie },
       body: frame(new Uint8Array()),
     });
-    return /\{"crv".*?\}/.exec(parse(body).messages[0]?.toString() ?? "")?.[0] ?? assert.fail(body.toString());
+    return /\{"crv".*?\}/.exec(parse(body).messages[0]?.toString() ?? "")?.[0] ?? assert.fail(`no key: ${headers["grpc-message"]}`);
   }
 
   /**

@@ -10,14 +10,13 @@ import { copy, readJson, writeJson } from "../shared/files.mjs";
 import { built, manifest } from "../shared/package.mjs";
 import { archiveName, checkArchive, gatewaysIn, ownReleaseFolder } from "./release_folder.mjs";
 
-/**
- * The folders in `templates/`, each with its `.dev.vars`. The folder `common` is added to each.
- * @type {Map<string, string | undefined>}
- */
+/** The folders in `templates/`, each with its own lines for `.dev.vars`. The folder `common` is added to each. */
 const TEMPLATES = new Map([
-  ["react", "# Only for your own machine: see worker/login.ts.\nSTAND_IN_LOGIN=local\n"],
-  ["plain", undefined],
+  ["react", ["# Only for your own machine: see worker/login.ts.", "STAND_IN_LOGIN=local"]],
+  ["plain", []],
 ]);
+
+const QUIET_LOG = ["# Otherwise the backend prints a line for every call.", "CONCLAVE_REQUEST_LOGGER=false"];
 
 const PACKAGES = ["@conclave/client", "conclave"];
 
@@ -111,8 +110,7 @@ function writeApp(folder, template, { required, optional }) {
   for (const part of ["common", template]) copy(new URL(`templates/${part}`, import.meta.url), folder);
   // Neither git nor npm would carry these two files in a template.
   fs.writeFileSync(file(".gitignore"), `${IGNORED.join("\n")}\n`);
-  const variables = TEMPLATES.get(template);
-  if (variables !== undefined) fs.writeFileSync(file(".dev.vars"), variables);
+  fs.writeFileSync(file(".dev.vars"), `${[...(TEMPLATES.get(template) ?? []), ...QUIET_LOG].join("\n")}\n`);
 
   const { dependencies, devDependencies, ...rest } = readJson(file("package.json"));
   writeJson(file("package.json"), {
