@@ -81,6 +81,7 @@ describe("the quick start", () => {
     await page.getByRole("textbox", { name: "Message" }).fill("Do you sell tables?");
     await press(page, "Send");
     await page.getByRole("log").getByText("all I can buy is chairs").waitFor();
+    assert.equal(await page.getByRole("log").getByRole("listitem").count(), 3, "the approval's own posts are left out");
     assert.deepEqual(app.errors, []);
   });
 

@@ -26,7 +26,7 @@ const WORKER_NAME_LENGTH_MAX = 54;
 /** The app's copy of an unpublished release. With it, the app installs on another machine too. */
 const VENDOR = "vendor";
 
-/** The guides put backups, agents' stores and an export into the app's folder. They contain private keys or messages. */
+/** The guides put backups, agents' stores, an export and a receipt into the app's folder. They contain private keys or messages. */
 const IGNORED = [
   "node_modules/",
   "/dist/",
@@ -40,6 +40,7 @@ const IGNORED = [
   "/*.db.lock",
   "/*.db.owner",
   "/history.jsonl",
+  "/receipt.jsonl",
 ];
 
 /** The package manager that has started this command, as `bunx` and `pnpm dlx` do. */

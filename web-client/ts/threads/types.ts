@@ -48,6 +48,8 @@ export interface Row {
   readonly isUnread: boolean;
   /** The author is a retired device, and the post arrived after the device was last seen in use. Warn the reader. */
   readonly isRetired: boolean;
+  /** A step of an approval or of another question: its request, decision or outcome. A page that shows approvals can leave it out. */
+  readonly isApproval: boolean;
   /** The conversation that has the post, for `Endpoint.proof`. It is `undefined`, like `hash` and `postId`, until one has it. */
   readonly conversation: Address | undefined;
   readonly hash: string | undefined;

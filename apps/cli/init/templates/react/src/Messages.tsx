@@ -3,9 +3,10 @@ import type { ThreadAddress } from "@conclave/client/threads";
 import { useState } from "react";
 import { Action, Time, useAction } from "./parts.tsx";
 
-/** The whole conversation with the agent, including its requests and your decisions. */
+/** The chat with the agent. Its requests and your decisions are in the same thread, but have cards of their own. */
 export function Messages({ address }: { address: ThreadAddress }) {
   const { rows, hasOlder, loadOlder, send } = useThread(address, { markRead: true });
+  const messages = rows.filter((row) => !row.isApproval);
   const [text, setText] = useState("");
   const sending = useAction(async () => {
     await send(text);
@@ -15,15 +16,15 @@ export function Messages({ address }: { address: ThreadAddress }) {
   return (
     <section className="card" aria-labelledby="messages">
       <h2 id="messages">Messages</h2>
-      {rows.length === 0 && <p className="quiet">The agent has not written yet.</p>}
-      <div className="messages" role="log" aria-labelledby="messages" tabIndex={0} hidden={rows.length === 0}>
+      {messages.length === 0 && <p className="quiet">No messages yet.</p>}
+      <div className="messages" role="log" aria-labelledby="messages" tabIndex={0} hidden={messages.length === 0 && !hasOlder}>
         <ol>
           {hasOlder && (
             <li>
               <Action run={loadOlder}>Show older messages</Action>
             </li>
           )}
-          {rows.map((row) => (
+          {messages.map((row) => (
             <li key={row.key} className={row.mine ? "mine" : undefined} data-status={row.status}>
               <p>{row.text}</p>
               <small>
