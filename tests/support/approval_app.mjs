@@ -109,11 +109,18 @@ export class ApprovalApp {
    * @returns {Promise<string>}
    */
   async serverKey() {
-    const { body, headers } = await request(this.origin, `${this.backend}/conclave.registry.v1.RegistryService/GetSigner`, {
-      headers: { "content-type": "application/grpc-web+proto", cookie: this.#cookie },
-      body: frame(new Uint8Array()),
-    });
-    return /\{"crv".*?\}/.exec(parse(body).messages[0]?.toString() ?? "")?.[0] ?? assert.fail(`no key: ${headers["grpc-message"]}`);
+    const { body, headers } = await request(
+      this.origin,
+      `${this.backend}/conclave.registry.v1.RegistryService/GetSigner`,
+      {
+        headers: { "content-type": "application/grpc-web+proto", cookie: this.#cookie },
+        body: frame(new Uint8Array()),
+      },
+    );
+    return (
+      /\{"crv".*?\}/.exec(parse(body).messages[0]?.toString() ?? "")?.[0] ??
+      assert.fail(`no key: ${headers["grpc-message"]}`)
+    );
   }
 
   /**

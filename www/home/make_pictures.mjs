@@ -2,6 +2,7 @@
 //
 //   node www/home/make_pictures.mjs http://127.0.0.1:8787
 
+import assert from "node:assert/strict";
 import fs from "node:fs";
 import { ApprovalApp } from "../../tests/support/approval_app.mjs";
 import { launch } from "../../tests/support/browser.mjs";
@@ -11,13 +12,13 @@ import { temporaryFolder } from "../../tests/support/deployment.mjs";
 const WINDOW = { viewport: { width: 560, height: 1200 }, deviceScaleFactor: 2, locale: "en-GB" };
 const MARGIN = 14;
 
-/** Writes the part of the page from the top of `first` to the bottom of `last`. Playwright itself cannot write WebP. */
-async function takePicture(name, first, last = first) {
-  const page = first.page();
+/** Writes the band of the page that has `element`. Playwright itself cannot write WebP. */
+async function takePicture(name, element) {
+  const page = element.page();
   await page.mouse.move(0, 0);
   await page.evaluate(() => (document.activeElement.blur(), scrollTo(0, 0)));
-  const [top, bottom] = [await first.boundingBox(), await last.boundingBox()];
-  const [y, height] = [top.y - MARGIN, bottom.y + bottom.height - top.y + 2 * MARGIN];
+  const box = await element.boundingBox();
+  const [y, height] = [box.y - MARGIN, box.height + 2 * MARGIN];
   const clip = { x: 0, y, width: WINDOW.viewport.width, height, scale: WINDOW.deviceScaleFactor };
   const session = await page.context().newCDPSession(page);
   const { data } = await session.send("Page.captureScreenshot", { format: "webp", quality: 85, clip });
@@ -33,6 +34,7 @@ try {
   await app.approve(page);
   await app.showsApproved(page);
   const report = await app.check(await app.newDevice(WINDOW), await app.saveEvidence(page, folder.path));
+  assert.equal(await report.getByTestId("verdict").getAttribute("data-verdict"), "verified", "use an app without data");
   await takePicture("receipt", report.getByTestId("verdict"));
 } finally {
   await browser.close();

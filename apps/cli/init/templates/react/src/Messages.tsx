@@ -17,7 +17,13 @@ export function Messages({ address }: { address: ThreadAddress }) {
     <section className="card" aria-labelledby="messages">
       <h2 id="messages">Messages</h2>
       {messages.length === 0 && <p className="quiet">No messages yet.</p>}
-      <div className="messages" role="log" aria-labelledby="messages" tabIndex={0} hidden={messages.length === 0 && !hasOlder}>
+      <div
+        className="messages"
+        role="log"
+        aria-labelledby="messages"
+        tabIndex={0}
+        hidden={messages.length === 0 && !hasOlder}
+      >
         <ol>
           {hasOlder && (
             <li>
