@@ -230,7 +230,7 @@ macro_rules! kind_union {
                 let value = serde_json::Value::deserialize(deserializer)?;
                 $(
                     if value["kind"] == <$type as crate::values::Kinded>::KIND {
-                        return serde_json::from_value(value).map($name::$variant).map_err(serde::de::Error::custom);
+                        return conclave_crypto::canonical_json::from_tree(value).map($name::$variant).map_err(serde::de::Error::custom);
                     }
                 )+
                 Err(serde::de::Error::custom(concat!("kind names no ", stringify!($name))))

@@ -6,8 +6,10 @@
 
 mod encoder;
 mod known_form;
+mod tree;
 
 pub(crate) use self::known_form::{FormError, KnownForm};
+pub use self::tree::from_tree;
 
 use self::encoder::Encoder;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -72,11 +74,8 @@ pub fn read<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> serde_json::Result<T>
 /// # Errors
 ///
 /// As [`read`], or the outermost value is not an object.
-pub fn read_object<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> serde_json::Result<T> {
-    if !bytes.trim_ascii_start().starts_with(b"{") {
-        return Err(serde::de::Error::custom("not a JSON object"));
-    }
-    read(bytes)
+pub fn read_object<T: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<T> {
+    from_tree(read(bytes)?)
 }
 
 /// Decodes canonical JSON, and rejects any other encoding.

@@ -1,0 +1,163 @@
+//! Reads a typed value from a parsed JSON tree, in which only an object can be a struct.
+//!
+//! `serde_json` also reads a struct from an array of its fields. No format of ours allows that, and the code for it
+//! would be compiled into the client once for each struct (decision 0020).
+
+use serde::de::{
+    DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Visitor,
+    value::{MapDeserializer, SeqDeserializer},
+};
+use serde_json::{Error, Map, Value};
+
+/// Reads a `T` from `value`.
+///
+/// # Errors
+///
+/// `value` is not a `T`. An array in the place of a struct is an error at any depth outside an enum.
+pub fn from_tree<T: DeserializeOwned>(value: Value) -> Result<T, Error> {
+    T::deserialize(Tree(value))
+}
+
+struct Tree(Value);
+
+impl IntoDeserializer<'_, Error> for Tree {
+    type Deserializer = Self;
+
+    fn into_deserializer(self) -> Self {
+        self
+    }
+}
+
+fn visit_members<'de, V: Visitor<'de>>(members: Map<String, Value>, visitor: V) -> Result<V::Value, Error> {
+    MapDeserializer::new(members.into_iter().map(member)).deserialize_any(visitor)
+}
+
+fn visit_items<'de, V: Visitor<'de>>(items: Vec<Value>, visitor: V) -> Result<V::Value, Error> {
+    SeqDeserializer::new(items.into_iter().map(Tree)).deserialize_any(visitor)
+}
+
+// A named function: a closure in a generic function would be a new type, and so new code, for each visitor.
+fn member((name, value): (String, Value)) -> (String, Tree) {
+    (name, Tree(value))
+}
+
+/// Leaves the methods for values without members to `serde_json`.
+macro_rules! scalars {
+    ($($method:ident)+) => {$(
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+            self.0.$method(visitor)
+        }
+    )+};
+}
+
+impl<'de> Deserializer<'de> for Tree {
+    type Error = Error;
+
+    scalars! {
+        deserialize_bool deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64 deserialize_u8 deserialize_u16
+        deserialize_u32 deserialize_u64 deserialize_f32 deserialize_f64 deserialize_char deserialize_str deserialize_string
+        deserialize_bytes deserialize_byte_buf deserialize_unit deserialize_identifier deserialize_ignored_any deserialize_any
+    }
+
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        match self.0 {
+            Value::Null => visitor.visit_none(),
+            _ => visitor.visit_some(self),
+        }
+    }
+
+    fn deserialize_unit_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        self.deserialize_unit(visitor)
+    }
+
+    fn deserialize_newtype_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        visitor.visit_newtype_struct(self)
+    }
+
+    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        match self.0 {
+            Value::Array(items) => visit_items(items, visitor),
+            _ => Err(Error::custom("not a JSON array")),
+        }
+    }
+
+    fn deserialize_tuple<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, Error> {
+        self.deserialize_seq(visitor)
+    }
+
+    fn deserialize_tuple_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        _: usize,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        self.deserialize_seq(visitor)
+    }
+
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        match self.0 {
+            Value::Object(members) => visit_members(members, visitor),
+            _ => Err(Error::custom("not a JSON object")),
+        }
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        _: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        self.deserialize_map(visitor)
+    }
+
+    fn deserialize_enum<V: Visitor<'de>>(
+        self,
+        name: &'static str,
+        variants: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        self.0.deserialize_enum(name, variants, visitor)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[derive(Debug, PartialEq, serde::Deserialize)]
+    struct Node {
+        id: (u8, String),
+        next: Option<Vec<Node>>,
+    }
+
+    #[test]
+    fn it_reads_what_serde_json_reads_from_objects() {
+        let value = json!({ "id": [1, "a"], "next": [{ "id": [2, "b"], "next": null }, { "id": [3, "c"] }] });
+        let expected: Node = serde_json::from_value(value.clone()).expect("a node");
+        assert_eq!(from_tree::<Node>(value).ok(), Some(expected));
+    }
+
+    #[test]
+    fn an_array_is_no_struct_at_any_depth() {
+        let fields = json!([[2, "b"], null]);
+        for value in [json!({ "id": [1, "a"], "next": [fields] }), fields] {
+            assert!(serde_json::from_value::<Node>(value.clone()).is_ok());
+            assert!(from_tree::<Node>(value).is_err());
+        }
+    }
+
+    #[test]
+    fn a_tuple_with_an_item_too_many_is_refused() {
+        assert!(from_tree::<Node>(json!({ "id": [1, "a", 0] })).is_err());
+    }
+}
