@@ -16,7 +16,7 @@ const MODULE = "conclave_web_client_bg.wasm";
 /** The endpoint's size budget, including module and glue, in KiB after brotli. */
 const ENDPOINT_KIB_MAX = 560;
 /** The entries for React and for Cloudflare have an endpoint, and approvals or threads on top. */
-const LAYERED_KIB_MAX = 610;
+const LAYERED_KIB_MAX = 580;
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
 
