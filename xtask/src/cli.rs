@@ -391,9 +391,12 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
 mod tests {
     use super::*;
 
-    /// The pages that operators copy commands from.
-    const PAGES: [&str; 5] = [
+    /// The pages that operators copy commands and variables from.
+    const PAGES: [&str; 8] = [
         "docs/releases.md",
+        "docs/deploy.md",
+        "docs/names.md",
+        "docs/archive.md",
         "docs/operations.md",
         "docs/backup.md",
         "docs/configuration.md",
@@ -429,10 +432,11 @@ mod tests {
     fn the_variables_that_an_operator_reads_about_are_in_the_list_of_them_all() -> anyhow::Result<()> {
         let workspace = Workspace::here();
         let list = std::fs::read_to_string(workspace.path("docs/configuration.md"))?;
-        let page = std::fs::read_to_string(workspace.path("docs/operations.md"))?;
+        let pages = PAGES.map(|page| std::fs::read_to_string(workspace.path(page)));
+        let pages = pages.into_iter().collect::<Result<String, _>>()?;
         let is_of_name =
             |letter: char| letter.is_ascii_uppercase() || letter.is_ascii_digit() || letter == '_';
-        for rest in page.split("CONCLAVE_").skip(1) {
+        for rest in pages.split("CONCLAVE_").skip(1) {
             let name = format!(
                 "CONCLAVE_{}",
                 rest.split(|letter| !is_of_name(letter))
