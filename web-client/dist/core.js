@@ -10,19 +10,19 @@ let loaded;
  * @throws `OpenError` `module-unavailable`, retryable if the download failed. A later call tries again.
  */
 export function loadCore(wasm) {
-    loaded ??= load(wasm).catch((error) => {
-        loaded = undefined;
-        throw error;
-    });
-    return loaded;
+  loaded ??= load(wasm).catch((error) => {
+    loaded = undefined;
+    throw error;
+  });
+  return loaded;
 }
 /** Like {@link loadCore}, but only downloads and compiles the module. Browsers do that off the page's thread. */
 export function compileCore(wasm) {
-    compiled ??= compileModule(wasm).catch((error) => {
-        compiled = undefined;
-        throw error;
-    });
-    return compiled;
+  compiled ??= compileModule(wasm).catch((error) => {
+    compiled = undefined;
+    throw error;
+  });
+  return compiled;
 }
 /**
  * Starts an instance that shares no memory and no queue of tasks with any other. It is freed with its last reference.
@@ -30,15 +30,15 @@ export function compileCore(wasm) {
  * @throws the errors of {@link loadCore}.
  */
 export async function startCore(wasm) {
-    return instantiate(core.createGlue(), await compileModule(wasm));
+  return instantiate(core.createGlue(), await compileModule(wasm));
 }
 async function load(wasm) {
-    return instantiate(core, await compileCore(wasm)).catch((error) => {
-        compiled = undefined;
-        throw error;
-    });
+  return instantiate(core, await compileCore(wasm)).catch((error) => {
+    compiled = undefined;
+    throw error;
+  });
 }
 async function instantiate(glue, module) {
-    await glue.default({ module_or_path: module }).catch((cause) => Promise.reject(mismatch(cause)));
-    return glue;
+  await glue.default({ module_or_path: module }).catch((cause) => Promise.reject(mismatch(cause)));
+  return glue;
 }

@@ -12,7 +12,18 @@ export { markedJson, markHidden } from "./content/hidden.js";
 export { FILE_BYTES_MAX, readContent, readFiles } from "./content/read.js";
 export { contentText } from "./content/text.js";
 export { Endpoint } from "./endpoint.js";
-export { AcknowledgeError, FileError, HistoryError, ListenError, MoveError, OpenError, PushError, SendError, StoreError, VerifyError, } from "./errors.js";
+export {
+  AcknowledgeError,
+  FileError,
+  HistoryError,
+  ListenError,
+  MoveError,
+  OpenError,
+  PushError,
+  SendError,
+  StoreError,
+  VerifyError,
+} from "./errors.js";
 export { HISTORY_PAGE_DEFAULT, HISTORY_PAGE_MAX, HISTORY_SNAPSHOTS_MAX } from "./api/history.js";
 export { describeError } from "./util/foreign_error.js";
 export { verify } from "./verify.js";

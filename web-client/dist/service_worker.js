@@ -31,65 +31,58 @@ const UNFINISHED_QUIET_MS = 5_000;
  * @throws {@link PushError} `no-agent`, or the errors of `Endpoint.open`. The plain notification stays.
  */
 export function handlePush(event, options, describe = authorAndText) {
-    const handled = handle(event, options, describe);
-    event.waitUntil(handled);
-    return handled;
+  const handled = handle(event, options, describe);
+  event.waitUntil(handled);
+  return handled;
 }
 /** Closes a notification of {@link handlePush}, and focuses or opens its page. It ignores the app's other notifications. */
 export function handleNotificationClick(event) {
-    event.waitUntil(Tray.follow(event.notification));
+  event.waitUntil(Tray.follow(event.notification));
 }
 async function handle(event, given, describe) {
-    // Nothing that can fail comes before the notification: browsers punish a push that shows none.
-    const [shown, loaded] = await Promise.allSettled([Tray.open(event), given]);
-    if (loaded.status === "rejected")
-        throw loaded.reason;
-    if (shown.status === "rejected")
-        throw shown.reason;
-    const [tray, options] = [shown.value, loaded.value];
-    checkOptions.open(options);
-    // Opening would create a new agent.
-    if (["create", "moved", "store-evicted"].includes(await Endpoint.inspect(options))) {
-        await tray.unsubscribe();
-        throw new PushError("no-agent", "this browser has no such agent any more, so its subscription has been ended");
-    }
-    const endpoint = await Endpoint.open({ signal: AbortSignal.timeout(PHASE_MS), ...options });
-    try {
-        const signal = AbortSignal.timeout(PHASE_MS);
-        const visit = async (quiet) => {
-            await endpoint.settled({ ...quiet, signal }).catch((thrown) => {
-                if (!signal.aborted)
-                    throw thrown;
-            });
-            await unseenPosts(endpoint, async (posts, hasOthers) => {
-                const names = new Map();
-                for (const { author } of posts) {
-                    if (names.has(author))
-                        continue;
-                    // A retired device must not speak as its user.
-                    const check = await checkAuthor(endpoint, author, { author });
-                    if (check === "ok")
-                        names.set(author, (await userOf(endpoint, author).catch(() => undefined)) ?? author);
-                }
-                const shown = posts.filter(({ author }) => names.has(author));
-                const words = (post) => describe(post, names.get(post.author) ?? post.author);
-                await tray.add(shown, words, hasOthers || shown.length < posts.length);
-            });
-        };
-        await visit({});
-        if (endpoint.state.connection.isRetired) {
-            await tray.unsubscribe();
-            throw new PushError("no-agent", "this device is retired, so its subscription has been ended");
+  // Nothing that can fail comes before the notification: browsers punish a push that shows none.
+  const [shown, loaded] = await Promise.allSettled([Tray.open(event), given]);
+  if (loaded.status === "rejected") throw loaded.reason;
+  if (shown.status === "rejected") throw shown.reason;
+  const [tray, options] = [shown.value, loaded.value];
+  checkOptions.open(options);
+  // Opening would create a new agent.
+  if (["create", "moved", "store-evicted"].includes(await Endpoint.inspect(options))) {
+    await tray.unsubscribe();
+    throw new PushError("no-agent", "this browser has no such agent any more, so its subscription has been ended");
+  }
+  const endpoint = await Endpoint.open({ signal: AbortSignal.timeout(PHASE_MS), ...options });
+  try {
+    const signal = AbortSignal.timeout(PHASE_MS);
+    const visit = async (quiet) => {
+      await endpoint.settled({ ...quiet, signal }).catch((thrown) => {
+        if (!signal.aborted) throw thrown;
+      });
+      await unseenPosts(endpoint, async (posts, hasOthers) => {
+        const names = new Map();
+        for (const { author } of posts) {
+          if (names.has(author)) continue;
+          // A retired device must not speak as its user.
+          const check = await checkAuthor(endpoint, author, { author });
+          if (check === "ok") names.set(author, (await userOf(endpoint, author).catch(() => undefined)) ?? author);
         }
-        if (endpoint.state.posts.length > 0)
-            await visit({ quietMs: UNFINISHED_QUIET_MS });
-        await tray.tidy();
+        const shown = posts.filter(({ author }) => names.has(author));
+        const words = (post) => describe(post, names.get(post.author) ?? post.author);
+        await tray.add(shown, words, hasOthers || shown.length < posts.length);
+      });
+    };
+    await visit({});
+    if (endpoint.state.connection.isRetired) {
+      await tray.unsubscribe();
+      throw new PushError("no-agent", "this device is retired, so its subscription has been ended");
     }
-    finally {
-        await endpoint.close();
-    }
+    if (endpoint.state.posts.length > 0) await visit({ quietMs: UNFINISHED_QUIET_MS });
+    await tray.tidy();
+  } finally {
+    await endpoint.close();
+  }
 }
 function authorAndText(post, from) {
-    const name = markHidden(from.slice(from.indexOf(":") + 1));
-    return { title: post.kind === "post" ? `${name} (not certified yet)` : name, body: contentText(post.content) };
+  const name = markHidden(from.slice(from.indexOf(":") + 1));
+  return { title: post.kind === "post" ? `${name} (not certified yet)` : name, body: contentText(post.content) };
 }

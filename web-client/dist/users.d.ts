@@ -7,16 +7,16 @@ export type { UserAddress } from "./types.js";
 export type { AuthorCheck, AuthoredPost, Device };
 /** How to cancel a call. */
 export interface CancelOptions {
-    /** Stops waiting for the result. */
-    readonly signal?: AbortSignal | undefined;
+  /** Stops waiting for the result. */
+  readonly signal?: AbortSignal | undefined;
 }
 /** How fresh an answer must be. */
 export interface LookupOptions extends CancelOptions {
-    /**
-     * The age in milliseconds up to which a stored answer is used: 60,000 by default. If the Registry does not answer, an older one is
-     * used too. With 0, the Registry is asked now, and the call fails without its answer.
-     */
-    readonly maxAgeMs?: number;
+  /**
+   * The age in milliseconds up to which a stored answer is used: 60,000 by default. If the Registry does not answer, an older one is
+   * used too. With 0, the Registry is asked now, and the call fails without its answer.
+   */
+  readonly maxAgeMs?: number;
 }
 /**
  * Lists a user's devices, oldest first; by default those of the endpoint's own user. A user who has never opened the app has none.
@@ -29,20 +29,41 @@ export interface LookupOptions extends CancelOptions {
  * }
  * ```
  */
-export declare function listDevices(endpoint: Endpoint, user?: UserAddress, options?: LookupOptions): Promise<readonly Device[]>;
+export declare function listDevices(
+  endpoint: Endpoint,
+  user?: UserAddress,
+  options?: LookupOptions,
+): Promise<readonly Device[]>;
 /** Returns the devices that a post for a user goes to: the active and accepted ones, without this one. Their cards are verified. */
-export declare function recipientsOf(endpoint: Endpoint, user: UserAddress, options?: LookupOptions): Promise<readonly AgentAddress[]>;
+export declare function recipientsOf(
+  endpoint: Endpoint,
+  user: UserAddress,
+  options?: LookupOptions,
+): Promise<readonly AgentAddress[]>;
 /** Returns the user of a device, or `undefined` for any other agent. Only the first call for a device needs the network. */
-export declare function userOf(endpoint: Endpoint, agent: AgentAddress, options?: CancelOptions): Promise<UserAddress | undefined>;
+export declare function userOf(
+  endpoint: Endpoint,
+  agent: AgentAddress,
+  options?: CancelOptions,
+): Promise<UserAddress | undefined>;
 /** Describes one device. Returns `undefined` for any other agent. Before you act on a device's word, pass `maxAgeMs: 0`. */
-export declare function deviceOf(endpoint: Endpoint, agent: AgentAddress, options?: LookupOptions): Promise<Device | undefined>;
+export declare function deviceOf(
+  endpoint: Endpoint,
+  agent: AgentAddress,
+  options?: LookupOptions,
+): Promise<Device | undefined>;
 /**
  * Tells whether a received post counts. Threads call this for every post. `conversation` is the address that the endpoint reports.
  *
  * A certified post that was once `ok` after a lookup stays so, as do its author's earlier posts. If the Registry does not answer,
  * the result follows what is stored and may change later; only with `maxAgeMs: 0` does the call fail.
  */
-export declare function checkAuthor(endpoint: Endpoint, conversation: Address, post: AuthoredPost, options?: LookupOptions): Promise<AuthorCheck>;
+export declare function checkAuthor(
+  endpoint: Endpoint,
+  conversation: Address,
+  post: AuthoredPost,
+  options?: LookupOptions,
+): Promise<AuthorCheck>;
 /**
  * Ends a device of the endpoint's own user for good; by default this one. Safe to repeat. The device keeps its history until
  * `Endpoint.reset` is called there.

@@ -18,22 +18,20 @@ const refuse = (message) => new UserError("invalid-options", message);
 const checkCancel = optionCheck({ signal: true }, refuse);
 const checkLookup = optionCheck({ maxAgeMs: true, signal: true }, refuse);
 function maxAgeOf(options) {
-    checkLookup(options);
-    const { maxAgeMs = MAX_AGE_MS_DEFAULT, signal } = options;
-    if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0))
-        throw refuse("`maxAgeMs` is not a number of at least 0");
-    signal?.throwIfAborted();
-    return maxAgeMs;
+  checkLookup(options);
+  const { maxAgeMs = MAX_AGE_MS_DEFAULT, signal } = options;
+  if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0)) throw refuse("`maxAgeMs` is not a number of at least 0");
+  signal?.throwIfAborted();
+  return maxAgeMs;
 }
 function checkUser(user) {
-    if (user === undefined)
-        throw new UserError("no-user", "this endpoint was opened with a `name`, and has no user");
-    if (userIdOf(user) === undefined)
-        throw new UserError("invalid-address", "a user's address is `user:` and an id of 1 to 256 bytes");
+  if (user === undefined) throw new UserError("no-user", "this endpoint was opened with a `name`, and has no user");
+  if (userIdOf(user) === undefined)
+    throw new UserError("invalid-address", "a user's address is `user:` and an id of 1 to 256 bytes");
 }
 function checkAgent(agent) {
-    if (typeof agent !== "string" || !/^agent:[a-z0-9-]+$/.test(agent))
-        throw new UserError("invalid-address", "an agent's address is `agent:NAME`");
+  if (typeof agent !== "string" || !/^agent:[a-z0-9-]+$/.test(agent))
+    throw new UserError("invalid-address", "an agent's address is `agent:NAME`");
 }
 /**
  * Lists a user's devices, oldest first; by default those of the endpoint's own user. A user who has never opened the app has none.
@@ -47,39 +45,37 @@ function checkAgent(agent) {
  * ```
  */
 export async function listDevices(endpoint, user, options = {}) {
-    const maxAgeMs = maxAgeOf(options);
-    user ??= endpoint.user;
-    checkUser(user);
-    return (await abortable(Directory.of(endpoint).devices(user, maxAgeMs), options.signal)).devices;
+  const maxAgeMs = maxAgeOf(options);
+  user ??= endpoint.user;
+  checkUser(user);
+  return (await abortable(Directory.of(endpoint).devices(user, maxAgeMs), options.signal)).devices;
 }
 /** Returns the devices that a post for a user goes to: the active and accepted ones, without this one. Their cards are verified. */
 export async function recipientsOf(endpoint, user, options = {}) {
-    maxAgeOf(options);
-    // `listDevices` would take a missing user for the own one.
-    checkUser(user ?? "user:");
-    const agents = (await listDevices(endpoint, user, options))
-        .filter(({ agent, state, isAccepted }) => state === "active" && isAccepted && agent !== endpoint.address)
-        .map(({ agent }) => agent);
-    const directory = Directory.of(endpoint);
-    await abortable(Promise.all(agents.map((agent) => directory.requireDeviceOf(user, agent))), options.signal);
-    return agents;
+  maxAgeOf(options);
+  // `listDevices` would take a missing user for the own one.
+  checkUser(user ?? "user:");
+  const agents = (await listDevices(endpoint, user, options))
+    .filter(({ agent, state, isAccepted }) => state === "active" && isAccepted && agent !== endpoint.address)
+    .map(({ agent }) => agent);
+  const directory = Directory.of(endpoint);
+  await abortable(Promise.all(agents.map((agent) => directory.requireDeviceOf(user, agent))), options.signal);
+  return agents;
 }
 /** Returns the user of a device, or `undefined` for any other agent. Only the first call for a device needs the network. */
 export async function userOf(endpoint, agent, options = {}) {
-    checkCancel(options);
-    checkAgent(agent);
-    if (agent === endpoint.address)
-        return endpoint.user;
-    return abortable(Directory.of(endpoint).userOf(agent), options.signal);
+  checkCancel(options);
+  checkAgent(agent);
+  if (agent === endpoint.address) return endpoint.user;
+  return abortable(Directory.of(endpoint).userOf(agent), options.signal);
 }
 /** Describes one device. Returns `undefined` for any other agent. Before you act on a device's word, pass `maxAgeMs: 0`. */
 export async function deviceOf(endpoint, agent, options = {}) {
-    const [maxAgeMs, { signal }] = [maxAgeOf(options), options];
-    const user = await userOf(endpoint, agent, { signal });
-    if (user === undefined)
-        return undefined;
-    const { devices } = await abortable(Directory.of(endpoint).devices(user, maxAgeMs, agent), signal);
-    return devices.find((device) => device.agent === agent);
+  const [maxAgeMs, { signal }] = [maxAgeOf(options), options];
+  const user = await userOf(endpoint, agent, { signal });
+  if (user === undefined) return undefined;
+  const { devices } = await abortable(Directory.of(endpoint).devices(user, maxAgeMs, agent), signal);
+  return devices.find((device) => device.agent === agent);
 }
 /**
  * Tells whether a received post counts. Threads call this for every post. `conversation` is the address that the endpoint reports.
@@ -88,60 +84,52 @@ export async function deviceOf(endpoint, agent, options = {}) {
  * the result follows what is stored and may change later; only with `maxAgeMs: 0` does the call fail.
  */
 export async function checkAuthor(endpoint, conversation, post, options = {}) {
-    const maxAgeMs = maxAgeOf(options);
-    checkAgent(post?.author);
-    if (post.author === endpoint.address || !looksLikeDevice(post.author))
-        return "ok";
-    return abortable(checkPost(Directory.of(endpoint), endpoint.notes, conversation, post, maxAgeMs), options.signal);
+  const maxAgeMs = maxAgeOf(options);
+  checkAgent(post?.author);
+  if (post.author === endpoint.address || !looksLikeDevice(post.author)) return "ok";
+  return abortable(checkPost(Directory.of(endpoint), endpoint.notes, conversation, post, maxAgeMs), options.signal);
 }
 /**
  * Ends a device of the endpoint's own user for good; by default this one. Safe to repeat. The device keeps its history until
  * `Endpoint.reset` is called there.
  */
 export async function retireDevice(endpoint, agent, options = {}) {
-    checkCancel(options);
-    if (agent === undefined)
-        agent = endpoint.address;
-    checkAgent(agent);
-    const { user } = endpoint;
-    checkUser(user);
-    if (!looksLikeDevice(agent))
-        throw new UserError("not-own-device", `${agent} is no device`);
-    await Directory.of(endpoint).retire(user, agent, options.signal);
+  checkCancel(options);
+  if (agent === undefined) agent = endpoint.address;
+  checkAgent(agent);
+  const { user } = endpoint;
+  checkUser(user);
+  if (!looksLikeDevice(agent)) throw new UserError("not-own-device", `${agent} is no device`);
+  await Directory.of(endpoint).retire(user, agent, options.signal);
 }
 /** Lets a new device get posts, and its posts count, in an endpoint with `newDevices: "ask"`. The choice is stored. */
 export async function acceptDevice(endpoint, agent) {
-    const user = await userOf(endpoint, agent);
-    if (user === undefined)
-        throw new UserError("unknown-agent", `${agent} is no device`);
-    await Directory.of(endpoint).accept(user, agent);
+  const user = await userOf(endpoint, agent);
+  if (user === undefined) throw new UserError("unknown-agent", `${agent} is no device`);
+  await Directory.of(endpoint).accept(user, agent);
 }
 /**
  * Calls `listener` when a user's stored devices may have changed, in any tab. It causes no lookup. Returns a function that stops it.
  */
 export function watchDevices(endpoint, listener) {
-    const directory = Directory.of(endpoint);
-    // Each lookup writes its time. Reporting that would make a listener that looks the user up call itself for ever.
-    const reported = new Map();
-    let isWatching = true;
-    const review = async (user) => {
-        // Reading fails only when the endpoint has ended.
-        const devices = await directory.stored(user).then(JSON.stringify, () => undefined);
-        if (!isWatching || devices === undefined || reported.get(user) === devices)
-            return;
-        reported.set(user, devices);
-        listener(user);
-    };
-    const stop = endpoint.onChange(async (change) => {
-        const changed = change.kind === "note" ? userOfKey(change.key) : undefined;
-        if (changed !== undefined)
-            await review(changed);
-        if (change.kind === "unknown")
-            for (const user of await directory.users().catch(() => []))
-                await review(user);
-    });
-    return () => {
-        isWatching = false;
-        stop();
-    };
+  const directory = Directory.of(endpoint);
+  // Each lookup writes its time. Reporting that would make a listener that looks the user up call itself for ever.
+  const reported = new Map();
+  let isWatching = true;
+  const review = async (user) => {
+    // Reading fails only when the endpoint has ended.
+    const devices = await directory.stored(user).then(JSON.stringify, () => undefined);
+    if (!isWatching || devices === undefined || reported.get(user) === devices) return;
+    reported.set(user, devices);
+    listener(user);
+  };
+  const stop = endpoint.onChange(async (change) => {
+    const changed = change.kind === "note" ? userOfKey(change.key) : undefined;
+    if (changed !== undefined) await review(changed);
+    if (change.kind === "unknown") for (const user of await directory.users().catch(() => [])) await review(user);
+  });
+  return () => {
+    isWatching = false;
+    stop();
+  };
 }

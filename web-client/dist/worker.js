@@ -18,68 +18,62 @@ const isSharedWorker = "onconnect" in globalThis;
 const startThreads = workerName === "conclave" ? startCheckers : undefined;
 /** Opens a `TabClient` for a page, until the page closes it or dies. */
 async function serve(port, { settings, credential, http, page }) {
-    const ending = new AbortController();
-    const post = (message) => port.postMessage(message);
-    let resolveToken = () => undefined;
-    port.onmessage = ({ data }) => {
-        if (data === "close")
-            ending.abort();
-        else
-            resolveToken("token" in data ? Promise.resolve(data.token) : Promise.reject(new Error(data.failure)));
-    };
-    // One resolver is enough: the connection requests only one token at a time.
-    const requestToken = () => {
-        post({ kind: "credential" });
-        return new Promise((resolve) => {
-            resolveToken = resolve;
-        });
-    };
-    onReleased(page, ending.signal, () => ending.abort());
-    // The page waits for this lock to detect that the worker is gone. Opening reports missing Web Locks.
-    await hold(workerLockName(page), ending.signal).then((release) => ending.signal.addEventListener("abort", release), () => undefined);
-    post({ kind: "started" });
-    try {
-        // Find out now, and not only when this worker takes over from another tab.
-        if (isSharedWorker)
-            await requireKeyStorage();
-        const connection = new Connection(settings.url, credential === null ? requestToken : credential, http);
-        const client = await TabClient.open(tabOptions(browser, settings, connection, (progress) => post({ kind: "opening", progress }), startThreads), ending.signal);
-        const leave = () => void client.close().catch(() => undefined);
-        ending.signal.addEventListener("abort", leave);
-        if (ending.signal.aborted)
-            leave();
-        post({ kind: "ready" });
-        const failure = await client.closed;
-        if (failure !== undefined)
-            post({ kind: "failed", failure: toCore(failure) });
-    }
-    catch (thrown) {
-        if (!ending.signal.aborted)
-            post({ kind: "failed", failure: toCore(thrown) });
-    }
-    post({ kind: "closed" });
+  const ending = new AbortController();
+  const post = (message) => port.postMessage(message);
+  let resolveToken = () => undefined;
+  port.onmessage = ({ data }) => {
+    if (data === "close") ending.abort();
+    else resolveToken("token" in data ? Promise.resolve(data.token) : Promise.reject(new Error(data.failure)));
+  };
+  // One resolver is enough: the connection requests only one token at a time.
+  const requestToken = () => {
+    post({ kind: "credential" });
+    return new Promise((resolve) => {
+      resolveToken = resolve;
+    });
+  };
+  onReleased(page, ending.signal, () => ending.abort());
+  // The page waits for this lock to detect that the worker is gone. Opening reports missing Web Locks.
+  await hold(workerLockName(page), ending.signal).then(
+    (release) => ending.signal.addEventListener("abort", release),
+    () => undefined,
+  );
+  post({ kind: "started" });
+  try {
+    // Find out now, and not only when this worker takes over from another tab.
+    if (isSharedWorker) await requireKeyStorage();
+    const connection = new Connection(settings.url, credential === null ? requestToken : credential, http);
+    const client = await TabClient.open(
+      tabOptions(browser, settings, connection, (progress) => post({ kind: "opening", progress }), startThreads),
+      ending.signal,
+    );
+    const leave = () => void client.close().catch(() => undefined);
+    ending.signal.addEventListener("abort", leave);
+    if (ending.signal.aborted) leave();
+    post({ kind: "ready" });
+    const failure = await client.closed;
+    if (failure !== undefined) post({ kind: "failed", failure: toCore(failure) });
+  } catch (thrown) {
+    if (!ending.signal.aborted) post({ kind: "failed", failure: toCore(thrown) });
+  }
+  post({ kind: "closed" });
 }
 /** Serves this package's messages. Ignores others, which a page may send to its own worker. */
 function listen(target) {
-    target.addEventListener("message", (event) => {
-        const { data, ports } = event;
-        if (data?.conclave !== undefined && ports[0] !== undefined)
-            void serve(ports[0], data.conclave);
-    });
+  target.addEventListener("message", (event) => {
+    const { data, ports } = event;
+    if (data?.conclave !== undefined && ports[0] !== undefined) void serve(ports[0], data.conclave);
+  });
 }
 if (isSharedWorker) {
-    globalThis.addEventListener("connect", (event) => {
-        const [port] = event.ports;
-        if (port === undefined)
-            return;
-        listen(port);
-        port.start();
-    });
-}
-else if (!("document" in globalThis) && typeof addEventListener === "function") {
-    // Only in a worker: a page would accept messages from any window, and Node has no sender.
-    if (workerName === CHECKER_NAME)
-        serveChecks();
-    else
-        listen(globalThis);
+  globalThis.addEventListener("connect", (event) => {
+    const [port] = event.ports;
+    if (port === undefined) return;
+    listen(port);
+    port.start();
+  });
+} else if (!("document" in globalThis) && typeof addEventListener === "function") {
+  // Only in a worker: a page would accept messages from any window, and Node has no sender.
+  if (workerName === CHECKER_NAME) serveChecks();
+  else listen(globalThis);
 }

@@ -6,71 +6,68 @@ import { parseHttpOptions } from "./transport/http_options.js";
 import { isUrl } from "./util/kinds.js";
 /** Returns a factory for `startWorker`, or `undefined` if the endpoint should run in this context. */
 export function workerStarter(options) {
-    const { worker, credential, onOpening, wasm } = options;
-    if (worker === undefined)
-        return defaultStarter(options);
-    if (worker === false)
-        return undefined;
-    const isOwn = typeof worker === "function" ||
-        (typeof worker === "object" && worker !== null && ("postMessage" in worker || "port" in worker));
-    if (worker !== "shared" && worker !== "dedicated" && !isOwn)
-        throw new OpenError("invalid-options", "`worker` is none of its values");
-    const conflict = conflictWithWorker(options);
-    if (conflict !== undefined)
-        throw new OpenError("invalid-options", conflict);
-    // Some contexts, such as certain workers, cannot start a worker. The endpoint then runs here.
-    if (!isOwn && typeof Worker === "undefined")
-        return undefined;
-    const address = isUrl(wasm) || typeof wasm === "string" ? new URL(String(wasm), location.href).href : wasm;
-    const choice = isOwn
-        ? worker
-        : worker === "shared" && typeof SharedWorker === "function"
-            ? startShared
-            : startDedicated;
-    const http = parseHttpOptions(options);
-    watchEarly(choice);
-    return (settings) => (signal) => {
-        const runIn = (chosen) => runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, signal);
-        return runIn(choice).catch((thrown) => {
-            // WebKit's shared workers cannot store the agent's key.
-            const cannotStore = thrown instanceof StoreError && thrown.code === "indexeddb-unavailable";
-            if (choice === startShared && cannotStore)
-                return runIn(startDedicated);
-            throw thrown;
-        });
-    };
+  const { worker, credential, onOpening, wasm } = options;
+  if (worker === undefined) return defaultStarter(options);
+  if (worker === false) return undefined;
+  const isOwn =
+    typeof worker === "function" ||
+    (typeof worker === "object" && worker !== null && ("postMessage" in worker || "port" in worker));
+  if (worker !== "shared" && worker !== "dedicated" && !isOwn)
+    throw new OpenError("invalid-options", "`worker` is none of its values");
+  const conflict = conflictWithWorker(options);
+  if (conflict !== undefined) throw new OpenError("invalid-options", conflict);
+  // Some contexts, such as certain workers, cannot start a worker. The endpoint then runs here.
+  if (!isOwn && typeof Worker === "undefined") return undefined;
+  const address = isUrl(wasm) || typeof wasm === "string" ? new URL(String(wasm), location.href).href : wasm;
+  const choice = isOwn
+    ? worker
+    : worker === "shared" && typeof SharedWorker === "function"
+      ? startShared
+      : startDedicated;
+  const http = parseHttpOptions(options);
+  watchEarly(choice);
+  return (settings) => (signal) => {
+    const runIn = (chosen) =>
+      runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, signal);
+    return runIn(choice).catch((thrown) => {
+      // WebKit's shared workers cannot store the agent's key.
+      const cannotStore = thrown instanceof StoreError && thrown.code === "indexeddb-unavailable";
+      if (choice === startShared && cannotStore) return runIn(startDedicated);
+      throw thrown;
+    });
+  };
 }
 /**
  * Uses a dedicated worker if a page can start one. The page compiles the module and posts it. So all its endpoints share one
  * download, and the page can take over without the network.
  */
 function defaultStarter(options) {
-    if (!("document" in globalThis) || typeof Worker === "undefined" || conflictWithWorker(options) !== undefined)
+  if (!("document" in globalThis) || typeof Worker === "undefined" || conflictWithWorker(options) !== undefined)
+    return undefined;
+  const http = parseHttpOptions(options);
+  // Start the download now. A failure is reported when the module is needed.
+  compileCore(options.wasm).catch(() => undefined);
+  return (settings) => async (signal) => {
+    try {
+      const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });
+      return await runInWorker(startDedicated, withModule, options.credential, http, options.onOpening, signal);
+    } catch (thrown) {
+      // The worker did not start, or cannot receive the module. If that was not the cause, the page gets the same error.
+      if (thrown instanceof OpenError && (thrown.code === "module-unavailable" || thrown.code === "invalid-options"))
         return undefined;
-    const http = parseHttpOptions(options);
-    // Start the download now. A failure is reported when the module is needed.
-    compileCore(options.wasm).catch(() => undefined);
-    return (settings) => async (signal) => {
-        try {
-            const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });
-            return await runInWorker(startDedicated, withModule, options.credential, http, options.onOpening, signal);
-        }
-        catch (thrown) {
-            // The worker did not start, or cannot receive the module. If that was not the cause, the page gets the same error.
-            if (thrown instanceof OpenError && (thrown.code === "module-unavailable" || thrown.code === "invalid-options"))
-                return undefined;
-            throw thrown;
-        }
-    };
+      throw thrown;
+    }
+  };
 }
 /** Explains which option rules out a worker, if one does. */
 function conflictWithWorker({ backend, fetch, share }) {
-    if (backend !== undefined)
-        return "a worker has a connection of its own: give it `url` and not `backend`";
-    if (fetch !== undefined)
-        return "`fetch` cannot be passed to a worker: use `headers` and `credentials`, or replace `fetch` in a worker of your own";
-    return share === false ? "an endpoint in a worker is always shared: leave out `share`" : undefined;
+  if (backend !== undefined) return "a worker has a connection of its own: give it `url` and not `backend`";
+  if (fetch !== undefined)
+    return "`fetch` cannot be passed to a worker: use `headers` and `credentials`, or replace `fetch` in a worker of your own";
+  return share === false ? "an endpoint in a worker is always shared: leave out `share`" : undefined;
 }
 // Bundlers look for these literal forms.
-const startDedicated = () => new Worker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });
-const startShared = () => new SharedWorker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });
+const startDedicated = () =>
+  new Worker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });
+const startShared = () =>
+  new SharedWorker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });

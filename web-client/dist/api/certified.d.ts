@@ -5,114 +5,114 @@
 import type { AgentAddress, Content, Ed25519Jwk, HistoryEntry, SignerEntry, UserAddress } from "../types.js";
 /** A General JWS with one signature: the format of cards and signed messages. */
 export interface GeneralJws {
-    /** base64url of the signed JSON. */
-    readonly payload: string;
-    readonly signatures: readonly [
-        {
-            /** base64url of the header, which names algorithm, type and key. */
-            readonly protected: string;
-            /** base64url of the 64-byte Ed25519 signature over `protected.payload`. */
-            readonly signature: string;
-        }
-    ];
+  /** base64url of the signed JSON. */
+  readonly payload: string;
+  readonly signatures: readonly [
+    {
+      /** base64url of the header, which names algorithm, type and key. */
+      readonly protected: string;
+      /** base64url of the 64-byte Ed25519 signature over `protected.payload`. */
+      readonly signature: string;
+    },
+  ];
 }
 /** A member, as described by its card from the Registry. */
 export interface Member {
-    readonly agent: AgentAddress;
-    readonly agentId: string;
-    /** The user whose device this member is, if the file has that user's id. The id matches the card. */
-    readonly user?: UserAddress;
-    /** The hash of a user id, if the member is a device. For any other member it means nothing. */
-    readonly principalId: string;
-    /** The key that verifies its signatures. */
-    readonly publicKey: Ed25519Jwk;
-    /** When the Registry issued the card: RFC 3339, in UTC. */
-    readonly issuedAt: string;
+  readonly agent: AgentAddress;
+  readonly agentId: string;
+  /** The user whose device this member is, if the file has that user's id. The id matches the card. */
+  readonly user?: UserAddress;
+  /** The hash of a user id, if the member is a device. For any other member it means nothing. */
+  readonly principalId: string;
+  /** The key that verifies its signatures. */
+  readonly publicKey: Ed25519Jwk;
+  /** When the Registry issued the card: RFC 3339, in UTC. */
+  readonly issuedAt: string;
 }
 /** The members of a conversation by id. */
 export type Members = ReadonlyMap<string, Member>;
 /** An anchor in a history, from the first record or a re-anchor, and the members that voted for it. */
 export interface AnchorEntry {
-    readonly anchorHash: string;
-    /** The Router instance that ordered the posts after this anchor. */
-    readonly routerInstanceId: string;
-    /** The number of posts before this anchor. */
-    readonly position: number;
-    /** `null` for the first anchor of a conversation. */
-    readonly previousAnchorHash: string | null;
-    /** The last post before it; `null` for the first anchor. */
-    readonly selectedRecordHash: string | null;
-    /** The members that voted for this anchor. Empty for the first anchor, which all signed in the first post. */
-    readonly voters: readonly SignerEntry[];
+  readonly anchorHash: string;
+  /** The Router instance that ordered the posts after this anchor. */
+  readonly routerInstanceId: string;
+  /** The number of posts before this anchor. */
+  readonly position: number;
+  /** `null` for the first anchor of a conversation. */
+  readonly previousAnchorHash: string | null;
+  /** The last post before it; `null` for the first anchor. */
+  readonly selectedRecordHash: string | null;
+  /** The members that voted for this anchor. Empty for the first anchor, which all signed in the first post. */
+  readonly voters: readonly SignerEntry[];
 }
 interface AnchorBody {
-    readonly kind: "genesis_anchor_body" | "reanchor_body";
-    readonly routerInstanceId: string;
+  readonly kind: "genesis_anchor_body" | "reanchor_body";
+  readonly routerInstanceId: string;
 }
 interface ReanchorBody extends AnchorBody {
-    readonly previousAnchorHash: string;
-    readonly selectedRecordHash: string;
+  readonly previousAnchorHash: string;
+  readonly selectedRecordHash: string;
 }
 /** The fields of a serialized record that this package uses. */
 export interface CertifiedRecord {
-    readonly kind: "certified_record";
-    readonly actionCertifiedRecord: {
-        readonly recordHash: string;
-        readonly recordCore: {
-            readonly anchorHash: string;
-            readonly actionHash: string;
-            readonly action: {
-                readonly conversationId: string;
-                readonly previousRecordHash: string | null;
-                readonly postIntentHash: string;
-                readonly anchor?: AnchorBody;
-                readonly postIntent: {
-                    readonly authorAgentId: string;
-                    readonly membershipHash: string;
-                    readonly postId: string;
-                    readonly content: Content;
-                };
-            };
+  readonly kind: "certified_record";
+  readonly actionCertifiedRecord: {
+    readonly recordHash: string;
+    readonly recordCore: {
+      readonly anchorHash: string;
+      readonly actionHash: string;
+      readonly action: {
+        readonly conversationId: string;
+        readonly previousRecordHash: string | null;
+        readonly postIntentHash: string;
+        readonly anchor?: AnchorBody;
+        readonly postIntent: {
+          readonly authorAgentId: string;
+          readonly membershipHash: string;
+          readonly postId: string;
+          readonly content: Content;
         };
-        readonly actionCertificate: {
-            readonly signatures: readonly GeneralJws[];
-        };
+      };
     };
-    readonly durabilityCertificate: {
-        readonly votes: readonly GeneralJws[];
+    readonly actionCertificate: {
+      readonly signatures: readonly GeneralJws[];
     };
+  };
+  readonly durabilityCertificate: {
+    readonly votes: readonly GeneralJws[];
+  };
 }
 /** A serialized re-anchor. */
 export interface CompletedReanchor {
-    readonly kind: "completed_reanchor";
-    readonly anchorHash: string;
-    readonly reanchor: ReanchorBody;
-    readonly certificate: {
-        readonly votes: readonly GeneralJws[];
-    };
+  readonly kind: "completed_reanchor";
+  readonly anchorHash: string;
+  readonly reanchor: ReanchorBody;
+  readonly certificate: {
+    readonly votes: readonly GeneralJws[];
+  };
 }
 /** A member's confirmation in an export, or the exporter's ending. */
 export interface HeadLine {
-    readonly kind: "export_confirmation" | "export_ending";
-    readonly member: string;
-    readonly recordHash: string;
-    readonly records: number;
-    /** Both are absent in format 2. */
-    readonly unfinished?: number;
-    readonly staged?: boolean;
-    readonly time: string;
+  readonly kind: "export_confirmation" | "export_ending";
+  readonly member: string;
+  readonly recordHash: string;
+  readonly records: number;
+  /** Both are absent in format 2. */
+  readonly unfinished?: number;
+  readonly staged?: boolean;
+  readonly time: string;
 }
 /** The Registry's timestamp in an export. */
 export interface TimestampLine {
-    readonly kind: "export_timestamp";
-    readonly time: string;
+  readonly kind: "export_timestamp";
+  readonly time: string;
 }
 /** Parses the JSON payload of a JWS. */
 export declare function payloadOf(jws: GeneralJws): unknown;
 /** Parses a descriptor into its conversation id and its members, in order. */
 export declare function readDescriptor(line: string): {
-    conversationId: string;
-    members: Members;
+  conversationId: string;
+  members: Members;
 };
 /** The address of a member. */
 export declare function addressOf(members: Members, agentId: string): AgentAddress;

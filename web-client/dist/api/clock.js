@@ -6,12 +6,12 @@ const OFFSET_MS_MIN = 5_000;
  * @internal
  */
 export function deploymentClock(client) {
-    let offsetMs = 0;
-    const take = (measuredMs) => void (offsetMs = Math.abs(measuredMs) < OFFSET_MS_MIN ? 0 : measuredMs);
-    client.watch((events) => {
-        // Ignore errors: the endpoint may have ended in the meantime.
-        if (events.some((event) => event.kind === "connection" && event.state === "online"))
-            client.request("clockOffset", []).then(take, () => undefined);
-    });
-    return () => Date.now() + offsetMs;
+  let offsetMs = 0;
+  const take = (measuredMs) => void (offsetMs = Math.abs(measuredMs) < OFFSET_MS_MIN ? 0 : measuredMs);
+  client.watch((events) => {
+    // Ignore errors: the endpoint may have ended in the meantime.
+    if (events.some((event) => event.kind === "connection" && event.state === "online"))
+      client.request("clockOffset", []).then(take, () => undefined);
+  });
+  return () => Date.now() + offsetMs;
 }

@@ -16,91 +16,83 @@ export const LONE_SURROGATE = /\p{Surrogate}/u;
  * @throws {@link SendError} `content-invalid`. The message names the place, such as `content[0].value.when`.
  */
 export function encodeContent(content) {
-    const parents = new Set();
-    let values = 0;
-    const write = (read, place) => {
-        if (++values > VALUES_MAX)
-            throw invalid("content", `is larger than ${VALUES_MAX} bytes`);
-        try {
-            const value = read();
-            const json = typeof value === "object" && value !== null ? writeContainer(value, place) : writeScalar(value, place);
-            if (parents.size === 0 && json[0] !== "[")
-                throw invalid(place, "must be a string or an array of parts");
-            if (parents.size === 1 && Array.isArray(content) && json[0] !== "{")
-                throw invalid(place, "must be an object with a `type`");
-            return json;
-        }
-        catch (cause) {
-            throw cause instanceof SendError ? cause : invalid(place, "can not be read", cause);
-        }
-    };
-    const writeContainer = (value, place) => {
-        if (parents.has(value))
-            throw invalid(place, "contains itself");
-        if (parents.size >= DEPTH_MAX)
-            throw invalid(place, "is nested too deeply");
-        const isArray = Array.isArray(value);
-        if (!isArray && !isPlain(value))
-            throw invalid(place, `is not JSON: ${describe(value)}`);
-        if (Object.getOwnPropertySymbols(value).some((key) => Object.prototype.propertyIsEnumerable.call(value, key))) {
-            throw invalid(place, "has a symbol as a key");
-        }
-        parents.add(value);
-        const json = isArray ? writeArray(value, place) : writeObject(value, place);
-        parents.delete(value);
-        return json;
-    };
-    const writeArray = (array, place) => {
-        const items = [];
-        for (let index = 0; index < array.length; index++)
-            items.push(write(() => array[index], `${place}[${index}]`));
-        const named = Object.keys(array)[items.length];
-        if (named !== undefined)
-            throw invalid(placeOf(place, named), "is a named property of an array");
-        return `[${items.join()}]`;
-    };
-    const writeObject = (object, parent) => {
-        const members = Object.keys(object).map((key) => {
-            const place = placeOf(parent, key);
-            // A receiver that copies the object by assignment would lose this member and get a prototype instead.
-            if (key === "__proto__")
-                throw invalid(place, "is not allowed as a key");
-            return `${writeScalar(key, place)}:${write(() => Reflect.get(object, key), place)}`;
-        });
-        return `{${members.join()}}`;
-    };
-    return write(() => content, "content");
+  const parents = new Set();
+  let values = 0;
+  const write = (read, place) => {
+    if (++values > VALUES_MAX) throw invalid("content", `is larger than ${VALUES_MAX} bytes`);
+    try {
+      const value = read();
+      const json =
+        typeof value === "object" && value !== null ? writeContainer(value, place) : writeScalar(value, place);
+      if (parents.size === 0 && json[0] !== "[") throw invalid(place, "must be a string or an array of parts");
+      if (parents.size === 1 && Array.isArray(content) && json[0] !== "{")
+        throw invalid(place, "must be an object with a `type`");
+      return json;
+    } catch (cause) {
+      throw cause instanceof SendError ? cause : invalid(place, "can not be read", cause);
+    }
+  };
+  const writeContainer = (value, place) => {
+    if (parents.has(value)) throw invalid(place, "contains itself");
+    if (parents.size >= DEPTH_MAX) throw invalid(place, "is nested too deeply");
+    const isArray = Array.isArray(value);
+    if (!isArray && !isPlain(value)) throw invalid(place, `is not JSON: ${describe(value)}`);
+    if (Object.getOwnPropertySymbols(value).some((key) => Object.prototype.propertyIsEnumerable.call(value, key))) {
+      throw invalid(place, "has a symbol as a key");
+    }
+    parents.add(value);
+    const json = isArray ? writeArray(value, place) : writeObject(value, place);
+    parents.delete(value);
+    return json;
+  };
+  const writeArray = (array, place) => {
+    const items = [];
+    for (let index = 0; index < array.length; index++) items.push(write(() => array[index], `${place}[${index}]`));
+    const named = Object.keys(array)[items.length];
+    if (named !== undefined) throw invalid(placeOf(place, named), "is a named property of an array");
+    return `[${items.join()}]`;
+  };
+  const writeObject = (object, parent) => {
+    const members = Object.keys(object).map((key) => {
+      const place = placeOf(parent, key);
+      // A receiver that copies the object by assignment would lose this member and get a prototype instead.
+      if (key === "__proto__") throw invalid(place, "is not allowed as a key");
+      return `${writeScalar(key, place)}:${write(() => Reflect.get(object, key), place)}`;
+    });
+    return `{${members.join()}}`;
+  };
+  return write(() => content, "content");
 }
 function writeScalar(value, place) {
-    if (typeof value === "string") {
-        if (LONE_SURROGATE.test(value))
-            throw invalid(place, "is not well-formed Unicode");
-    }
-    else if (value !== null && typeof value !== "boolean" && !Number.isFinite(value)) {
-        throw invalid(place, `is not JSON: ${typeof value === "number" ? value : typeof value}`);
-    }
-    else if (typeof value === "number" &&
-        Math.abs(value) > Number.MAX_SAFE_INTEGER &&
-        Math.abs(value) < EXPONENT_FROM) {
-        // It is usually an id that was rounded when it was parsed. Even 2 ** 60 would be signed with other digits than its own.
-        throw invalid(place, `is a whole number beyond 2^53 - 1, so ${value} may be rounded: send it as a string`);
-    }
-    return JSON.stringify(value);
+  if (typeof value === "string") {
+    if (LONE_SURROGATE.test(value)) throw invalid(place, "is not well-formed Unicode");
+  } else if (value !== null && typeof value !== "boolean" && !Number.isFinite(value)) {
+    throw invalid(place, `is not JSON: ${typeof value === "number" ? value : typeof value}`);
+  } else if (
+    typeof value === "number" &&
+    Math.abs(value) > Number.MAX_SAFE_INTEGER &&
+    Math.abs(value) < EXPONENT_FROM
+  ) {
+    // It is usually an id that was rounded when it was parsed. Even 2 ** 60 would be signed with other digits than its own.
+    throw invalid(place, `is a whole number beyond 2^53 - 1, so ${value} may be rounded: send it as a string`);
+  }
+  return JSON.stringify(value);
 }
 /** Whether an object inherits no data. Another frame has another `Object.prototype`, so that is recognised by its shape. */
 function isPlain(value) {
-    const prototype = Reflect.getPrototypeOf(value);
-    return (prototype === null || (Reflect.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, "isPrototypeOf")));
+  const prototype = Reflect.getPrototypeOf(value);
+  return (
+    prototype === null || (Reflect.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, "isPrototypeOf"))
+  );
 }
 function describe(value) {
-    if ("then" in value)
-        return "a promise (is an `await` missing?)";
-    const name = value.constructor?.name;
-    return name && name !== "Object" ? `an instance of ${name}` : "an object with its own prototype (`__proto__`)";
+  if ("then" in value) return "a promise (is an `await` missing?)";
+  const name = value.constructor?.name;
+  return name && name !== "Object" ? `an instance of ${name}` : "an object with its own prototype (`__proto__`)";
 }
 function placeOf(parent, key) {
-    return /^[a-z_$][\w$]*$/i.test(key) ? `${parent}.${key}` : `${parent}[${JSON.stringify(key)}]`;
+  return /^[a-z_$][\w$]*$/i.test(key) ? `${parent}.${key}` : `${parent}[${JSON.stringify(key)}]`;
 }
 function invalid(place, problem, cause) {
-    return new SendError("content-invalid", `${place} ${problem}`, { cause });
+  return new SendError("content-invalid", `${place} ${problem}`, { cause });
 }

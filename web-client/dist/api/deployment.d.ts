@@ -17,14 +17,19 @@ export declare function identify(host: PlatformHost, connection: Connection, sig
 export declare const storedAddress: (url: string) => string;
 /** The store that `open` uses. */
 export interface StoreChoice {
-    readonly store: string;
-    /** The result of {@link askForRegistryKey}, if that call has begun. */
-    readonly registryKey?: Promise<string | undefined>;
-    /** Records which deployment the store belongs to. Call it when the store has opened. */
-    remember?(): Promise<unknown>;
+  readonly store: string;
+  /** The result of {@link askForRegistryKey}, if that call has begun. */
+  readonly registryKey?: Promise<string | undefined>;
+  /** Records which deployment the store belongs to. Call it when the store has opened. */
+  remember?(): Promise<unknown>;
 }
 /** Finds an agent's default store. Waits for the deployment's identifier only if the agent may exist already. */
-export declare function chooseStore(host: PlatformHost, connection: Connection, name: string, signal?: AbortSignal): Promise<StoreChoice>;
+export declare function chooseStore(
+  host: PlatformHost,
+  connection: Connection,
+  name: string,
+  signal?: AbortSignal,
+): Promise<StoreChoice>;
 /** Like {@link identify}, without the fallback. */
 export declare function fetchIdentifier(connection: Connection, options?: CallOptions): Promise<string>;
 /**

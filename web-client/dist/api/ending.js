@@ -17,64 +17,67 @@ const parseHead = (line) => JSON.parse(line);
 const bounded = (value, { min, max }) => Math.min(Math.max(value, min), max);
 /** @internal */
 export async function exportConversation(client, own, address, options) {
-    const { confirm = false, timestamp = true, ending = true, within = 10_000, signal } = options;
-    if (typeof address !== "string")
-        throw new HistoryError("invalid-address", "an address is a string");
-    if (!(within >= 0 && within <= WITHIN_MS_MAX))
-        throw new HistoryError("invalid-options", `\`within\` is not from 0 to ${WITHIN_MS_MAX} milliseconds`);
-    if (!ending) {
-        if (confirm || options.timestamp)
-            throw new HistoryError("invalid-options", "`confirm` and `timestamp` need an ending");
-        return Object.assign(await exportHistory(client, address, signal), {
-            confirmedBy: [],
-            timestamp: undefined,
-            missing: [],
-        });
-    }
-    const { descriptor, end } = await readLines(client, address, { start: { position: 0 } }, 1, signal);
-    const { conversationId, members } = readDescriptor(descriptor);
-    const asked = membersToAsk(members, own.address, confirm);
-    // Posts that are certified meanwhile need no confirmation, or a busy conversation could never be exported.
-    const lacking = ({ confirmations }) => {
-        const current = confirmations.map(parseHead).filter(({ records }) => records >= end[0]);
-        return asked.filter(({ agentId }) => !current.some(({ member }) => member === agentId));
-    };
-    const { users, missing: unnamed } = await usersOf(client, members.values(), own.user, signal);
-    const heads = await gatherHeads(client, conversationId, (answers) => lacking(answers).reduce((bits, { bit }) => bits + bit, 0), within, signal);
-    const confirmedBy = heads.confirmations.map((line) => addressOf(members, parseHead(line).member));
-    const missing = lacking(heads).map(({ agent, agentId }) => {
-        if (heads.differing.includes(agentId))
-            return `${agent} names a last post that this agent does not have.`;
-        return confirmedBy.includes(agent)
-            ? `${agent} confirmed only an earlier post.`
-            : `${agent} did not confirm in time.`;
+  const { confirm = false, timestamp = true, ending = true, within = 10_000, signal } = options;
+  if (typeof address !== "string") throw new HistoryError("invalid-address", "an address is a string");
+  if (!(within >= 0 && within <= WITHIN_MS_MAX))
+    throw new HistoryError("invalid-options", `\`within\` is not from 0 to ${WITHIN_MS_MAX} milliseconds`);
+  if (!ending) {
+    if (confirm || options.timestamp)
+      throw new HistoryError("invalid-options", "`confirm` and `timestamp` need an ending");
+    return Object.assign(await exportHistory(client, address, signal), {
+      confirmedBy: [],
+      timestamp: undefined,
+      missing: [],
     });
-    missing.push(...unnamed);
-    const history = await exportHistory(client, address, signal, heads);
-    const { x: registryKey, rotations = "" } = await client.request("registryKey", [], signal);
-    const fileOf = (timestamped, ...more) => {
-        // Without users, the checkers of earlier releases can read the file.
-        const format = users.length > 0 ? { users, version: 4 } : { version: 3 };
-        const header = JSON.stringify({ kind: "export_header", registryKey, rotations, timestamped, ...format });
-        return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], {
-            type: history.type,
-        });
-    };
-    try {
-        if (timestamp) {
-            const line = await abortable(timestampOf(client, fileOf(true)), signal);
-            return Object.assign(fileOf(true, line), {
-                confirmedBy,
-                timestamp: JSON.parse(line).time,
-                missing,
-            });
-        }
+  }
+  const { descriptor, end } = await readLines(client, address, { start: { position: 0 } }, 1, signal);
+  const { conversationId, members } = readDescriptor(descriptor);
+  const asked = membersToAsk(members, own.address, confirm);
+  // Posts that are certified meanwhile need no confirmation, or a busy conversation could never be exported.
+  const lacking = ({ confirmations }) => {
+    const current = confirmations.map(parseHead).filter(({ records }) => records >= end[0]);
+    return asked.filter(({ agentId }) => !current.some(({ member }) => member === agentId));
+  };
+  const { users, missing: unnamed } = await usersOf(client, members.values(), own.user, signal);
+  const heads = await gatherHeads(
+    client,
+    conversationId,
+    (answers) => lacking(answers).reduce((bits, { bit }) => bits + bit, 0),
+    within,
+    signal,
+  );
+  const confirmedBy = heads.confirmations.map((line) => addressOf(members, parseHead(line).member));
+  const missing = lacking(heads).map(({ agent, agentId }) => {
+    if (heads.differing.includes(agentId)) return `${agent} names a last post that this agent does not have.`;
+    return confirmedBy.includes(agent)
+      ? `${agent} confirmed only an earlier post.`
+      : `${agent} did not confirm in time.`;
+  });
+  missing.push(...unnamed);
+  const history = await exportHistory(client, address, signal, heads);
+  const { x: registryKey, rotations = "" } = await client.request("registryKey", [], signal);
+  const fileOf = (timestamped, ...more) => {
+    // Without users, the checkers of earlier releases can read the file.
+    const format = users.length > 0 ? { users, version: 4 } : { version: 3 };
+    const header = JSON.stringify({ kind: "export_header", registryKey, rotations, timestamped, ...format });
+    return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], {
+      type: history.type,
+    });
+  };
+  try {
+    if (timestamp) {
+      const line = await abortable(timestampOf(client, fileOf(true)), signal);
+      return Object.assign(fileOf(true, line), {
+        confirmedBy,
+        timestamp: JSON.parse(line).time,
+        missing,
+      });
     }
-    catch (error) {
-        signal?.throwIfAborted();
-        missing.push(`The Registry gave no timestamp (${describeError(error)}).`);
-    }
-    return Object.assign(fileOf(false), { confirmedBy, timestamp: undefined, missing });
+  } catch (error) {
+    signal?.throwIfAborted();
+    missing.push(`The Registry gave no timestamp (${describeError(error)}).`);
+  }
+  return Object.assign(fileOf(false), { confirmedBy, timestamp: undefined, missing });
 }
 /**
  * Returns the line in which the Registry dates a file's hash.
@@ -82,30 +85,31 @@ export async function exportConversation(client, own, address, options) {
  * @internal
  */
 export async function timestampOf(client, file) {
-    const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer()));
-    return client.request("timestamp", [toBase64url(hash)], AbortSignal.timeout(TIMESTAMP_WAIT_MS));
+  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer()));
+  return client.request("timestamp", [toBase64url(hash)], AbortSignal.timeout(TIMESTAMP_WAIT_MS));
 }
 function membersToAsk(members, own, confirm) {
-    const all = [...members.values()].map((member, place) => ({ ...member, bit: 2 ** place }));
-    const names = all.map(({ agent }) => agent);
-    const wanted = confirm === true ? names : confirm || [];
-    if (!Array.isArray(wanted) || !wanted.every((agent) => names.includes(agent))) {
-        throw new HistoryError("invalid-options", "`confirm` is not a boolean or a list of members such as `agent:bob`");
-    }
-    return all.filter(({ agent }) => agent !== own && wanted.includes(agent));
+  const all = [...members.values()].map((member, place) => ({ ...member, bit: 2 ** place }));
+  const names = all.map(({ agent }) => agent);
+  const wanted = confirm === true ? names : confirm || [];
+  if (!Array.isArray(wanted) || !wanted.every((agent) => names.includes(agent))) {
+    throw new HistoryError("invalid-options", "`confirm` is not a boolean or a list of members such as `agent:bob`");
+  }
+  return all.filter(({ agent }) => agent !== own && wanted.includes(agent));
 }
 /** Asks until `toAsk` has no member's bit set, or the time is up. The caller keeps this state, so it survives a change of the owning tab. */
 async function gatherHeads(client, conversationId, toAsk, withinMs, signal) {
-    const [sinceMs, started] = [Date.now(), performance.now()];
-    for (let places = toAsk({ confirmations: [] }), askAtMs = 0;;) {
-        const waitedMs = performance.now() - started;
-        const isDue = waitedMs >= askAtMs;
-        if (isDue)
-            askAtMs = waitedMs + bounded(waitedMs, ASK_MS);
-        const heads = await client.request("signHead", [conversationId, isDue ? places : 0, sinceMs], signal);
-        places = toAsk(heads);
-        if (places === 0 || waitedMs >= withinMs)
-            return heads;
-        await abortable(new Promise((resolve) => startTimer(resolve, Math.min(bounded(waitedMs / 8, POLL_MS), withinMs - waitedMs))), signal);
-    }
+  const [sinceMs, started] = [Date.now(), performance.now()];
+  for (let places = toAsk({ confirmations: [] }), askAtMs = 0; ; ) {
+    const waitedMs = performance.now() - started;
+    const isDue = waitedMs >= askAtMs;
+    if (isDue) askAtMs = waitedMs + bounded(waitedMs, ASK_MS);
+    const heads = await client.request("signHead", [conversationId, isDue ? places : 0, sinceMs], signal);
+    places = toAsk(heads);
+    if (places === 0 || waitedMs >= withinMs) return heads;
+    await abortable(
+      new Promise((resolve) => startTimer(resolve, Math.min(bounded(waitedMs / 8, POLL_MS), withinMs - waitedMs))),
+      signal,
+    );
+  }
 }

@@ -5,7 +5,7 @@ const byEndpoint = new WeakMap();
  * @internal
  */
 export function handedOut({ closed }) {
-    const hashes = byEndpoint.get(closed) ?? new Map();
-    byEndpoint.set(closed, hashes);
-    return hashes;
+  const hashes = byEndpoint.get(closed) ?? new Map();
+  byEndpoint.set(closed, hashes);
+  return hashes;
 }

@@ -2,9 +2,9 @@ import type { Connection } from "../transport/connection.js";
 import type { UserAddress } from "../types.js";
 /** The user of a device. */
 export interface Login {
-    readonly user: UserAddress;
-    /** It stands where other agents have their name: in the store's name, and between tabs. No name looks like it. */
-    readonly principalId: string;
+  readonly user: UserAddress;
+  /** It stands where other agents have their name: in the store's name, and between tabs. No name looks like it. */
+  readonly principalId: string;
 }
 /** @throws {@link OpenError} `invalid-options` */
 export declare function loginOf(user: unknown): Promise<Login>;

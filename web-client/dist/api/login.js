@@ -7,16 +7,15 @@ import { startTimer } from "../util/timer.js";
 import { OFFLINE_AFTER_MS, openError } from "./deployment.js";
 import { principalOf, userIdOf } from "./principal.js";
 const GET_CALLER = {
-    path: "/conclave.registry.v1.RegistryService/GetCaller",
-    request: { fields: {} },
-    response: { fields: { userId: [1, "string", "optional"], hasUsers: [2, "bool"] } },
+  path: "/conclave.registry.v1.RegistryService/GetCaller",
+  request: { fields: {} },
+  response: { fields: { userId: [1, "string", "optional"], hasUsers: [2, "bool"] } },
 };
 /** @throws {@link OpenError} `invalid-options` */
 export async function loginOf(user) {
-    const userId = userIdOf(user);
-    if (userId === undefined)
-        throw new OpenError("invalid-options", "`user` is not `user:` and an id of 1 to 256 bytes");
-    return { user: `user:${userId}`, principalId: await principalOf(userId) };
+  const userId = userIdOf(user);
+  if (userId === undefined) throw new OpenError("invalid-options", "`user` is not `user:` and an id of 1 to 256 bytes");
+  return { user: `user:${userId}`, principalId: await principalOf(userId) };
 }
 /**
  * Asks the deployment who is logged in. If it does not answer, only the app can know: the last user of this browser may have left.
@@ -24,36 +23,31 @@ export async function loginOf(user) {
  * @throws {@link OpenError}, or the signal's reason.
  */
 export async function findLogin(connection, user, signal) {
-    if (user === undefined)
-        return askForLogin(connection, signal);
-    const expected = await loginOf(user);
-    const deadline = following(signal);
-    const cancel = startTimer(() => deadline.abort(), OFFLINE_AFTER_MS);
-    const found = await askForLogin(connection, deadline.signal)
-        .catch((thrown) => {
-        signal?.throwIfAborted();
-        if (thrown instanceof OpenError && (thrown.code === "unauthenticated" || thrown.code === "no-user"))
-            throw thrown;
-        return expected;
+  if (user === undefined) return askForLogin(connection, signal);
+  const expected = await loginOf(user);
+  const deadline = following(signal);
+  const cancel = startTimer(() => deadline.abort(), OFFLINE_AFTER_MS);
+  const found = await askForLogin(connection, deadline.signal)
+    .catch((thrown) => {
+      signal?.throwIfAborted();
+      if (thrown instanceof OpenError && (thrown.code === "unauthenticated" || thrown.code === "no-user")) throw thrown;
+      return expected;
     })
-        .finally(() => {
-        cancel();
-        deadline.abort();
+    .finally(() => {
+      cancel();
+      deadline.abort();
     });
-    if (found.user !== expected.user)
-        throw new OpenError("unauthenticated", "another user than `user` is logged in");
-    return expected;
+  if (found.user !== expected.user) throw new OpenError("unauthenticated", "another user than `user` is logged in");
+  return expected;
 }
 async function askForLogin(connection, signal) {
-    const { userId, hasUsers } = (await callOnce(connection, GET_CALLER, {}, { signal }).catch((thrown) => {
-        signal?.throwIfAborted();
-        // A deployment of an earlier release.
-        if (thrown instanceof CallFailure && thrown.end.isFromServer && thrown.end.code === "unimplemented")
-            return {};
-        throw openError(connection, thrown);
-    }));
-    if (userId !== undefined)
-        return loginOf(`user:${userId}`);
-    const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";
-    throw new OpenError("no-user", `there is no \`name\`, and ${reason}`);
+  const { userId, hasUsers } = await callOnce(connection, GET_CALLER, {}, { signal }).catch((thrown) => {
+    signal?.throwIfAborted();
+    // A deployment of an earlier release.
+    if (thrown instanceof CallFailure && thrown.end.isFromServer && thrown.end.code === "unimplemented") return {};
+    throw openError(connection, thrown);
+  });
+  if (userId !== undefined) return loginOf(`user:${userId}`);
+  const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";
+  throw new OpenError("no-user", `there is no \`name\`, and ${reason}`);
 }

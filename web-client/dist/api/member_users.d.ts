@@ -3,7 +3,12 @@ import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { UserAddress } from "../types.js";
 import type { Member } from "./certified.js";
 /** Returns the ids, each once, and a sentence for each device whose user could not be found. */
-export declare function usersOf(client: EndpointClient, members: Iterable<Member>, own: UserAddress | undefined, signal: AbortSignal | undefined): Promise<{
-    users: string[];
-    missing: string[];
+export declare function usersOf(
+  client: EndpointClient,
+  members: Iterable<Member>,
+  own: UserAddress | undefined,
+  signal: AbortSignal | undefined,
+): Promise<{
+  users: string[];
+  missing: string[];
 }>;

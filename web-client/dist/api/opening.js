@@ -19,118 +19,115 @@ import { applyRequestOptions, parsePolicy } from "./requests.js";
 const NEW_DEVICE = "u-new";
 /** See `Endpoint.open`. `create` runs as soon as the store has an owner, so that the endpoint misses no event. */
 export async function openEndpoint(options, create) {
-    if (typeof options !== "object" || options === null)
-        throw new OpenError("invalid-options", "there are no options");
-    const { credential } = options;
-    if (typeof credential !== "function")
-        return join(options, create);
-    // The function's error would reach the caller only as text, through the wasm module and perhaps a worker.
-    let cause;
-    const watched = async () => {
-        try {
-            return await credential();
-        }
-        catch (thrown) {
-            throw (cause = thrown);
-        }
-    };
-    return join({ ...options, credential: watched }, create).catch((thrown) => {
-        if (!(thrown instanceof OpenError && thrown.code === "credential-failed"))
-            throw thrown;
-        throw new OpenError(thrown.code, thrown.message, { cause, retryable: true });
-    });
+  if (typeof options !== "object" || options === null) throw new OpenError("invalid-options", "there are no options");
+  const { credential } = options;
+  if (typeof credential !== "function") return join(options, create);
+  // The function's error would reach the caller only as text, through the wasm module and perhaps a worker.
+  let cause;
+  const watched = async () => {
+    try {
+      return await credential();
+    } catch (thrown) {
+      throw (cause = thrown);
+    }
+  };
+  return join({ ...options, credential: watched }, create).catch((thrown) => {
+    if (!(thrown instanceof OpenError && thrown.code === "credential-failed")) throw thrown;
+    throw new OpenError(thrown.code, thrown.message, { cause, retryable: true });
+  });
 }
 async function join(options, create) {
-    const { name, user, newDevices = "accept", admissionToken, storageName, share, signal, wasm } = options;
-    let hasRegistered = false;
-    const onOpening = (progress) => {
-        hasRegistered ||= progress.phase === "registering";
-        options.onOpening?.(progress);
-    };
-    const connection = connectionOf(options);
-    const { url } = connection;
-    const registryKey = encodeRegistryKey(options.registryKey);
-    const policy = parsePolicy(options);
-    for (const [option, value] of Object.entries({ name, admissionToken, storageName })) {
-        if (typeof value !== "string" && value !== undefined) {
-            throw new OpenError("invalid-options", `\`${option}\` is not a string`);
-        }
+  const { name, user, newDevices = "accept", admissionToken, storageName, share, signal, wasm } = options;
+  let hasRegistered = false;
+  const onOpening = (progress) => {
+    hasRegistered ||= progress.phase === "registering";
+    options.onOpening?.(progress);
+  };
+  const connection = connectionOf(options);
+  const { url } = connection;
+  const registryKey = encodeRegistryKey(options.registryKey);
+  const policy = parsePolicy(options);
+  for (const [option, value] of Object.entries({ name, admissionToken, storageName })) {
+    if (typeof value !== "string" && value !== undefined) {
+      throw new OpenError("invalid-options", `\`${option}\` is not a string`);
     }
-    if (name !== undefined && user !== undefined)
-        throw new OpenError("invalid-options", "pass either `name` or `user`");
-    if (newDevices !== "accept" && newDevices !== "ask")
-        throw new OpenError("invalid-options", '`newDevices` is not "accept" or "ask"');
-    signal?.throwIfAborted();
-    const [host, named] = selectHost(options);
-    if (host !== browser && options.worker)
-        throw new OpenError("invalid-options", "`worker` is for browsers: here, open the endpoint in a worker thread of your own");
-    // Not awaited, because some browsers prompt the user.
-    void requestPersistence();
-    const startWorker = host === browser ? workerStarter({ ...options, onOpening }) : undefined;
-    // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
-    if (startWorker === undefined && isPlatform(host))
-        loadCore(wasm).catch(() => undefined);
-    const login = name === undefined ? await findLogin(connection, user, signal) : undefined;
-    const owner = login?.principalId ?? String(name);
-    const choice = named === undefined ? await abortable(chooseStore(host, connection, owner, signal), signal) : { store: named };
-    const { store } = choice;
-    const settings = {
-        url,
-        name: name ?? NEW_DEVICE,
-        ...login,
-        registryKey,
-        fingerprint: registryKey && (await parseExpectedKey(registryKey)).fingerprint,
-        address: storedAddress(url),
-        confirmAddress: options.confirmAddress === true,
-        admissionToken,
-        store,
-        isShared: share !== false,
-        policy,
-        wasm,
-    };
-    onOpening({ phase: "waiting-for-store" });
-    const client = await TabClient.open({ ...tabOptions(host, settings, connection, onOpening), startWorker: startWorker?.(settings) }, signal);
-    try {
-        const registered = name ?? (await client.request("name", [], signal));
-        const endpoint = create(host, { ...settings, name: registered }, client, connection);
-        internals.set(endpoint, { client, connection, asksAboutNewDevices: newDevices === "ask" });
-        // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
-        const key = hasRegistered
-            ? undefined
-            : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
-        if (key !== undefined)
-            await client.request("checkRegistryKey", [key], signal);
-        // The owner answers in order, so `state` is complete after this response.
-        await client.request("admitAddress", [settings.address, settings.confirmAddress], signal);
-        await choice.remember?.();
-        applyRequestOptions(client, options);
-        return endpoint;
-    }
-    catch (thrown) {
-        await client.close();
-        throw thrown;
-    }
+  }
+  if (name !== undefined && user !== undefined) throw new OpenError("invalid-options", "pass either `name` or `user`");
+  if (newDevices !== "accept" && newDevices !== "ask")
+    throw new OpenError("invalid-options", '`newDevices` is not "accept" or "ask"');
+  signal?.throwIfAborted();
+  const [host, named] = selectHost(options);
+  if (host !== browser && options.worker)
+    throw new OpenError(
+      "invalid-options",
+      "`worker` is for browsers: here, open the endpoint in a worker thread of your own",
+    );
+  // Not awaited, because some browsers prompt the user.
+  void requestPersistence();
+  const startWorker = host === browser ? workerStarter({ ...options, onOpening }) : undefined;
+  // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
+  if (startWorker === undefined && isPlatform(host)) loadCore(wasm).catch(() => undefined);
+  const login = name === undefined ? await findLogin(connection, user, signal) : undefined;
+  const owner = login?.principalId ?? String(name);
+  const choice =
+    named === undefined ? await abortable(chooseStore(host, connection, owner, signal), signal) : { store: named };
+  const { store } = choice;
+  const settings = {
+    url,
+    name: name ?? NEW_DEVICE,
+    ...login,
+    registryKey,
+    fingerprint: registryKey && (await parseExpectedKey(registryKey)).fingerprint,
+    address: storedAddress(url),
+    confirmAddress: options.confirmAddress === true,
+    admissionToken,
+    store,
+    isShared: share !== false,
+    policy,
+    wasm,
+  };
+  onOpening({ phase: "waiting-for-store" });
+  const client = await TabClient.open(
+    { ...tabOptions(host, settings, connection, onOpening), startWorker: startWorker?.(settings) },
+    signal,
+  );
+  try {
+    const registered = name ?? (await client.request("name", [], signal));
+    const endpoint = create(host, { ...settings, name: registered }, client, connection);
+    internals.set(endpoint, { client, connection, asksAboutNewDevices: newDevices === "ask" });
+    // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
+    const key = hasRegistered
+      ? undefined
+      : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
+    if (key !== undefined) await client.request("checkRegistryKey", [key], signal);
+    // The owner answers in order, so `state` is complete after this response.
+    await client.request("admitAddress", [settings.address, settings.confirmAddress], signal);
+    await choice.remember?.();
+    applyRequestOptions(client, options);
+    return endpoint;
+  } catch (thrown) {
+    await client.close();
+    throw thrown;
+  }
 }
 /** Returns the connection of the `backend` option, or creates a new connection. */
 export function connectionOf({ url, backend, credential, credentials, headers, fetch }) {
-    if (backend !== undefined) {
-        for (const [option, value] of Object.entries({ url, credential, credentials, headers, fetch })) {
-            if (value !== undefined)
-                throw new OpenError("invalid-options", `with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`);
-        }
-        const shared = unwrap(backend)?.[CONNECTION];
-        if (shared instanceof Connection)
-            return shared;
-        throw new OpenError("invalid-options", "`backend` is not what `Backend.connect` gave");
+  if (backend !== undefined) {
+    for (const [option, value] of Object.entries({ url, credential, credentials, headers, fetch })) {
+      if (value !== undefined)
+        throw new OpenError("invalid-options", `with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`);
     }
-    return connectTo(url ?? "", credential, { credentials, headers, fetch });
+    const shared = unwrap(backend)?.[CONNECTION];
+    if (shared instanceof Connection) return shared;
+    throw new OpenError("invalid-options", "`backend` is not what `Backend.connect` gave");
+  }
+  return connectTo(url ?? "", credential, { credentials, headers, fetch });
 }
 /** Asks the browser not to evict this origin's storage. The browser may decline, and workers cannot ask. */
 async function requestPersistence() {
-    try {
-        return await navigator.storage.persist();
-    }
-    catch {
-        return false;
-    }
+  try {
+    return await navigator.storage.persist();
+  } catch {
+    return false;
+  }
 }

@@ -6,31 +6,30 @@ const BASE32 = "abcdefghijklmnopqrstuvwxyz234567";
 const USER_ID_BYTES_MAX = 256;
 /** Whether a text can be a user id. */
 export function isUserId(text) {
-    if (typeof text !== "string" || /\p{Surrogate}/u.test(text))
-        return false;
-    return text !== "" && new TextEncoder().encode(text).length <= USER_ID_BYTES_MAX;
+  if (typeof text !== "string" || /\p{Surrogate}/u.test(text)) return false;
+  return text !== "" && new TextEncoder().encode(text).length <= USER_ID_BYTES_MAX;
 }
 /** The user id in a `user:` address, or `undefined` for any other value. */
 export function userIdOf(address) {
-    const userId = typeof address === "string" && address.startsWith("user:") ? address.slice("user:".length) : "";
-    return isUserId(userId) ? userId : undefined;
+  const userId = typeof address === "string" && address.startsWith("user:") ? address.slice("user:".length) : "";
+  return isUserId(userId) ? userId : undefined;
 }
 /** The key of the note that has a device's user, once `@conclave/client/users` has looked it up. */
 export const userKey = (agent) => `users/of/${agent}`;
 /** The `principalId` in the cards of a user's devices. */
 export async function principalOf(userId) {
-    const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(DOMAIN + userId));
-    return `prn_${toBase64url(new Uint8Array(hash, 0, 16))}`;
+  const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(DOMAIN + userId));
+  return `prn_${toBase64url(new Uint8Array(hash, 0, 16))}`;
 }
 /**
  * Whether a verified card is that of a device: its name is made from its own AgentId. In any other card `principalId` means
  * nothing, because release 0.2.0 signed whatever a caller sent.
  */
 export function isDevice({ agent, agentId }) {
-    const bits = Array.from(fromBase64url(agentId.slice("agt_".length)), (byte) => byte.toString(2).padStart(8, "0"));
-    return agent === `agent:u-${`${bits.join("")}00`.replace(/.{5}/g, (five) => BASE32.charAt(Number(`0b${five}`)))}`;
+  const bits = Array.from(fromBase64url(agentId.slice("agt_".length)), (byte) => byte.toString(2).padStart(8, "0"));
+  return agent === `agent:u-${`${bits.join("")}00`.replace(/.{5}/g, (five) => BASE32.charAt(Number(`0b${five}`)))}`;
 }
 /** Whether a verified card is that of a device of this user. */
 export async function isDeviceOf(member, userId) {
-    return isDevice(member) && isUserId(userId) && member.principalId === (await principalOf(userId));
+  return isDevice(member) && isUserId(userId) && member.principalId === (await principalOf(userId));
 }

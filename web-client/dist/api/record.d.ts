@@ -7,4 +7,10 @@ import type { KeyedPost } from "./sending.js";
  *
  * @throws the errors of `sendOnce`, if the key has no post.
  */
-export declare function record(endpoint: Endpoint, to: Address, key: string, content: string | Content, signal: AbortSignal): Promise<KeyedPost>;
+export declare function record(
+  endpoint: Endpoint,
+  to: Address,
+  key: string,
+  content: string | Content,
+  signal: AbortSignal,
+): Promise<KeyedPost>;

@@ -8,19 +8,16 @@ const POLL_MS = { first: 5, longest: 1_000 };
  * @throws the errors of `sendOnce`, if the key has no post.
  */
 export async function record(endpoint, to, key, content, signal) {
-    const waiting = following(signal);
-    try {
-        const sent = endpoint.sendOnce(to, key, content, { signal: waiting.signal });
-        for (let pollMs = POLL_MS.first;; pollMs = Math.min(2 * pollMs, POLL_MS.longest)) {
-            const [attempt] = await Promise.allSettled([Promise.race([sent, delay(pollMs, waiting.signal)])]);
-            const post = await endpoint.findSent(to, key);
-            if (post !== undefined)
-                return post;
-            if (attempt.status === "rejected")
-                throw attempt.reason;
-        }
+  const waiting = following(signal);
+  try {
+    const sent = endpoint.sendOnce(to, key, content, { signal: waiting.signal });
+    for (let pollMs = POLL_MS.first; ; pollMs = Math.min(2 * pollMs, POLL_MS.longest)) {
+      const [attempt] = await Promise.allSettled([Promise.race([sent, delay(pollMs, waiting.signal)])]);
+      const post = await endpoint.findSent(to, key);
+      if (post !== undefined) return post;
+      if (attempt.status === "rejected") throw attempt.reason;
     }
-    finally {
-        waiting.abort();
-    }
+  } finally {
+    waiting.abort();
+  }
 }

@@ -2,20 +2,18 @@
 import { OpenError } from "../errors.js";
 /** Returns a key as canonical JSON, or `undefined` if it is not an object. The wasm module validates the key. */
 export function keyJson(key) {
-    if (typeof key !== "object" || key === null)
-        return undefined;
-    const { crv, kty, x } = key;
-    return JSON.stringify({ crv, kty, x });
+  if (typeof key !== "object" || key === null) return undefined;
+  const { crv, kty, x } = key;
+  return JSON.stringify({ crv, kty, x });
 }
 /** Parses a key's JSON. Returns `undefined` for any other text. */
 export function parseJwk(text) {
-    try {
-        const key = JSON.parse(text);
-        return typeof key.x === "string" ? key : undefined;
-    }
-    catch {
-        return undefined;
-    }
+  try {
+    const key = JSON.parse(text);
+    return typeof key.x === "string" ? key : undefined;
+  } catch {
+    return undefined;
+  }
 }
 /**
  * Returns the option `registryKey` as the text that the wasm module compares: a thumbprint URI, a fingerprint as 32 lowercase digits,
@@ -24,16 +22,12 @@ export function parseJwk(text) {
  * @throws {@link OpenError} `invalid-options`
  */
 export function encodeRegistryKey(key) {
-    if (key === undefined)
-        return undefined;
-    const text = typeof key === "string" ? key.trim() : "";
-    const digits = text.replace(/[\s:-]/g, "").toLowerCase();
-    if (/^[\da-f]{32}$/.test(digits))
-        return digits;
-    if (/^urn:ietf:params:oauth:jwk-thumbprint:sha-256:[\w-]{43}$/.test(text))
-        return text;
-    const json = keyJson(parseJwk(typeof key === "string" ? text : (keyJson(key) ?? "")));
-    if (json !== undefined)
-        return json;
-    throw new OpenError("invalid-options", "`registryKey` is not a key, a thumbprint URI or a fingerprint of 32 digits");
+  if (key === undefined) return undefined;
+  const text = typeof key === "string" ? key.trim() : "";
+  const digits = text.replace(/[\s:-]/g, "").toLowerCase();
+  if (/^[\da-f]{32}$/.test(digits)) return digits;
+  if (/^urn:ietf:params:oauth:jwk-thumbprint:sha-256:[\w-]{43}$/.test(text)) return text;
+  const json = keyJson(parseJwk(typeof key === "string" ? text : (keyJson(key) ?? "")));
+  if (json !== undefined) return json;
+  throw new OpenError("invalid-options", "`registryKey` is not a key, a thumbprint URI or a fingerprint of 32 digits");
 }

@@ -6,67 +6,67 @@ import type { Address, AgentAddress, Content } from "../types.js";
 export type Standing = "known" | "stranger" | "blocked";
 /** A conversation that a stranger began, and that this agent has neither accepted nor posted to. */
 export interface ConversationRequest {
-    readonly address: Address;
-    /** The agent that asks. Its signature and its card are verified. */
-    readonly from: AgentAddress;
-    /** Every member, the local agent included, in canonical order. */
-    readonly members: readonly AgentAddress[];
-    /** `true` if the conversation is not being read. `false` if the option `accept` has admitted it. */
-    readonly isWaiting: boolean;
-    /**
-     * Fetches the first post that `from` has proposed. **It is not certified**, and may never be. Its author is not told. Resolves
-     * with `null` if no such post can be read now.
-     */
-    preview(): Promise<Content | null>;
+  readonly address: Address;
+  /** The agent that asks. Its signature and its card are verified. */
+  readonly from: AgentAddress;
+  /** Every member, the local agent included, in canonical order. */
+  readonly members: readonly AgentAddress[];
+  /** `true` if the conversation is not being read. `false` if the option `accept` has admitted it. */
+  readonly isWaiting: boolean;
+  /**
+   * Fetches the first post that `from` has proposed. **It is not certified**, and may never be. Its author is not told. Resolves
+   * with `null` if no such post can be read now.
+   */
+  preview(): Promise<Content | null>;
 }
 /** A known or blocked agent. */
 export interface Contact {
-    readonly agent: AgentAddress;
-    readonly standing: Exclude<Standing, "stranger">;
-    /** The estimated bytes of its posts and their signatures as text. They take fewer in this agent's store. */
-    readonly usedBytes: number;
-    /** The bytes that its posts may take before they wait for `accept`. */
-    readonly shareBytes: number;
+  readonly agent: AgentAddress;
+  readonly standing: Exclude<Standing, "stranger">;
+  /** The estimated bytes of its posts and their signatures as text. They take fewer in this agent's store. */
+  readonly usedBytes: number;
+  /** The bytes that its posts may take before they wait for `accept`. */
+  readonly shareBytes: number;
 }
 /** The options of `Endpoint.open` that decide whose posts are read, and whom the agent wakes. */
 export interface RequestOptions {
-    /**
-     * Which requests are admitted without a call of `Endpoint.accept`. An admitted agent remains a stranger, with a stranger's limits.
-     *
-     * - `"all"`, the default: every request, while strangers have room in the store.
-     * - `"none"`: every request waits.
-     * - A function: admits a request by returning `true`. Otherwise, or if it throws, the request waits. It runs where `open` was
-     *   called, for at most 8 requests at once. It is asked again about waiting requests when the store is reopened.
-     *
-     * Give all tabs of one agent the same value: `"all"` applies whenever a tab with that value owns the store.
-     */
-    readonly accept?: "all" | "none" | ((request: ConversationRequest) => boolean | Promise<boolean>);
-    /** Agents that become known, unless they are blocked. They are looked up in the background, and may register later. */
-    readonly known?: readonly AgentAddress[];
-    /**
-     * The bytes of the store that other agents' posts may take. The defaults are 64 MiB for each `known` agent, 4 MiB for each
-     * `stranger`, and 64 MiB for `allStrangers` together. The last grows by an eighth of its value each day. Strangers' first posts
-     * that are not finished may take as much again.
-     */
-    readonly shareBytes?: {
-        readonly known?: number;
-        readonly stranger?: number;
-        readonly allStrangers?: number;
-    };
-    /**
-     * Set this in a program that closes when it is idle, and that a webhook wakes. It then wakes other such programs only with
-     * news, or they would wake each other for ever. It must stay open until `settled({ quietMs: 10_000 })` resolves, and call
-     * `nudge` once a day.
-     */
-    readonly sleeps?: boolean;
+  /**
+   * Which requests are admitted without a call of `Endpoint.accept`. An admitted agent remains a stranger, with a stranger's limits.
+   *
+   * - `"all"`, the default: every request, while strangers have room in the store.
+   * - `"none"`: every request waits.
+   * - A function: admits a request by returning `true`. Otherwise, or if it throws, the request waits. It runs where `open` was
+   *   called, for at most 8 requests at once. It is asked again about waiting requests when the store is reopened.
+   *
+   * Give all tabs of one agent the same value: `"all"` applies whenever a tab with that value owns the store.
+   */
+  readonly accept?: "all" | "none" | ((request: ConversationRequest) => boolean | Promise<boolean>);
+  /** Agents that become known, unless they are blocked. They are looked up in the background, and may register later. */
+  readonly known?: readonly AgentAddress[];
+  /**
+   * The bytes of the store that other agents' posts may take. The defaults are 64 MiB for each `known` agent, 4 MiB for each
+   * `stranger`, and 64 MiB for `allStrangers` together. The last grows by an eighth of its value each day. Strangers' first posts
+   * that are not finished may take as much again.
+   */
+  readonly shareBytes?: {
+    readonly known?: number;
+    readonly stranger?: number;
+    readonly allStrangers?: number;
+  };
+  /**
+   * Set this in a program that closes when it is idle, and that a webhook wakes. It then wakes other such programs only with
+   * news, or they would wake each other for ever. It must stay open until `settled({ quietMs: 10_000 })` resolves, and call
+   * `nudge` once a day.
+   */
+  readonly sleeps?: boolean;
 }
 /** The part of the options that the engine needs; `src/endpoint/requests.rs` reads it. */
 export interface Policy {
-    readonly admitsAll: boolean;
-    readonly knownBytes: number | undefined;
-    readonly strangerBytes: number | undefined;
-    readonly allStrangersBytes: number | undefined;
-    readonly sleeps: boolean;
+  readonly admitsAll: boolean;
+  readonly knownBytes: number | undefined;
+  readonly strangerBytes: number | undefined;
+  readonly allStrangersBytes: number | undefined;
+  readonly sleeps: boolean;
 }
 /** A request as a plain value. */
 export type RawRequest = Omit<ConversationRequest, "preview">;

@@ -8,24 +8,27 @@ import { checkOptions } from "./options.js";
 const DECISIONS_MAX = 8;
 /** @throws {@link OpenError} `invalid-options` */
 export function parsePolicy({ accept = "all", known = [], shareBytes, sleeps = false }) {
-    if (typeof sleeps !== "boolean")
-        throw new OpenError("invalid-options", "`sleeps` is not a boolean");
-    if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
-        throw new OpenError("invalid-options", '`accept` is not "all", "none" or a function');
-    }
-    if (!Array.isArray(known) || !known.every((agent) => /^agent:[a-z0-9-]+$/.test(agent))) {
-        throw new OpenError("invalid-options", "`known` is not a list of addresses such as `agent:bob`");
-    }
-    checkOptions.shareBytes(shareBytes);
-    const { known: knownBytes, stranger: strangerBytes, allStrangers: allStrangersBytes } = shareBytes ?? {};
-    if ([knownBytes, strangerBytes, allStrangersBytes].some((bytes) => bytes !== undefined && !(Number.isSafeInteger(bytes) && bytes > 0))) {
-        throw new OpenError("invalid-options", "a value of `shareBytes` is not a positive whole number");
-    }
-    return { admitsAll: accept === "all", knownBytes, strangerBytes, allStrangersBytes, sleeps };
+  if (typeof sleeps !== "boolean") throw new OpenError("invalid-options", "`sleeps` is not a boolean");
+  if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
+    throw new OpenError("invalid-options", '`accept` is not "all", "none" or a function');
+  }
+  if (!Array.isArray(known) || !known.every((agent) => /^agent:[a-z0-9-]+$/.test(agent))) {
+    throw new OpenError("invalid-options", "`known` is not a list of addresses such as `agent:bob`");
+  }
+  checkOptions.shareBytes(shareBytes);
+  const { known: knownBytes, stranger: strangerBytes, allStrangers: allStrangersBytes } = shareBytes ?? {};
+  if (
+    [knownBytes, strangerBytes, allStrangersBytes].some(
+      (bytes) => bytes !== undefined && !(Number.isSafeInteger(bytes) && bytes > 0),
+    )
+  ) {
+    throw new OpenError("invalid-options", "a value of `shareBytes` is not a positive whole number");
+  }
+  return { admitsAll: accept === "all", knownBytes, strangerBytes, allStrangersBytes, sleeps };
 }
 /** @internal */
 export function requestOf(client, { address, from, members, isWaiting }) {
-    return { address, from, members: [...members], isWaiting, preview: () => client.request("preview", [address]) };
+  return { address, from, members: [...members], isWaiting, preview: () => client.request("preview", [address]) };
 }
 /**
  * Applies the options `known` and `accept` until the endpoint ends.
@@ -33,63 +36,50 @@ export function requestOf(client, { address, from, members, isWaiting }) {
  * @internal
  */
 export function applyRequestOptions(client, { accept, known = [] }) {
-    if (known.length > 0)
-        introduce(client, known);
-    if (typeof accept === "function")
-        decideBy(client, (request) => known.includes(request.from) || accept(request));
+  if (known.length > 0) introduce(client, known);
+  if (typeof accept === "function") decideBy(client, (request) => known.includes(request.from) || accept(request));
 }
 /** Makes agents known. A lookup that fails is repeated after a reconnect, and when that agent writes. */
 function introduce(client, agents) {
-    const missing = new Set(agents);
-    const lookUp = async (wanted) => {
-        for (const agent of wanted) {
-            if (missing.delete(agent))
-                await client.request("choose", ["know", agent]).catch(() => missing.add(agent));
-        }
-    };
-    client.watch((events) => {
-        for (const event of events) {
-            if (event.kind === "connection" && event.state === "online")
-                void lookUp([...missing]);
-            else if (event.kind === "request")
-                void lookUp([event.from]);
-            else if (event.kind === "post")
-                void lookUp([event.author]);
-        }
-    });
+  const missing = new Set(agents);
+  const lookUp = async (wanted) => {
+    for (const agent of wanted) {
+      if (missing.delete(agent)) await client.request("choose", ["know", agent]).catch(() => missing.add(agent));
+    }
+  };
+  client.watch((events) => {
+    for (const event of events) {
+      if (event.kind === "connection" && event.state === "online") void lookUp([...missing]);
+      else if (event.kind === "request") void lookUp([event.from]);
+      else if (event.kind === "post") void lookUp([event.author]);
+    }
+  });
 }
 /** Asks `rule` about each request that begins to wait. */
 function decideBy(client, rule) {
-    // The engine limits the requests, and reports each one that it drops.
-    const undecided = new Map();
-    let running = 0;
-    const decide = async () => {
-        running += 1;
-        for (const [address, request] of undecided) {
-            undecided.delete(address);
-            try {
-                if ((await rule(requestOf(client, request))) === true)
-                    await client.request("choose", ["admit", address]);
-            }
-            catch {
-                // The request keeps waiting, and `Endpoint.requests` lists it.
-            }
-        }
-        running -= 1;
-    };
-    void client.closed.then(() => undecided.clear());
-    client.watch((events) => {
-        for (const event of events) {
-            if (event.kind === "begin")
-                undecided.clear();
-            if (event.kind !== "request")
-                continue;
-            if (event.isWaiting)
-                undecided.set(event.address, event);
-            else
-                undecided.delete(event.address);
-            if (running < DECISIONS_MAX)
-                void decide();
-        }
-    });
+  // The engine limits the requests, and reports each one that it drops.
+  const undecided = new Map();
+  let running = 0;
+  const decide = async () => {
+    running += 1;
+    for (const [address, request] of undecided) {
+      undecided.delete(address);
+      try {
+        if ((await rule(requestOf(client, request))) === true) await client.request("choose", ["admit", address]);
+      } catch {
+        // The request keeps waiting, and `Endpoint.requests` lists it.
+      }
+    }
+    running -= 1;
+  };
+  void client.closed.then(() => undecided.clear());
+  client.watch((events) => {
+    for (const event of events) {
+      if (event.kind === "begin") undecided.clear();
+      if (event.kind !== "request") continue;
+      if (event.isWaiting) undecided.set(event.address, event);
+      else undecided.delete(event.address);
+      if (running < DECISIONS_MAX) void decide();
+    }
+  });
 }

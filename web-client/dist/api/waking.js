@@ -4,13 +4,12 @@
  */
 /** Calls `wake` on each of those events. Returns a function that stops watching. */
 export function watchForWaking(wake) {
-    const controller = new AbortController();
-    const listen = (target, type, listener) => target?.addEventListener?.(type, listener, { signal: controller.signal });
-    // Workers have no document, and outside browsers these events do not exist.
-    const page = globalThis.document;
-    const context = globalThis;
-    for (const type of ["online", "offline"])
-        listen(context, type, wake);
-    listen(page, "visibilitychange", () => page?.visibilityState === "visible" && wake());
-    return () => controller.abort();
+  const controller = new AbortController();
+  const listen = (target, type, listener) => target?.addEventListener?.(type, listener, { signal: controller.signal });
+  // Workers have no document, and outside browsers these events do not exist.
+  const page = globalThis.document;
+  const context = globalThis;
+  for (const type of ["online", "offline"]) listen(context, type, wake);
+  listen(page, "visibilitychange", () => page?.visibilityState === "visible" && wake());
+  return () => controller.abort();
 }

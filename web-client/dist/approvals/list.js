@@ -31,157 +31,152 @@ const lists = new WeakMap();
  * @throws {@link client!HistoryError HistoryError} `invalid-options`
  */
 export function approvals(endpoint, options = {}) {
-    checkOptions(options);
-    const { from } = options;
-    if (from !== undefined && !(Array.isArray(from) && from.every(isAgent)))
-        throw refuse("`from` is not a list of addresses such as `agent:shop`");
-    const [original, name] = [unwrap(endpoint), from === undefined ? "all" : [...from].sort().join()];
-    const byName = lists.get(original) ?? new Map();
-    const list = byName.get(name) ?? new ApprovalList(original, from && new Set(from)).approvals;
-    lists.set(original, byName.set(name, list));
-    return list;
+  checkOptions(options);
+  const { from } = options;
+  if (from !== undefined && !(Array.isArray(from) && from.every(isAgent)))
+    throw refuse("`from` is not a list of addresses such as `agent:shop`");
+  const [original, name] = [unwrap(endpoint), from === undefined ? "all" : [...from].sort().join()];
+  const byName = lists.get(original) ?? new Map();
+  const list = byName.get(name) ?? new ApprovalList(original, from && new Set(from)).approvals;
+  lists.set(original, byName.set(name, list));
+  return list;
 }
 class ApprovalList {
-    approvals;
-    #endpoint;
-    #from;
-    #live;
-    #requests = new Map();
-    #closed = new AbortController();
-    #items = new Map();
-    #cancelTimer;
-    constructor(endpoint, from) {
-        this.#endpoint = endpoint;
-        this.#from = from;
-        void closingOf(endpoint).then((error) => {
-            this.#closed.abort(error);
-            this.#cancelTimer?.();
-        });
-        this.#live = new LiveValue([], () => this.#read(), (refresh) => this.#watch(refresh));
-        const { get, subscribe, load } = this.#live;
-        const next = async (options = {}) => {
-            checkNext(options);
-            return this.#until(() => get().findLast(({ status }) => status === "open"), options.signal);
-        };
-        this.approvals = { get, subscribe, load, next };
+  approvals;
+  #endpoint;
+  #from;
+  #live;
+  #requests = new Map();
+  #closed = new AbortController();
+  #items = new Map();
+  #cancelTimer;
+  constructor(endpoint, from) {
+    this.#endpoint = endpoint;
+    this.#from = from;
+    void closingOf(endpoint).then((error) => {
+      this.#closed.abort(error);
+      this.#cancelTimer?.();
+    });
+    this.#live = new LiveValue(
+      [],
+      () => this.#read(),
+      (refresh) => this.#watch(refresh),
+    );
+    const { get, subscribe, load } = this.#live;
+    const next = async (options = {}) => {
+      checkNext(options);
+      return this.#until(() => get().findLast(({ status }) => status === "open"), options.signal);
+    };
+    this.approvals = { get, subscribe, load, next };
+  }
+  #includes(address) {
+    return isAgent(address) && (this.#from?.has(address) ?? true);
+  }
+  async #read() {
+    const endpoint = this.#endpoint;
+    // Before the history: a post that is certified in between is then found twice, and not lost.
+    const unfinished = endpoint.state.posts;
+    const [conversations, contacts] = await Promise.all([endpoint.conversations(), endpoint.contacts()]);
+    const standings = new Map(contacts.map(({ agent, standing }) => [agent, standing]));
+    const counts = new Map([
+      ...unfinished.map(({ address }) => [address, 0]),
+      ...conversations.map(({ address, posts }) => [address, posts]),
+    ]);
+    const items = new Map();
+    for (const [asker, count] of counts) {
+      if (!this.#includes(asker) || standings.get(asker) === "blocked") continue;
+      const requests = this.#requests.get(asker) ?? new Requests(asker);
+      this.#requests.set(asker, requests);
+      if (requests.read < count)
+        for await (const post of endpoint.history(asker, { after: requests.read })) requests.add(post);
+      const isKnown = this.#from !== undefined || standings.get(asker) === "known";
+      const posts = unfinished.filter(({ address }) => address === asker);
+      for (const view of requests.view(posts, endpoint.now()))
+        items.set(view.request.hash, this.#itemOf(view, isKnown));
     }
-    #includes(address) {
-        return isAgent(address) && (this.#from?.has(address) ?? true);
+    this.#items = items;
+    const approvals = [...items.values()].map(({ approval }) => approval);
+    this.#refreshAtExpiry(approvals);
+    // A time in the future must not keep a request at the top.
+    const now = endpoint.now();
+    const timeOf = ({ at }) => (at > now + CLOCKS_DIFFER_MS_MAX ? 0 : at);
+    return approvals.reverse().sort((one, other) => timeOf(other) - timeOf(one));
+  }
+  #itemOf(view, isKnown) {
+    const [{ hash }, version] = [view.request, JSON.stringify([view.state, isKnown])];
+    const earlier = this.#items.get(hash);
+    if (earlier?.version === version) return { ...earlier, view };
+    const approval = approvalOf(this.#endpoint, view, isKnown, (isReady, signal) => this.#await(hash, isReady, signal));
+    return { view, approval, version };
+  }
+  /** Returns a request's view when it passes a test, or when the signal aborts. */
+  async #await(hash, isReady, signal) {
+    const ready = () => {
+      const view = this.#items.get(hash)?.view;
+      return view && isReady(view) ? view : undefined;
+    };
+    return this.#until(ready, signal).catch((thrown) => {
+      if (!signal.aborted) throw thrown;
+      return this.#items.get(hash)?.view;
+    });
+  }
+  #refreshAtExpiry(approvals) {
+    this.#cancelTimer?.();
+    const first = approvals.reduce(
+      (time, { status, expiresAt }) => (status === "open" ? Math.min(time, expiresAt) : time),
+      Infinity,
+    );
+    // A timer keeps a process alive.
+    if (first === Infinity || !this.#live.isWatched || this.#closed.signal.aborted) return;
+    const refresh = () => void this.#live.load().catch(() => undefined);
+    this.#cancelTimer = startTimer(refresh, Math.max(first - this.#endpoint.now(), 1));
+  }
+  #watch(refresh) {
+    const [endpoint, watching] = [this.#endpoint, new AbortController()];
+    const { signal } = watching;
+    const follow = async () => {
+      for await (const event of endpoint.events({ signal })) {
+        if (event.kind === "role" || (event.kind === "post" && this.#includes(event.address))) refresh();
+        if (event.kind === "connection" && event.state === "online") this.#sayHello(signal);
+        // A request that cannot be accepted now keeps waiting, and `Endpoint.requests` lists it.
+        if (event.kind === "request" && event.isWaiting && this.#from && this.#includes(event.address))
+          endpoint.accept(event.address).catch(() => undefined);
+      }
+    };
+    void follow();
+    const stopListening = endpoint.onChange(({ kind }) => kind === "contacts" && refresh());
+    return () => {
+      watching.abort();
+      stopListening();
+      this.#cancelTimer?.();
+    };
+  }
+  /** An agent that is not registered has asked nothing yet. After any other failure, the asker finds the device by its own looks. */
+  #sayHello(signal) {
+    const endpoint = this.#endpoint;
+    const greet = async (asker) => {
+      if ((await endpoint.conversations()).some(({ address }) => address === asker)) return;
+      const hello = noteContent({ kind: "hello" }, { at: endpoint.now(), after: null });
+      await record(endpoint, asker, HELLO_KEY, hello, signal);
+    };
+    if (endpoint.user !== undefined) for (const asker of this.#from ?? []) greet(asker).catch(() => undefined);
+  }
+  /** Resolves when `find` finds something in a snapshot that is younger than this call. */
+  async #until(find, signal) {
+    let changed = new Deferred();
+    const unsubscribe = this.#live.subscribe(() => changed.resolve());
+    const waiting = following(signal, this.#closed.signal);
+    try {
+      await abortable(this.#live.load(), waiting.signal);
+      for (;;) {
+        changed = new Deferred();
+        const found = find();
+        if (found !== undefined) return found;
+        await abortable(changed.promise, waiting.signal);
+      }
+    } finally {
+      waiting.abort();
+      unsubscribe();
     }
-    async #read() {
-        const endpoint = this.#endpoint;
-        // Before the history: a post that is certified in between is then found twice, and not lost.
-        const unfinished = endpoint.state.posts;
-        const [conversations, contacts] = await Promise.all([endpoint.conversations(), endpoint.contacts()]);
-        const standings = new Map(contacts.map(({ agent, standing }) => [agent, standing]));
-        const counts = new Map([
-            ...unfinished.map(({ address }) => [address, 0]),
-            ...conversations.map(({ address, posts }) => [address, posts]),
-        ]);
-        const items = new Map();
-        for (const [asker, count] of counts) {
-            if (!this.#includes(asker) || standings.get(asker) === "blocked")
-                continue;
-            const requests = this.#requests.get(asker) ?? new Requests(asker);
-            this.#requests.set(asker, requests);
-            if (requests.read < count)
-                for await (const post of endpoint.history(asker, { after: requests.read }))
-                    requests.add(post);
-            const isKnown = this.#from !== undefined || standings.get(asker) === "known";
-            const posts = unfinished.filter(({ address }) => address === asker);
-            for (const view of requests.view(posts, endpoint.now()))
-                items.set(view.request.hash, this.#itemOf(view, isKnown));
-        }
-        this.#items = items;
-        const approvals = [...items.values()].map(({ approval }) => approval);
-        this.#refreshAtExpiry(approvals);
-        // A time in the future must not keep a request at the top.
-        const now = endpoint.now();
-        const timeOf = ({ at }) => (at > now + CLOCKS_DIFFER_MS_MAX ? 0 : at);
-        return approvals.reverse().sort((one, other) => timeOf(other) - timeOf(one));
-    }
-    #itemOf(view, isKnown) {
-        const [{ hash }, version] = [view.request, JSON.stringify([view.state, isKnown])];
-        const earlier = this.#items.get(hash);
-        if (earlier?.version === version)
-            return { ...earlier, view };
-        const approval = approvalOf(this.#endpoint, view, isKnown, (isReady, signal) => this.#await(hash, isReady, signal));
-        return { view, approval, version };
-    }
-    /** Returns a request's view when it passes a test, or when the signal aborts. */
-    async #await(hash, isReady, signal) {
-        const ready = () => {
-            const view = this.#items.get(hash)?.view;
-            return view && isReady(view) ? view : undefined;
-        };
-        return this.#until(ready, signal).catch((thrown) => {
-            if (!signal.aborted)
-                throw thrown;
-            return this.#items.get(hash)?.view;
-        });
-    }
-    #refreshAtExpiry(approvals) {
-        this.#cancelTimer?.();
-        const first = approvals.reduce((time, { status, expiresAt }) => (status === "open" ? Math.min(time, expiresAt) : time), Infinity);
-        // A timer keeps a process alive.
-        if (first === Infinity || !this.#live.isWatched || this.#closed.signal.aborted)
-            return;
-        const refresh = () => void this.#live.load().catch(() => undefined);
-        this.#cancelTimer = startTimer(refresh, Math.max(first - this.#endpoint.now(), 1));
-    }
-    #watch(refresh) {
-        const [endpoint, watching] = [this.#endpoint, new AbortController()];
-        const { signal } = watching;
-        const follow = async () => {
-            for await (const event of endpoint.events({ signal })) {
-                if (event.kind === "role" || (event.kind === "post" && this.#includes(event.address)))
-                    refresh();
-                if (event.kind === "connection" && event.state === "online")
-                    this.#sayHello(signal);
-                // A request that cannot be accepted now keeps waiting, and `Endpoint.requests` lists it.
-                if (event.kind === "request" && event.isWaiting && this.#from && this.#includes(event.address))
-                    endpoint.accept(event.address).catch(() => undefined);
-            }
-        };
-        void follow();
-        const stopListening = endpoint.onChange(({ kind }) => kind === "contacts" && refresh());
-        return () => {
-            watching.abort();
-            stopListening();
-            this.#cancelTimer?.();
-        };
-    }
-    /** An agent that is not registered has asked nothing yet. After any other failure, the asker finds the device by its own looks. */
-    #sayHello(signal) {
-        const endpoint = this.#endpoint;
-        const greet = async (asker) => {
-            if ((await endpoint.conversations()).some(({ address }) => address === asker))
-                return;
-            const hello = noteContent({ kind: "hello" }, { at: endpoint.now(), after: null });
-            await record(endpoint, asker, HELLO_KEY, hello, signal);
-        };
-        if (endpoint.user !== undefined)
-            for (const asker of this.#from ?? [])
-                greet(asker).catch(() => undefined);
-    }
-    /** Resolves when `find` finds something in a snapshot that is younger than this call. */
-    async #until(find, signal) {
-        let changed = new Deferred();
-        const unsubscribe = this.#live.subscribe(() => changed.resolve());
-        const waiting = following(signal, this.#closed.signal);
-        try {
-            await abortable(this.#live.load(), waiting.signal);
-            for (;;) {
-                changed = new Deferred();
-                const found = find();
-                if (found !== undefined)
-                    return found;
-                await abortable(changed.promise, waiting.signal);
-            }
-        }
-        finally {
-            waiting.abort();
-            unsubscribe();
-        }
-    }
+  }
 }

@@ -11,7 +11,10 @@ import { LedgerEntry } from "./ledger.js";
 import { resultOf } from "./result.js";
 import { parseKey, Subject } from "./subject.js";
 const OPEN_MS_DEFAULT = 7 * 86_400_000;
-const checkOptions = /* @__PURE__ */ optionCheck({ key: true, text: true, input: true, files: true, expiresAt: true, signal: true }, (message) => new SendError("invalid-options", message));
+const checkOptions = /* @__PURE__ */ optionCheck(
+  { key: true, text: true, input: true, files: true, expiresAt: true, signal: true },
+  (message) => new SendError("invalid-options", message),
+);
 /**
  * Asks a user, on every device, or an agent for approval. Resolves when one of them has decided, or when the request has expired.
  *
@@ -26,9 +29,9 @@ const checkOptions = /* @__PURE__ */ optionCheck({ key: true, text: true, input:
  * errors of `attach` and `isRegistered`, the final ones of `send` and `listDevices`, a `HistoryError` if the endpoint closes, or the signal's reason.
  */
 export async function requestApproval(endpoint, to, options) {
-    const [entry, stored] = await storeRequest(endpoint, to, options);
-    const ended = await abortable(Asker.of(endpoint).follow(entry, stored).ended(), options.signal);
-    return resultOf(endpoint, entry, ended);
+  const [entry, stored] = await storeRequest(endpoint, to, options);
+  const ended = await abortable(Asker.of(endpoint).follow(entry, stored).ended(), options.signal);
+  return resultOf(endpoint, entry, ended);
 }
 /**
  * Like {@link requestApproval}, but does not wait for a decision. Resolves with `undefined` if the request is open. It is then stored,
@@ -37,9 +40,9 @@ export async function requestApproval(endpoint, to, options) {
  * @throws the errors of {@link requestApproval}.
  */
 export async function submitApproval(endpoint, to, options) {
-    const [entry, stored] = await storeRequest(endpoint, to, options);
-    const ended = await abortable(Asker.of(endpoint).follow(entry, stored).passed(), options.signal);
-    return ended && resultOf(endpoint, entry, ended);
+  const [entry, stored] = await storeRequest(endpoint, to, options);
+  const ended = await abortable(Asker.of(endpoint).follow(entry, stored).passed(), options.signal);
+  return ended && resultOf(endpoint, entry, ended);
 }
 /**
  * Returns the stored result of a request, for example to make its receipt again. `undefined` if there is none yet. It sends nothing.
@@ -47,9 +50,9 @@ export async function submitApproval(endpoint, to, options) {
  * @throws {@link client!SendError SendError} for an invalid address or key, or a `HistoryError` if the endpoint is closed.
  */
 export async function findApproval(endpoint, to, key) {
-    const entry = await LedgerEntry.of(endpoint, to, parseKey(key));
-    const stored = await entry.find();
-    return stored && resultOf(endpoint, entry, stored);
+  const entry = await LedgerEntry.of(endpoint, to, parseKey(key));
+  const stored = await entry.find();
+  return stored && resultOf(endpoint, entry, stored);
 }
 /**
  * Stores a new request, or finds the same one. It posts nothing.
@@ -57,34 +60,36 @@ export async function findApproval(endpoint, to, key) {
  * @internal
  */
 export async function storeRequest(endpoint, to, options) {
-    checkOptions(options);
-    const key = parseKey(options?.key);
-    const subject = new Subject(options.text, options.input, options.files, { answers: APPROVAL_ANSWERS, key });
-    const askedAt = endpoint.now();
-    const { expiresAt: given = askedAt + OPEN_MS_DEFAULT, signal } = options;
-    const expiresAt = tagOf(given) === "Date" ? Number(given) : given;
-    if (!isTime(expiresAt))
-        throw new SendError("invalid-options", "`expiresAt` is a `Date` before the year 10000, or milliseconds since the epoch");
-    signal?.throwIfAborted();
-    const entry = await LedgerEntry.of(endpoint, to, key);
-    const create = async () => {
-        if (expiresAt <= askedAt)
-            throw new SendError("invalid-options", "`expiresAt` has passed: it is a time in milliseconds, not a duration");
-        await requireAddressee(endpoint, to, signal);
-        const files = await subject.attach(endpoint, signal);
-        return entry.create({ to, key, text: subject.text, input: subject.input, files, askedAt, expiresAt });
-    };
-    const stored = (await entry.find()) ?? (await create());
-    await subject.requireSame(stored);
-    return [entry, stored];
+  checkOptions(options);
+  const key = parseKey(options?.key);
+  const subject = new Subject(options.text, options.input, options.files, { answers: APPROVAL_ANSWERS, key });
+  const askedAt = endpoint.now();
+  const { expiresAt: given = askedAt + OPEN_MS_DEFAULT, signal } = options;
+  const expiresAt = tagOf(given) === "Date" ? Number(given) : given;
+  if (!isTime(expiresAt))
+    throw new SendError(
+      "invalid-options",
+      "`expiresAt` is a `Date` before the year 10000, or milliseconds since the epoch",
+    );
+  signal?.throwIfAborted();
+  const entry = await LedgerEntry.of(endpoint, to, key);
+  const create = async () => {
+    if (expiresAt <= askedAt)
+      throw new SendError("invalid-options", "`expiresAt` has passed: it is a time in milliseconds, not a duration");
+    await requireAddressee(endpoint, to, signal);
+    const files = await subject.attach(endpoint, signal);
+    return entry.create({ to, key, text: subject.text, input: subject.input, files, askedAt, expiresAt });
+  };
+  const stored = (await entry.find()) ?? (await create());
+  await subject.requireSame(stored);
+  return [entry, stored];
 }
 /** A user may open the app later. But an agent that nobody knows is a mistake in its name. */
 async function requireAddressee(endpoint, to, signal) {
-    if (to.startsWith("user:")) {
-        if (userIdOf(to) === undefined)
-            throw new SendError("invalid-address", "a user id is well-formed text of 1 to 256 bytes");
-    }
-    else if (!(await endpoint.isRegistered(to, signal && { signal }))) {
-        throw new SendError("unknown-agent", `the Registry does not know ${to}`);
-    }
+  if (to.startsWith("user:")) {
+    if (userIdOf(to) === undefined)
+      throw new SendError("invalid-address", "a user id is well-formed text of 1 to 256 bytes");
+  } else if (!(await endpoint.isRegistered(to, signal && { signal }))) {
+    throw new SendError("unknown-agent", `the Registry does not know ${to}`);
+  }
 }

@@ -38,265 +38,268 @@ const TOPIC_BYTES_MAX = 40;
  * ```
  */
 export class Backend {
-    /** The deployment's base address. */
-    url;
-    /** The deployment's configuration, as read by `connect`. */
-    configuration;
-    /** @hidden */
-    [CONNECTION];
-    #timeoutMs;
-    #closed = new AbortController();
-    constructor(connection, configuration, timeoutMs) {
-        bindMembers(this);
-        this.url = connection.url;
-        this.configuration = configuration;
-        this[CONNECTION] = connection;
-        this.#timeoutMs = timeoutMs;
+  /** The deployment's base address. */
+  url;
+  /** The deployment's configuration, as read by `connect`. */
+  configuration;
+  /** @hidden */
+  [CONNECTION];
+  #timeoutMs;
+  #closed = new AbortController();
+  constructor(connection, configuration, timeoutMs) {
+    bindMembers(this);
+    this.url = connection.url;
+    this.configuration = configuration;
+    this[CONNECTION] = connection;
+    this.#timeoutMs = timeoutMs;
+  }
+  /**
+   * Connects and reads the deployment's configuration. This call sends no credential.
+   *
+   * @throws {@link BackendError}, or the signal's reason.
+   */
+  static async connect(options) {
+    checkOptions.connect(options);
+    const { url, credential, timeoutMs = TIMEOUT_MS, signal } = options ?? { url: "" };
+    if (!(Number.isSafeInteger(timeoutMs) && timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX)) {
+      throw new BackendError("invalid-argument", `\`timeoutMs\` is a whole number from 1 to ${TIMEOUT_MS_MAX}.`);
     }
-    /**
-     * Connects and reads the deployment's configuration. This call sends no credential.
-     *
-     * @throws {@link BackendError}, or the signal's reason.
-     */
-    static async connect(options) {
-        checkOptions.connect(options);
-        const { url, credential, timeoutMs = TIMEOUT_MS, signal } = options ?? { url: "" };
-        if (!(Number.isSafeInteger(timeoutMs) && timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX)) {
-            throw new BackendError("invalid-argument", `\`timeoutMs\` is a whole number from 1 to ${TIMEOUT_MS_MAX}.`);
-        }
-        let connection;
-        try {
-            connection = new Connection(baseAddress(url), credential, options);
-        }
-        catch (cause) {
-            throw new BackendError("invalid-argument", describeError(cause), { cause });
-        }
-        const answer = await call(connection, GET_CONFIGURATION, {}, { isPublic: true, timeoutMs, signal }).catch(typed("GetConfiguration"));
-        return new Backend(connection, configurationOf(answer), timeoutMs);
+    let connection;
+    try {
+      connection = new Connection(baseAddress(url), credential, options);
+    } catch (cause) {
+      throw new BackendError("invalid-argument", describeError(cause), { cause });
     }
-    /**
-     * Publishes envelopes atomically and returns their metadata, in the same order. Publishing an envelope again changes
-     * nothing and returns the same metadata, so the request is retried if its response is lost.
-     *
-     * A publish is one request and is never split. If it exceeds the deployment's limits, it fails before it is sent.
-     *
-     * @throws {@link PublishError}, whose `isRefused` is true if nothing was stored, or the signal's reason.
-     */
-    async publish(envelopes, options = {}) {
-        checkOptions.publish(options);
-        const entries = this.#encodePublish(envelopes);
-        try {
-            const { metas } = (await this.#call(PUBLISH, { entries }, options));
-            if (metas.length === envelopes.length)
-                return metas;
-        }
-        catch (thrown) {
-            throw thrown instanceof CallFailure ? publishError(thrown) : thrown;
-        }
-        throw new PublishError("internal", "Publish failed: the answer is not one entry per envelope.", {
-            isRefused: false,
-        });
+    const answer = await call(connection, GET_CONFIGURATION, {}, { isPublic: true, timeoutMs, signal }).catch(
+      typed("GetConfiguration"),
+    );
+    return new Backend(connection, configurationOf(answer), timeoutMs);
+  }
+  /**
+   * Publishes envelopes atomically and returns their metadata, in the same order. Publishing an envelope again changes
+   * nothing and returns the same metadata, so the request is retried if its response is lost.
+   *
+   * A publish is one request and is never split. If it exceeds the deployment's limits, it fails before it is sent.
+   *
+   * @throws {@link PublishError}, whose `isRefused` is true if nothing was stored, or the signal's reason.
+   */
+  async publish(envelopes, options = {}) {
+    checkOptions.publish(options);
+    const entries = this.#encodePublish(envelopes);
+    try {
+      const { metas } = await this.#call(PUBLISH, { entries }, options);
+      if (metas.length === envelopes.length) return metas;
+    } catch (thrown) {
+      throw thrown instanceof CallFailure ? publishError(thrown) : thrown;
     }
-    /**
-     * Finds out whether envelopes were stored after a publish with an unknown outcome, by reading their topics (API-290).
-     * Use it after `out-of-range`, when the same publish must not be repeated.
-     *
-     * To read less, pass a sequence id from before the publish as `after`.
-     *
-     * @throws {@link BackendError}, or the signal's reason.
-     */
-    async settle(envelopes, options = {}) {
-        checkOptions.settle(options);
-        const { after = 0n, ...calling } = options;
-        return settle(arrayOf("envelopes", envelopes, invalid), {
-            query: (topics) => this.query(topics.map((topic) => ({ topic, after })), calling),
-            newest: (topics) => this.newest(topics, calling),
-        });
+    throw new PublishError("internal", "Publish failed: the answer is not one entry per envelope.", {
+      isRefused: false,
+    });
+  }
+  /**
+   * Finds out whether envelopes were stored after a publish with an unknown outcome, by reading their topics (API-290).
+   * Use it after `out-of-range`, when the same publish must not be repeated.
+   *
+   * To read less, pass a sequence id from before the publish as `after`.
+   *
+   * @throws {@link BackendError}, or the signal's reason.
+   */
+  async settle(envelopes, options = {}) {
+    checkOptions.settle(options);
+    const { after = 0n, ...calling } = options;
+    return settle(arrayOf("envelopes", envelopes, invalid), {
+      query: (topics) =>
+        this.query(
+          topics.map((topic) => ({ topic, after })),
+          calling,
+        ),
+      newest: (topics) => this.newest(topics, calling),
+    });
+  }
+  /**
+   * Reads the stored envelopes of topics. Iterate the returned {@link Query}, or its `pages()`.
+   *
+   * @throws {@link BackendError} `invalid-argument`; iterating throws {@link BackendError} or the signal's reason.
+   */
+  query(topics, options = {}) {
+    checkOptions.query(options);
+    for (const [name, value] of Object.entries({ limit: options.limit, pageSize: options.pageSize })) {
+      if (value !== undefined && !(Number.isSafeInteger(value) && value > 0)) {
+        throw new BackendError("invalid-argument", `\`${name}\` is a whole number of at least 1.`);
+      }
     }
-    /**
-     * Reads the stored envelopes of topics. Iterate the returned {@link Query}, or its `pages()`.
-     *
-     * @throws {@link BackendError} `invalid-argument`; iterating throws {@link BackendError} or the signal's reason.
-     */
-    query(topics, options = {}) {
-        checkOptions.query(options);
-        for (const [name, value] of Object.entries({ limit: options.limit, pageSize: options.pageSize })) {
-            if (value !== undefined && !(Number.isSafeInteger(value) && value > 0)) {
-                throw new BackendError("invalid-argument", `\`${name}\` is a whole number of at least 1.`);
-            }
-        }
-        return new Query(parseTopics(topics), this.configuration.limits, options, async (queries, limit) => {
-            const answer = await this.#call(QUERY, { queries, limit }, options).catch(typed("Query"));
-            return answer;
-        });
+    return new Query(parseTopics(topics), this.configuration.limits, options, async (queries, limit) => {
+      const answer = await this.#call(QUERY, { queries, limit }, options).catch(typed("Query"));
+      return answer;
+    });
+  }
+  /**
+   * Returns the newest envelope of each topic. Empty topics are not in the map.
+   *
+   * @throws {@link BackendError}, or the signal's reason.
+   */
+  async newest(topics, options = {}) {
+    checkOptions.newest(options);
+    const { maxNewestFullTopics, maxNewestMetadataTopics, maxRequestBytes } = this.configuration.limits;
+    const includeFullEnvelope = options.metadataOnly !== true;
+    const count = includeFullEnvelope ? maxNewestFullTopics : maxNewestMetadataTopics;
+    const asked = parseTopics(topics);
+    const newest = new Map();
+    const ask = async (group) => {
+      const request = { topics: group, includeFullEnvelope };
+      try {
+        const { results } = await this.#call(QUERY_NEWEST, request, options).catch(typed("QueryNewest"));
+        // Match results by topic, not by index (API-245).
+        for (const { topic, meta, envelope } of results) if (asked.has(topic)) newest.set(topic, { meta, envelope });
+      } catch (thrown) {
+        if (!(thrown instanceof BackendError) || thrown.code !== "out-of-range" || group.length === 1) throw thrown;
+        const half = Math.ceil(group.length / 2);
+        await ask(group.slice(0, half));
+        await ask(group.slice(half));
+      }
+    };
+    for (const group of groups(asked.keys(), count, maxRequestBytes, () => TOPIC_BYTES_MAX)) await ask(group);
+    return newest;
+  }
+  /**
+   * Subscribes to topics: first their stored envelopes, then new ones. See {@link Subscription}.
+   *
+   * @throws {@link BackendError} `invalid-argument`
+   */
+  subscribe(topics = [], options = {}) {
+    checkOptions.subscribe(options);
+    const { signal, onRetry } = options;
+    return new Subscription(
+      this[CONNECTION],
+      this.configuration.limits,
+      topics,
+      [signal, this.#closed.signal],
+      onRetry,
+    );
+  }
+  /**
+   * Returns each identifier's inbox id, in order, or `undefined` if it has none. The client does not verify the answer.
+   *
+   * @throws {@link BackendError}, or the signal's reason.
+   */
+  async getInboxIds(identifiers, options = {}) {
+    checkOptions.call(options);
+    const { maxLookupIdentifiers } = this.configuration.limits;
+    const entries = encodeAll("identifiers", tables.identifier, ["identifier", "kind"], identifiers, invalid);
+    const answered = this.#inGroups(GET_INBOX_IDS, entries, maxLookupIdentifiers, options);
+    return (await answered).map(({ inboxId }) => inboxId);
+  }
+  /**
+   * Checks smart contract wallet signatures and returns a verdict for each, in order. An invalid signature does not
+   * throw.
+   *
+   * @throws {@link BackendError}, or the signal's reason.
+   */
+  async verifySmartContractWalletSignatures(signatures, options = {}) {
+    checkOptions.call(options);
+    const { maxScwSignatures } = this.configuration.limits;
+    const entries = encodeAll(
+      "signatures",
+      tables.walletSignature,
+      ["accountId", "hash", "signature"],
+      signatures,
+      invalid,
+    );
+    return await this.#inGroups(VERIFY, entries, maxScwSignatures, options);
+  }
+  /** Returns the number of calls of each RPC, counted over all users of this connection. */
+  statistics() {
+    return this[CONNECTION].counters.get();
+  }
+  /** Returns the {@link statistics} as human-readable text. The format may change. */
+  statisticsSummary() {
+    return summary(this.statistics());
+  }
+  /** Sets every count of the {@link statistics} to 0, for everyone who shares the connection. */
+  clearStatistics() {
+    this[CONNECTION].counters.clear();
+  }
+  /** Runs all waiting retries now, and checks that open streams are still alive. */
+  reconnect() {
+    this[CONNECTION].reconnectNow();
+  }
+  /** Ends every subscription. Endpoints that share the connection keep running. */
+  close() {
+    this.#closed.abort();
+  }
+  #call(rpc, value, { signal }) {
+    return call(this[CONNECTION], rpc, value, { timeoutMs: this.#timeoutMs, signal });
+  }
+  /** Calls an RPC in batches. The RPC must answer each entry of its request at the same index. */
+  async #inGroups(rpc, entries, count, options) {
+    const method = rpc.path.slice(rpc.path.lastIndexOf("/") + 1);
+    const responses = [];
+    const bytesOf = ({ length }) => length + PREFIX_BYTES_MAX;
+    for (const group of groups(entries, count, this.configuration.limits.maxRequestBytes, bytesOf)) {
+      const answer = await this.#call(rpc, { entries: group }, options).catch(typed(method));
+      const answered = answer.responses;
+      if (answered.length !== group.length) {
+        throw new BackendError("internal", `${method} failed: the answer is not one entry per entry of the request.`);
+      }
+      responses.push(...answered);
     }
-    /**
-     * Returns the newest envelope of each topic. Empty topics are not in the map.
-     *
-     * @throws {@link BackendError}, or the signal's reason.
-     */
-    async newest(topics, options = {}) {
-        checkOptions.newest(options);
-        const { maxNewestFullTopics, maxNewestMetadataTopics, maxRequestBytes } = this.configuration.limits;
-        const includeFullEnvelope = options.metadataOnly !== true;
-        const count = includeFullEnvelope ? maxNewestFullTopics : maxNewestMetadataTopics;
-        const asked = parseTopics(topics);
-        const newest = new Map();
-        const ask = async (group) => {
-            const request = { topics: group, includeFullEnvelope };
-            try {
-                const { results } = (await this.#call(QUERY_NEWEST, request, options).catch(typed("QueryNewest")));
-                // Match results by topic, not by index (API-245).
-                for (const { topic, meta, envelope } of results)
-                    if (asked.has(topic))
-                        newest.set(topic, { meta, envelope });
-            }
-            catch (thrown) {
-                if (!(thrown instanceof BackendError) || thrown.code !== "out-of-range" || group.length === 1)
-                    throw thrown;
-                const half = Math.ceil(group.length / 2);
-                await ask(group.slice(0, half));
-                await ask(group.slice(half));
-            }
-        };
-        for (const group of groups(asked.keys(), count, maxRequestBytes, () => TOPIC_BYTES_MAX))
-            await ask(group);
-        return newest;
+    return responses;
+  }
+  /** Encodes the envelopes. Throws if they exceed the deployment's limits. */
+  #encodePublish(envelopes) {
+    const { maxEnvelopeBytes, maxRequestBytes, maxPublishTopics } = this.configuration.limits;
+    const refuse = (what, index) => {
+      const message = `Publish failed: ${what}. Nothing was sent, and a publish is not split: publish fewer envelopes at once.`;
+      throw new PublishError("invalid-argument", message, { isRefused: true, reason: "too-large", index });
+    };
+    const encoded = encodeAll("envelopes", tables.clientEnvelope, ["kind"], envelopes, (what, cause, index) => {
+      const reason = "malformed-payload";
+      return new PublishError("invalid-argument", `Publish failed: ${what}. Nothing was sent.`, {
+        isRefused: true,
+        reason,
+        index,
+        cause,
+      });
+    });
+    let bytes = 0;
+    for (const [index, { length }] of encoded.entries()) {
+      if (length > maxEnvelopeBytes) refuse(`envelope ${index} has ${length} bytes of ${maxEnvelopeBytes}`, index);
+      bytes += length + prefixBytes(length);
     }
-    /**
-     * Subscribes to topics: first their stored envelopes, then new ones. See {@link Subscription}.
-     *
-     * @throws {@link BackendError} `invalid-argument`
-     */
-    subscribe(topics = [], options = {}) {
-        checkOptions.subscribe(options);
-        const { signal, onRetry } = options;
-        return new Subscription(this[CONNECTION], this.configuration.limits, topics, [signal, this.#closed.signal], onRetry);
-    }
-    /**
-     * Returns each identifier's inbox id, in order, or `undefined` if it has none. The client does not verify the answer.
-     *
-     * @throws {@link BackendError}, or the signal's reason.
-     */
-    async getInboxIds(identifiers, options = {}) {
-        checkOptions.call(options);
-        const { maxLookupIdentifiers } = this.configuration.limits;
-        const entries = encodeAll("identifiers", tables.identifier, ["identifier", "kind"], identifiers, invalid);
-        const answered = this.#inGroups(GET_INBOX_IDS, entries, maxLookupIdentifiers, options);
-        return (await answered).map(({ inboxId }) => inboxId);
-    }
-    /**
-     * Checks smart contract wallet signatures and returns a verdict for each, in order. An invalid signature does not
-     * throw.
-     *
-     * @throws {@link BackendError}, or the signal's reason.
-     */
-    async verifySmartContractWalletSignatures(signatures, options = {}) {
-        checkOptions.call(options);
-        const { maxScwSignatures } = this.configuration.limits;
-        const entries = encodeAll("signatures", tables.walletSignature, ["accountId", "hash", "signature"], signatures, invalid);
-        return (await this.#inGroups(VERIFY, entries, maxScwSignatures, options));
-    }
-    /** Returns the number of calls of each RPC, counted over all users of this connection. */
-    statistics() {
-        return this[CONNECTION].counters.get();
-    }
-    /** Returns the {@link statistics} as human-readable text. The format may change. */
-    statisticsSummary() {
-        return summary(this.statistics());
-    }
-    /** Sets every count of the {@link statistics} to 0, for everyone who shares the connection. */
-    clearStatistics() {
-        this[CONNECTION].counters.clear();
-    }
-    /** Runs all waiting retries now, and checks that open streams are still alive. */
-    reconnect() {
-        this[CONNECTION].reconnectNow();
-    }
-    /** Ends every subscription. Endpoints that share the connection keep running. */
-    close() {
-        this.#closed.abort();
-    }
-    #call(rpc, value, { signal }) {
-        return call(this[CONNECTION], rpc, value, { timeoutMs: this.#timeoutMs, signal });
-    }
-    /** Calls an RPC in batches. The RPC must answer each entry of its request at the same index. */
-    async #inGroups(rpc, entries, count, options) {
-        const method = rpc.path.slice(rpc.path.lastIndexOf("/") + 1);
-        const responses = [];
-        const bytesOf = ({ length }) => length + PREFIX_BYTES_MAX;
-        for (const group of groups(entries, count, this.configuration.limits.maxRequestBytes, bytesOf)) {
-            const answer = await this.#call(rpc, { entries: group }, options).catch(typed(method));
-            const answered = answer.responses;
-            if (answered.length !== group.length) {
-                throw new BackendError("internal", `${method} failed: the answer is not one entry per entry of the request.`);
-            }
-            responses.push(...answered);
-        }
-        return responses;
-    }
-    /** Encodes the envelopes. Throws if they exceed the deployment's limits. */
-    #encodePublish(envelopes) {
-        const { maxEnvelopeBytes, maxRequestBytes, maxPublishTopics } = this.configuration.limits;
-        const refuse = (what, index) => {
-            const message = `Publish failed: ${what}. Nothing was sent, and a publish is not split: publish fewer envelopes at once.`;
-            throw new PublishError("invalid-argument", message, { isRefused: true, reason: "too-large", index });
-        };
-        const encoded = encodeAll("envelopes", tables.clientEnvelope, ["kind"], envelopes, (what, cause, index) => {
-            const reason = "malformed-payload";
-            return new PublishError("invalid-argument", `Publish failed: ${what}. Nothing was sent.`, {
-                isRefused: true,
-                reason,
-                index,
-                cause,
-            });
-        });
-        let bytes = 0;
-        for (const [index, { length }] of encoded.entries()) {
-            if (length > maxEnvelopeBytes)
-                refuse(`envelope ${index} has ${length} bytes of ${maxEnvelopeBytes}`, index);
-            bytes += length + prefixBytes(length);
-        }
-        const named = new Set(envelopes.flatMap((envelope) => topics.of(envelope) ?? []));
-        if (bytes > maxRequestBytes)
-            refuse(`the request has ${bytes} bytes of ${maxRequestBytes}`);
-        if (named.size > maxPublishTopics)
-            refuse(`the request is of ${named.size} topics of ${maxPublishTopics}`);
-        return encoded;
-    }
+    const named = new Set(envelopes.flatMap((envelope) => topics.of(envelope) ?? []));
+    if (bytes > maxRequestBytes) refuse(`the request has ${bytes} bytes of ${maxRequestBytes}`);
+    if (named.size > maxPublishTopics) refuse(`the request is of ${named.size} topics of ${maxPublishTopics}`);
+    return encoded;
+  }
 }
 const invalid = (what, cause) => new BackendError("invalid-argument", `${what}. Nothing was sent.`, { cause });
 /** Checks that an argument is an array, because untyped callers can pass anything. */
 function arrayOf(name, entries, refuse) {
-    if (Array.isArray(entries))
-        return entries;
-    throw refuse(`\`${name}\` is not an array`);
+  if (Array.isArray(entries)) return entries;
+  throw refuse(`\`${name}\` is not an array`);
 }
 /** Encodes each entry of an array argument, after checking that it has the `needed` properties. */
 function encodeAll(name, table, needed, entries, refuse) {
-    return arrayOf(name, entries, refuse).map((entry, index) => {
-        try {
-            const held = entry;
-            const missing = needed.find((property) => (held?.[property] ?? undefined) === undefined);
-            if (missing !== undefined)
-                throw new TypeError(`its \`${missing}\` is missing`);
-            return encode(table, entry);
-        }
-        catch (cause) {
-            throw refuse(`\`${name}[${index}]\` is none: ${describeError(cause)}`, cause, index);
-        }
-    });
+  return arrayOf(name, entries, refuse).map((entry, index) => {
+    try {
+      const held = entry;
+      const missing = needed.find((property) => (held?.[property] ?? undefined) === undefined);
+      if (missing !== undefined) throw new TypeError(`its \`${missing}\` is missing`);
+      return encode(table, entry);
+    } catch (cause) {
+      throw refuse(`\`${name}[${index}]\` is none: ${describeError(cause)}`, cause, index);
+    }
+  });
 }
 /** Returns the size of the tag and length that precede `length` bytes. */
 function prefixBytes(length) {
-    let bytes = 2;
-    for (let rest = length; rest >= 0x80 && bytes < PREFIX_BYTES_MAX; rest = Math.floor(rest / 0x80))
-        bytes += 1;
-    return bytes;
+  let bytes = 2;
+  for (let rest = length; rest >= 0x80 && bytes < PREFIX_BYTES_MAX; rest = Math.floor(rest / 0x80)) bytes += 1;
+  return bytes;
 }
 /** Returns a `catch` handler that converts a failed call to a typed error. */
 function typed(method) {
-    return (thrown) => {
-        throw thrown instanceof CallFailure ? backendError(method, thrown) : thrown;
-    };
+  return (thrown) => {
+    throw thrown instanceof CallFailure ? backendError(method, thrown) : thrown;
+  };
 }

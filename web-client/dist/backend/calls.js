@@ -9,54 +9,48 @@ const ATTEMPTS_MAX = 5;
  * @throws {@link CallFailure}, or the signal's reason.
  */
 export async function call(connection, rpc, value, options) {
-    const request = encode(rpc.request, value);
-    for (let attempt = 1;; attempt += 1) {
-        const pause = connection.nextPause();
-        try {
-            return await send(connection, rpc, request, options);
-        }
-        catch (thrown) {
-            if (!(thrown instanceof CallFailure) || attempt === ATTEMPTS_MAX || !isRetryable(thrown.end))
-                throw thrown;
-            // The connection has already waited for this limit as often as it may.
-            if (limitDelayOf(thrown.end) !== undefined)
-                throw thrown;
-            await pause(delayAfter(attempt), options.signal);
-        }
+  const request = encode(rpc.request, value);
+  for (let attempt = 1; ; attempt += 1) {
+    const pause = connection.nextPause();
+    try {
+      return await send(connection, rpc, request, options);
+    } catch (thrown) {
+      if (!(thrown instanceof CallFailure) || attempt === ATTEMPTS_MAX || !isRetryable(thrown.end)) throw thrown;
+      // The connection has already waited for this limit as often as it may.
+      if (limitDelayOf(thrown.end) !== undefined) throw thrown;
+      await pause(delayAfter(attempt), options.signal);
     }
+  }
 }
 /** Like {@link call}, for a caller that does its own retries. */
 export function callOnce(connection, rpc, value, options) {
-    return send(connection, rpc, encode(rpc.request, value), options);
+  return send(connection, rpc, encode(rpc.request, value), options);
 }
 async function send(connection, rpc, request, options) {
-    const { message } = await connection.unary(rpc.path, request, options);
-    try {
-        return decode(rpc.response, message);
-    }
-    catch (cause) {
-        if (!(cause instanceof WireError))
-            throw cause;
-        throw new CallFailure(localEnd("internal", `the answer does not decode: ${cause.message}`, cause));
-    }
+  const { message } = await connection.unary(rpc.path, request, options);
+  try {
+    return decode(rpc.response, message);
+  } catch (cause) {
+    if (!(cause instanceof WireError)) throw cause;
+    throw new CallFailure(localEnd("internal", `the answer does not decode: ${cause.message}`, cause));
+  }
 }
 /**
  * Splits values, in order, into groups of at most `count` values and `bytes` encoded bytes. A larger value gets its own
  * group.
  */
 export function* groups(values, count, bytes, bytesOf) {
-    let group = [];
-    let used = 0;
-    for (const value of values) {
-        const length = bytesOf(value);
-        if (group.length > 0 && (group.length >= count || used + length > bytes)) {
-            yield group;
-            group = [];
-            used = 0;
-        }
-        group.push(value);
-        used += length;
+  let group = [];
+  let used = 0;
+  for (const value of values) {
+    const length = bytesOf(value);
+    if (group.length > 0 && (group.length >= count || used + length > bytes)) {
+      yield group;
+      group = [];
+      used = 0;
     }
-    if (group.length > 0)
-        yield group;
+    group.push(value);
+    used += length;
+  }
+  if (group.length > 0) yield group;
 }

@@ -11,7 +11,35 @@ export type { QueryOptions } from "./query.js";
 export { Subscription } from "./subscription.js";
 export type { SubscribeOptions } from "./subscription.js";
 export { topics } from "./topics.js";
-export type { CommitLogEntry, Configuration, Ed25519Signature, Envelope, EnvelopeMeta, GroupMessage, Identifier, IdentifierKind, IdentityAction, IdentityUpdate, KeyPackage, Limits, MemberIdentifier, SealedCommitLogEntry, Settlement, Signature, StoredEnvelope, Topic, TopicCursor, TopicInput, Topics, WalletSignature, WalletVerdict, Welcome, WelcomePointer, WelcomePointerWrapperAlgorithm, WelcomeWrapperAlgorithm, } from "./types.js";
+export type {
+  CommitLogEntry,
+  Configuration,
+  Ed25519Signature,
+  Envelope,
+  EnvelopeMeta,
+  GroupMessage,
+  Identifier,
+  IdentifierKind,
+  IdentityAction,
+  IdentityUpdate,
+  KeyPackage,
+  Limits,
+  MemberIdentifier,
+  SealedCommitLogEntry,
+  Settlement,
+  Signature,
+  StoredEnvelope,
+  Topic,
+  TopicCursor,
+  TopicInput,
+  Topics,
+  WalletSignature,
+  WalletVerdict,
+  Welcome,
+  WelcomePointer,
+  WelcomePointerWrapperAlgorithm,
+  WelcomeWrapperAlgorithm,
+} from "./types.js";
 export type { AsyncReader } from "../util/async_reader.js";
 export { BackendError, ConclaveError, PublishError } from "../errors.js";
 export type { BackendErrorCode, ConclaveErrorOptions, PublishErrorReason } from "../errors.js";

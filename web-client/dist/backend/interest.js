@@ -1,156 +1,140 @@
 /** The topics of a subscription. */
 export class Interest {
-    #topics = new Map();
-    /** Removed topics that the open stream has not been notified of yet. */
-    #removed = new Set();
-    /** Topics that the reader has not yet consumed up to their target. */
-    #behind = new Set();
-    #asked = 0n;
-    #applied = 0n;
-    get size() {
-        return this.#topics.size;
+  #topics = new Map();
+  /** Removed topics that the open stream has not been notified of yet. */
+  #removed = new Set();
+  /** Topics that the reader has not yet consumed up to their target. */
+  #behind = new Set();
+  #asked = 0n;
+  #applied = 0n;
+  get size() {
+    return this.#topics.size;
+  }
+  has(topic) {
+    return this.#topics.has(topic);
+  }
+  /** Whether the open stream's envelopes of this topic are accepted. */
+  isLive(topic) {
+    return this.#topics.get(topic)?.state === "live";
+  }
+  /** Adds a topic. A topic that is already present keeps its position. */
+  add(topic, after) {
+    if (this.#topics.has(topic)) return;
+    const registration = {
+      topic,
+      position: after,
+      taken: after,
+      target: undefined,
+      head: undefined,
+      state: "wanted",
+    };
+    this.#topics.set(topic, registration);
+    this.#behind.add(registration);
+  }
+  remove(topic) {
+    const registration = this.#topics.get(topic);
+    if (registration === undefined) return;
+    this.#topics.delete(topic);
+    this.#behind.delete(registration);
+    if (registration.state !== "wanted") this.#removed.add(topic);
+  }
+  /** Whether `registration` is still its topic's current registration. */
+  holds(registration) {
+    return this.#topics.get(registration.topic) === registration;
+  }
+  /** Returns the last consumed sequence id of each topic. */
+  cursors() {
+    return new Map(Array.from(this.#topics.values(), ({ topic, taken }) => [topic, taken]));
+  }
+  /** Whether the reader has consumed every topic up to its target. */
+  get isCaughtUp() {
+    return this.#behind.size === 0;
+  }
+  /** Whether the open stream has delivered all that a topic had when it was registered. */
+  isAtHead(topic) {
+    const registration = this.#topics.get(topic);
+    return registration?.head !== undefined && registration.position >= registration.head;
+  }
+  /** Records that no stream is open, so that the topics may have grown unseen. */
+  forgetHeads() {
+    for (const registration of this.#topics.values()) registration.head = undefined;
+  }
+  /** Records that the reader has consumed an envelope. */
+  markTaken(registration, sequenceId) {
+    registration.taken = sequenceId;
+    this.#checkCaughtUp(registration);
+  }
+  /** Starts a stream whose request lists all topics, and returns that list. */
+  registerAll() {
+    this.#begin("live");
+    return this.positions();
+  }
+  /** The last sequence id that has arrived on each topic. */
+  positions() {
+    return Array.from(this.#topics.values(), ({ topic, position }) => ({ topic, after: position }));
+  }
+  /** Starts a stream that gets its topics through updates. */
+  begin() {
+    this.#begin("wanted");
+  }
+  /** Whether any topic has not been sent to the open stream. */
+  get hasUnread() {
+    return Array.from(this.#topics.values()).some(({ state }) => state === "wanted");
+  }
+  /**
+   * Builds the next update for the open stream, within the given limits. Returns nothing while an update is
+   * unacknowledged, so that changes are batched.
+   */
+  nextUpdate(addsMax, removesMax) {
+    if (this.#applied < this.#asked) return undefined;
+    const id = this.#asked + 1n;
+    const removes = [...this.#removed].slice(0, removesMax);
+    const adds = [];
+    for (const registration of this.#topics.values()) {
+      if (adds.length === addsMax) break;
+      // A re-added topic must be removed first, because an update may name a topic only once.
+      if (registration.state === "wanted" && !this.#removed.has(registration.topic)) adds.push(registration);
     }
-    has(topic) {
-        return this.#topics.has(topic);
+    if (adds.length + removes.length === 0) return undefined;
+    for (const topic of removes) this.#removed.delete(topic);
+    for (const registration of adds) registration.state = id;
+    this.#asked = id;
+    return { id, adds: adds.map(({ topic, position }) => ({ topic, after: position })), removes };
+  }
+  /** Records the acknowledgment of an update. Envelopes that came before it belong to earlier registrations. */
+  applied(id, targets) {
+    this.#applied = id;
+    for (const registration of this.#topics.values()) {
+      if (registration.state === id) registration.state = "live";
     }
-    /** Whether the open stream's envelopes of this topic are accepted. */
-    isLive(topic) {
-        return this.#topics.get(topic)?.state === "live";
+    this.setTargets(targets);
+  }
+  /** Sets the catch-up targets. An existing target can drop, because envelopes expire, but never rises. */
+  setTargets(targets) {
+    for (const { topic, through } of targets) {
+      const registration = this.#topics.get(topic);
+      if (registration === undefined || registration.state !== "live") continue;
+      registration.head = through;
+      if (registration.target === undefined || through < registration.target) registration.target = through;
+      this.#checkCaughtUp(registration);
     }
-    /** Adds a topic. A topic that is already present keeps its position. */
-    add(topic, after) {
-        if (this.#topics.has(topic))
-            return;
-        const registration = {
-            topic,
-            position: after,
-            taken: after,
-            target: undefined,
-            head: undefined,
-            state: "wanted",
-        };
-        this.#topics.set(topic, registration);
-        this.#behind.add(registration);
-    }
-    remove(topic) {
-        const registration = this.#topics.get(topic);
-        if (registration === undefined)
-            return;
-        this.#topics.delete(topic);
-        this.#behind.delete(registration);
-        if (registration.state !== "wanted")
-            this.#removed.add(topic);
-    }
-    /** Whether `registration` is still its topic's current registration. */
-    holds(registration) {
-        return this.#topics.get(registration.topic) === registration;
-    }
-    /** Returns the last consumed sequence id of each topic. */
-    cursors() {
-        return new Map(Array.from(this.#topics.values(), ({ topic, taken }) => [topic, taken]));
-    }
-    /** Whether the reader has consumed every topic up to its target. */
-    get isCaughtUp() {
-        return this.#behind.size === 0;
-    }
-    /** Whether the open stream has delivered all that a topic had when it was registered. */
-    isAtHead(topic) {
-        const registration = this.#topics.get(topic);
-        return registration?.head !== undefined && registration.position >= registration.head;
-    }
-    /** Records that no stream is open, so that the topics may have grown unseen. */
-    forgetHeads() {
-        for (const registration of this.#topics.values())
-            registration.head = undefined;
-    }
-    /** Records that the reader has consumed an envelope. */
-    markTaken(registration, sequenceId) {
-        registration.taken = sequenceId;
-        this.#checkCaughtUp(registration);
-    }
-    /** Starts a stream whose request lists all topics, and returns that list. */
-    registerAll() {
-        this.#begin("live");
-        return this.positions();
-    }
-    /** The last sequence id that has arrived on each topic. */
-    positions() {
-        return Array.from(this.#topics.values(), ({ topic, position }) => ({ topic, after: position }));
-    }
-    /** Starts a stream that gets its topics through updates. */
-    begin() {
-        this.#begin("wanted");
-    }
-    /** Whether any topic has not been sent to the open stream. */
-    get hasUnread() {
-        return Array.from(this.#topics.values()).some(({ state }) => state === "wanted");
-    }
-    /**
-     * Builds the next update for the open stream, within the given limits. Returns nothing while an update is
-     * unacknowledged, so that changes are batched.
-     */
-    nextUpdate(addsMax, removesMax) {
-        if (this.#applied < this.#asked)
-            return undefined;
-        const id = this.#asked + 1n;
-        const removes = [...this.#removed].slice(0, removesMax);
-        const adds = [];
-        for (const registration of this.#topics.values()) {
-            if (adds.length === addsMax)
-                break;
-            // A re-added topic must be removed first, because an update may name a topic only once.
-            if (registration.state === "wanted" && !this.#removed.has(registration.topic))
-                adds.push(registration);
-        }
-        if (adds.length + removes.length === 0)
-            return undefined;
-        for (const topic of removes)
-            this.#removed.delete(topic);
-        for (const registration of adds)
-            registration.state = id;
-        this.#asked = id;
-        return { id, adds: adds.map(({ topic, position }) => ({ topic, after: position })), removes };
-    }
-    /** Records the acknowledgment of an update. Envelopes that came before it belong to earlier registrations. */
-    applied(id, targets) {
-        this.#applied = id;
-        for (const registration of this.#topics.values()) {
-            if (registration.state === id)
-                registration.state = "live";
-        }
-        this.setTargets(targets);
-    }
-    /** Sets the catch-up targets. An existing target can drop, because envelopes expire, but never rises. */
-    setTargets(targets) {
-        for (const { topic, through } of targets) {
-            const registration = this.#topics.get(topic);
-            if (registration === undefined || registration.state !== "live")
-                continue;
-            registration.head = through;
-            if (registration.target === undefined || through < registration.target)
-                registration.target = through;
-            this.#checkCaughtUp(registration);
-        }
-    }
-    /** Advances a topic's position and returns its registration. Returns `undefined` for an old or unwanted envelope. */
-    take(topic, sequenceId) {
-        const registration = this.#topics.get(topic);
-        if (registration?.state !== "live" || sequenceId <= registration.position)
-            return undefined;
-        registration.position = sequenceId;
-        return registration;
-    }
-    #checkCaughtUp(registration) {
-        const { target, taken } = registration;
-        if (target !== undefined && taken >= target)
-            this.#behind.delete(registration);
-    }
-    #begin(state) {
-        this.#asked = 0n;
-        this.#applied = 0n;
-        this.#removed.clear();
-        this.forgetHeads();
-        for (const registration of this.#topics.values())
-            registration.state = state;
-    }
+  }
+  /** Advances a topic's position and returns its registration. Returns `undefined` for an old or unwanted envelope. */
+  take(topic, sequenceId) {
+    const registration = this.#topics.get(topic);
+    if (registration?.state !== "live" || sequenceId <= registration.position) return undefined;
+    registration.position = sequenceId;
+    return registration;
+  }
+  #checkCaughtUp(registration) {
+    const { target, taken } = registration;
+    if (target !== undefined && taken >= target) this.#behind.delete(registration);
+  }
+  #begin(state) {
+    this.#asked = 0n;
+    this.#applied = 0n;
+    this.#removed.clear();
+    this.forgetHeads();
+    for (const registration of this.#topics.values()) registration.state = state;
+  }
 }

@@ -15,71 +15,74 @@ const QUERY_TIMEOUT_MS = 60_000;
 const ENTRY_BYTES_MAX = 256;
 /** One attempt at polling. */
 export class Poller {
-    #attempt;
-    /** The Router instance that sent the last response. */
-    #instance;
-    /** The size of the last response. */
-    #bytes = 0;
-    constructor(attempt) {
-        this.#attempt = attempt;
+  #attempt;
+  /** The Router instance that sent the last response. */
+  #instance;
+  /** The size of the last response. */
+  #bytes = 0;
+  constructor(attempt) {
+    this.#attempt = attempt;
+  }
+  /** Polls for {@link ATTEMPT_MS}, or until there are no topics. */
+  async run() {
+    const { connection, interest, signal } = this.#attempt;
+    let wake = new AbortController();
+    this.#attempt.onChange = () => wake.abort();
+    signal.addEventListener("abort", () => wake.abort());
+    const endAt = Date.now() + ATTEMPT_MS;
+    let idleRounds = 0;
+    while (!signal.aborted && interest.size > 0 && Date.now() < endAt) {
+      const hasChanged = wake.signal.aborted;
+      wake = new AbortController();
+      const pause = connection.nextPause();
+      idleRounds = (await this.#round()) || hasChanged ? 0 : idleRounds + 1;
+      await pause(delayAfter(idleRounds + 1, IDLE_DELAY_MS_MAX), wake.signal);
     }
-    /** Polls for {@link ATTEMPT_MS}, or until there are no topics. */
-    async run() {
-        const { connection, interest, signal } = this.#attempt;
-        let wake = new AbortController();
-        this.#attempt.onChange = () => wake.abort();
-        signal.addEventListener("abort", () => wake.abort());
-        const endAt = Date.now() + ATTEMPT_MS;
-        let idleRounds = 0;
-        while (!signal.aborted && interest.size > 0 && Date.now() < endAt) {
-            const hasChanged = wake.signal.aborted;
-            wake = new AbortController();
-            const pause = connection.nextPause();
-            idleRounds = (await this.#round()) || hasChanged ? 0 : idleRounds + 1;
-            await pause(delayAfter(idleRounds + 1, IDLE_DELAY_MS_MAX), wake.signal);
-        }
+  }
+  /** Reads every topic up to its head. Returns whether a query found anything. */
+  async #round() {
+    const attempt = this.#attempt;
+    const { interest, limits } = attempt;
+    const all = interest.registerAll();
+    const cursors = new Map(
+      all.filter(({ topic }) => !isKeyPackageTopic(topic)).map(({ topic, after }) => [topic, after]),
+    );
+    const ask = (queries, limit) => this.#call(QUERY, { queries, limit });
+    let hasNews = false;
+    for await (const page of new Query(cursors, limits, {}, ask).pages()) {
+      hasNews = true;
+      attempt.deliver(page, this.#bytes);
+      // A removed topic may have any number of pages left. The next round leaves it out.
+      if (page.some(({ meta }) => !interest.isLive(meta.topic))) return true;
     }
-    /** Reads every topic up to its head. Returns whether a query found anything. */
-    async #round() {
-        const attempt = this.#attempt;
-        const { interest, limits } = attempt;
-        const all = interest.registerAll();
-        const cursors = new Map(all.filter(({ topic }) => !isKeyPackageTopic(topic)).map(({ topic, after }) => [topic, after]));
-        const ask = (queries, limit) => this.#call(QUERY, { queries, limit });
-        let hasNews = false;
-        for await (const page of new Query(cursors, limits, {}, ask).pages()) {
-            hasNews = true;
-            attempt.deliver(page, this.#bytes);
-            // A removed topic may have any number of pages left. The next round leaves it out.
-            if (page.some(({ meta }) => !interest.isLive(meta.topic)))
-                return true;
-        }
-        // Query refuses key package topics (API-243), so polling sees only the newest key package of each.
-        const keyPackages = all.map(({ topic }) => topic).filter(isKeyPackageTopic);
-        const fitting = Math.floor(limits.maxResponseBytes / (limits.maxEnvelopeBytes + ENTRY_BYTES_MAX));
-        const count = Math.min(limits.maxNewestFullTopics, fitting);
-        for (const topics of groups(keyPackages, count, limits.maxRequestBytes, () => ENTRY_BYTES_MAX)) {
-            const { results } = await this.#call(QUERY_NEWEST, {
-                topics,
-                includeFullEnvelope: true,
-            });
-            attempt.deliver(results.map(({ meta, envelope }) => ({ meta, envelope })), this.#bytes);
-        }
-        interest.setTargets(interest.positions().map(({ topic, after }) => ({ topic, through: after })));
-        attempt.deliver([], 0);
-        return hasNews;
+    // Query refuses key package topics (API-243), so polling sees only the newest key package of each.
+    const keyPackages = all.map(({ topic }) => topic).filter(isKeyPackageTopic);
+    const fitting = Math.floor(limits.maxResponseBytes / (limits.maxEnvelopeBytes + ENTRY_BYTES_MAX));
+    const count = Math.min(limits.maxNewestFullTopics, fitting);
+    for (const topics of groups(keyPackages, count, limits.maxRequestBytes, () => ENTRY_BYTES_MAX)) {
+      const { results } = await this.#call(QUERY_NEWEST, {
+        topics,
+        includeFullEnvelope: true,
+      });
+      attempt.deliver(
+        results.map(({ meta, envelope }) => ({ meta, envelope })),
+        this.#bytes,
+      );
     }
-    async #call(rpc, request) {
-        const { connection, signal } = this.#attempt;
-        await this.#attempt.room();
-        const options = { signal, timeoutMs: QUERY_TIMEOUT_MS };
-        const { message, routerInstance } = await connection.unary(rpc.path, encode(rpc.request, request), options);
-        const result = decode(rpc.response, message);
-        // A stream breaks when the Router is replaced. Polling has only this header to notice it, and a proxy may strip it.
-        if (routerInstance === undefined || routerInstance !== this.#instance)
-            await this.#attempt.confirm();
-        this.#instance = routerInstance;
-        this.#bytes = message.length;
-        return result;
-    }
+    interest.setTargets(interest.positions().map(({ topic, after }) => ({ topic, through: after })));
+    attempt.deliver([], 0);
+    return hasNews;
+  }
+  async #call(rpc, request) {
+    const { connection, signal } = this.#attempt;
+    await this.#attempt.room();
+    const options = { signal, timeoutMs: QUERY_TIMEOUT_MS };
+    const { message, routerInstance } = await connection.unary(rpc.path, encode(rpc.request, request), options);
+    const result = decode(rpc.response, message);
+    // A stream breaks when the Router is replaced. Polling has only this header to notice it, and a proxy may strip it.
+    if (routerInstance === undefined || routerInstance !== this.#instance) await this.#attempt.confirm();
+    this.#instance = routerInstance;
+    this.#bytes = message.length;
+    return result;
+  }
 }

@@ -15,64 +15,69 @@ const QUERY_BYTES_MAX = 64;
  * ```
  */
 export class Query {
-    #cursors;
-    #limits;
-    #options;
-    #ask;
-    /** @hidden */
-    constructor(cursors, limits, options, ask) {
-        bindMembers(this);
-        this.#cursors = cursors;
-        this.#limits = limits;
-        this.#options = { ...options };
-        this.#ask = ask;
-    }
-    /** Yields the envelopes one by one, and fetches each page when it is needed. */
-    async *[Symbol.asyncIterator]() {
-        for await (const page of this.pages())
-            yield* page;
-    }
-    /** Yields the envelopes page by page. No page is empty. */
-    async *pages() {
-        const { maxQueryTopics, maxQueryLimit, maxRequestBytes } = this.#limits;
-        let left = this.#options.limit ?? Infinity;
-        let pageSize = Math.min(this.#options.pageSize ?? maxQueryLimit, maxQueryLimit);
-        for (const group of groups(this.#cursors, maxQueryTopics, maxRequestBytes - QUERY_BYTES_MAX, () => QUERY_BYTES_MAX)) {
-            const cursors = new Map(group);
-            for (let hasMore = true; hasMore;) {
-                const limit = Math.min(pageSize, left);
-                if (limit < 1)
-                    return;
-                let page;
-                try {
-                    page = await this.#ask(Array.from(cursors, ([topic, after]) => ({ topic, after })), limit);
-                }
-                catch (thrown) {
-                    // The response was too large. Asking for a smaller page is allowed, because it is a different request.
-                    const code = thrown instanceof CallFailure ? thrown.end.code : thrown instanceof BackendError && thrown.code;
-                    if (code !== "out-of-range" || limit === 1)
-                        throw thrown;
-                    pageSize = Math.floor(limit / 2);
-                    continue;
-                }
-                const news = page.envelopes.filter(({ meta }) => advance(cursors, meta.topic, meta.sequenceId));
-                ({ hasMore } = page);
-                if (news.length > 0) {
-                    left -= news.length;
-                    yield news;
-                }
-                else if (hasMore) {
-                    throw new BackendError("internal", "Query failed: the deployment says that there is more and gives nothing new.");
-                }
-            }
+  #cursors;
+  #limits;
+  #options;
+  #ask;
+  /** @hidden */
+  constructor(cursors, limits, options, ask) {
+    bindMembers(this);
+    this.#cursors = cursors;
+    this.#limits = limits;
+    this.#options = { ...options };
+    this.#ask = ask;
+  }
+  /** Yields the envelopes one by one, and fetches each page when it is needed. */
+  async *[Symbol.asyncIterator]() {
+    for await (const page of this.pages()) yield* page;
+  }
+  /** Yields the envelopes page by page. No page is empty. */
+  async *pages() {
+    const { maxQueryTopics, maxQueryLimit, maxRequestBytes } = this.#limits;
+    let left = this.#options.limit ?? Infinity;
+    let pageSize = Math.min(this.#options.pageSize ?? maxQueryLimit, maxQueryLimit);
+    for (const group of groups(
+      this.#cursors,
+      maxQueryTopics,
+      maxRequestBytes - QUERY_BYTES_MAX,
+      () => QUERY_BYTES_MAX,
+    )) {
+      const cursors = new Map(group);
+      for (let hasMore = true; hasMore; ) {
+        const limit = Math.min(pageSize, left);
+        if (limit < 1) return;
+        let page;
+        try {
+          page = await this.#ask(
+            Array.from(cursors, ([topic, after]) => ({ topic, after })),
+            limit,
+          );
+        } catch (thrown) {
+          // The response was too large. Asking for a smaller page is allowed, because it is a different request.
+          const code = thrown instanceof CallFailure ? thrown.end.code : thrown instanceof BackendError && thrown.code;
+          if (code !== "out-of-range" || limit === 1) throw thrown;
+          pageSize = Math.floor(limit / 2);
+          continue;
         }
+        const news = page.envelopes.filter(({ meta }) => advance(cursors, meta.topic, meta.sequenceId));
+        ({ hasMore } = page);
+        if (news.length > 0) {
+          left -= news.length;
+          yield news;
+        } else if (hasMore) {
+          throw new BackendError(
+            "internal",
+            "Query failed: the deployment says that there is more and gives nothing new.",
+          );
+        }
+      }
     }
+  }
 }
 /** Advances a topic's cursor. Returns false if the envelope is not new, or its topic was not requested. */
 function advance(cursors, topic, sequenceId) {
-    const at = cursors.get(topic);
-    if (at === undefined || sequenceId <= at)
-        return false;
-    cursors.set(topic, sequenceId);
-    return true;
+  const at = cursors.get(topic);
+  if (at === undefined || sequenceId <= at) return false;
+  cursors.set(topic, sequenceId);
+  return true;
 }

@@ -1,12 +1,22 @@
 import * as tables from "./tables.js";
 const rpc = (service, method, request, response) => ({
-    path: `/xmtp.backend.v1.${service}/${method}`,
-    request,
-    response,
+  path: `/xmtp.backend.v1.${service}/${method}`,
+  request,
+  response,
 });
-export const GET_CONFIGURATION = rpc("ConfigurationService", "GetConfiguration", tables.getConfigurationRequest, tables.getConfigurationResponse);
+export const GET_CONFIGURATION = rpc(
+  "ConfigurationService",
+  "GetConfiguration",
+  tables.getConfigurationRequest,
+  tables.getConfigurationResponse,
+);
 export const PUBLISH = rpc("PublishService", "Publish", tables.listRequest, tables.publishResponse);
 export const QUERY = rpc("QueryService", "Query", tables.queryRequest, tables.queryResponse);
 export const QUERY_NEWEST = rpc("QueryService", "QueryNewest", tables.queryNewestRequest, tables.queryNewestResponse);
 export const GET_INBOX_IDS = rpc("IdentityService", "GetInboxIds", tables.listRequest, tables.getInboxIdsResponse);
-export const VERIFY = rpc("IdentityService", "VerifySmartContractWalletSignatures", tables.listRequest, tables.verifyResponse);
+export const VERIFY = rpc(
+  "IdentityService",
+  "VerifySmartContractWalletSignatures",
+  tables.listRequest,
+  tables.verifyResponse,
+);

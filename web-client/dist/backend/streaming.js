@@ -14,115 +14,102 @@ const BODY_START_MS = 5_000;
 const FIRST_ANSWER_MS = 20_000;
 /** The kinds of stream that may get through and can carry all topics, best first. */
 export function usableStreams({ connection, interest, limits }) {
-    if (interest.size > limits.maxStreamTopics)
-        return [];
-    if (interest.size > limits.maxStaticTopics)
-        return connection.isDuplexBlocked ? [] : ["socket"];
-    return connection.canDuplex ? ["socket", "body"] : ["body"];
+  if (interest.size > limits.maxStreamTopics) return [];
+  if (interest.size > limits.maxStaticTopics) return connection.isDuplexBlocked ? [] : ["socket"];
+  return connection.canDuplex ? ["socket", "body"] : ["body"];
 }
 /** Whether a stream gets through now. Opens each usable kind in turn and waits for its first frame. */
 export async function canStream(attempt) {
-    for (const kind of usableStreams(attempt)) {
-        if (attempt.signal.aborted)
-            break;
-        const stream = open(attempt, kind, attempt.interest.positions().slice(0, 1));
-        const first = await stream.next();
-        stream.close();
-        if ("message" in first || first.end === REOPEN)
-            return true;
-    }
-    return false;
+  for (const kind of usableStreams(attempt)) {
+    if (attempt.signal.aborted) break;
+    const stream = open(attempt, kind, attempt.interest.positions().slice(0, 1));
+    const first = await stream.next();
+    stream.close();
+    if ("message" in first || first.end === REOPEN) return true;
+  }
+  return false;
 }
 /** Reads one stream until it ends. */
 export async function readStream(attempt, kind) {
-    const { interest, signal } = attempt;
-    const isSocket = kind === "socket";
-    if (isSocket)
-        interest.begin();
-    const stream = open(attempt, kind, isSocket ? [] : interest.registerAll());
-    // A body's topics are fixed by its request.
-    const update = isSocket ? updateSender(attempt, stream) : () => void (interest.hasUnread && attempt.restart());
-    attempt.onChange = update;
-    update();
-    const probe = isSocket ? encode(tables.subscribeRequest, { kind: "ping", nonce: 1n }) : undefined;
-    let silenceMs = SILENCE_DEFAULT_MS;
-    for (let isFirst = true;; isFirst = false) {
-        await attempt.room();
-        const arrival = await stream.next();
-        if (signal.aborted)
-            return;
-        if ("end" in arrival) {
-            if (arrival.end === REOPEN)
-                return;
-            throw new CallFailure(arrival.end);
-        }
-        const frame = decode(isSocket ? tables.subscribeResponse : tables.subscribeStaticResponse, arrival.message);
-        if (isFirst && frame?.kind !== "started")
-            throw new CallFailure(localEnd("internal", "the stream did not begin with Started"));
-        switch (frame?.kind) {
-            case "started": {
-                silenceMs = frame.keepaliveIntervalMs * KEEPALIVES_MISSED_MAX || SILENCE_DEFAULT_MS;
-                stream.expect(isSocket ? Math.min(silenceMs, FIRST_ANSWER_MS) : silenceMs, probe);
-                await attempt.confirm(stream.calls?.routerInstance);
-                interest.setTargets(frame.targets ?? []);
-                attempt.deliver([], 0);
-                break;
-            }
-            case "applied":
-                attempt.answered();
-                stream.expect(silenceMs, probe);
-                interest.applied(frame.id, frame.targets);
-                attempt.deliver([], 0);
-                update();
-                break;
-            case "messages":
-                attempt.deliver(frame.envelopes, arrival.message.length);
-                break;
-            case "ping":
-                stream.send(encode(tables.subscribeRequest, { kind: "pong", nonce: frame.nonce }));
-                break;
-            case "pong":
-                stream.probeAnswered();
-                break;
-            default:
-        }
+  const { interest, signal } = attempt;
+  const isSocket = kind === "socket";
+  if (isSocket) interest.begin();
+  const stream = open(attempt, kind, isSocket ? [] : interest.registerAll());
+  // A body's topics are fixed by its request.
+  const update = isSocket ? updateSender(attempt, stream) : () => void (interest.hasUnread && attempt.restart());
+  attempt.onChange = update;
+  update();
+  const probe = isSocket ? encode(tables.subscribeRequest, { kind: "ping", nonce: 1n }) : undefined;
+  let silenceMs = SILENCE_DEFAULT_MS;
+  for (let isFirst = true; ; isFirst = false) {
+    await attempt.room();
+    const arrival = await stream.next();
+    if (signal.aborted) return;
+    if ("end" in arrival) {
+      if (arrival.end === REOPEN) return;
+      throw new CallFailure(arrival.end);
     }
+    const frame = decode(isSocket ? tables.subscribeResponse : tables.subscribeStaticResponse, arrival.message);
+    if (isFirst && frame?.kind !== "started")
+      throw new CallFailure(localEnd("internal", "the stream did not begin with Started"));
+    switch (frame?.kind) {
+      case "started": {
+        silenceMs = frame.keepaliveIntervalMs * KEEPALIVES_MISSED_MAX || SILENCE_DEFAULT_MS;
+        stream.expect(isSocket ? Math.min(silenceMs, FIRST_ANSWER_MS) : silenceMs, probe);
+        await attempt.confirm(stream.calls?.routerInstance);
+        interest.setTargets(frame.targets ?? []);
+        attempt.deliver([], 0);
+        break;
+      }
+      case "applied":
+        attempt.answered();
+        stream.expect(silenceMs, probe);
+        interest.applied(frame.id, frame.targets);
+        attempt.deliver([], 0);
+        update();
+        break;
+      case "messages":
+        attempt.deliver(frame.envelopes, arrival.message.length);
+        break;
+      case "ping":
+        stream.send(encode(tables.subscribeRequest, { kind: "pong", nonce: frame.nonce }));
+        break;
+      case "pong":
+        stream.probeAnswered();
+        break;
+      default:
+    }
+  }
 }
 /** Opens a stream that closes with the attempt. Only a body uses `topics`; a socket learns its topics from updates. */
 function open({ connection, signal }, kind, topics) {
-    const stream = kind === "socket"
-        ? connection.openDuplex(SUBSCRIBE)
-        : connection.open(SUBSCRIBE_STATIC, encode(tables.subscribeStaticRequest, { topics }));
-    if (kind === "body")
-        stream.expect(BODY_START_MS);
-    signal.addEventListener("abort", () => stream.close());
-    return stream;
+  const stream =
+    kind === "socket"
+      ? connection.openDuplex(SUBSCRIBE)
+      : connection.open(SUBSCRIBE_STATIC, encode(tables.subscribeStaticRequest, { topics }));
+  if (kind === "body") stream.expect(BODY_START_MS);
+  signal.addEventListener("abort", () => stream.close());
+  return stream;
 }
 /** Returns a function that schedules an update with all changes to the topics, within the deployment's rate (API-258). */
 function updateSender(attempt, stream) {
-    const { interest, limits, signal } = attempt;
-    let sent = 0;
-    let isScheduled = false;
-    const send = () => {
-        isScheduled = false;
-        if (signal.aborted)
-            return;
-        if (interest.size > limits.maxStreamTopics)
-            return attempt.restart();
-        const update = interest.nextUpdate(limits.maxUpdateAdds, limits.maxUpdateRemoves);
-        if (update === undefined)
-            return;
-        sent += 1;
-        stream.send(encode(tables.subscribeRequest, { kind: "update", ...update }));
-    };
-    return () => {
-        if (isScheduled)
-            return;
-        isScheduled = true;
-        // Avoid a timer where the rate allows it: hidden pages run timers late.
-        if (sent < limits.maxUpdateBurst / 2)
-            queueMicrotask(send);
-        else
-            startTimer(send, Math.ceil(1_000 / limits.maxUpdateFramesPerSecond));
-    };
+  const { interest, limits, signal } = attempt;
+  let sent = 0;
+  let isScheduled = false;
+  const send = () => {
+    isScheduled = false;
+    if (signal.aborted) return;
+    if (interest.size > limits.maxStreamTopics) return attempt.restart();
+    const update = interest.nextUpdate(limits.maxUpdateAdds, limits.maxUpdateRemoves);
+    if (update === undefined) return;
+    sent += 1;
+    stream.send(encode(tables.subscribeRequest, { kind: "update", ...update }));
+  };
+  return () => {
+    if (isScheduled) return;
+    isScheduled = true;
+    // Avoid a timer where the rate allows it: hidden pages run timers late.
+    if (sent < limits.maxUpdateBurst / 2) queueMicrotask(send);
+    else startTimer(send, Math.ceil(1_000 / limits.maxUpdateFramesPerSecond));
+  };
 }

@@ -5,10 +5,10 @@ import type { AsyncReader } from "../util/async_reader.js";
 import type { Limits, StoredEnvelope, Topic, TopicInput, Topics } from "./types.js";
 /** How to subscribe. */
 export interface SubscribeOptions {
-    /** Ends the subscription. */
-    readonly signal?: AbortSignal;
-    /** Called with each failure that the subscription retries, and the milliseconds until it does. Use it to log or to give up. */
-    readonly onRetry?: (error: BackendError, delayMs: number) => void;
+  /** Ends the subscription. */
+  readonly signal?: AbortSignal;
+  /** Called with each failure that the subscription retries, and the milliseconds until it does. Use it to log or to give up. */
+  readonly onRetry?: (error: BackendError, delayMs: number) => void;
 }
 /**
  * An endless stream of the envelopes of topics: first the stored ones, then new ones. Each envelope arrives once, in
@@ -27,28 +27,34 @@ export interface SubscribeOptions {
  * ```
  */
 export declare class Subscription implements AsyncReader<StoredEnvelope> {
-    #private;
-    /** @hidden */
-    constructor(connection: Connection, limits: Limits, input: Topics, signals: readonly (AbortSignal | undefined)[], onRetry?: SubscribeOptions["onRetry"]);
-    /**
-     * Adds topics, without needing a second stream. A topic that is already subscribed keeps its position.
-     *
-     * @throws {@link BackendError} `invalid-argument`
-     */
-    add(topics: Topics): void;
-    /** Removes topics. No more of their envelopes are delivered. */
-    remove(topics: TopicInput | Iterable<TopicInput>): void;
-    /** Returns the last consumed sequence id of each topic. Use these to resume in another subscription. */
-    cursors(): Map<Topic, bigint>;
-    /**
-     * Resolves when the reader has consumed all envelopes that existed when their topics were registered, or when the
-     * subscription ends.
-     */
-    caughtUp(): Promise<void>;
-    /** Waits for the next envelope. Rejects with the error that ended the subscription, if there is one. */
-    next(): Promise<IteratorResult<StoredEnvelope, undefined>>;
-    /** Ends the subscription. */
-    return(): Promise<IteratorResult<StoredEnvelope, undefined>>;
-    /** Returns the subscription itself, for `for await`. */
-    [Symbol.asyncIterator](): this;
+  #private;
+  /** @hidden */
+  constructor(
+    connection: Connection,
+    limits: Limits,
+    input: Topics,
+    signals: readonly (AbortSignal | undefined)[],
+    onRetry?: SubscribeOptions["onRetry"],
+  );
+  /**
+   * Adds topics, without needing a second stream. A topic that is already subscribed keeps its position.
+   *
+   * @throws {@link BackendError} `invalid-argument`
+   */
+  add(topics: Topics): void;
+  /** Removes topics. No more of their envelopes are delivered. */
+  remove(topics: TopicInput | Iterable<TopicInput>): void;
+  /** Returns the last consumed sequence id of each topic. Use these to resume in another subscription. */
+  cursors(): Map<Topic, bigint>;
+  /**
+   * Resolves when the reader has consumed all envelopes that existed when their topics were registered, or when the
+   * subscription ends.
+   */
+  caughtUp(): Promise<void>;
+  /** Waits for the next envelope. Rejects with the error that ended the subscription, if there is one. */
+  next(): Promise<IteratorResult<StoredEnvelope, undefined>>;
+  /** Ends the subscription. */
+  return(): Promise<IteratorResult<StoredEnvelope, undefined>>;
+  /** Returns the subscription itself, for `for await`. */
+  [Symbol.asyncIterator](): this;
 }

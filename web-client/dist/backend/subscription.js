@@ -27,147 +27,142 @@ const WAITING_BYTES_MAX = 16 * 1024 * 1024;
  * ```
  */
 export class Subscription {
-    #topicReader;
-    #limits;
-    #interest = new Interest();
-    #waiting = [];
-    #waitingBytes = 0;
-    #ended = new AbortController();
-    #failure;
-    /** Callbacks that wake the waiting `next` calls. */
-    #readers = [];
-    /** Wakes the topic reader when it waits for room. */
-    #onRoom;
-    #caughtUp = [];
-    /** @hidden */
-    constructor(connection, limits, input, signals, onRetry) {
-        bindMembers(this);
-        this.#limits = limits;
-        this.#add(input);
-        for (const signal of signals) {
-            if (signal?.aborted === true)
-                this.#end();
-            else
-                signal?.addEventListener("abort", () => this.#end(), { once: true, signal: this.#ended.signal });
-        }
-        const consumer = {
-            prepare: () => limits,
-            room: () => this.#room(),
-            receive: (envelopes, bytes) => this.#enqueue(envelopes, bytes),
-            // In a microtask, so that a callback that throws cannot stop the retries.
-            retrying: (end, _, delayMs) => queueMicrotask(() => onRetry?.(backendError("Subscribe", new CallFailure(end)), delayMs)),
-            refused: (end) => {
-                this.#failure = backendError("Subscribe", new CallFailure(end));
-                this.#end();
-            },
-        };
-        this.#topicReader = new TopicReader(connection, this.#interest, consumer, this.#ended.signal);
+  #topicReader;
+  #limits;
+  #interest = new Interest();
+  #waiting = [];
+  #waitingBytes = 0;
+  #ended = new AbortController();
+  #failure;
+  /** Callbacks that wake the waiting `next` calls. */
+  #readers = [];
+  /** Wakes the topic reader when it waits for room. */
+  #onRoom;
+  #caughtUp = [];
+  /** @hidden */
+  constructor(connection, limits, input, signals, onRetry) {
+    bindMembers(this);
+    this.#limits = limits;
+    this.#add(input);
+    for (const signal of signals) {
+      if (signal?.aborted === true) this.#end();
+      else signal?.addEventListener("abort", () => this.#end(), { once: true, signal: this.#ended.signal });
     }
-    /**
-     * Adds topics, without needing a second stream. A topic that is already subscribed keeps its position.
-     *
-     * @throws {@link BackendError} `invalid-argument`
-     */
-    add(topics) {
-        this.#add(topics);
-        this.#topicReader.topicsChanged();
-    }
-    /** Removes topics. No more of their envelopes are delivered. */
-    remove(topics) {
-        for (const topic of parseTopics(topics).keys())
-            this.#interest.remove(topic);
-        this.#topicReader.topicsChanged();
-        this.#settleCaughtUp();
-    }
-    /** Returns the last consumed sequence id of each topic. Use these to resume in another subscription. */
-    cursors() {
-        return this.#interest.cursors();
-    }
-    /**
-     * Resolves when the reader has consumed all envelopes that existed when their topics were registered, or when the
-     * subscription ends.
-     */
-    caughtUp() {
-        return new Promise((resolve) => {
-            this.#caughtUp.push(resolve);
-            this.#settleCaughtUp();
-        });
-    }
-    /** Waits for the next envelope. Rejects with the error that ended the subscription, if there is one. */
-    async next() {
-        for (;;) {
-            const first = this.#waiting.shift();
-            if (first !== undefined) {
-                const { stored, registration, bytes } = first;
-                this.#waitingBytes -= bytes;
-                this.#onRoom?.();
-                // Skip queued envelopes of a topic that has been removed.
-                if (!this.#interest.holds(registration))
-                    continue;
-                this.#interest.markTaken(registration, stored.meta.sequenceId);
-                this.#settleCaughtUp();
-                return { done: false, value: stored };
-            }
-            const failure = this.#failure;
-            this.#failure = undefined;
-            if (failure !== undefined)
-                throw failure;
-            if (this.#ended.signal.aborted)
-                return { done: true, value: undefined };
-            await new Promise((resolve) => this.#readers.push(resolve));
-        }
-    }
-    /** Ends the subscription. */
-    return() {
-        this.#waiting.length = 0;
-        this.#waitingBytes = 0;
+    const consumer = {
+      prepare: () => limits,
+      room: () => this.#room(),
+      receive: (envelopes, bytes) => this.#enqueue(envelopes, bytes),
+      // In a microtask, so that a callback that throws cannot stop the retries.
+      retrying: (end, _, delayMs) =>
+        queueMicrotask(() => onRetry?.(backendError("Subscribe", new CallFailure(end)), delayMs)),
+      refused: (end) => {
+        this.#failure = backendError("Subscribe", new CallFailure(end));
         this.#end();
-        return Promise.resolve({ done: true, value: undefined });
-    }
-    /** Returns the subscription itself, for `for await`. */
-    [Symbol.asyncIterator]() {
-        return this;
-    }
-    #add(input) {
-        const cursors = parseTopics(input);
-        const { maxStreamTopics } = this.#limits;
-        if (this.#interest.size + cursors.size > maxStreamTopics) {
-            throw new BackendError("invalid-argument", `A subscription carries at most ${maxStreamTopics} topics: open another.`);
-        }
-        for (const [topic, after] of cursors)
-            this.#interest.add(topic, after);
-    }
-    async #room() {
-        while ((this.#waiting.length >= WAITING_MAX || this.#waitingBytes >= WAITING_BYTES_MAX) &&
-            !this.#ended.signal.aborted) {
-            await new Promise((resolve) => {
-                this.#onRoom = resolve;
-            });
-        }
-    }
-    #enqueue(envelopes, bytes) {
-        for (const received of envelopes)
-            this.#waiting.push({ ...received, bytes: received === envelopes.at(-1) ? bytes : 0 });
-        if (envelopes.length > 0)
-            this.#waitingBytes += bytes;
-        this.#wakeReaders();
-        this.#settleCaughtUp();
-    }
-    #settleCaughtUp() {
-        if (this.#caughtUp.length === 0 || (!this.#ended.signal.aborted && !this.#interest.isCaughtUp))
-            return;
-        for (const resolve of this.#caughtUp.splice(0))
-            resolve();
-    }
-    #end() {
-        this.#ended.abort();
+      },
+    };
+    this.#topicReader = new TopicReader(connection, this.#interest, consumer, this.#ended.signal);
+  }
+  /**
+   * Adds topics, without needing a second stream. A topic that is already subscribed keeps its position.
+   *
+   * @throws {@link BackendError} `invalid-argument`
+   */
+  add(topics) {
+    this.#add(topics);
+    this.#topicReader.topicsChanged();
+  }
+  /** Removes topics. No more of their envelopes are delivered. */
+  remove(topics) {
+    for (const topic of parseTopics(topics).keys()) this.#interest.remove(topic);
+    this.#topicReader.topicsChanged();
+    this.#settleCaughtUp();
+  }
+  /** Returns the last consumed sequence id of each topic. Use these to resume in another subscription. */
+  cursors() {
+    return this.#interest.cursors();
+  }
+  /**
+   * Resolves when the reader has consumed all envelopes that existed when their topics were registered, or when the
+   * subscription ends.
+   */
+  caughtUp() {
+    return new Promise((resolve) => {
+      this.#caughtUp.push(resolve);
+      this.#settleCaughtUp();
+    });
+  }
+  /** Waits for the next envelope. Rejects with the error that ended the subscription, if there is one. */
+  async next() {
+    for (;;) {
+      const first = this.#waiting.shift();
+      if (first !== undefined) {
+        const { stored, registration, bytes } = first;
+        this.#waitingBytes -= bytes;
         this.#onRoom?.();
-        this.#wakeReaders();
+        // Skip queued envelopes of a topic that has been removed.
+        if (!this.#interest.holds(registration)) continue;
+        this.#interest.markTaken(registration, stored.meta.sequenceId);
         this.#settleCaughtUp();
+        return { done: false, value: stored };
+      }
+      const failure = this.#failure;
+      this.#failure = undefined;
+      if (failure !== undefined) throw failure;
+      if (this.#ended.signal.aborted) return { done: true, value: undefined };
+      await new Promise((resolve) => this.#readers.push(resolve));
     }
-    /** Wakes all waiting `next` calls. Those that find no envelope wait again. */
-    #wakeReaders() {
-        for (const wake of this.#readers.splice(0))
-            wake();
+  }
+  /** Ends the subscription. */
+  return() {
+    this.#waiting.length = 0;
+    this.#waitingBytes = 0;
+    this.#end();
+    return Promise.resolve({ done: true, value: undefined });
+  }
+  /** Returns the subscription itself, for `for await`. */
+  [Symbol.asyncIterator]() {
+    return this;
+  }
+  #add(input) {
+    const cursors = parseTopics(input);
+    const { maxStreamTopics } = this.#limits;
+    if (this.#interest.size + cursors.size > maxStreamTopics) {
+      throw new BackendError(
+        "invalid-argument",
+        `A subscription carries at most ${maxStreamTopics} topics: open another.`,
+      );
     }
+    for (const [topic, after] of cursors) this.#interest.add(topic, after);
+  }
+  async #room() {
+    while (
+      (this.#waiting.length >= WAITING_MAX || this.#waitingBytes >= WAITING_BYTES_MAX) &&
+      !this.#ended.signal.aborted
+    ) {
+      await new Promise((resolve) => {
+        this.#onRoom = resolve;
+      });
+    }
+  }
+  #enqueue(envelopes, bytes) {
+    for (const received of envelopes)
+      this.#waiting.push({ ...received, bytes: received === envelopes.at(-1) ? bytes : 0 });
+    if (envelopes.length > 0) this.#waitingBytes += bytes;
+    this.#wakeReaders();
+    this.#settleCaughtUp();
+  }
+  #settleCaughtUp() {
+    if (this.#caughtUp.length === 0 || (!this.#ended.signal.aborted && !this.#interest.isCaughtUp)) return;
+    for (const resolve of this.#caughtUp.splice(0)) resolve();
+  }
+  #end() {
+    this.#ended.abort();
+    this.#onRoom?.();
+    this.#wakeReaders();
+    this.#settleCaughtUp();
+  }
+  /** Wakes all waiting `next` calls. Those that find no envelope wait again. */
+  #wakeReaders() {
+    for (const wake of this.#readers.splice(0)) wake();
+  }
 }

@@ -8,7 +8,7 @@
 import { isBytes } from "../util/kinds.js";
 /** The bytes are not a valid message. */
 export class WireError extends Error {
-    name = "WireError";
+  name = "WireError";
 }
 const VARINT = 0;
 const FIXED64 = 1;
@@ -19,9 +19,9 @@ const UTF8 = { write: new TextEncoder(), read: new TextDecoder("utf-8", { fatal:
 const isUnion = (kind) => "cases" in kind;
 /** Encodes a message. Writes fields in table order and omits default values. */
 export function encode(kind, value) {
-    const out = new Writer();
-    writeMessage(out, kind, value);
-    return out.bytes();
+  const out = new Writer();
+  writeMessage(out, kind, value);
+  return out.bytes();
 }
 /**
  * Decodes a message.
@@ -29,309 +29,268 @@ export function encode(kind, value) {
  * @throws {@link WireError}
  */
 export function decode(kind, bytes) {
-    return isUnion(kind) ? readUnion(casesOf(kind), bytes) : readTable(kind, bytes);
+  return isUnion(kind) ? readUnion(casesOf(kind), bytes) : readTable(kind, bytes);
 }
 function writeMessage(out, kind, value) {
-    // A promise or a `Map` has none of the fields, so it would be written as an empty message.
-    const tag = Object.prototype.toString.call(value);
-    if (tag !== "[object Object]")
-        throw new TypeError(`${tag} is not an object with fields`);
-    if (!isUnion(kind)) {
-        for (const [property, [number, holds, rule]] of Object.entries(kind.fields)) {
-            const held = value[property];
-            if (held === undefined || held === null)
-                continue;
-            for (const one of rule === "repeated" ? held : [held])
-                writeField(out, number, holds, one, rule !== undefined);
-        }
-        return;
+  // A promise or a `Map` has none of the fields, so it would be written as an empty message.
+  const tag = Object.prototype.toString.call(value);
+  if (tag !== "[object Object]") throw new TypeError(`${tag} is not an object with fields`);
+  if (!isUnion(kind)) {
+    for (const [property, [number, holds, rule]] of Object.entries(kind.fields)) {
+      const held = value[property];
+      if (held === undefined || held === null) continue;
+      for (const one of rule === "repeated" ? held : [held]) writeField(out, number, holds, one, rule !== undefined);
     }
-    const name = value["kind"];
-    const found = Object.hasOwn(kind.cases, name) ? kind.cases[name] : undefined;
-    if (found === undefined)
-        throw new TypeError(`there is no kind "${name}"`);
-    const [number = 0, ...rest] = found.path;
-    const inner = new Writer();
-    if (typeof found.holds === "string")
-        return writeField(out, number, found.holds, value[found.as ?? "value"], true);
-    if (rest.length > 0)
-        writeMessage(inner, { cases: { [name]: { ...found, path: rest } } }, value);
-    else
-        writeMessage(inner, found.holds, value);
-    out.delimited(number, inner.bytes());
+    return;
+  }
+  const name = value["kind"];
+  const found = Object.hasOwn(kind.cases, name) ? kind.cases[name] : undefined;
+  if (found === undefined) throw new TypeError(`there is no kind "${name}"`);
+  const [number = 0, ...rest] = found.path;
+  const inner = new Writer();
+  if (typeof found.holds === "string") return writeField(out, number, found.holds, value[found.as ?? "value"], true);
+  if (rest.length > 0) writeMessage(inner, { cases: { [name]: { ...found, path: rest } } }, value);
+  else writeMessage(inner, found.holds, value);
+  out.delimited(number, inner.bytes());
 }
 /** Writes a field. Omits a default value unless `always` is set. */
 function writeField(out, number, kind, value, always) {
-    switch (kind) {
-        case "bool":
-            if (typeof value !== "boolean")
-                throw new TypeError("a flag must be true or false");
-            if (value || always)
-                out.varint(number, value ? 1n : 0n);
-            return;
-        case "string":
-        case "bytes":
-        case "hex": {
-            const bytes = bytesOf(kind, value);
-            if (bytes.length > 0 || always)
-                out.delimited(number, bytes);
-            return;
-        }
-        case "uint32":
-        case "uint64":
-        case "safe": {
-            if (typeof value !== "number" && typeof value !== "bigint")
-                throw new TypeError(`a ${kind} must be a number or a bigint`);
-            const amount = BigInt(value);
-            if (amount !== BigInt.asUintN(kind === "uint32" ? 32 : 64, amount))
-                throw new TypeError(`${amount} is not a ${kind}`);
-            if (amount !== 0n || always)
-                out.varint(number, amount);
-            return;
-        }
+  switch (kind) {
+    case "bool":
+      if (typeof value !== "boolean") throw new TypeError("a flag must be true or false");
+      if (value || always) out.varint(number, value ? 1n : 0n);
+      return;
+    case "string":
+    case "bytes":
+    case "hex": {
+      const bytes = bytesOf(kind, value);
+      if (bytes.length > 0 || always) out.delimited(number, bytes);
+      return;
     }
-    if ("names" in kind) {
-        const amount = typeof value === "number" ? value : kind.names.indexOf(value);
-        if (amount < 0)
-            throw new TypeError(`there is no "${String(value)}"`);
-        return writeField(out, number, "uint32", amount, always);
+    case "uint32":
+    case "uint64":
+    case "safe": {
+      if (typeof value !== "number" && typeof value !== "bigint")
+        throw new TypeError(`a ${kind} must be a number or a bigint`);
+      const amount = BigInt(value);
+      if (amount !== BigInt.asUintN(kind === "uint32" ? 32 : 64, amount))
+        throw new TypeError(`${amount} is not a ${kind}`);
+      if (amount !== 0n || always) out.varint(number, amount);
+      return;
     }
-    const inner = new Writer();
-    if ("only" in kind) {
-        writeField(inner, 1, kind.only, value, false);
-        if (inner.length === 0 && !always)
-            return;
-    }
-    else
-        writeMessage(inner, kind, value);
-    out.delimited(number, inner.bytes());
+  }
+  if ("names" in kind) {
+    const amount = typeof value === "number" ? value : kind.names.indexOf(value);
+    if (amount < 0) throw new TypeError(`there is no "${String(value)}"`);
+    return writeField(out, number, "uint32", amount, always);
+  }
+  const inner = new Writer();
+  if ("only" in kind) {
+    writeField(inner, 1, kind.only, value, false);
+    if (inner.length === 0 && !always) return;
+  } else writeMessage(inner, kind, value);
+  out.delimited(number, inner.bytes());
 }
 function bytesOf(kind, value) {
-    if (kind === "bytes") {
-        if (isBytes(value))
-            return value;
-        throw new TypeError("bytes are a Uint8Array");
-    }
-    if (typeof value !== "string")
-        throw new TypeError("a text is a string");
-    if (/\p{Surrogate}/u.test(value))
-        throw new TypeError("a text must be well-formed Unicode");
-    return kind === "string" ? UTF8.write.encode(value) : bytesOfHex(value);
+  if (kind === "bytes") {
+    if (isBytes(value)) return value;
+    throw new TypeError("bytes are a Uint8Array");
+  }
+  if (typeof value !== "string") throw new TypeError("a text is a string");
+  if (/\p{Surrogate}/u.test(value)) throw new TypeError("a text must be well-formed Unicode");
+  return kind === "string" ? UTF8.write.encode(value) : bytesOfHex(value);
 }
 /** Decodes an even number of hexadecimal digits. */
 export function bytesOfHex(hex) {
-    return Uint8Array.from(hex.match(/../g) ?? [], (digits) => Number.parseInt(digits, 16));
+  return Uint8Array.from(hex.match(/../g) ?? [], (digits) => Number.parseInt(digits, 16));
 }
 /** Encodes bytes as lowercase hexadecimal digits. */
 export function hexOf(bytes) {
-    let hex = "";
-    for (let at = 0; at < bytes.length; at += 1)
-        hex += HEX[bytes[at] ?? 0];
-    return hex;
+  let hex = "";
+  for (let at = 0; at < bytes.length; at += 1) hex += HEX[bytes[at] ?? 0];
+  return hex;
 }
 /** Caches what `derive` makes of a table, because a stream decodes thousands of messages with it. */
 function cached(derive) {
-    const values = new WeakMap();
-    return (key) => {
-        let value = values.get(key);
-        if (value === undefined)
-            values.set(key, (value = derive(key)));
-        return value;
-    };
+  const values = new WeakMap();
+  return (key) => {
+    let value = values.get(key);
+    if (value === undefined) values.set(key, (value = derive(key)));
+    return value;
+  };
 }
-const fieldsOf = cached(({ fields }) => Object.entries(fields).map(([property, [number, kind, rule]]) => ({ property, number, kind, rule })));
+const fieldsOf = cached(({ fields }) =>
+  Object.entries(fields).map(([property, [number, kind, rule]]) => ({ property, number, kind, rule })),
+);
 const casesOf = cached(({ cases }) => Object.entries(cases).map(([name, held]) => ({ name, ...held })));
 const tableOf = cached(({ only }) => ({ fields: { only: [1, only] } }));
 function readTable(table, bytes) {
-    const value = {};
-    const fields = fieldsOf(table);
-    for (const { property, kind, rule } of fields) {
-        const absent = rule === undefined ? absentOf(kind) : rule === "repeated" ? [] : undefined;
-        if (absent !== undefined)
-            value[property] = absent;
-    }
-    for (const entry of entries(bytes)) {
-        const field = fields.find(({ number }) => number === entry.number);
-        if (field === undefined)
-            continue;
-        const { property, kind, rule } = field;
-        if (rule !== "repeated")
-            value[property] = readValue(kind, entry);
-        // Keep a placeholder for an unknown case, so that the caller notices it.
-        else
-            value[property].push(readValue(kind, entry) ?? { kind: "unknown" });
-    }
-    for (const { property, number, rule } of fields) {
-        if (rule === "required" && value[property] === undefined)
-            throw new WireError(`field ${number} is missing`);
-    }
-    return value;
+  const value = {};
+  const fields = fieldsOf(table);
+  for (const { property, kind, rule } of fields) {
+    const absent = rule === undefined ? absentOf(kind) : rule === "repeated" ? [] : undefined;
+    if (absent !== undefined) value[property] = absent;
+  }
+  for (const entry of entries(bytes)) {
+    const field = fields.find(({ number }) => number === entry.number);
+    if (field === undefined) continue;
+    const { property, kind, rule } = field;
+    if (rule !== "repeated") value[property] = readValue(kind, entry);
+    // Keep a placeholder for an unknown case, so that the caller notices it.
+    else value[property].push(readValue(kind, entry) ?? { kind: "unknown" });
+  }
+  for (const { property, number, rule } of fields) {
+    if (rule === "required" && value[property] === undefined) throw new WireError(`field ${number} is missing`);
+  }
+  return value;
 }
 /** `candidates` are the cases whose paths match the `depth` enclosing fields. */
 function readUnion(candidates, bytes, depth = 0) {
-    let value;
-    for (const entry of entries(bytes)) {
-        const cases = candidates.filter(({ path }) => path[depth] === entry.number);
-        if (cases[0] === undefined)
-            continue;
-        const { name, path, holds, as = "value" } = cases[0];
-        if (path.length > depth + 1)
-            value = readUnion(cases, delimitedOf(entry), depth + 1);
-        else if (typeof holds === "string")
-            value = { kind: name, [as]: readValue(holds, entry) };
-        else
-            value = { kind: name, ...decode(holds, delimitedOf(entry)) };
-    }
-    return value;
+  let value;
+  for (const entry of entries(bytes)) {
+    const cases = candidates.filter(({ path }) => path[depth] === entry.number);
+    if (cases[0] === undefined) continue;
+    const { name, path, holds, as = "value" } = cases[0];
+    if (path.length > depth + 1) value = readUnion(cases, delimitedOf(entry), depth + 1);
+    else if (typeof holds === "string") value = { kind: name, [as]: readValue(holds, entry) };
+    else value = { kind: name, ...decode(holds, delimitedOf(entry)) };
+  }
+  return value;
 }
 /** Returns the default value of an absent field; `undefined` for messages. */
 function absentOf(kind) {
-    if (typeof kind === "object")
-        return "only" in kind ? absentOf(kind.only) : "names" in kind ? nameOf(kind, 0) : undefined;
-    if (kind === "bool")
-        return false;
-    if (kind === "uint64")
-        return 0n;
-    if (kind === "bytes")
-        return new Uint8Array();
-    return kind === "string" || kind === "hex" ? "" : 0;
+  if (typeof kind === "object")
+    return "only" in kind ? absentOf(kind.only) : "names" in kind ? nameOf(kind, 0) : undefined;
+  if (kind === "bool") return false;
+  if (kind === "uint64") return 0n;
+  if (kind === "bytes") return new Uint8Array();
+  return kind === "string" || kind === "hex" ? "" : 0;
 }
 const nameOf = ({ names }, number) => names[number] ?? number;
 function readValue(kind, entry) {
-    if (typeof kind === "object") {
-        if ("names" in kind)
-            return nameOf(kind, Number(BigInt.asIntN(32, varintOf(entry))));
-        if ("only" in kind)
-            return readTable(tableOf(kind), delimitedOf(entry))["only"];
-        return decode(kind, delimitedOf(entry));
+  if (typeof kind === "object") {
+    if ("names" in kind) return nameOf(kind, Number(BigInt.asIntN(32, varintOf(entry))));
+    if ("only" in kind) return readTable(tableOf(kind), delimitedOf(entry))["only"];
+    return decode(kind, delimitedOf(entry));
+  }
+  switch (kind) {
+    case "bool":
+      return varintOf(entry) !== 0n;
+    case "uint32":
+      return Number(BigInt.asUintN(32, varintOf(entry)));
+    case "uint64":
+      return varintOf(entry);
+    case "safe": {
+      const number = Number(varintOf(entry));
+      if (!Number.isSafeInteger(number)) throw new WireError("a number is greater than 2^53 - 1");
+      return number;
     }
-    switch (kind) {
-        case "bool":
-            return varintOf(entry) !== 0n;
-        case "uint32":
-            return Number(BigInt.asUintN(32, varintOf(entry)));
-        case "uint64":
-            return varintOf(entry);
-        case "safe": {
-            const number = Number(varintOf(entry));
-            if (!Number.isSafeInteger(number))
-                throw new WireError("a number is greater than 2^53 - 1");
-            return number;
-        }
-        case "bytes":
-            // Copied, because a view would keep the whole response in memory.
-            return new Uint8Array(delimitedOf(entry));
-        case "hex":
-            return hexOf(delimitedOf(entry));
-        case "string":
-            return textOf(delimitedOf(entry));
-    }
+    case "bytes":
+      // Copied, because a view would keep the whole response in memory.
+      return new Uint8Array(delimitedOf(entry));
+    case "hex":
+      return hexOf(delimitedOf(entry));
+    case "string":
+      return textOf(delimitedOf(entry));
+  }
 }
 function textOf(bytes) {
-    try {
-        return UTF8.read.decode(bytes);
-    }
-    catch (cause) {
-        throw new WireError("a text is not UTF-8", { cause });
-    }
+  try {
+    return UTF8.read.decode(bytes);
+  } catch (cause) {
+    throw new WireError("a text is not UTF-8", { cause });
+  }
 }
 function varintOf({ number, held }) {
-    if (typeof held === "bigint")
-        return held;
-    throw new WireError(`field ${number} is no number`);
+  if (typeof held === "bigint") return held;
+  throw new WireError(`field ${number} is no number`);
 }
 function delimitedOf({ number, held }) {
-    if (typeof held === "object")
-        return held;
-    throw new WireError(`field ${number} has no length`);
+  if (typeof held === "object") return held;
+  throw new WireError(`field ${number} has no length`);
 }
 function* entries(bytes) {
-    let at = 0;
-    const varint = () => {
-        let value = 0n;
-        for (let shift = 0n; shift < 70n; shift += 7n) {
-            const byte = bytes[at++];
-            if (byte === undefined)
-                throw new WireError("a number is cut short");
-            value |= BigInt(byte & 0x7f) << shift;
-            if (byte < 0x80)
-                return BigInt.asUintN(64, value);
-        }
-        throw new WireError("a number has more than ten bytes");
-    };
-    // Most tags and lengths have one byte, and need no bigint.
-    const count = () => {
-        const byte = bytes[at] ?? 0x80;
-        if (byte >= 0x80)
-            return Number(varint());
-        at += 1;
-        return byte;
-    };
-    const take = (length) => {
-        if (length > bytes.length - at)
-            throw new WireError("a field is cut short");
-        at += length;
-        return bytes.subarray(at - length, at);
-    };
-    while (at < bytes.length) {
-        const tag = count();
-        const number = Math.floor(tag / 8);
-        if (number === 0 || number > 0x1fffffff)
-            throw new WireError("a field has no number");
-        switch (tag % 8) {
-            case VARINT:
-                yield { number, held: varint() };
-                break;
-            case DELIMITED:
-                yield { number, held: take(count()) };
-                break;
-            case FIXED64:
-                take(8);
-                yield { number, held: undefined };
-                break;
-            case FIXED32:
-                take(4);
-                yield { number, held: undefined };
-                break;
-            default:
-                throw new WireError(`field ${number} is a group`);
-        }
+  let at = 0;
+  const varint = () => {
+    let value = 0n;
+    for (let shift = 0n; shift < 70n; shift += 7n) {
+      const byte = bytes[at++];
+      if (byte === undefined) throw new WireError("a number is cut short");
+      value |= BigInt(byte & 0x7f) << shift;
+      if (byte < 0x80) return BigInt.asUintN(64, value);
     }
+    throw new WireError("a number has more than ten bytes");
+  };
+  // Most tags and lengths have one byte, and need no bigint.
+  const count = () => {
+    const byte = bytes[at] ?? 0x80;
+    if (byte >= 0x80) return Number(varint());
+    at += 1;
+    return byte;
+  };
+  const take = (length) => {
+    if (length > bytes.length - at) throw new WireError("a field is cut short");
+    at += length;
+    return bytes.subarray(at - length, at);
+  };
+  while (at < bytes.length) {
+    const tag = count();
+    const number = Math.floor(tag / 8);
+    if (number === 0 || number > 0x1fffffff) throw new WireError("a field has no number");
+    switch (tag % 8) {
+      case VARINT:
+        yield { number, held: varint() };
+        break;
+      case DELIMITED:
+        yield { number, held: take(count()) };
+        break;
+      case FIXED64:
+        take(8);
+        yield { number, held: undefined };
+        break;
+      case FIXED32:
+        take(4);
+        yield { number, held: undefined };
+        break;
+      default:
+        throw new WireError(`field ${number} is a group`);
+    }
+  }
 }
 /** Collects encoded fields. */
 class Writer {
-    #pieces = [];
-    length = 0;
-    varint(number, value) {
-        this.#push(varintBytes((BigInt(number) << 3n) | BigInt(VARINT)));
-        this.#push(varintBytes(value));
+  #pieces = [];
+  length = 0;
+  varint(number, value) {
+    this.#push(varintBytes((BigInt(number) << 3n) | BigInt(VARINT)));
+    this.#push(varintBytes(value));
+  }
+  delimited(number, bytes) {
+    this.#push(varintBytes((BigInt(number) << 3n) | BigInt(DELIMITED)));
+    this.#push(varintBytes(BigInt(bytes.length)));
+    this.#push(bytes);
+  }
+  bytes() {
+    const bytes = new Uint8Array(this.length);
+    let at = 0;
+    for (const piece of this.#pieces) {
+      bytes.set(piece, at);
+      at += piece.length;
     }
-    delimited(number, bytes) {
-        this.#push(varintBytes((BigInt(number) << 3n) | BigInt(DELIMITED)));
-        this.#push(varintBytes(BigInt(bytes.length)));
-        this.#push(bytes);
-    }
-    bytes() {
-        const bytes = new Uint8Array(this.length);
-        let at = 0;
-        for (const piece of this.#pieces) {
-            bytes.set(piece, at);
-            at += piece.length;
-        }
-        return bytes;
-    }
-    #push(piece) {
-        this.#pieces.push(piece);
-        this.length += piece.length;
-    }
+    return bytes;
+  }
+  #push(piece) {
+    this.#pieces.push(piece);
+    this.length += piece.length;
+  }
 }
 function varintBytes(value) {
-    const bytes = [];
-    let rest = value;
-    do {
-        const low = Number(rest & 0x7fn);
-        rest >>= 7n;
-        bytes.push(rest === 0n ? low : low | 0x80);
-    } while (rest !== 0n);
-    return Uint8Array.from(bytes);
+  const bytes = [];
+  let rest = value;
+  do {
+    const low = Number(rest & 0x7fn);
+    rest >>= 7n;
+    bytes.push(rest === 0n ? low : low | 0x80);
+  } while (rest !== 0n);
+  return Uint8Array.from(bytes);
 }

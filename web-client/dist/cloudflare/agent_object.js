@@ -32,111 +32,106 @@ const ALARM_MS_MAX = 300_000;
  * ```
  */
 export class AgentObject extends DurableObject {
-    #schedule = new Schedule(this.ctx.storage);
-    #awake;
-    /**
-     * Called at every opening, with the name that was given to `getByName`, or else the object's id. Override it if the backend is
-     * not in this Worker, or to set other options.
-     */
-    options(objectName) {
-        return { name: objectName };
-    }
-    /** Called when an opening or a message fails. An alarm tries again. By default the error is logged. */
-    onError(error) {
-        console.error(`the agent in ${this.#identity()?.objectName} failed: ${describeError(error)}`);
-    }
-    /**
-     * Registers the agent's name and its webhook, and returns its address. Safe to repeat.
-     *
-     * @throws the errors of `Endpoint.open` and `Endpoint.enablePush`.
-     */
-    start() {
-        return this.#whenAwake((agent) => agent.use(({ endpoint, webhook }) => endpoint.enablePush(webhook).then(() => endpoint.address)));
-    }
-    /**
-     * Opens the agent if it sleeps, and keeps it open until `action` ends. Do not keep the endpoint, close it, or read its `messages()`.
-     *
-     * @throws the errors of `Endpoint.open` and of `action`.
-     */
-    use(action) {
-        return this.#whenAwake((agent) => agent.use(({ endpoint }) => action(endpoint)));
-    }
-    /**
-     * Asks for an approval, like `requestApproval` of `@conclave/client/approvals`, but resolves when the request is stored. The object
-     * then sleeps, and {@link AgentObject.onApproval} gets the result. Safe to repeat.
-     *
-     * @throws the errors of `Endpoint.open` and of that function.
-     */
-    requestApproval(to, options) {
-        return this.#whenAwake((agent) => agent.use((_, approvals) => approvals.request(to, options)));
-    }
-    /** Answers the deployment's webhook. Any other request changes nothing, and gets the status 401 or 404. */
-    fetch(request) {
-        return this.#answerWebhook(request);
-    }
-    /** @internal The webhook of a backend in the same Worker. Resolves with the status. */
-    async conclaveWebhook(request) {
-        return (await this.#answerWebhook(request)).status;
-    }
-    async #answerWebhook(request) {
-        const identity = this.#identity();
-        if (identity === undefined)
-            return new Response(null, { status: 404 });
-        if (!(await isSignedWith(identity.signingKey, request)))
-            return new Response(null, { status: 401 });
-        if (this.#awake?.isClosing === false)
-            this.#awake.needed();
-        else
-            this.#schedule.called();
-        return new Response(null, { status: 204 });
-    }
-    /** Opens the agent. It keeps running while the agent is open, because the runtime evicts an object that handles no event. */
-    async alarm() {
-        // The app has deleted the object's storage.
-        if (this.#identity() === undefined)
-            return;
-        const over = new AbortController();
-        await this.#whenAwake((agent) => {
-            this.#schedule.stillOpen();
-            return Promise.race([agent.closed, delay(ALARM_MS_MAX, over.signal).then(() => this.#schedule.provedStable())]);
-        }).finally(() => over.abort());
-    }
-    /** Calls `work` in a turn in which the agent is opening or open. */
-    async #whenAwake(work) {
-        while (this.#awake?.isClosing)
-            await this.#awake.closed;
-        return work(this.#awake ?? this.#wake());
-    }
-    #wake() {
-        const agent = new AwakeAgent(() => this.#open(), this.#schedule, {
-            onMessage: (message, context) => this.onMessage?.(message, context),
-            onApproval: (result) => this.onApproval?.(result),
-            asksForApprovals: this.onApproval !== undefined,
-            // In a task of its own, so that an error in it cannot stop the agent.
-            onError: (error) => void Promise.resolve().then(() => this.onError(error)),
-        });
-        // This runs before anybody who waits for `closed`, and frees the wasm instance.
-        void agent.closed.then(() => (this.#awake = undefined));
-        return (this.#awake = agent);
-    }
-    async #open() {
-        const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
-        const given = await this.options(objectName);
-        const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
-        const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, given.name ?? objectName)) };
-        if (typeof url !== "string" && !isUrl(url))
-            throw new OpenError("invalid-options", "`webhook` is not an address");
-        const own = { wasm, sleeps: true, [HOST]: objectHost(this.ctx.storage) };
-        return { endpoint: await Endpoint.open({ ...options, ...own }), webhook: { url, signingKey } };
-    }
-    #identity() {
-        return this.ctx.storage.kv.get(IDENTITY_KEY);
-    }
-    #createIdentity() {
-        const { id, storage } = this.ctx;
-        const signingKey = crypto.getRandomValues(new Uint8Array(SIGNING_KEY_BYTES));
-        const identity = { objectName: id.name ?? id.toString(), signingKey };
-        storage.kv.put(IDENTITY_KEY, identity);
-        return identity;
-    }
+  #schedule = new Schedule(this.ctx.storage);
+  #awake;
+  /**
+   * Called at every opening, with the name that was given to `getByName`, or else the object's id. Override it if the backend is
+   * not in this Worker, or to set other options.
+   */
+  options(objectName) {
+    return { name: objectName };
+  }
+  /** Called when an opening or a message fails. An alarm tries again. By default the error is logged. */
+  onError(error) {
+    console.error(`the agent in ${this.#identity()?.objectName} failed: ${describeError(error)}`);
+  }
+  /**
+   * Registers the agent's name and its webhook, and returns its address. Safe to repeat.
+   *
+   * @throws the errors of `Endpoint.open` and `Endpoint.enablePush`.
+   */
+  start() {
+    return this.#whenAwake((agent) =>
+      agent.use(({ endpoint, webhook }) => endpoint.enablePush(webhook).then(() => endpoint.address)),
+    );
+  }
+  /**
+   * Opens the agent if it sleeps, and keeps it open until `action` ends. Do not keep the endpoint, close it, or read its `messages()`.
+   *
+   * @throws the errors of `Endpoint.open` and of `action`.
+   */
+  use(action) {
+    return this.#whenAwake((agent) => agent.use(({ endpoint }) => action(endpoint)));
+  }
+  /**
+   * Asks for an approval, like `requestApproval` of `@conclave/client/approvals`, but resolves when the request is stored. The object
+   * then sleeps, and {@link AgentObject.onApproval} gets the result. Safe to repeat.
+   *
+   * @throws the errors of `Endpoint.open` and of that function.
+   */
+  requestApproval(to, options) {
+    return this.#whenAwake((agent) => agent.use((_, approvals) => approvals.request(to, options)));
+  }
+  /** Answers the deployment's webhook. Any other request changes nothing, and gets the status 401 or 404. */
+  fetch(request) {
+    return this.#answerWebhook(request);
+  }
+  /** @internal The webhook of a backend in the same Worker. Resolves with the status. */
+  async conclaveWebhook(request) {
+    return (await this.#answerWebhook(request)).status;
+  }
+  async #answerWebhook(request) {
+    const identity = this.#identity();
+    if (identity === undefined) return new Response(null, { status: 404 });
+    if (!(await isSignedWith(identity.signingKey, request))) return new Response(null, { status: 401 });
+    if (this.#awake?.isClosing === false) this.#awake.needed();
+    else this.#schedule.called();
+    return new Response(null, { status: 204 });
+  }
+  /** Opens the agent. It keeps running while the agent is open, because the runtime evicts an object that handles no event. */
+  async alarm() {
+    // The app has deleted the object's storage.
+    if (this.#identity() === undefined) return;
+    const over = new AbortController();
+    await this.#whenAwake((agent) => {
+      this.#schedule.stillOpen();
+      return Promise.race([agent.closed, delay(ALARM_MS_MAX, over.signal).then(() => this.#schedule.provedStable())]);
+    }).finally(() => over.abort());
+  }
+  /** Calls `work` in a turn in which the agent is opening or open. */
+  async #whenAwake(work) {
+    while (this.#awake?.isClosing) await this.#awake.closed;
+    return work(this.#awake ?? this.#wake());
+  }
+  #wake() {
+    const agent = new AwakeAgent(() => this.#open(), this.#schedule, {
+      onMessage: (message, context) => this.onMessage?.(message, context),
+      onApproval: (result) => this.onApproval?.(result),
+      asksForApprovals: this.onApproval !== undefined,
+      // In a task of its own, so that an error in it cannot stop the agent.
+      onError: (error) => void Promise.resolve().then(() => this.onError(error)),
+    });
+    // This runs before anybody who waits for `closed`, and frees the wasm instance.
+    void agent.closed.then(() => (this.#awake = undefined));
+    return (this.#awake = agent);
+  }
+  async #open() {
+    const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
+    const given = await this.options(objectName);
+    const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
+    const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, given.name ?? objectName)) };
+    if (typeof url !== "string" && !isUrl(url)) throw new OpenError("invalid-options", "`webhook` is not an address");
+    const own = { wasm, sleeps: true, [HOST]: objectHost(this.ctx.storage) };
+    return { endpoint: await Endpoint.open({ ...options, ...own }), webhook: { url, signingKey } };
+  }
+  #identity() {
+    return this.ctx.storage.kv.get(IDENTITY_KEY);
+  }
+  #createIdentity() {
+    const { id, storage } = this.ctx;
+    const signingKey = crypto.getRandomValues(new Uint8Array(SIGNING_KEY_BYTES));
+    const identity = { objectName: id.name ?? id.toString(), signingKey };
+    storage.kv.put(IDENTITY_KEY, identity);
+    return identity;
+  }
 }

@@ -8,113 +8,110 @@ const QUIET_MS = 10_000;
 /** How long the agent waits for a deployment that is away or refuses it. Waiting costs money, and an alarm does not. */
 const PATIENCE_MS = 60_000;
 export class AwakeAgent {
-    /** Resolves when the endpoint is closed and the next alarm is set. */
-    closed;
-    #opened;
-    #approvals;
-    #schedule;
-    #isClosing = false;
-    /** The calls of `use` that have not ended. */
-    #users = 0;
-    /** The time of the latest webhook or use. */
-    #neededAt = Date.now();
-    constructor(open, schedule, app) {
-        this.#schedule = schedule;
-        schedule.opening();
-        this.#opened = open();
-        this.#approvals = this.#opened.then(({ endpoint }) => ObjectApprovals.resume(endpoint, app));
-        // `#run` reports a failure.
-        this.#approvals.catch(() => undefined);
-        this.closed = this.#run(app).then((left) => schedule.closed(...left), (error) => {
-            schedule.closed("endpoint");
-            app.onError(error);
-        });
+  /** Resolves when the endpoint is closed and the next alarm is set. */
+  closed;
+  #opened;
+  #approvals;
+  #schedule;
+  #isClosing = false;
+  /** The calls of `use` that have not ended. */
+  #users = 0;
+  /** The time of the latest webhook or use. */
+  #neededAt = Date.now();
+  constructor(open, schedule, app) {
+    this.#schedule = schedule;
+    schedule.opening();
+    this.#opened = open();
+    this.#approvals = this.#opened.then(({ endpoint }) => ObjectApprovals.resume(endpoint, app));
+    // `#run` reports a failure.
+    this.#approvals.catch(() => undefined);
+    this.closed = this.#run(app).then(
+      (left) => schedule.closed(...left),
+      (error) => {
+        schedule.closed("endpoint");
+        app.onError(error);
+      },
+    );
+  }
+  /** A closing agent takes no more work. */
+  get isClosing() {
+    return this.#isClosing;
+  }
+  /** Keeps the agent open for a while longer. */
+  needed() {
+    this.#neededAt = Date.now();
+  }
+  /** Keeps the agent open until `action` ends. */
+  async use(action) {
+    this.#users += 1;
+    try {
+      const result = await action(await this.#opened, await this.#approvals);
+      this.#schedule.provedStable();
+      return result;
+    } finally {
+      this.#users -= 1;
+      this.needed();
     }
-    /** A closing agent takes no more work. */
-    get isClosing() {
-        return this.#isClosing;
+  }
+  /** Returns the `sequence` of the newest delivery that failed, if one is left, and when the approvals need an opening. */
+  async #run(app) {
+    let opened;
+    try {
+      opened = await this.#opened;
+      // The same call before closing reports a failure. Messages are handled meanwhile.
+      opened.endpoint.enablePush(opened.webhook).catch(() => undefined);
+      const approvals = await this.#approvals;
+      const handlers = {
+        onMessage: async (message, context) =>
+          (await approvals.take(message, app.asksForApprovals)) ? undefined : app.onMessage(message, context),
+        onError: app.onError,
+      };
+      const responder = new Responder(opened.endpoint, handlers, () => this.#schedule.provedStable());
+      do {
+        await responder.handleAll();
+        await approvals.handleAll();
+      } while (!((await this.#waitForWork(opened, responder, approvals)) === "none" && this.#isIdle()));
+      return [responder.newestFailure, approvals.dueAt];
+    } finally {
+      this.#isClosing = true;
+      await opened?.endpoint.close();
     }
-    /** Keeps the agent open for a while longer. */
-    needed() {
-        this.#neededAt = Date.now();
+  }
+  /** Resolves with `none` if the agent may close. Throws if it has waited long for the deployment. */
+  async #waitForWork(opened, responder, approvals) {
+    const waiting = new AbortController();
+    const { signal } = waiting;
+    const cancel = startTimer(() => waiting.abort(), PATIENCE_MS);
+    try {
+      const arrival = Promise.race([responder.arrival(signal), approvals.arrival()]).then(() => "maybe");
+      return await abortable(Promise.race([arrival, this.#quiet(opened, signal)]), signal);
+    } catch (error) {
+      if (!signal.aborted) throw error;
+      const { connection, limits } = opened.endpoint.state;
+      if (this.#users > 0 || (connection.state === "online" && limits.length === 0)) return "maybe";
+      const why = limits[0] ? `refuses it at the limit ${limits[0].category}` : `is away: ${connection.detail}`;
+      throw new Error(`the agent closes with work left, because the deployment ${why}`);
+    } finally {
+      cancel();
+      waiting.abort();
     }
-    /** Keeps the agent open until `action` ends. */
-    async use(action) {
-        this.#users += 1;
-        try {
-            const result = await action(await this.#opened, await this.#approvals);
-            this.#schedule.provedStable();
-            return result;
-        }
-        finally {
-            this.#users -= 1;
-            this.needed();
-        }
+  }
+  async #quiet({ endpoint, webhook }, signal) {
+    await delay(this.#users > 0 ? QUIET_MS : this.#neededAt + QUIET_MS - Date.now(), signal);
+    await endpoint.settled({ quietMs: QUIET_MS, signal });
+    if (!this.#isIdle()) return "maybe";
+    if (this.#schedule.isDailyWorkDue) {
+      // A wake-up for another program may have been lost.
+      await endpoint.nudge();
+      this.#schedule.dailyWorkDone();
+      this.needed();
+      return "maybe";
     }
-    /** Returns the `sequence` of the newest delivery that failed, if one is left, and when the approvals need an opening. */
-    async #run(app) {
-        let opened;
-        try {
-            opened = await this.#opened;
-            // The same call before closing reports a failure. Messages are handled meanwhile.
-            opened.endpoint.enablePush(opened.webhook).catch(() => undefined);
-            const approvals = await this.#approvals;
-            const handlers = {
-                onMessage: async (message, context) => (await approvals.take(message, app.asksForApprovals)) ? undefined : app.onMessage(message, context),
-                onError: app.onError,
-            };
-            const responder = new Responder(opened.endpoint, handlers, () => this.#schedule.provedStable());
-            do {
-                await responder.handleAll();
-                await approvals.handleAll();
-            } while (!((await this.#waitForWork(opened, responder, approvals)) === "none" && this.#isIdle()));
-            return [responder.newestFailure, approvals.dueAt];
-        }
-        finally {
-            this.#isClosing = true;
-            await opened?.endpoint.close();
-        }
-    }
-    /** Resolves with `none` if the agent may close. Throws if it has waited long for the deployment. */
-    async #waitForWork(opened, responder, approvals) {
-        const waiting = new AbortController();
-        const { signal } = waiting;
-        const cancel = startTimer(() => waiting.abort(), PATIENCE_MS);
-        try {
-            const arrival = Promise.race([responder.arrival(signal), approvals.arrival()]).then(() => "maybe");
-            return await abortable(Promise.race([arrival, this.#quiet(opened, signal)]), signal);
-        }
-        catch (error) {
-            if (!signal.aborted)
-                throw error;
-            const { connection, limits } = opened.endpoint.state;
-            if (this.#users > 0 || (connection.state === "online" && limits.length === 0))
-                return "maybe";
-            const why = limits[0] ? `refuses it at the limit ${limits[0].category}` : `is away: ${connection.detail}`;
-            throw new Error(`the agent closes with work left, because the deployment ${why}`);
-        }
-        finally {
-            cancel();
-            waiting.abort();
-        }
-    }
-    async #quiet({ endpoint, webhook }, signal) {
-        await delay(this.#users > 0 ? QUIET_MS : this.#neededAt + QUIET_MS - Date.now(), signal);
-        await endpoint.settled({ quietMs: QUIET_MS, signal });
-        if (!this.#isIdle())
-            return "maybe";
-        if (this.#schedule.isDailyWorkDue) {
-            // A wake-up for another program may have been lost.
-            await endpoint.nudge();
-            this.#schedule.dailyWorkDone();
-            this.needed();
-            return "maybe";
-        }
-        // Waits until every topic that is read has its subscription.
-        await endpoint.enablePush(webhook);
-        return "none";
-    }
-    #isIdle() {
-        return this.#users === 0 && Date.now() >= this.#neededAt + QUIET_MS;
-    }
+    // Waits until every topic that is read has its subscription.
+    await endpoint.enablePush(webhook);
+    return "none";
+  }
+  #isIdle() {
+    return this.#users === 0 && Date.now() >= this.#neededAt + QUIET_MS;
+  }
 }

@@ -3,25 +3,25 @@ import { ObjectDatabase } from "./database.js";
 const QUOTA_BYTES = 10e9;
 const nothing = () => undefined;
 const NO_PEERS = {
-    channel: () => ({ postMessage: nothing, close: nothing }),
-    own: async () => nothing,
-    enter: async () => nothing,
-    onLeft: nothing,
-    flush: async () => undefined,
+  channel: () => ({ postMessage: nothing, close: nothing }),
+  own: async () => nothing,
+  enter: async () => nothing,
+  onLeft: nothing,
+  flush: async () => undefined,
 };
 export function objectHost(storage) {
-    return {
-        describe: () => "this Durable Object",
-        peers: () => NO_PEERS,
-        withLock: (_store, action) => action(),
-        // A wrapping key would have to lie beside the seed.
-        vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
-        usage: async () => ({ persisted: true, usage: storage.sql.databaseSize, quota: QUOTA_BYTES }),
-        existing: async (name) => ObjectDatabase.existing(storage, name),
-        remove: async (name) => ObjectDatabase.existing(storage, name)?.remove(),
-        async upgrade(name, version, tables, decide) {
-            const changes = decide([]);
-            return changes && ObjectDatabase.upgrade(storage, name, { version, tables }, changes);
-        },
-    };
+  return {
+    describe: () => "this Durable Object",
+    peers: () => NO_PEERS,
+    withLock: (_store, action) => action(),
+    // A wrapping key would have to lie beside the seed.
+    vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
+    usage: async () => ({ persisted: true, usage: storage.sql.databaseSize, quota: QUOTA_BYTES }),
+    existing: async (name) => ObjectDatabase.existing(storage, name),
+    remove: async (name) => ObjectDatabase.existing(storage, name)?.remove(),
+    async upgrade(name, version, tables, decide) {
+      const changes = decide([]);
+      return changes && ObjectDatabase.upgrade(storage, name, { version, tables }, changes);
+    },
+  };
 }

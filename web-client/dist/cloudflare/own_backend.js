@@ -9,16 +9,16 @@ const AGENT_NAME_HEADER = "conclave-own-agent";
  * @throws OpenError `invalid-options` if the Worker does not export the entrypoint.
  */
 export function ownBackend({ id, exports }, name) {
-    const entrypoint = exports?.ConclaveEntrypoint;
-    if (entrypoint === undefined) {
-        const advice = 'export `ConclaveEntrypoint` from "conclave/worker", or return `url` and `webhook` from `options`';
-        throw new OpenError("invalid-options", `this Worker has no backend for its agents: ${advice}`);
-    }
-    return {
-        name,
-        url: ORIGIN,
-        headers: { [AGENT_NAME_HEADER]: name },
-        fetch: (url, init) => entrypoint.fetch(url, init),
-        webhook: `${ORIGIN}/${id.toString()}`,
-    };
+  const entrypoint = exports?.ConclaveEntrypoint;
+  if (entrypoint === undefined) {
+    const advice = 'export `ConclaveEntrypoint` from "conclave/worker", or return `url` and `webhook` from `options`';
+    throw new OpenError("invalid-options", `this Worker has no backend for its agents: ${advice}`);
+  }
+  return {
+    name,
+    url: ORIGIN,
+    headers: { [AGENT_NAME_HEADER]: name },
+    fetch: (url, init) => entrypoint.fetch(url, init),
+    webhook: `${ORIGIN}/${id.toString()}`,
+  };
 }

@@ -8,62 +8,60 @@ const HANDLING_MS_MAX = 300_000;
 const RETRY_MS = 60_000;
 /** Runs the app's handler `name` with a signal that aborts when it is over, or has taken too long. */
 export async function limited(name, work) {
-    const attempt = new AbortController();
-    const tooLong = () => attempt.abort(new Error(`${name} took longer than ${HANDLING_MS_MAX} ms`));
-    delay(HANDLING_MS_MAX, attempt.signal).then(tooLong, () => undefined);
-    await work(attempt.signal).finally(() => attempt.abort());
+  const attempt = new AbortController();
+  const tooLong = () => attempt.abort(new Error(`${name} took longer than ${HANDLING_MS_MAX} ms`));
+  delay(HANDLING_MS_MAX, attempt.signal).then(tooLong, () => undefined);
+  await work(attempt.signal).finally(() => attempt.abort());
 }
 export class Responder {
-    #endpoint;
-    #handlers;
-    #onAcknowledged;
-    /** The `sequence` of the first delivery that was not looked at. */
-    #next = 0;
-    /** The conversations whose oldest message has failed, with its `sequence`, and when they are tried again. */
-    #waiting;
-    constructor(endpoint, handlers, onAcknowledged) {
-        this.#endpoint = endpoint;
-        this.#handlers = handlers;
-        this.#onAcknowledged = onAcknowledged;
+  #endpoint;
+  #handlers;
+  #onAcknowledged;
+  /** The `sequence` of the first delivery that was not looked at. */
+  #next = 0;
+  /** The conversations whose oldest message has failed, with its `sequence`, and when they are tried again. */
+  #waiting;
+  constructor(endpoint, handlers, onAcknowledged) {
+    this.#endpoint = endpoint;
+    this.#handlers = handlers;
+    this.#onAcknowledged = onAcknowledged;
+  }
+  /** The `sequence` of the newest delivery that waits after a failure. */
+  get newestFailure() {
+    return this.#waiting && Math.max(...this.#waiting.addresses.values());
+  }
+  /** Handles the messages that are there, one at a time. A failure holds back only the messages of its own conversation. */
+  async handleAll() {
+    if (this.#waiting !== undefined && Date.now() >= this.#waiting.until) [this.#next, this.#waiting] = [0, undefined];
+    for await (const delivery of this.#endpoint.inbox({ from: this.#next })) {
+      const { address } = delivery.message;
+      this.#next = delivery.sequence + 1;
+      if (this.#waiting?.addresses.has(address)) continue;
+      await this.#handle(delivery).catch((error) => {
+        this.#waiting ??= { addresses: new Map(), until: Date.now() + RETRY_MS };
+        this.#waiting.addresses.set(address, delivery.sequence);
+        this.#handlers.onError(error);
+      });
     }
-    /** The `sequence` of the newest delivery that waits after a failure. */
-    get newestFailure() {
-        return this.#waiting && Math.max(...this.#waiting.addresses.values());
-    }
-    /** Handles the messages that are there, one at a time. A failure holds back only the messages of its own conversation. */
-    async handleAll() {
-        if (this.#waiting !== undefined && Date.now() >= this.#waiting.until)
-            [this.#next, this.#waiting] = [0, undefined];
-        for await (const delivery of this.#endpoint.inbox({ from: this.#next })) {
-            const { address } = delivery.message;
-            this.#next = delivery.sequence + 1;
-            if (this.#waiting?.addresses.has(address))
-                continue;
-            await this.#handle(delivery).catch((error) => {
-                this.#waiting ??= { addresses: new Map(), until: Date.now() + RETRY_MS };
-                this.#waiting.addresses.set(address, delivery.sequence);
-                this.#handlers.onError(error);
-            });
-        }
-    }
-    /** Resolves when a new message is there, or when `signal` aborts. */
-    async arrival(signal) {
-        for await (const _ of this.#endpoint.inbox({ from: this.#next, follow: true, signal }))
-            return;
-    }
-    async #handle({ id, standing, message, acknowledge }) {
-        await limited("onMessage", async (signal) => {
-            // After a reset, the reply may be there already.
-            if (await this.#hasReply(message))
-                return;
-            const reply = await abortable(Promise.resolve(this.#handlers.onMessage(message, { id, standing, signal })), signal);
-            if (reply !== undefined)
-                await record(this.#endpoint, message.address, message.hash, reply, signal);
-        });
-        await acknowledge();
-        this.#onAcknowledged();
-    }
-    async #hasReply({ address, hash }) {
-        return (await this.#endpoint.findSent(address, hash)) !== undefined;
-    }
+  }
+  /** Resolves when a new message is there, or when `signal` aborts. */
+  async arrival(signal) {
+    for await (const _ of this.#endpoint.inbox({ from: this.#next, follow: true, signal })) return;
+  }
+  async #handle({ id, standing, message, acknowledge }) {
+    await limited("onMessage", async (signal) => {
+      // After a reset, the reply may be there already.
+      if (await this.#hasReply(message)) return;
+      const reply = await abortable(
+        Promise.resolve(this.#handlers.onMessage(message, { id, standing, signal })),
+        signal,
+      );
+      if (reply !== undefined) await record(this.#endpoint, message.address, message.hash, reply, signal);
+    });
+    await acknowledge();
+    this.#onAcknowledged();
+  }
+  async #hasReply({ address, hash }) {
+    return (await this.#endpoint.findSent(address, hash)) !== undefined;
+  }
 }

@@ -14,17 +14,17 @@ import type { ObjectStorage } from "./storage.js";
 /** Why work is left: the endpoint has failed, or the app has failed at the delivery with this `sequence` and at no later one. */
 export type Obstacle = "endpoint" | number;
 export declare class Schedule {
-    #private;
-    constructor(storage: ObjectStorage);
-    get isDailyWorkDue(): boolean;
-    dailyWorkDone(): void;
-    /** A webhook has come while the agent is closing or closed. */
-    called(): void;
-    opening(): void;
-    /** An alarm has gone off while the agent is open. */
-    stillOpen(): void;
-    /** The open agent has finished some work, or has lived for minutes. So the earlier resets were no loop of crashes. */
-    provedStable(): void;
-    /** A new obstacle gets the first delay. Otherwise a stranger's message that always fails would delay every other retry by a day. */
-    closed(obstacle: Obstacle | undefined, approvalsDueAt?: number): void;
+  #private;
+  constructor(storage: ObjectStorage);
+  get isDailyWorkDue(): boolean;
+  dailyWorkDone(): void;
+  /** A webhook has come while the agent is closing or closed. */
+  called(): void;
+  opening(): void;
+  /** An alarm has gone off while the agent is open. */
+  stillOpen(): void;
+  /** The open agent has finished some work, or has lived for minutes. So the earlier resets were no loop of crashes. */
+  provedStable(): void;
+  /** A new obstacle gets the first delay. Otherwise a stranger's message that always fails would delay every other retry by a day. */
+  closed(obstacle: Obstacle | undefined, approvalsDueAt?: number): void;
 }

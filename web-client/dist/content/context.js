@@ -2,7 +2,10 @@
 import { SendError } from "../errors.js";
 import { optionCheck } from "../util/options.js";
 import { readContext } from "./read.js";
-const checkNames = /* @__PURE__ */ optionCheck({ at: true, after: true, replyTo: true, id: true, copyOf: true }, (message) => new SendError("invalid-options", message));
+const checkNames = /* @__PURE__ */ optionCheck(
+  { at: true, after: true, replyTo: true, id: true, copyOf: true },
+  (message) => new SendError("invalid-options", message),
+);
 /**
  * Returns `content` with a context as its last part. A context that is already there is replaced, but keeps its `replyTo`.
  *
@@ -19,14 +22,17 @@ const checkNames = /* @__PURE__ */ optionCheck({ at: true, after: true, replyTo:
  * The code is `invalid-options` if `context` has any other name.
  */
 export function withContext(content, context) {
-    checkNames(context);
-    const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
-    const earlier = readContext(parts);
-    const { at, after, replyTo = earlier?.replyTo, id, copyOf } = context;
-    const given = Object.entries({ replyTo, id, copyOf }).filter((field) => field[1] !== undefined);
-    const value = { conclave: "context", at, after, ...Object.fromEntries(given) };
-    const part = { type: "data", value };
-    if (readContext([part]) === undefined)
-        throw new SendError("content-invalid", "a context needs `at` in milliseconds, and `after` as a post's `hash` or `null`");
-    return [...(earlier === undefined ? parts : parts.slice(0, -1)), part];
+  checkNames(context);
+  const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
+  const earlier = readContext(parts);
+  const { at, after, replyTo = earlier?.replyTo, id, copyOf } = context;
+  const given = Object.entries({ replyTo, id, copyOf }).filter((field) => field[1] !== undefined);
+  const value = { conclave: "context", at, after, ...Object.fromEntries(given) };
+  const part = { type: "data", value };
+  if (readContext([part]) === undefined)
+    throw new SendError(
+      "content-invalid",
+      "a context needs `at` in milliseconds, and `after` as a post's `hash` or `null`",
+    );
+  return [...(earlier === undefined ? parts : parts.slice(0, -1)), part];
 }

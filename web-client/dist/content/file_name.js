@@ -13,8 +13,8 @@ const NAME_BYTES_MAX = 255;
  * ```
  */
 export function safeFileName(name) {
-    const trimmed = (text) => text.replace(/^[.\s]+|[.\s]+$/g, "");
-    const last = trimmed((name.split(/[/\\]/).at(-1) ?? "").replace(UNSAFE, "")).replace(WINDOWS_DEVICE, "_");
-    const { read } = new TextEncoder().encodeInto(last, new Uint8Array(NAME_BYTES_MAX));
-    return trimmed(last.slice(0, read)) || "file";
+  const trimmed = (text) => text.replace(/^[.\s]+|[.\s]+$/g, "");
+  const last = trimmed((name.split(/[/\\]/).at(-1) ?? "").replace(UNSAFE, "")).replace(WINDOWS_DEVICE, "_");
+  const { read } = new TextEncoder().encodeInto(last, new Uint8Array(NAME_BYTES_MAX));
+  return trimmed(last.slice(0, read)) || "file";
 }

@@ -3,16 +3,16 @@
  * post calls `markHidden`. The rule does not look for unassigned characters: an old browser and a new Node would disagree on them.
  */
 /** Controls, format characters, fillers, selectors, tags, private characters, and blanks that are no ordinary space. */
-const HIDDEN = String.raw `\r(?!\n)|[^\P{Cc}\t\n\r]|[^\P{Cf}\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2]|[\p{DI}\p{Co}\p{Cs}\p{NChar}\u2028\u2029\u2800\ufffc\u{13441}\u{13442}\u{16fe4}\u{1d159}]|[\u2000-\u200a\u205f]{2}`;
+const HIDDEN = String.raw`\r(?!\n)|[^\P{Cc}\t\n\r]|[^\P{Cf}\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2]|[\p{DI}\p{Co}\p{Cs}\p{NChar}\u2028\u2029\u2800\ufffc\u{13441}\u{13442}\u{16fe4}\u{1d159}]|[\u2000-\u200a\u205f]{2}`;
 const tags = (text) => String.fromCodePoint(...Array.from(text, (tag) => 0xe0000 + tag.charCodeAt(0)));
 const scripts = (names) => `[${names.replace(/(\w+) ?/g, "\\p{scx=$1}")}]`;
 /** Ordinary writing that needs an invisible character. Each begins with a visible one, and has no room for a hidden text. */
 const ORDINARY = [
-    `\u{1f3f4}(?:${["gbeng", "gbsct", "gbwls"].map(tags).join("|")})\u{e007f}`,
-    String.raw `[\d#*]\ufe0f\u20e3`,
-    String.raw `[\p{ExtPict}\p{EMod}][\ufe0e\ufe0f]?(?:\u200d(?=\p{ExtPict}))?`,
-    String.raw `(?=[\p{L}\p{M}])(?!\p{sc=Latn})${scripts("Arab Beng Deva Gujr Guru Knda Mlym Orya Sinh Taml Telu")}[\u200c\u200d]`,
-    String.raw `(?=[\p{L}\p{M}])${scripts("Khmr Laoo Mymr Thai")}[\u200b\u200c]`,
+  `\u{1f3f4}(?:${["gbeng", "gbsct", "gbwls"].map(tags).join("|")})\u{e007f}`,
+  String.raw`[\d#*]\ufe0f\u20e3`,
+  String.raw`[\p{ExtPict}\p{EMod}][\ufe0e\ufe0f]?(?:\u200d(?=\p{ExtPict}))?`,
+  String.raw`(?=[\p{L}\p{M}])(?!\p{sc=Latn})${scripts("Arab Beng Deva Gujr Guru Knda Mlym Orya Sinh Taml Telu")}[\u200c\u200d]`,
+  String.raw`(?=[\p{L}\p{M}])${scripts("Khmr Laoo Mymr Thai")}[\u200b\u200c]`,
 ];
 const RUNS = new RegExp(`((?:${HIDDEN})+)|${ORDINARY.join("|")}`, "gu");
 /** No language puts more than eight marks on a letter. Further ones are drawn outside the line, and make the layout slow. */
@@ -21,21 +21,25 @@ const STACKED_MARKS = /([\p{M}\u200b-\u200d]{8})([\p{M}\u200b-\u200d]+)/gu;
 const GAP = { lines: 12, characters: 160 };
 /** A model can decode a long list of codes, and a person cannot. So only the first is given. */
 function note(run) {
-    const [first = "", ...more] = run;
-    const code = `U+${first.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0")}`;
-    return more.length === 0 ? `⟨${code}⟩` : `⟨${code} and ${more.length} more hidden⟩`;
+  const [first = "", ...more] = run;
+  const code = `U+${first.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0")}`;
+  return more.length === 0 ? `⟨${code}⟩` : `⟨${code} and ${more.length} more hidden⟩`;
 }
 /**
  * Replaces invisible characters by a visible note, such as `⟨U+202E⟩` or `⟨U+E0049 and 36 more hidden⟩`. Emoji, and the joiners that
  * some scripts need, stay. Call it before you show another agent's text to a person or a model. The result is still not safe as HTML.
  */
 export function markHidden(text) {
-    return text
-        .replace(RUNS, (match, run) => (run === undefined ? match : note(run)))
-        .replace(STACKED_MARKS, (_, kept, run) => kept + note(run))
-        .replace(/\s{12,}/g, (gap) => gap.length >= GAP.characters || gap.split("\n").length > GAP.lines ? note(gap) : gap);
+  return text
+    .replace(RUNS, (match, run) => (run === undefined ? match : note(run)))
+    .replace(STACKED_MARKS, (_, kept, run) => kept + note(run))
+    .replace(/\s{12,}/g, (gap) =>
+      gap.length >= GAP.characters || gap.split("\n").length > GAP.lines ? note(gap) : gap,
+    );
 }
 /** Like `JSON.stringify`, with {@link markHidden} applied to every string and key. */
 export function markedJson(value, indent) {
-    return JSON.stringify(value, null, indent).replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, (literal) => JSON.stringify(markHidden(JSON.parse(literal))));
+  return JSON.stringify(value, null, indent).replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, (literal) =>
+    JSON.stringify(markHidden(JSON.parse(literal))),
+  );
 }

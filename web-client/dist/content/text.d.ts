@@ -2,9 +2,9 @@ import type { Content } from "../types.js";
 import { type ContentReading } from "./read.js";
 /** One part of a post, ready to show. Its hidden characters are marked. */
 export interface ShownPart {
-    /** `data` is JSON. `sentence` stands for a question's form, an answer, a refusal or a note, and `file` for a file. */
-    readonly kind: "text" | "data" | "sentence" | "file";
-    readonly text: string;
+  /** `data` is JSON. `sentence` stands for a question's form, an answer, a refusal or a note, and `file` for a file. */
+  readonly kind: "text" | "data" | "sentence" | "file";
+  readonly text: string;
 }
 /** Formats a time as "21 October 2026, 12:00:00 UTC", so that readers in all time zones see the same. */
 export declare function timeText(time: string | number): string;

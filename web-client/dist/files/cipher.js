@@ -9,14 +9,14 @@ export const TAG_BYTES = 16;
 const ALGORITHM = { name: "AES-GCM", iv: new Uint8Array(12) };
 export const newKey = () => toBase64url(crypto.getRandomValues(new Uint8Array(32)));
 async function run(way, key, bytes) {
-    const imported = await crypto.subtle.importKey("raw", fromBase64url(key), ALGORITHM.name, false, [way]);
-    return new Uint8Array(await crypto.subtle[way](ALGORITHM, imported, bytes));
+  const imported = await crypto.subtle.importKey("raw", fromBase64url(key), ALGORITHM.name, false, [way]);
+  return new Uint8Array(await crypto.subtle[way](ALGORITHM, imported, bytes));
 }
 export const encrypt = (key, plain) => run("encrypt", key, plain);
 /** Returns `undefined` if the ciphertext was not made with this key. */
 export const decrypt = (key, sealed) => run("decrypt", key, sealed).catch(() => undefined);
 /** The SHA-256 in lower-case hexadecimal, as `sha256sum` prints it. */
 export async function sha256(bytes) {
-    const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));
-    return Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("");
+  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));
+  return Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }

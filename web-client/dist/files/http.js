@@ -19,147 +19,135 @@ const UNSEEN_BYTES_PER_MS = 32;
 const CHUNK_BYTES = 64 << 10;
 const answerOf = ({ status, headers }) => ({ status, retryAfter: headers.get("retry-after") });
 export class FileHttp {
-    #url;
-    #http;
-    #isBrowser;
-    constructor(url, http, isBrowser) {
-        this.#url = url;
-        this.#http = http;
-        this.#isBrowser = isBrowser;
+  #url;
+  #http;
+  #isBrowser;
+  constructor(url, http, isBrowser) {
+    this.#url = url;
+    this.#http = http;
+    this.#isBrowser = isBrowser;
+  }
+  /**
+   * Resolves when the deployment serves the ciphertext. `allow` returns the headers for one attempt.
+   *
+   * @throws {@link FileError}, the errors of `allow`, or the signal's reason.
+   */
+  put(digest, sealed, allow, transfer) {
+    return retrying(transfer.signal, async () => {
+      const headers = await allow();
+      const silenceMs = SILENCE_MS + sealed.length / UNSEEN_BYTES_PER_MS;
+      const answer = await this.#watched(transfer, silenceMs, (watched) =>
+        this.#send(digest, headers, sealed, watched),
+      );
+      // 412 means that an earlier attempt has stored it (ATCH-025).
+      if (answer.status !== 201 && answer.status !== 412) throw refusal(answer, "upload");
+    });
+  }
+  /**
+   * Returns the bytes that the deployment serves, but reads no more than `length` (ATCH-056).
+   *
+   * @throws {@link FileError}, or the signal's reason.
+   */
+  get(digest, length, transfer) {
+    const read = async ({ signal, onBytes }) => {
+      const response = await this.#fetch(digest, { signal });
+      if (response.status !== 200) throw refusal(answerOf(response), "download");
+      const [bytes, reader] = [new Uint8Array(length), response.body?.getReader()];
+      for (let filled = 0; ; onBytes(filled)) {
+        const chunk = (await reader?.read())?.value;
+        if (chunk === undefined) return bytes.subarray(0, filled);
+        if (filled + chunk.length > length)
+          throw new FileError("changed", "the deployment serves more bytes than the post says");
+        bytes.set(chunk, filled);
+        filled += chunk.length;
+      }
+    };
+    return retrying(transfer.signal, () => this.#watched(transfer, SILENCE_MS, read));
+  }
+  /** Runs one request, and ends it after `silenceMs` without progress. */
+  async #watched(transfer, silenceMs, run) {
+    const request = following(transfer.signal);
+    const arm = () => startTimer(() => request.abort(new Error("no byte has moved for too long")), silenceMs);
+    let disarm = arm();
+    const onBytes = (bytes) => {
+      if (request.signal.aborted) return;
+      disarm();
+      disarm = arm();
+      transfer.onBytes(bytes);
+    };
+    try {
+      return await abortable(run({ signal: request.signal, onBytes }), request.signal);
+    } catch (cause) {
+      transfer.signal.throwIfAborted();
+      if (cause instanceof FileError) throw cause;
+      const reason = describeError(cause, Object.values(this.#http.headers ?? {}));
+      throw new FileError("network-unavailable", `the file was not transferred: ${reason}`, { retryable: true });
+    } finally {
+      disarm();
+      // Frees the connection of a body that was not read.
+      request.abort();
     }
-    /**
-     * Resolves when the deployment serves the ciphertext. `allow` returns the headers for one attempt.
-     *
-     * @throws {@link FileError}, the errors of `allow`, or the signal's reason.
-     */
-    put(digest, sealed, allow, transfer) {
-        return retrying(transfer.signal, async () => {
-            const headers = await allow();
-            const silenceMs = SILENCE_MS + sealed.length / UNSEEN_BYTES_PER_MS;
-            const answer = await this.#watched(transfer, silenceMs, (watched) => this.#send(digest, headers, sealed, watched));
-            // 412 means that an earlier attempt has stored it (ATCH-025).
-            if (answer.status !== 201 && answer.status !== 412)
-                throw refusal(answer, "upload");
-        });
-    }
-    /**
-     * Returns the bytes that the deployment serves, but reads no more than `length` (ATCH-056).
-     *
-     * @throws {@link FileError}, or the signal's reason.
-     */
-    get(digest, length, transfer) {
-        const read = async ({ signal, onBytes }) => {
-            const response = await this.#fetch(digest, { signal });
-            if (response.status !== 200)
-                throw refusal(answerOf(response), "download");
-            const [bytes, reader] = [new Uint8Array(length), response.body?.getReader()];
-            for (let filled = 0;; onBytes(filled)) {
-                const chunk = (await reader?.read())?.value;
-                if (chunk === undefined)
-                    return bytes.subarray(0, filled);
-                if (filled + chunk.length > length)
-                    throw new FileError("changed", "the deployment serves more bytes than the post says");
-                bytes.set(chunk, filled);
-                filled += chunk.length;
-            }
-        };
-        return retrying(transfer.signal, () => this.#watched(transfer, SILENCE_MS, read));
-    }
-    /** Runs one request, and ends it after `silenceMs` without progress. */
-    async #watched(transfer, silenceMs, run) {
-        const request = following(transfer.signal);
-        const arm = () => startTimer(() => request.abort(new Error("no byte has moved for too long")), silenceMs);
-        let disarm = arm();
-        const onBytes = (bytes) => {
-            if (request.signal.aborted)
-                return;
-            disarm();
-            disarm = arm();
-            transfer.onBytes(bytes);
-        };
-        try {
-            return await abortable(run({ signal: request.signal, onBytes }), request.signal);
-        }
-        catch (cause) {
-            transfer.signal.throwIfAborted();
-            if (cause instanceof FileError)
-                throw cause;
-            const reason = describeError(cause, Object.values(this.#http.headers ?? {}));
-            throw new FileError("network-unavailable", `the file was not transferred: ${reason}`, { retryable: true });
-        }
-        finally {
-            disarm();
-            // Frees the connection of a body that was not read.
-            request.abort();
-        }
-    }
-    /** `fetch` reports no progress of an upload. A stream shows it, but browsers send one only over HTTP/2. */
-    async #send(digest, headers, sealed, transfer) {
-        const { fetch, headers: own, credentials } = this.#http;
-        // `XMLHttpRequest` cannot leave out cookies, and would take the caller's headers along a redirect.
-        if (this.#isBrowser && "XMLHttpRequest" in globalThis && (fetch ?? own) === undefined && credentials !== "omit")
-            return putByXhr(`${this.#url}/files/${digest}`, headers, sealed, credentials === "include", transfer);
-        const body = this.#isBrowser || fetch !== undefined ? { body: sealed } : { body: streamOf(sealed, transfer), duplex: "half" };
-        return answerOf(await this.#fetch(digest, { method: "PUT", signal: transfer.signal, ...body }, headers));
-    }
-    #fetch(digest, init, headers) {
-        // Browsers refuse a `fetch` that is called as a method of another object.
-        const { fetch: send = patientFetch, credentials, headers: own } = this.#http;
-        const common = { headers: { ...own, ...headers }, credentials, redirect: "manual" };
-        return send(`${this.#url}/files/${digest}`, { ...init, ...common });
-    }
+  }
+  /** `fetch` reports no progress of an upload. A stream shows it, but browsers send one only over HTTP/2. */
+  async #send(digest, headers, sealed, transfer) {
+    const { fetch, headers: own, credentials } = this.#http;
+    // `XMLHttpRequest` cannot leave out cookies, and would take the caller's headers along a redirect.
+    if (this.#isBrowser && "XMLHttpRequest" in globalThis && (fetch ?? own) === undefined && credentials !== "omit")
+      return putByXhr(`${this.#url}/files/${digest}`, headers, sealed, credentials === "include", transfer);
+    const body =
+      this.#isBrowser || fetch !== undefined ? { body: sealed } : { body: streamOf(sealed, transfer), duplex: "half" };
+    return answerOf(await this.#fetch(digest, { method: "PUT", signal: transfer.signal, ...body }, headers));
+  }
+  #fetch(digest, init, headers) {
+    // Browsers refuse a `fetch` that is called as a method of another object.
+    const { fetch: send = patientFetch, credentials, headers: own } = this.#http;
+    const common = { headers: { ...own, ...headers }, credentials, redirect: "manual" };
+    return send(`${this.#url}/files/${digest}`, { ...init, ...common });
+  }
 }
 async function retrying(signal, attempt) {
-    for (let failures = 1;; failures += 1) {
-        try {
-            return await attempt();
-        }
-        catch (thrown) {
-            const isPassing = thrown instanceof FileError && thrown.code === "network-unavailable";
-            if (!isPassing || failures === ATTEMPTS_MAX)
-                throw thrown;
-            await waitOut(delayAfter(failures), signal);
-            signal.throwIfAborted();
-        }
+  for (let failures = 1; ; failures += 1) {
+    try {
+      return await attempt();
+    } catch (thrown) {
+      const isPassing = thrown instanceof FileError && thrown.code === "network-unavailable";
+      if (!isPassing || failures === ATTEMPTS_MAX) throw thrown;
+      await waitOut(delayAfter(failures), signal);
+      signal.throwIfAborted();
     }
+  }
 }
 function streamOf(bytes, { onBytes }) {
-    let sent = 0;
-    return new ReadableStream({
-        pull(output) {
-            if (sent >= bytes.length)
-                return output.close();
-            onBytes(sent);
-            output.enqueue(bytes.slice(sent, (sent += CHUNK_BYTES)));
-        },
-    });
+  let sent = 0;
+  return new ReadableStream({
+    pull(output) {
+      if (sent >= bytes.length) return output.close();
+      onBytes(sent);
+      output.enqueue(bytes.slice(sent, (sent += CHUNK_BYTES)));
+    },
+  });
 }
 function putByXhr(url, headers, body, withCredentials, transfer) {
-    return new Promise((resolve, reject) => {
-        transfer.signal.throwIfAborted();
-        const request = new XMLHttpRequest();
-        request.open("PUT", url);
-        request.withCredentials = withCredentials;
-        for (const [name, value] of Object.entries(headers))
-            request.setRequestHeader(name, value);
-        request.upload.onprogress = ({ loaded }) => transfer.onBytes(loaded);
-        request.onload = () => resolve({ status: request.status, retryAfter: request.getResponseHeader("retry-after") });
-        request.onerror = request.onabort = () => reject(new Error("the connection failed"));
-        transfer.signal.addEventListener("abort", () => request.abort());
-        request.send(body);
-    });
+  return new Promise((resolve, reject) => {
+    transfer.signal.throwIfAborted();
+    const request = new XMLHttpRequest();
+    request.open("PUT", url);
+    request.withCredentials = withCredentials;
+    for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
+    request.upload.onprogress = ({ loaded }) => transfer.onBytes(loaded);
+    request.onload = () => resolve({ status: request.status, retryAfter: request.getResponseHeader("retry-after") });
+    request.onerror = request.onabort = () => reject(new Error("the connection failed"));
+    transfer.signal.addEventListener("abort", () => request.abort());
+    request.send(body);
+  });
 }
 function refusal({ status, retryAfter }, what) {
-    const refused = `the ${what} was refused with HTTP status ${status}`;
-    if (what === "download" && (status === 404 || status === 410))
-        return new FileError("not-found", "the deployment does not have this file: it has expired, or was never uploaded");
-    if (status === 501)
-        return new FileError("files-disabled", "this deployment stores no files");
-    if (status === 413)
-        return new FileError("too-large", `${refused}: a proxy limits the size of requests`);
-    if (status === 401 || status === 403)
-        return new FileError("unauthenticated", refused);
-    if (status !== 429)
-        return new FileError("network-unavailable", refused, { retryable: true });
-    return new FileError("rate-limited", `${refused}; retry in ${Number(retryAfter) || 1} s`, { retryable: true });
+  const refused = `the ${what} was refused with HTTP status ${status}`;
+  if (what === "download" && (status === 404 || status === 410))
+    return new FileError("not-found", "the deployment does not have this file: it has expired, or was never uploaded");
+  if (status === 501) return new FileError("files-disabled", "this deployment stores no files");
+  if (status === 413) return new FileError("too-large", `${refused}: a proxy limits the size of requests`);
+  if (status === 401 || status === 403) return new FileError("unauthenticated", refused);
+  if (status !== 429) return new FileError("network-unavailable", refused, { retryable: true });
+  return new FileError("rate-limited", `${refused}; retry in ${Number(retryAfter) || 1} s`, { retryable: true });
 }

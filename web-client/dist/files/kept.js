@@ -14,81 +14,74 @@ const INDEX = [TABLE, "at", ["index"], 1];
 /** The name of the database of a store's files. */
 export const keptDatabase = (store) => `${store} files`;
 const rowNumbers = (bytes) => [...Array(Math.ceil(bytes / ROW_BYTES)).keys()];
-const readIndex = ([row] = []) => row === undefined ? [] : JSON.parse(new TextDecoder().decode(row[1]));
-const writeIndex = (entries) => [
-    TABLE,
-    INDEX[2],
-    new TextEncoder().encode(JSON.stringify(entries)),
-];
+const readIndex = ([row] = []) => (row === undefined ? [] : JSON.parse(new TextDecoder().decode(row[1])));
+const writeIndex = (entries) => [TABLE, INDEX[2], new TextEncoder().encode(JSON.stringify(entries))];
 export class KeptFiles {
-    #host;
-    #store;
-    #max;
-    /** SQLite refuses a connection's write after that of another. So this tab uses one connection at a time. */
-    #previous = Promise.resolve();
-    constructor(host, store, max = KEPT_MAX) {
-        this.#host = host;
-        this.#store = store;
-        this.#max = max;
-    }
-    /** Returns the bytes that were kept under `digest`, if they have this length. */
-    async read(digest, length) {
-        let found;
-        const rows = [TABLE, "below", [digest], rowNumbers(length).length];
-        await this.#use(false, (database) => database.transact(true, [TABLE], [INDEX, rows], ([index, pieces = []]) => {
-            const entries = readIndex(index);
-            const entry = entries.find(([kept, bytes]) => kept === digest && bytes === length);
-            if (entry === undefined)
-                return [];
-            found = new Uint8Array(length);
-            for (const [number, [, piece]] of pieces.entries())
-                found.set(piece, number * ROW_BYTES);
-            return entry === entries.at(-1) ? [] : [writeIndex([...entries.filter((other) => other !== entry), entry])];
-        }));
-        return found;
-    }
-    /** Keeps a ciphertext, unless the signal has aborted by its turn. */
-    async write(digest, sealed, signal) {
-        const { usage, quota } = await this.#host.usage(this.#store).catch(() => ({ usage: null, quota: null }));
-        // The store shares this quota, and cannot work without room.
-        if ((usage ?? 0) + sealed.length > (quota ?? Infinity) / 2)
-            return;
-        const decide = ([index]) => {
-            const entries = [...readIndex(index).filter(([kept]) => kept !== digest), [digest, sealed.length]];
-            const changes = rowNumbers(sealed.length).map(
-            // A view would make IndexedDB store its whole buffer.
-            (number) => [TABLE, [digest, number], sealed.slice(number * ROW_BYTES, (number + 1) * ROW_BYTES)]);
-            let total = entries.reduce((sum, [, bytes]) => sum + bytes, 0);
-            while (total > this.#max.bytes || entries.length > this.#max.files) {
-                const [oldest, bytes] = entries.shift();
-                changes.push(...rowNumbers(bytes).map((number) => [TABLE, [oldest, number]]));
-                total -= bytes;
-            }
-            return [...changes, writeIndex(entries)];
-        };
-        await this.#use(true, (database) => database.transact(true, [TABLE], [INDEX], decide), signal);
-    }
-    #use(creates, work, signal) {
-        const name = keptDatabase(this.#store);
-        const run = async () => {
-            // The endpoint may have closed, and its store may have been deleted since.
-            if (signal?.aborted === true)
-                return;
-            let database = await this.#host.existing(name);
-            if (database?.tables.includes(TABLE) !== true) {
-                database?.close();
-                database = creates ? await this.#host.upgrade(name, 1, [TABLE], () => []) : undefined;
-            }
-            if (database !== undefined)
-                await work(database).finally(() => database.close());
-        };
-        this.#previous = this.#previous
-            .then(run)
-            .catch(async (thrown) => {
-            if (thrown instanceof StoreError && thrown.code === "corrupt")
-                await this.#host.remove(name);
-        })
-            .catch(() => undefined);
-        return this.#previous;
-    }
+  #host;
+  #store;
+  #max;
+  /** SQLite refuses a connection's write after that of another. So this tab uses one connection at a time. */
+  #previous = Promise.resolve();
+  constructor(host, store, max = KEPT_MAX) {
+    this.#host = host;
+    this.#store = store;
+    this.#max = max;
+  }
+  /** Returns the bytes that were kept under `digest`, if they have this length. */
+  async read(digest, length) {
+    let found;
+    const rows = [TABLE, "below", [digest], rowNumbers(length).length];
+    await this.#use(false, (database) =>
+      database.transact(true, [TABLE], [INDEX, rows], ([index, pieces = []]) => {
+        const entries = readIndex(index);
+        const entry = entries.find(([kept, bytes]) => kept === digest && bytes === length);
+        if (entry === undefined) return [];
+        found = new Uint8Array(length);
+        for (const [number, [, piece]] of pieces.entries()) found.set(piece, number * ROW_BYTES);
+        return entry === entries.at(-1) ? [] : [writeIndex([...entries.filter((other) => other !== entry), entry])];
+      }),
+    );
+    return found;
+  }
+  /** Keeps a ciphertext, unless the signal has aborted by its turn. */
+  async write(digest, sealed, signal) {
+    const { usage, quota } = await this.#host.usage(this.#store).catch(() => ({ usage: null, quota: null }));
+    // The store shares this quota, and cannot work without room.
+    if ((usage ?? 0) + sealed.length > (quota ?? Infinity) / 2) return;
+    const decide = ([index]) => {
+      const entries = [...readIndex(index).filter(([kept]) => kept !== digest), [digest, sealed.length]];
+      const changes = rowNumbers(sealed.length).map(
+        // A view would make IndexedDB store its whole buffer.
+        (number) => [TABLE, [digest, number], sealed.slice(number * ROW_BYTES, (number + 1) * ROW_BYTES)],
+      );
+      let total = entries.reduce((sum, [, bytes]) => sum + bytes, 0);
+      while (total > this.#max.bytes || entries.length > this.#max.files) {
+        const [oldest, bytes] = entries.shift();
+        changes.push(...rowNumbers(bytes).map((number) => [TABLE, [oldest, number]]));
+        total -= bytes;
+      }
+      return [...changes, writeIndex(entries)];
+    };
+    await this.#use(true, (database) => database.transact(true, [TABLE], [INDEX], decide), signal);
+  }
+  #use(creates, work, signal) {
+    const name = keptDatabase(this.#store);
+    const run = async () => {
+      // The endpoint may have closed, and its store may have been deleted since.
+      if (signal?.aborted === true) return;
+      let database = await this.#host.existing(name);
+      if (database?.tables.includes(TABLE) !== true) {
+        database?.close();
+        database = creates ? await this.#host.upgrade(name, 1, [TABLE], () => []) : undefined;
+      }
+      if (database !== undefined) await work(database).finally(() => database.close());
+    };
+    this.#previous = this.#previous
+      .then(run)
+      .catch(async (thrown) => {
+        if (thrown instanceof StoreError && thrown.code === "corrupt") await this.#host.remove(name);
+      })
+      .catch(() => undefined);
+    return this.#previous;
+  }
 }

@@ -7,6 +7,11 @@ export declare function abandon(store: string): void;
 /** Whether the browser can put `value` into IndexedDB from this context. Stores nothing. */
 export declare function canStore(value: unknown): Promise<boolean>;
 /** `Databases.upgrade`, and with only a name `Databases.existing`. */
-export declare function open(name: string, version?: number, tables?: readonly string[], decide?: Decide): Promise<Database | undefined>;
+export declare function open(
+  name: string,
+  version?: number,
+  tables?: readonly string[],
+  decide?: Decide,
+): Promise<Database | undefined>;
 /** See `Host.remove`. */
 export declare function remove(name: string): Promise<void>;

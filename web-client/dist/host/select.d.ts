@@ -17,8 +17,12 @@ export declare const databases: Databases;
  *
  * @throws {@link OpenError} `invalid-options`, or {@link StoreError} if no agent can be stored here.
  */
-export declare function selectHost({ store, storageName, [HOST]: passed, }: {
-    readonly store?: unknown;
-    readonly storageName?: unknown;
-    readonly [HOST]?: Host;
+export declare function selectHost({
+  store,
+  storageName,
+  [HOST]: passed,
+}: {
+  readonly store?: unknown;
+  readonly storageName?: unknown;
+  readonly [HOST]?: Host;
 }): [Host, string] | [PlatformHost, undefined];

@@ -11,41 +11,42 @@ export const HOST = Symbol("host");
 let files;
 /** Called by the package's entry for Node, Bun and Deno. */
 export function enableFiles(host) {
-    files = host;
+  files = host;
 }
 /** Whether this is the host of the page or process, and not a passed one. */
 export const isPlatform = (host) => "defaultStore" in host;
 /** The platform's host that has the store or database with this name. */
-export const hostOf = (name) => files?.isFile(name) === true ? files : files?.isInMemory(name) === true ? files.memory : browser;
+export const hostOf = (name) =>
+  files?.isFile(name) === true ? files : files?.isInMemory(name) === true ? files.memory : browser;
 /** The databases of all the platform's hosts, for the wasm instance that they share. */
 export const databases = {
-    existing: (name) => hostOf(name).existing(name),
-    upgrade: (name, ...rest) => hostOf(name).upgrade(name, ...rest),
+  existing: (name) => hostOf(name).existing(name),
+  upgrade: (name, ...rest) => hostOf(name).upgrade(name, ...rest),
 };
 /**
  * Returns the host that the options select, and the store if they name one.
  *
  * @throws {@link OpenError} `invalid-options`, or {@link StoreError} if no agent can be stored here.
  */
-export function selectHost({ store, storageName, [HOST]: passed, }) {
-    if (passed !== undefined) {
-        if ((store ?? storageName) === undefined)
-            return [passed, "agent"];
-        throw new OpenError("invalid-options", "there is only one store here: leave out `store` and `storageName`");
-    }
-    if (store === undefined) {
-        // An Electron window has both. Its pages keep using IndexedDB.
-        const host = files === undefined || ("document" in globalThis && "indexedDB" in globalThis) ? browser : files;
-        host.require();
-        return typeof storageName === "string" ? [host, host.namedStore(storageName)] : [host, undefined];
-    }
-    if (files === undefined)
-        throw new OpenError("invalid-options", "`store` names a file, which needs Node, Bun or Deno: use `storageName` in a browser");
-    if (storageName !== undefined)
-        throw new OpenError("invalid-options", "pass either `store` or `storageName`");
-    const isPath = isUrl(store) ? store.protocol === "file:" : typeof store === "string" && store !== "";
-    if (!isPath)
-        throw new OpenError("invalid-options", "`store` is neither a path nor a `file:` URL");
-    files.require();
-    return store === ":memory:" ? [files.memory, undefined] : [files, files.storeAt(store)];
+export function selectHost({ store, storageName, [HOST]: passed }) {
+  if (passed !== undefined) {
+    if ((store ?? storageName) === undefined) return [passed, "agent"];
+    throw new OpenError("invalid-options", "there is only one store here: leave out `store` and `storageName`");
+  }
+  if (store === undefined) {
+    // An Electron window has both. Its pages keep using IndexedDB.
+    const host = files === undefined || ("document" in globalThis && "indexedDB" in globalThis) ? browser : files;
+    host.require();
+    return typeof storageName === "string" ? [host, host.namedStore(storageName)] : [host, undefined];
+  }
+  if (files === undefined)
+    throw new OpenError(
+      "invalid-options",
+      "`store` names a file, which needs Node, Bun or Deno: use `storageName` in a browser",
+    );
+  if (storageName !== undefined) throw new OpenError("invalid-options", "pass either `store` or `storageName`");
+  const isPath = isUrl(store) ? store.protocol === "file:" : typeof store === "string" && store !== "";
+  if (!isPath) throw new OpenError("invalid-options", "`store` is neither a path nor a `file:` URL");
+  files.require();
+  return store === ":memory:" ? [files.memory, undefined] : [files, files.storeAt(store)];
 }

@@ -14,42 +14,39 @@ const UNIT_BYTES_MAX = 3;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 export function encodeKey(key) {
-    const room = (part) => typeof part === "string" ? 2 + UNIT_BYTES_MAX * part.length : 1 + NUMBER_BYTES;
-    const bytes = new Uint8Array(key.reduce((sum, part) => sum + room(part), 0));
-    let end = 0;
-    for (const part of key) {
-        if (typeof part === "string") {
-            if (part.includes("\0"))
-                throw new StoreError("persistence", "a key contains a zero byte");
-            bytes[end] = STRING;
-            end += 2 + encoder.encodeInto(part, bytes.subarray(end + 1)).written;
-        }
-        else {
-            if (!Number.isSafeInteger(part) || part < 0)
-                throw new StoreError("persistence", `a key contains ${part}`);
-            bytes[end] = NUMBER;
-            new DataView(bytes.buffer).setBigUint64(end + 1, BigInt(part));
-            end += 1 + NUMBER_BYTES;
-        }
+  const room = (part) => (typeof part === "string" ? 2 + UNIT_BYTES_MAX * part.length : 1 + NUMBER_BYTES);
+  const bytes = new Uint8Array(key.reduce((sum, part) => sum + room(part), 0));
+  let end = 0;
+  for (const part of key) {
+    if (typeof part === "string") {
+      if (part.includes("\0")) throw new StoreError("persistence", "a key contains a zero byte");
+      bytes[end] = STRING;
+      end += 2 + encoder.encodeInto(part, bytes.subarray(end + 1)).written;
+    } else {
+      if (!Number.isSafeInteger(part) || part < 0) throw new StoreError("persistence", `a key contains ${part}`);
+      bytes[end] = NUMBER;
+      new DataView(bytes.buffer).setBigUint64(end + 1, BigInt(part));
+      end += 1 + NUMBER_BYTES;
     }
-    return bytes.subarray(0, end);
+  }
+  return bytes.subarray(0, end);
 }
 /** An upper bound for all keys that begin with these parts. */
 export const beyond = (prefix) => Uint8Array.of(...encodeKey(prefix), BEYOND);
 /** @throws {@link StoreError} `corrupt` */
 export function decodeKey(bytes) {
-    if (!isBytes(bytes))
-        throw new StoreError("corrupt", "a stored key is not a blob");
-    const parts = [];
-    for (let start = 0; start < bytes.length;) {
-        const tag = bytes[start];
-        const last = tag === NUMBER ? start + NUMBER_BYTES : tag === STRING ? bytes.indexOf(0, start) : -1;
-        if (last < 0 || last >= bytes.length)
-            throw new StoreError("corrupt", `a stored key is malformed at byte ${start}`);
-        parts.push(tag === NUMBER
-            ? bytes.subarray(start + 1, last + 1).reduce((number, byte) => number * 256 + byte, 0)
-            : decoder.decode(bytes.subarray(start + 1, last)));
-        start = last + 1;
-    }
-    return parts;
+  if (!isBytes(bytes)) throw new StoreError("corrupt", "a stored key is not a blob");
+  const parts = [];
+  for (let start = 0; start < bytes.length; ) {
+    const tag = bytes[start];
+    const last = tag === NUMBER ? start + NUMBER_BYTES : tag === STRING ? bytes.indexOf(0, start) : -1;
+    if (last < 0 || last >= bytes.length) throw new StoreError("corrupt", `a stored key is malformed at byte ${start}`);
+    parts.push(
+      tag === NUMBER
+        ? bytes.subarray(start + 1, last + 1).reduce((number, byte) => number * 256 + byte, 0)
+        : decoder.decode(bytes.subarray(start + 1, last)),
+    );
+    start = last + 1;
+  }
+  return parts;
 }

@@ -6,7 +6,7 @@ import { databases, isPlatform } from "./select.js";
  * reset stops in the middle of a call, and a shared instance would then hang for all its neighbours.
  */
 export async function loadStoreCore(host, wasm) {
-    const [core, ofCore] = isPlatform(host) ? [await loadCore(wasm), databases] : [await startCore(wasm), host];
-    core.use_databases(ofCore);
-    return core;
+  const [core, ofCore] = isPlatform(host) ? [await loadCore(wasm), databases] : [await startCore(wasm), host];
+  core.use_databases(ofCore);
+  return core;
 }

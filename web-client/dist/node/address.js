@@ -18,42 +18,39 @@ const FOLDER_BYTES_MAX = 80;
 const temporaryFolder = () => (Buffer.byteLength(os.tmpdir()) <= FOLDER_BYTES_MAX ? os.tmpdir() : "/tmp");
 /** Starts `server` at a new address and publishes the address. The caller holds the store's lock. */
 export async function listen(server, file) {
-    removeAddress(file);
-    // `mkdtemp` creates a folder that only this user can enter.
-    const address = isWindows
-        ? `\\\\.\\pipe\\conclave-${randomUUID()}`
-        : path.join(fs.mkdtempSync(path.join(temporaryFolder(), FOLDER_PREFIX)), "socket");
-    fs.writeFileSync(`${file}.owner`, JSON.stringify({ address, lock: lockId(file) }), { mode: 0o600, flag: "wx" });
-    await once(server.listen(address), "listening");
+  removeAddress(file);
+  // `mkdtemp` creates a folder that only this user can enter.
+  const address = isWindows
+    ? `\\\\.\\pipe\\conclave-${randomUUID()}`
+    : path.join(fs.mkdtempSync(path.join(temporaryFolder(), FOLDER_PREFIX)), "socket");
+  fs.writeFileSync(`${file}.owner`, JSON.stringify({ address, lock: lockId(file) }), { mode: 0o600, flag: "wx" });
+  await once(server.listen(address), "listening");
 }
 /** The published address, if there is one. Its owner may have died. */
 export function readAddress(file) {
-    try {
-        const { address, lock } = JSON.parse(fs.readFileSync(`${file}.owner`, "utf8"));
-        // After a crash and a cleaning of the temporary folder, another user could listen at the old address.
-        const isOurs = isWindows || fs.lstatSync(path.dirname(address)).uid === fs.statSync(`${file}.owner`).uid;
-        return lock === lockId(file) && isOurs ? address : undefined;
-    }
-    catch {
-        return undefined;
-    }
+  try {
+    const { address, lock } = JSON.parse(fs.readFileSync(`${file}.owner`, "utf8"));
+    // After a crash and a cleaning of the temporary folder, another user could listen at the old address.
+    const isOurs = isWindows || fs.lstatSync(path.dirname(address)).uid === fs.statSync(`${file}.owner`).uid;
+    return lock === lockId(file) && isOurs ? address : undefined;
+  } catch {
+    return undefined;
+  }
 }
 /** Removes the published address and its socket, also those of an owner that was killed. The caller holds the store's lock. */
 export function removeAddress(file) {
-    const address = readAddress(file);
-    try {
-        fs.rmSync(`${file}.owner`, { force: true });
-        if (address === undefined || !path.basename(path.dirname(address)).startsWith(FOLDER_PREFIX))
-            return;
-        fs.rmSync(address, { force: true });
-        fs.rmdirSync(path.dirname(address));
-    }
-    catch {
-        // Leftovers do no harm.
-    }
+  const address = readAddress(file);
+  try {
+    fs.rmSync(`${file}.owner`, { force: true });
+    if (address === undefined || !path.basename(path.dirname(address)).startsWith(FOLDER_PREFIX)) return;
+    fs.rmSync(address, { force: true });
+    fs.rmdirSync(path.dirname(address));
+  } catch {
+    // Leftovers do no harm.
+  }
 }
 /** Tells a store from a copy of its folder, which contains the address of the original's owner. */
 function lockId(file) {
-    const { dev, ino } = fs.statSync(`${file}.lock`, { bigint: true });
-    return `${dev}:${ino}`;
+  const { dev, ino } = fs.statSync(`${file}.lock`, { bigint: true });
+  return `${dev}:${ino}`;
 }

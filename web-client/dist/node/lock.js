@@ -11,22 +11,19 @@ const held = new Set();
  * @throws {@link StoreError}
  */
 export function tryLock(file) {
-    let lock;
-    const release = () => {
-        if (lock !== undefined && held.delete(lock))
-            lock.close();
-    };
-    try {
-        lock = openPrivately(`${file}.lock`);
-        held.add(lock);
-        lock.exec("PRAGMA busy_timeout = 0; PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
-        return release;
-    }
-    catch (thrown) {
-        release();
-        const error = storeError(`${file}.lock`, thrown);
-        if (error.code === "store-locked")
-            return undefined;
-        throw error;
-    }
+  let lock;
+  const release = () => {
+    if (lock !== undefined && held.delete(lock)) lock.close();
+  };
+  try {
+    lock = openPrivately(`${file}.lock`);
+    held.add(lock);
+    lock.exec("PRAGMA busy_timeout = 0; PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
+    return release;
+  } catch (thrown) {
+    release();
+    const error = storeError(`${file}.lock`, thrown);
+    if (error.code === "store-locked") return undefined;
+    throw error;
+  }
 }

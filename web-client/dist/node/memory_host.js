@@ -8,41 +8,39 @@ const media = new Map();
 const peers = new Map();
 const identifiers = new Map();
 function entry(entries, name, create) {
-    const found = entries.get(name) ?? create();
-    entries.set(name, found);
-    return found;
+  const found = entries.get(name) ?? create();
+  entries.set(name, found);
+  return found;
 }
 const peersOf = (store) => entry(peers, store, () => new MemoryPeers());
 export const isInMemory = (name) => name.startsWith(PREFIX);
 export const memory = {
-    require: loadSqlite,
-    namedStore: (storageName) => PREFIX + JSON.stringify([storageName]),
-    defaultStore: async (identifier, _url, name) => PREFIX + JSON.stringify([identifier, name]),
-    describe: () => "this process's memory, which keeps no key after the process ends",
-    recallIdentifier: async (url) => identifiers.get(url),
-    rememberIdentifier: async (url, identifier) => void identifiers.set(url, identifier),
-    peers: peersOf,
-    vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
-    usage: async () => ({ persisted: false, usage: null, quota: null }),
-    async existing(name) {
-        const medium = media.get(name);
-        return medium && SqliteDatabase.existing(medium);
-    },
-    async upgrade(name, version, tables, decide) {
-        const changes = decide([]);
-        if (changes === undefined)
-            return undefined;
-        const medium = entry(media, name, () => new InMemory());
-        return SqliteDatabase.upgrade(medium, version, tables, changes);
-    },
-    async withLock(store, action, waitMs = 0) {
-        const unlock = await peersOf(store).ownWithin(waitMs);
-        if (unlock === undefined)
-            throw locked("another endpoint has this store in memory open: close it first");
-        return action().finally(unlock);
-    },
-    async remove(name) {
-        media.get(name)?.remove();
-        media.delete(name);
-    },
+  require: loadSqlite,
+  namedStore: (storageName) => PREFIX + JSON.stringify([storageName]),
+  defaultStore: async (identifier, _url, name) => PREFIX + JSON.stringify([identifier, name]),
+  describe: () => "this process's memory, which keeps no key after the process ends",
+  recallIdentifier: async (url) => identifiers.get(url),
+  rememberIdentifier: async (url, identifier) => void identifiers.set(url, identifier),
+  peers: peersOf,
+  vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
+  usage: async () => ({ persisted: false, usage: null, quota: null }),
+  async existing(name) {
+    const medium = media.get(name);
+    return medium && SqliteDatabase.existing(medium);
+  },
+  async upgrade(name, version, tables, decide) {
+    const changes = decide([]);
+    if (changes === undefined) return undefined;
+    const medium = entry(media, name, () => new InMemory());
+    return SqliteDatabase.upgrade(medium, version, tables, changes);
+  },
+  async withLock(store, action, waitMs = 0) {
+    const unlock = await peersOf(store).ownWithin(waitMs);
+    if (unlock === undefined) throw locked("another endpoint has this store in memory open: close it first");
+    return action().finally(unlock);
+  },
+  async remove(name) {
+    media.get(name)?.remove();
+    media.delete(name);
+  },
 };

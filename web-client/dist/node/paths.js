@@ -16,21 +16,20 @@ const NOT_LITERAL = /^(~|\$|%\w+%|[a-z][a-z0-9+.-]+:|:)/i;
  * @throws {@link OpenError} `invalid-options`
  */
 export function resolvePath(given) {
-    const file = path.resolve(expand(given));
-    try {
-        return fs.realpathSync(file);
-    }
-    catch {
-        return file;
-    }
+  const file = path.resolve(expand(given));
+  try {
+    return fs.realpathSync(file);
+  } catch {
+    return file;
+  }
 }
 function expand(given) {
-    if (typeof given !== "string" || given.startsWith("file:///"))
-        return fileURLToPath(String(given));
-    if (HOME.test(given))
-        return os.homedir() + given.slice(1);
-    const [start] = NOT_LITERAL.exec(given) ?? [];
-    if (start === undefined)
-        return given;
-    throw new OpenError("invalid-options", `the store's path begins with "${start}", which is not expanded here: write the whole path, or begin it with ~/ or ./`);
+  if (typeof given !== "string" || given.startsWith("file:///")) return fileURLToPath(String(given));
+  if (HOME.test(given)) return os.homedir() + given.slice(1);
+  const [start] = NOT_LITERAL.exec(given) ?? [];
+  if (start === undefined) return given;
+  throw new OpenError(
+    "invalid-options",
+    `the store's path begins with "${start}", which is not expanded here: write the whole path, or begin it with ~/ or ./`,
+  );
 }

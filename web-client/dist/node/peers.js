@@ -16,97 +16,94 @@ const FLUSH_MS = 50;
 /** How often in a row the lock may be taken while nobody listens: for about ten seconds. */
 const MISSES_MAX = 400;
 export class ProcessPeers {
-    #file;
-    #channels = new Map();
-    /** The owner has a socket for each tab. Any other tab has one, to the owner. */
-    #sockets = new Map();
-    #tab;
-    /** The last frame on the store's channel. The owner sends it to each new connection, which so learns the owner's state. */
-    #greeting;
-    constructor(file) {
-        this.#file = file;
-    }
-    channel(tab, onMessage) {
-        this.#channels.set(tab, onMessage);
-        return {
-            postMessage: (message) => {
-                const frame = { from: this.#tab, tab, message };
-                if (tab === undefined)
-                    this.#greeting = frame;
-                for (const [socket, peer] of this.#sockets) {
-                    if (tab === undefined || tab === peer || tab === this.#tab)
-                        writeFrame(socket, frame);
-                }
-            },
-            close: () => this.#channels.delete(tab),
-        };
-    }
-    async own(signal, onCutOff) {
-        for (let misses = 0; misses < MISSES_MAX;) {
-            signal.throwIfAborted();
-            const unlock = tryLock(this.#file);
-            if (unlock !== undefined)
-                return this.#serve(unlock);
-            misses = (await this.#followOwner(signal)) ? 0 : misses + 1;
-            onCutOff();
-            if (!signal.aborted)
-                await retryPause();
+  #file;
+  #channels = new Map();
+  /** The owner has a socket for each tab. Any other tab has one, to the owner. */
+  #sockets = new Map();
+  #tab;
+  /** The last frame on the store's channel. The owner sends it to each new connection, which so learns the owner's state. */
+  #greeting;
+  constructor(file) {
+    this.#file = file;
+  }
+  channel(tab, onMessage) {
+    this.#channels.set(tab, onMessage);
+    return {
+      postMessage: (message) => {
+        const frame = { from: this.#tab, tab, message };
+        if (tab === undefined) this.#greeting = frame;
+        for (const [socket, peer] of this.#sockets) {
+          if (tab === undefined || tab === peer || tab === this.#tab) writeFrame(socket, frame);
         }
-        throw locked(`the process that has ${this.#file} open cannot be reached: run both outside a sandbox, or close that one`);
+      },
+      close: () => this.#channels.delete(tab),
+    };
+  }
+  async own(signal, onCutOff) {
+    for (let misses = 0; misses < MISSES_MAX; ) {
+      signal.throwIfAborted();
+      const unlock = tryLock(this.#file);
+      if (unlock !== undefined) return this.#serve(unlock);
+      misses = (await this.#followOwner(signal)) ? 0 : misses + 1;
+      onCutOff();
+      if (!signal.aborted) await retryPause();
     }
-    async enter(tab) {
-        this.#tab = tab;
-        // The socket shows that the tab is alive.
-        return () => undefined;
-    }
-    onLeft(tab, signal, callback) {
-        const [socket] = [...this.#sockets].findLast(([, peer]) => peer === tab) ?? [];
-        socket?.once("close", callback);
-        signal.addEventListener("abort", () => socket?.off("close", callback));
-    }
-    flush() {
-        return setTimeout(FLUSH_MS);
-    }
-    /** Stays connected to the owner until it goes or the signal aborts. Returns whether it was reached. */
-    async #followOwner(signal) {
-        const address = readAddress(this.#file);
-        if (address === undefined)
-            return false;
-        let isReached = false;
-        const socket = net.connect({ path: address }, () => (isReached = true));
-        const leave = () => void socket.destroy();
-        signal.addEventListener("abort", leave);
-        this.#add(socket);
-        await new Promise((resolve) => socket.once("close", resolve));
-        signal.removeEventListener("abort", leave);
-        return isReached;
-    }
-    async #serve(unlock) {
-        const server = net.createServer((socket) => {
-            if (this.#greeting !== undefined)
-                writeFrame(socket, this.#greeting);
-            this.#add(socket);
-        });
-        // Leave room to tell further tabs that there are too many.
-        server.maxConnections = 2 * TABS_MAX;
-        server.on("error", () => undefined);
-        // A sandbox may forbid sockets. The agent still works, and other processes get `store-locked`.
-        await listen(server, this.#file).catch((error) => process.emitWarning(`other processes cannot share ${this.#file}: ${describeError(error)}`));
-        return () => {
-            server.close();
-            removeAddress(this.#file);
-            unlock();
-            for (const socket of this.#sockets.keys())
-                socket.destroy();
-        };
-    }
-    #add(socket) {
-        this.#sockets.set(socket, undefined);
-        socket.once("close", () => this.#sockets.delete(socket));
-        readFrames(socket, (frame) => {
-            const { from, tab, message } = (frame ?? {});
-            this.#sockets.set(socket, from);
-            this.#channels.get(tab)?.(message);
-        });
-    }
+    throw locked(
+      `the process that has ${this.#file} open cannot be reached: run both outside a sandbox, or close that one`,
+    );
+  }
+  async enter(tab) {
+    this.#tab = tab;
+    // The socket shows that the tab is alive.
+    return () => undefined;
+  }
+  onLeft(tab, signal, callback) {
+    const [socket] = [...this.#sockets].findLast(([, peer]) => peer === tab) ?? [];
+    socket?.once("close", callback);
+    signal.addEventListener("abort", () => socket?.off("close", callback));
+  }
+  flush() {
+    return setTimeout(FLUSH_MS);
+  }
+  /** Stays connected to the owner until it goes or the signal aborts. Returns whether it was reached. */
+  async #followOwner(signal) {
+    const address = readAddress(this.#file);
+    if (address === undefined) return false;
+    let isReached = false;
+    const socket = net.connect({ path: address }, () => (isReached = true));
+    const leave = () => void socket.destroy();
+    signal.addEventListener("abort", leave);
+    this.#add(socket);
+    await new Promise((resolve) => socket.once("close", resolve));
+    signal.removeEventListener("abort", leave);
+    return isReached;
+  }
+  async #serve(unlock) {
+    const server = net.createServer((socket) => {
+      if (this.#greeting !== undefined) writeFrame(socket, this.#greeting);
+      this.#add(socket);
+    });
+    // Leave room to tell further tabs that there are too many.
+    server.maxConnections = 2 * TABS_MAX;
+    server.on("error", () => undefined);
+    // A sandbox may forbid sockets. The agent still works, and other processes get `store-locked`.
+    await listen(server, this.#file).catch((error) =>
+      process.emitWarning(`other processes cannot share ${this.#file}: ${describeError(error)}`),
+    );
+    return () => {
+      server.close();
+      removeAddress(this.#file);
+      unlock();
+      for (const socket of this.#sockets.keys()) socket.destroy();
+    };
+  }
+  #add(socket) {
+    this.#sockets.set(socket, undefined);
+    socket.once("close", () => this.#sockets.delete(socket));
+    readFrames(socket, (frame) => {
+      const { from, tab, message } = frame ?? {};
+      this.#sockets.set(socket, from);
+      this.#channels.get(tab)?.(message);
+    });
+  }
 }

@@ -7,100 +7,91 @@ const scope = globalThis;
 const isOfPost = ({ tag }) => tag.startsWith(`${TAG} `);
 const windows = () => scope.clients.matchAll({ type: "window", includeUncontrolled: true });
 export class Tray {
-    #plain;
-    /** `hidden` shows nothing at all. `wanted` keeps the plain notification, because it stands for something that has no other. */
-    #state;
-    constructor(plain, isHidden) {
-        this.#plain = plain;
-        this.#state = isHidden ? "hidden" : "plain";
+  #plain;
+  /** `hidden` shows nothing at all. `wanted` keeps the plain notification, because it stands for something that has no other. */
+  #state;
+  constructor(plain, isHidden) {
+    this.#plain = plain;
+    this.#state = isHidden ? "hidden" : "plain";
+  }
+  /** Shows the plain notification, unless the browser does so itself or a page is visible. Only this one makes a sound. */
+  static async open(event) {
+    const subscription = await scope.registration.pushManager?.getSubscription().catch(() => null);
+    // Safari ends a subscription at the third push that shows nothing, even with a visible page.
+    const isSafari =
+      Boolean(event.notification) || /^https:\/\/[^/]*\.push\.apple\.com\//.test(subscription?.endpoint ?? "");
+    const isHidden = !isSafari && (await windows()).some(({ visibilityState }) => visibilityState === "visible");
+    const tray = new Tray(plainOf(event), isHidden);
+    if (!isHidden && !event.notification) await tray.#show(tray.#plain.title, { tag: TAG, renotify: true });
+    return tray;
+  }
+  /** Follows a click on a notification. */
+  static async follow(notification) {
+    if (notification.tag !== TAG && !isOfPost(notification)) return;
+    notification.close();
+    const { navigate } = notification.data;
+    const open = (await windows()).find(({ url }) => url.split("#")[0] === navigate.split("#")[0]);
+    await (open?.focus() ?? scope.clients.openWindow(navigate));
+  }
+  /** Shows posts in place of the plain notification. `hasOthers` keeps the plain one if there is no post to show. */
+  async add(posts, describe, hasOthers) {
+    if (this.#state === "hidden") return;
+    let shown = 0;
+    for (const post of posts) {
+      const words = wordsFor(post, describe);
+      if (words === undefined) continue;
+      await this.#show(words.title, { tag: `${TAG} ${post.hash}`, body: words.body, silent: true }, post.address);
+      shown += 1;
     }
-    /** Shows the plain notification, unless the browser does so itself or a page is visible. Only this one makes a sound. */
-    static async open(event) {
-        const subscription = await scope.registration.pushManager?.getSubscription().catch(() => null);
-        // Safari ends a subscription at the third push that shows nothing, even with a visible page.
-        const isSafari = Boolean(event.notification) || /^https:\/\/[^/]*\.push\.apple\.com\//.test(subscription?.endpoint ?? "");
-        const isHidden = !isSafari && (await windows()).some(({ visibilityState }) => visibilityState === "visible");
-        const tray = new Tray(plainOf(event), isHidden);
-        if (!isHidden && !event.notification)
-            await tray.#show(tray.#plain.title, { tag: TAG, renotify: true });
-        return tray;
-    }
-    /** Follows a click on a notification. */
-    static async follow(notification) {
-        if (notification.tag !== TAG && !isOfPost(notification))
-            return;
-        notification.close();
-        const { navigate } = notification.data;
-        const open = (await windows()).find(({ url }) => url.split("#")[0] === navigate.split("#")[0]);
-        await (open?.focus() ?? scope.clients.openWindow(navigate));
-    }
-    /** Shows posts in place of the plain notification. `hasOthers` keeps the plain one if there is no post to show. */
-    async add(posts, describe, hasOthers) {
-        if (this.#state === "hidden")
-            return;
-        let shown = 0;
-        for (const post of posts) {
-            const words = wordsFor(post, describe);
-            if (words === undefined)
-                continue;
-            await this.#show(words.title, { tag: `${TAG} ${post.hash}`, body: words.body, silent: true }, post.address);
-            shown += 1;
-        }
-        if (shown > 0) {
-            this.#state = "replaced";
-            await this.tidy();
-        }
-        else if ((hasOthers || posts.length > 0) && this.#state === "plain")
-            this.#state = "wanted";
-    }
-    /** Closes the plain notification if a post's is showing. A push may come for a post that the previous push has already found. */
-    async tidy() {
-        if (this.#state === "hidden" || this.#state === "wanted")
-            return;
-        const showing = await scope.registration.getNotifications();
-        if (showing.some(isOfPost))
-            showing.find(({ tag }) => tag === TAG)?.close();
-    }
-    /** Ends the browser's subscription. The backend drops the recipient at its next push. */
-    async unsubscribe() {
-        await (await scope.registration.pushManager?.getSubscription())?.unsubscribe();
-    }
-    #show(title, options, address) {
-        const { navigate } = this.#plain;
-        // Safari opens `navigate` by itself, and refuses to replace its own notification by one without it.
-        return scope.registration.showNotification(title, {
-            ...options,
-            navigate,
-            data: { navigate, address },
-        });
-    }
+    if (shown > 0) {
+      this.#state = "replaced";
+      await this.tidy();
+    } else if ((hasOthers || posts.length > 0) && this.#state === "plain") this.#state = "wanted";
+  }
+  /** Closes the plain notification if a post's is showing. A push may come for a post that the previous push has already found. */
+  async tidy() {
+    if (this.#state === "hidden" || this.#state === "wanted") return;
+    const showing = await scope.registration.getNotifications();
+    if (showing.some(isOfPost)) showing.find(({ tag }) => tag === TAG)?.close();
+  }
+  /** Ends the browser's subscription. The backend drops the recipient at its next push. */
+  async unsubscribe() {
+    await (await scope.registration.pushManager?.getSubscription())?.unsubscribe();
+  }
+  #show(title, options, address) {
+    const { navigate } = this.#plain;
+    // Safari opens `navigate` by itself, and refuses to replace its own notification by one without it.
+    return scope.registration.showNotification(title, {
+      ...options,
+      navigate,
+      data: { navigate, address },
+    });
+  }
 }
 /** A member chooses a post's content. One that the app's function cannot word must not hide all later posts. */
 function wordsFor(post, describe) {
-    try {
-        const { title, body } = describe(post);
-        return { title, body: body.slice(0, BODY_LENGTH_MAX) };
-    }
-    catch (thrown) {
-        reportError(thrown);
-        return undefined;
-    }
+  try {
+    const { title, body } = describe(post);
+    return { title, body: body.slice(0, BODY_LENGTH_MAX) };
+  } catch (thrown) {
+    reportError(thrown);
+    return undefined;
+  }
 }
 /** Any payload gives a notification. */
 function plainOf({ notification, data }) {
-    let declared;
-    try {
-        declared = notification ?? JSON.parse(data?.text() ?? "").notification;
-    }
-    catch {
-        // A push from the browser's developer tools has any text.
-    }
-    const { title, navigate } = declared ?? {};
-    const home = scope.registration.scope;
-    // The deployment writes the payload. It must not put a link to another site under a friend's words.
-    const isOwnPage = typeof navigate === "string" && navigate.startsWith(`${new URL(home).origin}/`);
-    return {
-        title: typeof title === "string" ? title : "New message",
-        navigate: isOwnPage ? navigate : home,
-    };
+  let declared;
+  try {
+    declared = notification ?? JSON.parse(data?.text() ?? "").notification;
+  } catch {
+    // A push from the browser's developer tools has any text.
+  }
+  const { title, navigate } = declared ?? {};
+  const home = scope.registration.scope;
+  // The deployment writes the payload. It must not put a link to another site under a friend's words.
+  const isOwnPage = typeof navigate === "string" && navigate.startsWith(`${new URL(home).origin}/`);
+  return {
+    title: typeof title === "string" ? title : "New message",
+    navigate: isOwnPage ? navigate : home,
+  };
 }

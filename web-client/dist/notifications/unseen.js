@@ -9,32 +9,28 @@ const POSTS_MAX = 8;
  * post of a stranger or a blocked agent. Their text is never passed on.
  */
 export async function unseenPosts(endpoint, show) {
-    const [{ x }, contacts] = await Promise.all([endpoint.registryKey(), endpoint.contacts()]);
-    const known = new Set(contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent));
-    const row = singleRow(browser, "conclave notifications", "seen", [x, endpoint.address]);
-    let { from, hashes } = (await row.read()) ?? { from: 0, hashes: [] };
-    const passed = new Set(hashes);
-    const posts = [];
-    let hasOthers = endpoint.state.requests.length > 0;
-    const take = (post) => {
-        // A copy is what this user wrote on another device.
-        if (passed.has(post.hash) || readContent(post.content).context?.copyOf !== undefined)
-            return;
-        passed.add(post.hash);
-        if (!known.has(post.author))
-            hasOthers = true;
-        else if (posts.push(post) > POSTS_MAX)
-            posts.shift();
-    };
-    // Before the inbox: a post that is certified in between is then found twice, and not lost.
-    const unfinished = endpoint.state.posts.filter(({ author }) => author !== endpoint.address);
-    for await (const { sequence, message } of endpoint.inbox({ from })) {
-        take(message);
-        from = sequence + 1;
-    }
-    for (const post of unfinished)
-        take(post);
-    hashes = unfinished.map(({ hash }) => hash);
-    await show(posts, hasOthers);
-    await row.write({ from, hashes });
+  const [{ x }, contacts] = await Promise.all([endpoint.registryKey(), endpoint.contacts()]);
+  const known = new Set(contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent));
+  const row = singleRow(browser, "conclave notifications", "seen", [x, endpoint.address]);
+  let { from, hashes } = (await row.read()) ?? { from: 0, hashes: [] };
+  const passed = new Set(hashes);
+  const posts = [];
+  let hasOthers = endpoint.state.requests.length > 0;
+  const take = (post) => {
+    // A copy is what this user wrote on another device.
+    if (passed.has(post.hash) || readContent(post.content).context?.copyOf !== undefined) return;
+    passed.add(post.hash);
+    if (!known.has(post.author)) hasOthers = true;
+    else if (posts.push(post) > POSTS_MAX) posts.shift();
+  };
+  // Before the inbox: a post that is certified in between is then found twice, and not lost.
+  const unfinished = endpoint.state.posts.filter(({ author }) => author !== endpoint.address);
+  for await (const { sequence, message } of endpoint.inbox({ from })) {
+    take(message);
+    from = sequence + 1;
+  }
+  for (const post of unfinished) take(post);
+  hashes = unfinished.map(({ hash }) => hash);
+  await show(posts, hasOthers);
+  await row.write({ from, hashes });
 }

@@ -12,57 +12,53 @@ const BYTES_MAX = 2 * SHARED_BYTES_MAX;
 const OVERHEAD_BYTES = 1024;
 const bytesOf = ({ payload }) => payload.length + OVERHEAD_BYTES;
 export class Backlog {
-    /** The queues by reading, in the order of their turns. None is empty. */
-    #queues = new Map();
-    #bytes = 0;
-    get isEmpty() {
-        return this.#bytes === 0;
+  /** The queues by reading, in the order of their turns. None is empty. */
+  #queues = new Map();
+  #bytes = 0;
+  get isEmpty() {
+    return this.#bytes === 0;
+  }
+  get isFull() {
+    return this.#bytes >= BYTES_MAX;
+  }
+  /** Whether any envelope of this reading is queued. */
+  has(reading) {
+    return this.#queues.has(reading);
+  }
+  /** Queues an envelope. Returns whether its topic has room for another. */
+  push(envelope) {
+    const queue = this.#queues.get(envelope.reading) ?? { envelopes: [], bytes: 0 };
+    this.#queues.set(envelope.reading, queue);
+    queue.envelopes.push(envelope);
+    queue.bytes += bytesOf(envelope);
+    this.#bytes += bytesOf(envelope);
+    return queue.bytes < TOPIC_BYTES_MAX && this.#bytes < SHARED_BYTES_MAX;
+  }
+  /** Removes the oldest envelope of the topic whose turn it is. */
+  take() {
+    const [queue] = this.#queues.values();
+    const envelope = queue?.envelopes.shift();
+    if (queue === undefined || envelope === undefined) return undefined;
+    queue.bytes -= bytesOf(envelope);
+    this.#bytes -= bytesOf(envelope);
+    this.#queues.delete(envelope.reading);
+    if (queue.envelopes.length > 0) this.#queues.set(envelope.reading, queue);
+    return envelope;
+  }
+  /** Returns a reading's oldest envelope whose sequence id is above `after`, and leaves it in the queue. */
+  peek(reading, after) {
+    const envelopes = this.#queues.get(reading)?.envelopes ?? [];
+    let [low, high] = [0, envelopes.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((envelopes[middle]?.sequenceId ?? 0n) > after) high = middle;
+      else low = middle + 1;
     }
-    get isFull() {
-        return this.#bytes >= BYTES_MAX;
-    }
-    /** Whether any envelope of this reading is queued. */
-    has(reading) {
-        return this.#queues.has(reading);
-    }
-    /** Queues an envelope. Returns whether its topic has room for another. */
-    push(envelope) {
-        const queue = this.#queues.get(envelope.reading) ?? { envelopes: [], bytes: 0 };
-        this.#queues.set(envelope.reading, queue);
-        queue.envelopes.push(envelope);
-        queue.bytes += bytesOf(envelope);
-        this.#bytes += bytesOf(envelope);
-        return queue.bytes < TOPIC_BYTES_MAX && this.#bytes < SHARED_BYTES_MAX;
-    }
-    /** Removes the oldest envelope of the topic whose turn it is. */
-    take() {
-        const [queue] = this.#queues.values();
-        const envelope = queue?.envelopes.shift();
-        if (queue === undefined || envelope === undefined)
-            return undefined;
-        queue.bytes -= bytesOf(envelope);
-        this.#bytes -= bytesOf(envelope);
-        this.#queues.delete(envelope.reading);
-        if (queue.envelopes.length > 0)
-            this.#queues.set(envelope.reading, queue);
-        return envelope;
-    }
-    /** Returns a reading's oldest envelope whose sequence id is above `after`, and leaves it in the queue. */
-    peek(reading, after) {
-        const envelopes = this.#queues.get(reading)?.envelopes ?? [];
-        let [low, high] = [0, envelopes.length];
-        while (low < high) {
-            const middle = (low + high) >>> 1;
-            if ((envelopes[middle]?.sequenceId ?? 0n) > after)
-                high = middle;
-            else
-                low = middle + 1;
-        }
-        return envelopes[low];
-    }
-    /** Discards the envelopes of a reading. */
-    drop(reading) {
-        this.#bytes -= this.#queues.get(reading)?.bytes ?? 0;
-        this.#queues.delete(reading);
-    }
+    return envelopes[low];
+  }
+  /** Discards the envelopes of a reading. */
+  drop(reading) {
+    this.#bytes -= this.#queues.get(reading)?.bytes ?? 0;
+    this.#queues.delete(reading);
+  }
 }

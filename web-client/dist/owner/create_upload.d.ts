@@ -4,4 +4,9 @@ import type { Connection } from "../transport/connection.js";
  *
  * @throws {@link FileError}
  */
-export declare function createUpload(connection: Connection, digest: string, contentLength: number, signal: AbortSignal | undefined): Promise<Record<string, string>>;
+export declare function createUpload(
+  connection: Connection,
+  digest: string,
+  contentLength: number,
+  signal: AbortSignal | undefined,
+): Promise<Record<string, string>>;

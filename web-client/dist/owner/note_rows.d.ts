@@ -11,4 +11,9 @@ export declare function listNotes(database: Database, prefix: string, after: str
  *
  * @throws {@link StoreError}
  */
-export declare function writeNote(database: Database, [key, json]: RawNote, expected: string, bytesMax?: number): Promise<[before: string, after: string]>;
+export declare function writeNote(
+  database: Database,
+  [key, json]: RawNote,
+  expected: string,
+  bytesMax?: number,
+): Promise<[before: string, after: string]>;

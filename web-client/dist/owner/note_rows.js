@@ -14,19 +14,19 @@ const at = (key) => [TABLE, "at", [NOTE, key], 1];
 const bytesOf = (text) => new TextEncoder().encode(text);
 const textOf = (row) => new TextDecoder().decode(row?.[1]);
 export async function readNote(database, key) {
-    let json = "";
-    await database.transact(false, [TABLE], [at(key)], ([rows]) => void (json = textOf(rows?.[0])));
-    return json;
+  let json = "";
+  await database.transact(false, [TABLE], [at(key)], ([rows]) => void (json = textOf(rows?.[0])));
+  return json;
 }
 /** Reads a page of the notes with a prefix: those after a key, or with the empty key the first. An empty page is the end. */
 export async function listNotes(database, prefix, after) {
-    const following = [TABLE, "after", [NOTE, after || prefix], PAGE_ROWS];
-    let rows = [];
-    await database.transact(false, [TABLE], after ? [following] : [at(prefix), following], (found) => {
-        rows = found.flat().filter(([[scope, key]]) => scope === NOTE && String(key).startsWith(prefix));
-        return [];
-    });
-    return rows.map((row) => [String(row[0][1]), textOf(row)]);
+  const following = [TABLE, "after", [NOTE, after || prefix], PAGE_ROWS];
+  let rows = [];
+  await database.transact(false, [TABLE], after ? [following] : [at(prefix), following], (found) => {
+    rows = found.flat().filter(([[scope, key]]) => scope === NOTE && String(key).startsWith(prefix));
+    return [];
+  });
+  return rows.map((row) => [String(row[0][1]), textOf(row)]);
 }
 /**
  * Writes a note if it has the `expected` value. Returns its values before and after.
@@ -34,21 +34,20 @@ export async function listNotes(database, prefix, after) {
  * @throws {@link StoreError}
  */
 export async function writeNote(database, [key, json], expected, bytesMax = NOTES_BYTES_MAX) {
-    const sizeOf = (value) => (value ? bytesOf(key + value).length : 0);
-    let [before, after] = ["", ""];
-    await database.transact(true, [TABLE], [at(key), USED], ([note, used]) => {
-        before = after = textOf(note?.[0]);
-        if (before === json || (expected !== ANY && expected !== before))
-            return [];
-        const growth = sizeOf(json) - sizeOf(before);
-        const total = Number(textOf(used?.[0])) + growth;
-        if (growth > 0 && total > bytesMax)
-            throw new StoreError("quota-exceeded", `the notes may have ${bytesMax} bytes in all: delete some`);
-        after = json;
-        return [
-            [TABLE, [NOTE, key], json ? bytesOf(json) : undefined],
-            [TABLE, USED[2], bytesOf(String(total))],
-        ];
-    });
-    return [before, after];
+  const sizeOf = (value) => (value ? bytesOf(key + value).length : 0);
+  let [before, after] = ["", ""];
+  await database.transact(true, [TABLE], [at(key), USED], ([note, used]) => {
+    before = after = textOf(note?.[0]);
+    if (before === json || (expected !== ANY && expected !== before)) return [];
+    const growth = sizeOf(json) - sizeOf(before);
+    const total = Number(textOf(used?.[0])) + growth;
+    if (growth > 0 && total > bytesMax)
+      throw new StoreError("quota-exceeded", `the notes may have ${bytesMax} bytes in all: delete some`);
+    after = json;
+    return [
+      [TABLE, [NOTE, key], json ? bytesOf(json) : undefined],
+      [TABLE, USED[2], bytesOf(String(total))],
+    ];
+  });
+  return [before, after];
 }

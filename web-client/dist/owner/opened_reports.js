@@ -2,25 +2,24 @@
 import { callOnce } from "../backend/calls.js";
 import { delayAfter, waitOut } from "../transport/retry.js";
 const REPORT_OPENED = {
-    path: "/conclave.registry.v1.RegistryService/ReportOpened",
-    request: { fields: {} },
-    response: { fields: {} },
+  path: "/conclave.registry.v1.RegistryService/ReportOpened",
+  request: { fields: {} },
+  response: { fields: {} },
 };
 const DAY_MS = 86_400_000;
 /** The longest pause after a report that failed. Until one succeeds, a device that had dropped out gets no posts. */
 const RETRY_MS_MAX = 60_000;
 /** Reports now and then once a day, until the signal aborts. */
 export async function reportOpened(connection, signal) {
-    for (let failures = 0; !signal.aborted;) {
-        const pause = connection.nextPause();
-        try {
-            await callOnce(connection, REPORT_OPENED, {}, { signal });
-            failures = 0;
-            await waitOut(DAY_MS, signal);
-        }
-        catch {
-            failures += 1;
-            await pause(delayAfter(failures, RETRY_MS_MAX), signal);
-        }
+  for (let failures = 0; !signal.aborted; ) {
+    const pause = connection.nextPause();
+    try {
+      await callOnce(connection, REPORT_OPENED, {}, { signal });
+      failures = 0;
+      await waitOut(DAY_MS, signal);
+    } catch {
+      failures += 1;
+      await pause(delayAfter(failures, RETRY_MS_MAX), signal);
     }
+  }
 }

@@ -11,14 +11,13 @@ const POLL_MS = { first: 10, longest: 250 };
  * while the endpoint is busy. Rejects with the signal's reason, or with the error of `look`.
  */
 export async function untilSettled(look, quietMs, signal) {
-    const strangersUntil = Date.now() + quietMs + STRANGERS_WAIT_MS;
-    for (let pollMs = POLL_MS.first;; pollMs = Math.min(2 * pollMs, POLL_MS.longest)) {
-        const idleMs = await look(Date.now() < strangersUntil);
-        if (idleMs !== undefined && idleMs >= quietMs)
-            return;
-        // Also short while the endpoint is idle: only a look notices that it has ended.
-        const due = new Deferred();
-        const cancel = startTimer(due.resolve, Math.min(idleMs === undefined ? pollMs : quietMs - idleMs, POLL_MS.longest));
-        await abortable(due.promise, signal).finally(cancel);
-    }
+  const strangersUntil = Date.now() + quietMs + STRANGERS_WAIT_MS;
+  for (let pollMs = POLL_MS.first; ; pollMs = Math.min(2 * pollMs, POLL_MS.longest)) {
+    const idleMs = await look(Date.now() < strangersUntil);
+    if (idleMs !== undefined && idleMs >= quietMs) return;
+    // Also short while the endpoint is idle: only a look notices that it has ended.
+    const due = new Deferred();
+    const cancel = startTimer(due.resolve, Math.min(idleMs === undefined ? pollMs : quietMs - idleMs, POLL_MS.longest));
+    await abortable(due.promise, signal).finally(cancel);
+  }
 }

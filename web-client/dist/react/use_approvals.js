@@ -12,6 +12,6 @@ const NONE = [];
  * ```
  */
 export function useApprovals(options = {}) {
-    const endpoint = useEndpoint();
-    return useLive(endpoint && approvals(endpoint, options), NONE);
+  const endpoint = useEndpoint();
+  return useLive(endpoint && approvals(endpoint, options), NONE);
 }

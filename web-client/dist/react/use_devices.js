@@ -11,28 +11,32 @@ const LOOKUP_EVERY_MS = 60_000;
 const MAX_AGE_MS = 2_000;
 const UNKNOWN = { devices: undefined, error: undefined };
 function ownDevices(endpoint) {
-    const read = () => listDevices(endpoint, endpoint.user, { maxAgeMs: MAX_AGE_MS }).then((all) => ({ ...UNKNOWN, devices: all.map((one) => ({ ...one, isCurrent: one.agent === endpoint.address })) }), (error) => ({ ...UNKNOWN, error }));
-    return new LiveValue(UNKNOWN, read, (refresh) => {
-        const timer = setInterval(refresh, LOOKUP_EVERY_MS);
-        const stop = watchDevices(endpoint, (user) => user === endpoint.user && refresh());
-        return () => {
-            clearInterval(timer);
-            stop();
-        };
-    });
+  const read = () =>
+    listDevices(endpoint, endpoint.user, { maxAgeMs: MAX_AGE_MS }).then(
+      (all) => ({ ...UNKNOWN, devices: all.map((one) => ({ ...one, isCurrent: one.agent === endpoint.address })) }),
+      (error) => ({ ...UNKNOWN, error }),
+    );
+  return new LiveValue(UNKNOWN, read, (refresh) => {
+    const timer = setInterval(refresh, LOOKUP_EVERY_MS);
+    const stop = watchDevices(endpoint, (user) => user === endpoint.user && refresh());
+    return () => {
+      clearInterval(timer);
+      stop();
+    };
+  });
 }
 /** Returns the devices on which the user has signed in. */
 export function useDevices() {
-    const endpoint = useEndpoint();
-    const live = useMemo(() => endpoint && ownDevices(endpoint), [endpoint]);
-    const listing = useLive(live, UNKNOWN);
-    return useMemo(() => {
-        const retire = async (device) => {
-            // `retireDevice` would take a missing argument for this device.
-            if (endpoint === undefined || device === undefined)
-                throw new UserError("invalid-options", "pass the `agent` of one of the listed `devices`");
-            await retireDevice(endpoint, device);
-        };
-        return { ...listing, retire };
-    }, [endpoint, listing]);
+  const endpoint = useEndpoint();
+  const live = useMemo(() => endpoint && ownDevices(endpoint), [endpoint]);
+  const listing = useLive(live, UNKNOWN);
+  return useMemo(() => {
+    const retire = async (device) => {
+      // `retireDevice` would take a missing argument for this device.
+      if (endpoint === undefined || device === undefined)
+        throw new UserError("invalid-options", "pass the `agent` of one of the listed `devices`");
+      await retireDevice(endpoint, device);
+    };
+    return { ...listing, retire };
+  }, [endpoint, listing]);
 }

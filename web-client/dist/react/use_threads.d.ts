@@ -1,8 +1,8 @@
 import type { ThreadActions, ThreadAddress, ThreadState, ThreadSummary } from "../threads/types.js";
 /** How to use a thread. */
 export interface UseThreadOptions {
-    /** Marks the rendered rows as read whenever the page is visible. */
-    readonly markRead?: boolean;
+  /** Marks the rendered rows as read whenever the page is visible. */
+  readonly markRead?: boolean;
 }
 /** Returns the threads, the newest first. It is `undefined` until they have been read. */
 export declare function useThreads(): readonly ThreadSummary[] | undefined;
@@ -15,4 +15,7 @@ export declare function useThreads(): readonly ThreadSummary[] | undefined;
  * const { rows, send } = useThread("agent:shop", { markRead: true });
  * ```
  */
-export declare function useThread(address: ThreadAddress | undefined, options?: UseThreadOptions): ThreadState & ThreadActions;
+export declare function useThread(
+  address: ThreadAddress | undefined,
+  options?: UseThreadOptions,
+): ThreadState & ThreadActions;

@@ -3,7 +3,7 @@ import { type Finding } from "../report/findings.js";
 import type { Receipt } from "./read.js";
 /** A finding, and the words that follow "but" in the headline unless it has full support. */
 export interface Doubted extends Finding {
-    readonly doubt: string;
+  readonly doubt: string;
 }
 /**
  * Whether a decision counted.

@@ -24,25 +24,22 @@ const checkOptions = /* @__PURE__ */ optionCheck({ registryKey: true, files: tru
  * the module cannot be loaded, or the error of a file that cannot be read.
  */
 export async function verifyApproval(receipt, options) {
-    checkOptions(options);
-    const { registryKey: key, files = [], ...verifying } = options;
-    if (key === undefined)
-        throw invalid("`registryKey` is missing: without it, anybody could have made the receipt");
-    if (!Array.isArray(files) || !files.every(isBlob))
-        throw invalid("`files` is not an array of blobs");
-    if (!isBlob(receipt) && !isBytes(receipt) && !isArrayBuffer(receipt) && typeof receipt !== "string")
-        throw invalid("the receipt is not a Blob, a text or bytes");
-    const file = isBlob(receipt) ? receipt : new Blob([receipt]);
-    const { approval, isDisputed, headline, technical, findings } = await checkReceipt(file, {
-        key,
-        files,
-        ...verifying,
-    });
-    if (approval === undefined)
-        throw new VerifyError("invalid-receipt", `${headline}. ${technical}`);
-    if (isDisputed) {
-        const { question, answer } = findings.find(({ topic }) => topic === "outcome") ?? {};
-        throw new VerifyError("disputed-receipt", `${question} ${answer}.`);
-    }
-    return approval;
+  checkOptions(options);
+  const { registryKey: key, files = [], ...verifying } = options;
+  if (key === undefined) throw invalid("`registryKey` is missing: without it, anybody could have made the receipt");
+  if (!Array.isArray(files) || !files.every(isBlob)) throw invalid("`files` is not an array of blobs");
+  if (!isBlob(receipt) && !isBytes(receipt) && !isArrayBuffer(receipt) && typeof receipt !== "string")
+    throw invalid("the receipt is not a Blob, a text or bytes");
+  const file = isBlob(receipt) ? receipt : new Blob([receipt]);
+  const { approval, isDisputed, headline, technical, findings } = await checkReceipt(file, {
+    key,
+    files,
+    ...verifying,
+  });
+  if (approval === undefined) throw new VerifyError("invalid-receipt", `${headline}. ${technical}`);
+  if (isDisputed) {
+    const { question, answer } = findings.find(({ topic }) => topic === "outcome") ?? {};
+    throw new VerifyError("disputed-receipt", `${question} ${answer}.`);
+  }
+  return approval;
 }

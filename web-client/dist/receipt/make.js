@@ -9,19 +9,24 @@ import { encodeHeader } from "./header.js";
  * @throws {@link HistoryError} `not-found` if a post is not certified, or the signal's reason.
  */
 export async function makeReceipt(endpoint, { conversation, request, decision, outcome, users = [] }, { signal } = {}) {
-    const proofs = await Promise.all([request, decision, ...(outcome ? [outcome] : [])].map(({ postId, author }) => endpoint.proof(conversation, postId, { author, ...(signal && { signal }) })));
-    // Each proof begins with the same line of members.
-    const lines = proofs.map(({ file, membership }, index) => (index === 0 ? file : file.slice(membership.length + 1)));
-    const named = new Set();
-    for (const member of readDescriptor(proofs[0]?.membership ?? "").members.values())
-        for (const user of users)
-            if (await isDeviceOf(member, user))
-                named.add(user);
-    const { x: registryKey, rotations = "" } = await endpoint.registryKey();
-    const fileOf = (timestamped, ...more) => {
-        const header = encodeHeader({ registryKey, rotations, timestamped, users: [...named] });
-        return new Blob([`${header}\n`, ...lines, ...more], { type: "application/jsonl" });
-    };
-    const timestamp = await abortable(endpoint.timestamp(fileOf(true)).catch(() => undefined), signal);
-    return timestamp === undefined ? fileOf(false) : fileOf(true, `${timestamp}\n`);
+  const proofs = await Promise.all(
+    [request, decision, ...(outcome ? [outcome] : [])].map(({ postId, author }) =>
+      endpoint.proof(conversation, postId, { author, ...(signal && { signal }) }),
+    ),
+  );
+  // Each proof begins with the same line of members.
+  const lines = proofs.map(({ file, membership }, index) => (index === 0 ? file : file.slice(membership.length + 1)));
+  const named = new Set();
+  for (const member of readDescriptor(proofs[0]?.membership ?? "").members.values())
+    for (const user of users) if (await isDeviceOf(member, user)) named.add(user);
+  const { x: registryKey, rotations = "" } = await endpoint.registryKey();
+  const fileOf = (timestamped, ...more) => {
+    const header = encodeHeader({ registryKey, rotations, timestamped, users: [...named] });
+    return new Blob([`${header}\n`, ...lines, ...more], { type: "application/jsonl" });
+  };
+  const timestamp = await abortable(
+    endpoint.timestamp(fileOf(true)).catch(() => undefined),
+    signal,
+  );
+  return timestamp === undefined ? fileOf(false) : fileOf(true, `${timestamp}\n`);
 }

@@ -4,11 +4,11 @@ import { userText } from "../report/names.js";
 const QUOTABLE = /^(?:[\p{sc=Latn}\p{Sc}\d.,:;?!%&()/+#@-]|(?<=\S) (?=\S)|(?<=\p{L})['’](?=\p{L})){1,80}$/u;
 /** Such as `dana@example.org`, `agent:shop` or `user "auth0|5f7c"`. */
 export function partyText({ agent, isDevice, userId }) {
-    if (!isDevice)
-        return agent;
-    return userId === undefined ? "an unnamed user" : userText(userId);
+  if (!isDevice) return agent;
+  return userId === undefined ? "an unnamed user" : userText(userId);
 }
 /** Like {@link partyText}, for the start of a sentence. An address keeps its letters. */
-export const partyFirst = (party) => partyText(party).replace(/^(?:an|user) /, (word) => word.charAt(0).toUpperCase() + word.slice(1));
+export const partyFirst = (party) =>
+  partyText(party).replace(/^(?:an|user) /, (word) => word.charAt(0).toUpperCase() + word.slice(1));
 /** A text is quoted whole or not at all: its start alone could say the opposite. */
 export const requestText = (text) => (QUOTABLE.test(text) ? `“${text}”` : "the request below");

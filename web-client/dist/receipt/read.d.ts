@@ -12,42 +12,50 @@ import { type VerifyOptions } from "../verify.js";
 export declare const RECEIPT_BYTES_MAX: number;
 /** One of the two members. */
 export interface Party extends Member {
-    /** `principalId` means nothing unless the agent is a user's device. */
-    readonly isDevice: boolean;
-    /** That user's id, if the receipt has it. */
-    readonly userId: string | undefined;
+  /** `principalId` means nothing unless the agent is a user's device. */
+  readonly isDevice: boolean;
+  /** That user's id, if the receipt has it. */
+  readonly userId: string | undefined;
 }
 /** A verified post with its meaning. */
 export type Signed<Meaning> = Meaning & {
-    readonly post: HistoryEntry;
+  readonly post: HistoryEntry;
 };
 /** The contents of a valid receipt. */
 export interface Receipt {
-    readonly asker: Party;
-    readonly decider: Party;
-    readonly request: Signed<Request>;
-    readonly decision: Signed<Decision>;
-    readonly outcome: Signed<Outcome> | undefined;
-    /** The Registry's time: RFC 3339, in UTC. */
-    readonly existedBefore: string | undefined;
+  readonly asker: Party;
+  readonly decider: Party;
+  readonly request: Signed<Request>;
+  readonly decision: Signed<Decision>;
+  readonly outcome: Signed<Outcome> | undefined;
+  /** The Registry's time: RFC 3339, in UTC. */
+  readonly existedBefore: string | undefined;
 }
 /** Why a receipt is not valid. `mismatched` means valid posts that are no request with its decision and its outcome. */
-export type ReceiptProblem = "malformed" | "newer-format" | "other-registry" | "altered" | "cut" | "mismatched" | "foreign-user" | "foreign-timestamp";
+export type ReceiptProblem =
+  | "malformed"
+  | "newer-format"
+  | "other-registry"
+  | "altered"
+  | "cut"
+  | "mismatched"
+  | "foreign-user"
+  | "foreign-timestamp";
 /** The first fault of a receipt. */
 export declare class Refusal {
-    readonly problem: ReceiptProblem;
-    /** Counts from 1. */
-    readonly line: number;
-    /** It can quote the file. */
-    readonly reason: string;
-    constructor(problem: ReceiptProblem, line: number, reason: string);
+  readonly problem: ReceiptProblem;
+  /** Counts from 1. */
+  readonly line: number;
+  /** It can quote the file. */
+  readonly reason: string;
+  constructor(problem: ReceiptProblem, line: number, reason: string);
 }
 /** The result of {@link readReceipt}. */
 export interface Reading {
-    readonly receipt: Receipt | Refusal;
-    /** That of the key which the file names; `undefined` if it has no valid header. */
-    readonly fingerprint: string | undefined;
-    readonly repairs: Iterable<Repair>;
+  readonly receipt: Receipt | Refusal;
+  /** That of the key which the file names; `undefined` if it has no valid header. */
+  readonly fingerprint: string | undefined;
+  readonly repairs: Iterable<Repair>;
 }
 type Verifying = Pick<VerifyOptions, "signal" | "wasm">;
 /**

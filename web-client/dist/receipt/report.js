@@ -13,56 +13,56 @@ import { readReceipt, Refusal } from "./read.js";
 const INDENTED_LENGTH_MAX = 2_000;
 /** The problems that an export does not have, or words differently. */
 const PROBLEMS = {
-    malformed: [
-        "This file cannot be read as a receipt",
-        "It is another kind of file, or it was damaged. Wrapping its lines or adding text to it is enough to damage it.",
-    ],
-    cut: ["This receipt is cut short", "A download may have stopped early, or somebody removed its last lines."],
-    mismatched: [
-        "The parts of this receipt do not belong together",
-        "They are signed, but they are not one request, the other side's decision on it, and the asker's outcome.",
-    ],
-    "foreign-user": [
-        "This receipt names the wrong user",
-        "The server did not register either side as a device of the user whom the file names.",
-    ],
+  malformed: [
+    "This file cannot be read as a receipt",
+    "It is another kind of file, or it was damaged. Wrapping its lines or adding text to it is enough to damage it.",
+  ],
+  cut: ["This receipt is cut short", "A download may have stopped early, or somebody removed its last lines."],
+  mismatched: [
+    "The parts of this receipt do not belong together",
+    "They are signed, but they are not one request, the other side's decision on it, and the asker's outcome.",
+  ],
+  "foreign-user": [
+    "This receipt names the wrong user",
+    "The server did not register either side as a device of the user whom the file names.",
+  ],
 };
 const LIMITS = [
-    "Other messages, such as a withdrawal, and what the user's other devices decided. That this decision counted is only the asker's word.",
-    "Who held the device, or whether it was retired. Anybody with the user's login can register a device, and so can the server's operator. So a receipt proves nothing for the operator against a user.",
-    "That the name is the one you have in mind. Compare it letter by letter: “rn” can look like “m”.",
-    "What the device showed, or that anybody read the request or opened its files.",
-    "That the asker did what was approved, or did it only once.",
+  "Other messages, such as a withdrawal, and what the user's other devices decided. That this decision counted is only the asker's word.",
+  "Who held the device, or whether it was retired. Anybody with the user's login can register a device, and so can the server's operator. So a receipt proves nothing for the operator against a user.",
+  "That the name is the one you have in mind. Compare it letter by letter: “rn” can look like “m”.",
+  "What the device showed, or that anybody read the request or opened its files.",
+  "That the asker did what was approved, or did it only once.",
 ];
 function explainRefusal({ problem, line, reason }) {
-    const technical = technicalText(line, reason);
-    if (problem !== "malformed" && problem !== "cut" && problem !== "mismatched" && problem !== "foreign-user")
-        return { ...explainProblem(problem), technical };
-    const [headline, summary] = PROBLEMS[problem];
-    return { ...explainProblem("malformed"), headline, summary, technical };
+  const technical = technicalText(line, reason);
+  if (problem !== "malformed" && problem !== "cut" && problem !== "mismatched" && problem !== "foreign-user")
+    return { ...explainProblem(problem), technical };
+  const [headline, summary] = PROBLEMS[problem];
+  return { ...explainProblem("malformed"), headline, summary, technical };
 }
 /** The headline has room for one doubt: the server, else a finding that speaks against the receipt, else the first. */
 function headlineOf({ asker, decider, request, decision }, findings) {
-    const weak = findings.filter(({ support }) => support !== "full");
-    const server = weak.find(({ topic }) => topic === "server");
-    const worst = server ?? weak.find(({ topic, support }) => support === "none" && topic !== "time") ?? weak[0];
-    // Without the server's key, anybody could have written this sentence.
-    const who = server ? `This file says that ${partyText(decider)}` : partyFirst(decider);
-    const what = findings.some(({ topic }) => topic === "wording") ? "the request below" : requestText(request.text);
-    return `${who} ${decision.outcome} ${what} for ${partyText(asker)}${worst ? `, but ${worst.doubt}` : ""}`;
+  const weak = findings.filter(({ support }) => support !== "full");
+  const server = weak.find(({ topic }) => topic === "server");
+  const worst = server ?? weak.find(({ topic, support }) => support === "none" && topic !== "time") ?? weak[0];
+  // Without the server's key, anybody could have written this sentence.
+  const who = server ? `This file says that ${partyText(decider)}` : partyFirst(decider);
+  const what = findings.some(({ topic }) => topic === "wording") ? "the request below" : requestText(request.text);
+  return `${who} ${decision.outcome} ${what} for ${partyText(asker)}${worst ? `, but ${worst.doubt}` : ""}`;
 }
 function quotationsOf({ request, decision }, { files }) {
-    const { text, input, key, post } = request;
-    const fileParts = shownParts(readContent(post.content)).filter(({ kind }) => kind === "file");
-    const indent = JSON.stringify(input ?? null, null, 2).length <= INDENTED_LENGTH_MAX ? 2 : 0;
-    const quotations = [
-        { label: "Request", kind: "text", text: markHidden(text) },
-        input !== undefined && { label: "Input", kind: "data", text: markedJson(input, indent) },
-        ...fileParts.map(({ text }, at) => ({ label: `File ${at + 1}`, kind: "file", text, file: files[at] })),
-        { label: "Asker's reference", kind: "text", text: markHidden(key) },
-        decision.reason !== undefined && { label: "Reason for rejecting", kind: "text", text: markHidden(decision.reason) },
-    ];
-    return quotations.filter((quotation) => quotation !== false);
+  const { text, input, key, post } = request;
+  const fileParts = shownParts(readContent(post.content)).filter(({ kind }) => kind === "file");
+  const indent = JSON.stringify(input ?? null, null, 2).length <= INDENTED_LENGTH_MAX ? 2 : 0;
+  const quotations = [
+    { label: "Request", kind: "text", text: markHidden(text) },
+    input !== undefined && { label: "Input", kind: "data", text: markedJson(input, indent) },
+    ...fileParts.map(({ text }, at) => ({ label: `File ${at + 1}`, kind: "file", text, file: files[at] })),
+    { label: "Asker's reference", kind: "text", text: markHidden(key) },
+    decision.reason !== undefined && { label: "Reason for rejecting", kind: "text", text: markHidden(decision.reason) },
+  ];
+  return quotations.filter((quotation) => quotation !== false);
 }
 /**
  * See `checkFile`, which has checked the options.
@@ -70,32 +70,33 @@ function quotationsOf({ request, decision }, { files }) {
  * @internal
  */
 export async function checkReceipt(file, { key, files = [], signal, wasm }) {
-    signal?.throwIfAborted();
-    const expected = key === undefined ? undefined : (await parseExpectedKey(key)).fingerprint;
-    const verifying = { ...(signal && { signal }), ...(wasm && { wasm }) };
-    const { receipt, fingerprint, repairs } = await readReceipt(file, expected, verifying);
-    const common = { needsKey: false, fingerprint, result: undefined, notes: repairNotes(repairs) };
-    if (receipt instanceof Refusal) {
-        const nothing = { approval: undefined, isDisputed: false, quotations: [] };
-        return { verdict: "failed", ...explainRefusal(receipt), ...common, ...nothing };
-    }
-    const matching = await matchFiles([receipt.request.post], files, signal);
-    const doubted = findingsOf(receipt, matching, expected !== undefined);
-    const findings = doubted.map(({ doubt: _, ...finding }) => finding);
-    const supported = findings.every(({ support }) => support === "full") ? "verified" : "partial";
-    return {
-        verdict: expected === undefined ? "intact" : supported,
-        headline: headlineOf(receipt, doubted),
-        summary: expected === undefined
-            ? "The signatures are valid. Compare the fingerprint, a short code that identifies the server. Until then, anybody could have made this file."
-            : "The signatures are valid, and come from the server that you expected. A receipt does not show other messages, such as a withdrawal.",
-        ...common,
-        approval: approvalOf(receipt, matching, findings),
-        isDisputed: ["contradicted", "late"].includes(standingOf(receipt)),
-        quotations: quotationsOf(receipt, matching),
-        messages: [],
-        files: matching.files,
-        findings,
-        limits: LIMITS,
-    };
+  signal?.throwIfAborted();
+  const expected = key === undefined ? undefined : (await parseExpectedKey(key)).fingerprint;
+  const verifying = { ...(signal && { signal }), ...(wasm && { wasm }) };
+  const { receipt, fingerprint, repairs } = await readReceipt(file, expected, verifying);
+  const common = { needsKey: false, fingerprint, result: undefined, notes: repairNotes(repairs) };
+  if (receipt instanceof Refusal) {
+    const nothing = { approval: undefined, isDisputed: false, quotations: [] };
+    return { verdict: "failed", ...explainRefusal(receipt), ...common, ...nothing };
+  }
+  const matching = await matchFiles([receipt.request.post], files, signal);
+  const doubted = findingsOf(receipt, matching, expected !== undefined);
+  const findings = doubted.map(({ doubt: _, ...finding }) => finding);
+  const supported = findings.every(({ support }) => support === "full") ? "verified" : "partial";
+  return {
+    verdict: expected === undefined ? "intact" : supported,
+    headline: headlineOf(receipt, doubted),
+    summary:
+      expected === undefined
+        ? "The signatures are valid. Compare the fingerprint, a short code that identifies the server. Until then, anybody could have made this file."
+        : "The signatures are valid, and come from the server that you expected. A receipt does not show other messages, such as a withdrawal.",
+    ...common,
+    approval: approvalOf(receipt, matching, findings),
+    isDisputed: ["contradicted", "late"].includes(standingOf(receipt)),
+    quotations: quotationsOf(receipt, matching),
+    messages: [],
+    files: matching.files,
+    findings,
+    limits: LIMITS,
+  };
 }

@@ -14,6 +14,6 @@ export declare function keyInFile(start: string): Ed25519Jwk | undefined | "not-
 export declare function isKeyText(text: string): boolean;
 /** Parses a key in any form that a person may have been given. */
 export declare function parseExpectedKey(given: Ed25519Jwk | string): Promise<{
-    fingerprint: string;
-    key?: Ed25519Jwk;
+  fingerprint: string;
+  key?: Ed25519Jwk;
 }>;

@@ -13,107 +13,96 @@ const startsWith = (bytes, mark) => mark.every((byte, at) => bytes[at] === byte)
 const isBlank = (byte) => byte === 0x20 || byte === 0x09;
 /** Takes a file in chunks, and returns the restored file in chunks. */
 export class Restorer {
-    repairs = new Set();
-    /** Set if the file is UTF-16, as Windows PowerShell writes it. */
-    #decoder;
-    #markBytes;
-    #line = new Uint8Array(0);
-    #isAfterReturn = false;
-    /** `start` is the file's first bytes, at least three if it has as many. */
-    constructor(start) {
-        const [encoding] = Object.entries(UTF16_MARKS).find(([, mark]) => startsWith(start, mark)) ?? [];
-        this.#decoder = encoding === undefined ? undefined : new TextDecoder(encoding);
-        this.#markBytes = startsWith(start, UTF8_MARK) ? UTF8_MARK.length : 0;
-        if (encoding !== undefined || this.#markBytes > 0)
-            this.repairs.add("encoding");
+  repairs = new Set();
+  /** Set if the file is UTF-16, as Windows PowerShell writes it. */
+  #decoder;
+  #markBytes;
+  #line = new Uint8Array(0);
+  #isAfterReturn = false;
+  /** `start` is the file's first bytes, at least three if it has as many. */
+  constructor(start) {
+    const [encoding] = Object.entries(UTF16_MARKS).find(([, mark]) => startsWith(start, mark)) ?? [];
+    this.#decoder = encoding === undefined ? undefined : new TextDecoder(encoding);
+    this.#markBytes = startsWith(start, UTF8_MARK) ? UTF8_MARK.length : 0;
+    if (encoding !== undefined || this.#markBytes > 0) this.repairs.add("encoding");
+  }
+  /** Returns the lines that this chunk completes. */
+  *take(chunk) {
+    const bytes = this.#decoder
+      ? new TextEncoder().encode(this.#decoder.decode(chunk, { stream: true }))
+      : chunk.subarray(this.#markBytes);
+    this.#markBytes = Math.max(0, this.#markBytes - chunk.length);
+    let start = 0;
+    for (let at = 0; at < bytes.length; at += 1) {
+      const byte = bytes[at];
+      if (byte === RETURN) this.repairs.add("line-ends");
+      if (byte === RETURN || byte === LINE_FEED) {
+        this.#append(bytes.subarray(start, at));
+        start = at + 1;
+        if (byte === RETURN || !this.#isAfterReturn) yield* this.#endLine();
+      }
+      this.#isAfterReturn = byte === RETURN;
     }
-    /** Returns the lines that this chunk completes. */
-    *take(chunk) {
-        const bytes = this.#decoder
-            ? new TextEncoder().encode(this.#decoder.decode(chunk, { stream: true }))
-            : chunk.subarray(this.#markBytes);
-        this.#markBytes = Math.max(0, this.#markBytes - chunk.length);
-        let start = 0;
-        for (let at = 0; at < bytes.length; at += 1) {
-            const byte = bytes[at];
-            if (byte === RETURN)
-                this.repairs.add("line-ends");
-            if (byte === RETURN || byte === LINE_FEED) {
-                this.#append(bytes.subarray(start, at));
-                start = at + 1;
-                if (byte === RETURN || !this.#isAfterReturn)
-                    yield* this.#endLine();
-            }
-            this.#isAfterReturn = byte === RETURN;
-        }
-        this.#append(bytes.subarray(start));
-        if (this.#line.length > LINE_BYTES_MAX)
-            yield this.#takeLine();
-    }
-    /** Returns the last line, if it had no line end. A line that was cut gets none, so that the verifier can say so. */
-    *end() {
-        if (this.#line.length === 0)
-            return;
-        if (isCut(this.#line))
-            return yield this.#takeLine();
-        this.repairs.add("line-ends");
-        yield* this.#endLine();
-    }
-    *#endLine() {
-        const line = this.#takeLine();
-        let [start, end] = [0, line.length];
-        while (start < end && isBlank(line[start]))
-            start += 1;
-        while (start < end && isBlank(line[end - 1]))
-            end -= 1;
-        if (start === end)
-            return void this.repairs.add("empty-lines");
-        if (end - start < line.length)
-            this.repairs.add("spaces");
-        yield line.subarray(start, end);
-        yield Uint8Array.of(LINE_FEED);
-    }
-    #append(bytes) {
-        if (bytes.length === 0)
-            return;
-        const line = new Uint8Array(this.#line.length + bytes.length);
-        line.set(this.#line);
-        line.set(bytes, this.#line.length);
-        this.#line = line;
-    }
-    #takeLine() {
-        const line = this.#line;
-        this.#line = new Uint8Array(0);
-        return line;
-    }
+    this.#append(bytes.subarray(start));
+    if (this.#line.length > LINE_BYTES_MAX) yield this.#takeLine();
+  }
+  /** Returns the last line, if it had no line end. A line that was cut gets none, so that the verifier can say so. */
+  *end() {
+    if (this.#line.length === 0) return;
+    if (isCut(this.#line)) return yield this.#takeLine();
+    this.repairs.add("line-ends");
+    yield* this.#endLine();
+  }
+  *#endLine() {
+    const line = this.#takeLine();
+    let [start, end] = [0, line.length];
+    while (start < end && isBlank(line[start])) start += 1;
+    while (start < end && isBlank(line[end - 1])) end -= 1;
+    if (start === end) return void this.repairs.add("empty-lines");
+    if (end - start < line.length) this.repairs.add("spaces");
+    yield line.subarray(start, end);
+    yield Uint8Array.of(LINE_FEED);
+  }
+  #append(bytes) {
+    if (bytes.length === 0) return;
+    const line = new Uint8Array(this.#line.length + bytes.length);
+    line.set(this.#line);
+    line.set(bytes, this.#line.length);
+    this.#line = line;
+  }
+  #takeLine() {
+    const line = this.#line;
+    this.#line = new Uint8Array(0);
+    return line;
+  }
 }
 /** Whether a line begins like a JSON object and is none. */
 function isCut(line) {
-    const text = new TextDecoder().decode(line).trim();
-    try {
-        JSON.parse(text);
-        return false;
-    }
-    catch {
-        return text.startsWith("{");
-    }
+  const text = new TextDecoder().decode(line).trim();
+  try {
+    JSON.parse(text);
+    return false;
+  } catch {
+    return text.startsWith("{");
+  }
 }
 /** Enough of a file to hold the start of its first line, after any harmless damage. */
 const START_BYTES = 4_096;
 /** Returns the restored start of a file, and a function that reads the whole file. `repairs` fills while it is read. */
 export async function restore(file) {
-    const first = new Uint8Array(await file.slice(0, START_BYTES).arrayBuffer());
-    const [peek, whole] = [new Restorer(first), new Restorer(first)];
-    const [line] = [...peek.take(first), ...peek.end()];
-    const read = () => streamOf(file).pipeThrough(new TransformStream({
+  const first = new Uint8Array(await file.slice(0, START_BYTES).arrayBuffer());
+  const [peek, whole] = [new Restorer(first), new Restorer(first)];
+  const [line] = [...peek.take(first), ...peek.end()];
+  const read = () =>
+    streamOf(file).pipeThrough(
+      new TransformStream({
         transform(chunk, output) {
-            for (const piece of whole.take(chunk))
-                output.enqueue(piece);
+          for (const piece of whole.take(chunk)) output.enqueue(piece);
         },
         flush(output) {
-            for (const piece of whole.end())
-                output.enqueue(piece);
+          for (const piece of whole.end()) output.enqueue(piece);
         },
-    }));
-    return { start: new TextDecoder().decode(line).trimStart(), read, repairs: whole.repairs };
+      }),
+    );
+  return { start: new TextDecoder().decode(line).trimStart(), read, repairs: whole.repairs };
 }

@@ -7,46 +7,48 @@ import { onSuspend } from "./page_lifecycle.js";
  * reason if it aborts first.
  */
 export function hold(name, signal) {
-    return new Promise((resolve, reject) => {
-        const keep = (unlock) => {
-            const release = () => {
-                stopWatching();
-                unlock();
-            };
-            const stopWatching = onSuspend(release);
-            resolve(release);
-        };
-        navigator.locks
-            .request(name, { signal }, () => new Promise(keep))
-            .catch((cause) => reject(signal.aborted ? signal.reason : unavailable(cause)));
-    });
+  return new Promise((resolve, reject) => {
+    const keep = (unlock) => {
+      const release = () => {
+        stopWatching();
+        unlock();
+      };
+      const stopWatching = onSuspend(release);
+      resolve(release);
+    };
+    navigator.locks
+      .request(name, { signal }, () => new Promise(keep))
+      .catch((cause) => reject(signal.aborted ? signal.reason : unavailable(cause)));
+  });
 }
 /** Calls `callback` when the current holder of the lock is gone, unless the signal aborts first. */
 export function onReleased(name, signal, callback) {
-    const granted = (release) => {
-        release();
-        callback();
-    };
-    hold(name, signal).then(granted, () => undefined);
+  const granted = (release) => {
+    release();
+    callback();
+  };
+  hold(name, signal).then(granted, () => undefined);
 }
 /** See `Host.withLock`. A suspended page keeps this lock, because the action would later go on deleting or replacing the store. */
 export async function withStoreLock(store, action, waitMs = 0) {
-    let isAnswered = false;
-    const deadline = new AbortController();
-    const cancel = startTimer(() => deadline.abort(locked()), waitMs);
-    try {
-        return await navigator.locks.request(storeLockName(store), waitMs > 0 ? { signal: deadline.signal } : { ifAvailable: true }, (lock) => {
-            isAnswered = true;
-            cancel();
-            if (lock === null)
-                throw locked();
-            return action();
-        });
-    }
-    catch (cause) {
-        // A sandboxed frame has the API, but the browser refuses every request.
-        throw isAnswered || cause instanceof StoreError ? cause : unavailable(cause);
-    }
+  let isAnswered = false;
+  const deadline = new AbortController();
+  const cancel = startTimer(() => deadline.abort(locked()), waitMs);
+  try {
+    return await navigator.locks.request(
+      storeLockName(store),
+      waitMs > 0 ? { signal: deadline.signal } : { ifAvailable: true },
+      (lock) => {
+        isAnswered = true;
+        cancel();
+        if (lock === null) throw locked();
+        return action();
+      },
+    );
+  } catch (cause) {
+    // A sandboxed frame has the API, but the browser refuses every request.
+    throw isAnswered || cause instanceof StoreError ? cause : unavailable(cause);
+  }
 }
 /** The name of a store's lock and channel. */
 export const storeLockName = (store) => `conclave/${store}`;
@@ -54,8 +56,12 @@ export const storeLockName = (store) => `conclave/${store}`;
 export const workerLockName = (page) => `${page}/worker`;
 /** Creates the error for a store that another context has locked. */
 export function locked(how = "another page, worker or process has this agent's store open") {
-    return new StoreError("store-locked", how, { retryable: true });
+  return new StoreError("store-locked", how, { retryable: true });
 }
 function unavailable(cause) {
-    return new StoreError("locks-unavailable", "this browser offers no Web Locks here (they need a secure context, and a frame that may store)", { cause });
+  return new StoreError(
+    "locks-unavailable",
+    "this browser offers no Web Locks here (they need a secure context, and a frame that may store)",
+    { cause },
+  );
 }

@@ -6,6 +6,6 @@
  * anything. See `hold` in `lock.ts`, `runInWorker` in `worker_host.ts` and `abandon` in `../host/indexed_db.ts`.
  */
 /** Calls `callback` inside each event that suspends the page. Returns a function that stops this. */
-export declare const onSuspend: (callback: () => void) => (() => void);
+export declare const onSuspend: (callback: () => void) => () => void;
 /** Calls `callback` when the page is shown or resumed. Returns a function that stops this. */
-export declare const onResume: (callback: () => void) => (() => void);
+export declare const onResume: (callback: () => void) => () => void;

@@ -13,17 +13,15 @@ export const onSuspend = (callback) => watch(suspending, callback);
 /** Calls `callback` when the page is shown or resumed. Returns a function that stops this. */
 export const onResume = (callback) => watch(resuming, callback);
 function watch(callbacks, callback) {
-    // Adding the same listener again does nothing. It captures, because the document's events do not bubble.
-    for (const type of Object.keys(CALLBACKS))
-        globalThis.addEventListener?.(type, notify, true);
-    callbacks.add(callback);
-    return () => void callbacks.delete(callback);
+  // Adding the same listener again does nothing. It captures, because the document's events do not bubble.
+  for (const type of Object.keys(CALLBACKS)) globalThis.addEventListener?.(type, notify, true);
+  callbacks.add(callback);
+  return () => void callbacks.delete(callback);
 }
 /**
  * One listener serves all endpoints, because a lock is released only after the listener has returned. By then, no endpoint of this
  * page waits for that lock any more.
  */
 function notify({ type }) {
-    for (const callback of [...CALLBACKS[type]])
-        callback();
+  for (const callback of [...CALLBACKS[type]]) callback();
 }

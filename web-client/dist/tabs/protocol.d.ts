@@ -13,61 +13,61 @@ export declare const IN_FLIGHT_MAX = 1024;
 export declare const TABS_MAX = 256;
 /** The fields of every message, by its kind. */
 declare const FIELDS: {
-    readonly hello: {
-        readonly tab: "string";
-    };
-    readonly owner: {
-        readonly epoch: "string";
-        readonly state: "string";
-    };
-    readonly welcome: {
-        readonly epoch: "string";
-        readonly agent: "string";
-    };
-    readonly request: {
-        readonly epoch: "string";
-        readonly number: "number";
-        readonly operation: "string";
-        readonly args: "array";
-    };
-    readonly abort: {
-        readonly epoch: "string";
-        readonly number: "number";
-    };
-    readonly bye: {
-        readonly epoch: "string";
-    };
-    readonly response: {
-        readonly epoch: "string";
-        readonly number: "number";
-        readonly result: "any";
-    };
-    readonly failure: {
-        readonly epoch: "string";
-        readonly number: "number";
-        readonly failure: "object";
-    };
-    readonly events: {
-        readonly epoch: "string";
-        readonly number: "number";
-        readonly events: "array";
-    };
+  readonly hello: {
+    readonly tab: "string";
+  };
+  readonly owner: {
+    readonly epoch: "string";
+    readonly state: "string";
+  };
+  readonly welcome: {
+    readonly epoch: "string";
+    readonly agent: "string";
+  };
+  readonly request: {
+    readonly epoch: "string";
+    readonly number: "number";
+    readonly operation: "string";
+    readonly args: "array";
+  };
+  readonly abort: {
+    readonly epoch: "string";
+    readonly number: "number";
+  };
+  readonly bye: {
+    readonly epoch: "string";
+  };
+  readonly response: {
+    readonly epoch: "string";
+    readonly number: "number";
+    readonly result: "any";
+  };
+  readonly failure: {
+    readonly epoch: "string";
+    readonly number: "number";
+    readonly failure: "object";
+  };
+  readonly events: {
+    readonly epoch: "string";
+    readonly number: "number";
+    readonly events: "array";
+  };
 };
 interface Types {
-    readonly string: string;
-    readonly number: number;
-    readonly object: object;
-    readonly array: readonly unknown[];
-    readonly any: unknown;
+  readonly string: string;
+  readonly number: number;
+  readonly object: object;
+  readonly array: readonly unknown[];
+  readonly any: unknown;
 }
 type Fields = typeof FIELDS;
 /** A message of this protocol. */
 export type TabMessage = {
-    [Kind in keyof Fields]: {
-        readonly kind: Kind;
-    } & {
-        readonly [Name in keyof Fields[Kind]]: Fields[Kind][Name] extends keyof Types ? Types[Fields[Kind][Name]] : never;
-    };
+  [Kind in keyof Fields]: {
+    readonly kind: Kind;
+  } & {
+    readonly [Name in keyof Fields[Kind]]: Fields[Kind][Name] extends keyof Types ? Types[Fields[Kind][Name]] : never;
+  };
 }[keyof Fields];
 /** Sends a message to the other end. */
 export type Post = (message: TabMessage) => void;

@@ -13,41 +13,38 @@ export const IN_FLIGHT_MAX = 1024;
 export const TABS_MAX = 256;
 /** The fields of every message, by its kind. */
 const FIELDS = {
-    hello: { tab: "string" },
-    owner: { epoch: "string", state: "string" },
-    welcome: { epoch: "string", agent: "string" },
-    request: { epoch: "string", number: "number", operation: "string", args: "array" },
-    abort: { epoch: "string", number: "number" },
-    bye: { epoch: "string" },
-    response: { epoch: "string", number: "number", result: "any" },
-    failure: { epoch: "string", number: "number", failure: "object" },
-    events: { epoch: "string", number: "number", events: "array" },
+  hello: { tab: "string" },
+  owner: { epoch: "string", state: "string" },
+  welcome: { epoch: "string", agent: "string" },
+  request: { epoch: "string", number: "number", operation: "string", args: "array" },
+  abort: { epoch: "string", number: "number" },
+  bye: { epoch: "string" },
+  response: { epoch: "string", number: "number", result: "any" },
+  failure: { epoch: "string", number: "number", failure: "object" },
+  events: { epoch: "string", number: "number", events: "array" },
 };
 /** Adds the protocol version to an outgoing message. */
 export function withVersion(message) {
-    return { protocol: PROTOCOL, ...message };
+  return { protocol: PROTOCOL, ...message };
 }
 /**
  * Validates an incoming message. Returns `"foreign"` if it is from an owner with another protocol version, and
  * `undefined` for anything else that is not valid.
  */
 export function parse(data) {
-    if (typeof data !== "object" || data === null)
-        return undefined;
-    const message = data;
-    const { protocol, kind, state } = message;
-    if (typeof kind !== "string" || !Object.hasOwn(FIELDS, kind))
-        return undefined;
-    // `welcome` and `owner` must be recognizable in every protocol version.
-    if (protocol !== PROTOCOL)
-        return typeof protocol === "number" && (kind === "welcome" || (kind === "owner" && state !== "leaving"))
-            ? "foreign"
-            : undefined;
-    for (const [name, type] of Object.entries(FIELDS[kind])) {
-        const value = message[name];
-        const actual = Array.isArray(value) ? "array" : typeof value;
-        if (type !== "any" && (actual !== type || value === null))
-            return undefined;
-    }
-    return message;
+  if (typeof data !== "object" || data === null) return undefined;
+  const message = data;
+  const { protocol, kind, state } = message;
+  if (typeof kind !== "string" || !Object.hasOwn(FIELDS, kind)) return undefined;
+  // `welcome` and `owner` must be recognizable in every protocol version.
+  if (protocol !== PROTOCOL)
+    return typeof protocol === "number" && (kind === "welcome" || (kind === "owner" && state !== "leaving"))
+      ? "foreign"
+      : undefined;
+  for (const [name, type] of Object.entries(FIELDS[kind])) {
+    const value = message[name];
+    const actual = Array.isArray(value) ? "array" : typeof value;
+    if (type !== "any" && (actual !== type || value === null)) return undefined;
+  }
+  return message;
 }

@@ -7,14 +7,14 @@
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 /** One iteration of `Endpoint.messages`. */
 export interface Reader {
-    readonly rank: number;
+  readonly rank: number;
 }
 export declare class Readers {
-    #private;
-    constructor(endpoint: LocalEndpoint);
-    get isEmpty(): boolean;
-    join(reader: Reader): void;
-    leave(reader: Reader): void;
-    /** Waits for the reader's turn and for a delivery. Returns `undefined` when the reader has left or the endpoint has ended. */
-    next(reader: Reader): Promise<unknown>;
+  #private;
+  constructor(endpoint: LocalEndpoint);
+  get isEmpty(): boolean;
+  join(reader: Reader): void;
+  leave(reader: Reader): void;
+  /** Waits for the reader's turn and for a delivery. Returns `undefined` when the reader has left or the endpoint has ended. */
+  next(reader: Reader): Promise<unknown>;
 }

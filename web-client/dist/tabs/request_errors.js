@@ -5,42 +5,44 @@ import { IN_FLIGHT_MAX } from "./protocol.js";
 const isSend = (operation) => operation === "send" || operation === "sendOnce";
 /** The error for a request beyond {@link IN_FLIGHT_MAX}. */
 export function tooManyRequests(operation) {
-    const message = `this tab has ${IN_FLIGHT_MAX} requests open, as many as it may`;
-    const options = { retryable: true };
-    if (isSend(operation) || operation === "choose")
-        return new SendError("certification-unavailable", message, options);
-    if (operation === "subscribe" || operation === "next")
-        return new ListenError("transport-failed", message, options);
-    return new (operation === "acknowledge" ? AcknowledgeError : HistoryError)("persistence-failed", message, options);
+  const message = `this tab has ${IN_FLIGHT_MAX} requests open, as many as it may`;
+  const options = { retryable: true };
+  if (isSend(operation) || operation === "choose") return new SendError("certification-unavailable", message, options);
+  if (operation === "subscribe" || operation === "next") return new ListenError("transport-failed", message, options);
+  return new (operation === "acknowledge" ? AcknowledgeError : HistoryError)("persistence-failed", message, options);
 }
 /** The error for a second reader of messages that does not take over. */
 export function alreadyListening() {
-    return new ListenError("already-listening", "messages are already being read, here or in another tab or process: end that loop, or pass `takeOver: true`");
+  return new ListenError(
+    "already-listening",
+    "messages are already being read, here or in another tab or process: end that loop, or pass `takeOver: true`",
+  );
 }
 /** The endpoint has ended for this tab. */
 export class Ended {
-    /** The failure that ended it; `undefined` after `close`. */
-    failure;
-    constructor(failure) {
-        this.failure = failure;
+  /** The failure that ended it; `undefined` after `close`. */
+  failure;
+  constructor(failure) {
+    this.failure = failure;
+  }
+  /** The error for a request. `wasSent` means that an owner received the request and did not answer. */
+  errorFor(operation, wasSent) {
+    const { failure: cause } = this;
+    const reason = cause?.message ?? "the endpoint is closed";
+    if (wasSent && isSend(operation)) {
+      return new SendError(
+        "delivery-pending",
+        `if the post was stored, it is sent when the agent is opened again: ${reason}`,
+        { cause },
+      );
     }
-    /** The error for a request. `wasSent` means that an owner received the request and did not answer. */
-    errorFor(operation, wasSent) {
-        const { failure: cause } = this;
-        const reason = cause?.message ?? "the endpoint is closed";
-        if (wasSent && isSend(operation)) {
-            return new SendError("delivery-pending", `if the post was stored, it is sent when the agent is opened again: ${reason}`, { cause });
-        }
-        if (wasSent && operation === "next") {
-            return new ListenError("transport-failed", `the endpoint failed while messages were read: ${reason}`, { cause });
-        }
-        // Opening again may help, but repeating a call on this endpoint never does.
-        if (cause instanceof ConclaveError)
-            return fromCore({ ...toCore(cause), retryable: false, cause });
-        if (cause !== undefined)
-            return cause;
-        if (isSend(operation) || operation === "choose")
-            return new SendError("closed", reason);
-        return new (operation === "acknowledge" ? AcknowledgeError : HistoryError)("persistence-failed", reason);
+    if (wasSent && operation === "next") {
+      return new ListenError("transport-failed", `the endpoint failed while messages were read: ${reason}`, { cause });
     }
+    // Opening again may help, but repeating a call on this endpoint never does.
+    if (cause instanceof ConclaveError) return fromCore({ ...toCore(cause), retryable: false, cause });
+    if (cause !== undefined) return cause;
+    if (isSend(operation) || operation === "choose") return new SendError("closed", reason);
+    return new (operation === "acknowledge" ? AcknowledgeError : HistoryError)("persistence-failed", reason);
+  }
 }

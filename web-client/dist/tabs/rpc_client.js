@@ -8,70 +8,62 @@ export const DISCONNECTED = Symbol("the owner is gone");
 /** Shared by all clients in this context, so that a late response to an earlier client matches no request of a later one. */
 let lastNumber = 0;
 export class RpcClient {
-    /** Names the owner's period of ownership. */
-    epoch;
-    disconnected = new Deferred();
-    /** `undefined` after `disconnect`. */
-    #post;
-    #pending = new Map();
-    #watchers = new Map();
-    constructor(epoch, post) {
-        this.epoch = epoch;
-        this.#post = post;
-    }
-    /** Rejects with {@link DISCONNECTED} if the owner goes away before it responds. */
-    request(operation, args, signal) {
-        if (this.#post === undefined)
-            return Promise.reject(DISCONNECTED);
-        if (this.#pending.size + this.#watchers.size >= IN_FLIGHT_MAX)
-            return Promise.reject(tooManyRequests(operation));
-        const { epoch } = this;
-        const number = ++lastNumber;
-        const response = new Deferred();
-        this.#pending.set(number, response);
-        const abort = () => {
-            this.#post?.({ kind: "abort", epoch, number });
-            this.#remove(number)?.reject(signal?.reason);
-        };
-        this.#post({ kind: "request", epoch, number, operation, args });
-        if (signal === undefined)
-            return response.promise;
-        if (signal.aborted)
-            abort();
-        signal.addEventListener("abort", abort);
-        return response.promise.finally(() => signal.removeEventListener("abort", abort));
-    }
-    /** Returns a function that stops watching. */
-    watch(watcher) {
-        const { epoch } = this;
-        const number = ++lastNumber;
-        this.#watchers.set(number, watcher);
-        this.#post?.({ kind: "request", epoch, number, operation: "watch", args: [] });
-        return () => {
-            this.#watchers.delete(number);
-            this.#post?.({ kind: "abort", epoch, number });
-        };
-    }
-    /** Handles a message from the owner. */
-    receive(message) {
-        if (message.kind === "response")
-            this.#remove(message.number)?.resolve(message.result);
-        else if (message.kind === "failure")
-            this.#remove(message.number)?.reject(fromCore(message.failure));
-        else if (message.kind === "events")
-            this.#watchers.get(message.number)?.(message.events);
-    }
-    /** Call this when the owner is gone, or when this tab leaves it. */
-    disconnect() {
-        this.#post = undefined;
-        this.#watchers.clear();
-        for (const number of this.#pending.keys())
-            this.#remove(number)?.reject(DISCONNECTED);
-        this.disconnected.resolve();
-    }
-    #remove(number) {
-        const response = this.#pending.get(number);
-        this.#pending.delete(number);
-        return response;
-    }
+  /** Names the owner's period of ownership. */
+  epoch;
+  disconnected = new Deferred();
+  /** `undefined` after `disconnect`. */
+  #post;
+  #pending = new Map();
+  #watchers = new Map();
+  constructor(epoch, post) {
+    this.epoch = epoch;
+    this.#post = post;
+  }
+  /** Rejects with {@link DISCONNECTED} if the owner goes away before it responds. */
+  request(operation, args, signal) {
+    if (this.#post === undefined) return Promise.reject(DISCONNECTED);
+    if (this.#pending.size + this.#watchers.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyRequests(operation));
+    const { epoch } = this;
+    const number = ++lastNumber;
+    const response = new Deferred();
+    this.#pending.set(number, response);
+    const abort = () => {
+      this.#post?.({ kind: "abort", epoch, number });
+      this.#remove(number)?.reject(signal?.reason);
+    };
+    this.#post({ kind: "request", epoch, number, operation, args });
+    if (signal === undefined) return response.promise;
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort);
+    return response.promise.finally(() => signal.removeEventListener("abort", abort));
+  }
+  /** Returns a function that stops watching. */
+  watch(watcher) {
+    const { epoch } = this;
+    const number = ++lastNumber;
+    this.#watchers.set(number, watcher);
+    this.#post?.({ kind: "request", epoch, number, operation: "watch", args: [] });
+    return () => {
+      this.#watchers.delete(number);
+      this.#post?.({ kind: "abort", epoch, number });
+    };
+  }
+  /** Handles a message from the owner. */
+  receive(message) {
+    if (message.kind === "response") this.#remove(message.number)?.resolve(message.result);
+    else if (message.kind === "failure") this.#remove(message.number)?.reject(fromCore(message.failure));
+    else if (message.kind === "events") this.#watchers.get(message.number)?.(message.events);
+  }
+  /** Call this when the owner is gone, or when this tab leaves it. */
+  disconnect() {
+    this.#post = undefined;
+    this.#watchers.clear();
+    for (const number of this.#pending.keys()) this.#remove(number)?.reject(DISCONNECTED);
+    this.disconnected.resolve();
+  }
+  #remove(number) {
+    const response = this.#pending.get(number);
+    this.#pending.delete(number);
+    return response;
+  }
 }

@@ -5,97 +5,82 @@ import { IN_FLIGHT_MAX } from "./protocol.js";
 import { Readers } from "./readers.js";
 import { alreadyListening, tooManyRequests } from "./request_errors.js";
 export class RpcServer {
-    #endpoint;
-    #epoch;
-    #readers;
-    /** Resolves once every tab that has already died has been detected. */
-    #flushLocks;
-    constructor(endpoint, epoch, flushLocks) {
-        this.#endpoint = endpoint;
-        this.#epoch = epoch;
-        this.#readers = new Readers(endpoint);
-        this.#flushLocks = flushLocks;
-    }
-    /** Starts a session with a tab. `post` sends to that tab. */
-    accept(post) {
-        const open = new Map();
-        let isClosed = false;
-        const epoch = this.#epoch;
-        // A tab keeps only its latest subscription, so one that it cancelled while subscribing cannot block the next.
-        let subscription;
-        const unsubscribe = () => {
-            if (subscription !== undefined)
-                this.#readers.leave(subscription);
-            subscription = undefined;
-        };
-        /** Without a rank, the tab wants to be the only reader. */
-        const subscribe = async (id, rank) => {
-            unsubscribe();
-            const hasRank = Number.isFinite(rank);
-            const mine = (subscription = { id, rank: hasRank ? Number(rank) : 0 });
-            // The other reader may be a tab that died just now.
-            if (!hasRank && !this.#readers.isEmpty)
-                await this.#flushLocks();
-            if (!hasRank && !this.#readers.isEmpty)
-                throw alreadyListening();
-            if (subscription === mine)
-                this.#readers.join(mine);
-            return id;
-        };
-        const perform = (number, operation, args, signal) => {
-            const named = subscription?.id === args[0] ? subscription : undefined;
-            if (operation === "subscribe")
-                return subscribe(number, args[0]);
-            if (operation === "next")
-                return named && this.#readers.next(named);
-            if (operation === "unsubscribe")
-                return named && unsubscribe();
-            return this.#endpoint.request(operation, args, signal);
-        };
-        const reply = (message) => {
-            if (!isClosed)
-                post(message);
-        };
-        const run = async ({ number, operation, args }) => {
-            if (isClosed || open.has(number))
-                return;
-            // An aborted request still counts until it has finished here.
-            if (open.size >= IN_FLIGHT_MAX)
-                return reply({ kind: "failure", epoch, number, failure: toCore(tooManyRequests(operation)) });
-            const controller = new AbortController();
-            const { signal } = controller;
-            open.set(number, controller);
-            try {
-                if (operation === "watch") {
-                    const stop = this.#endpoint.watch((events) => reply({ kind: "events", epoch, number, events }));
-                    await whenAborted(signal);
-                    stop();
-                }
-                else {
-                    const result = await perform(number, operation, args, signal);
-                    reply({ kind: "response", epoch, number, result });
-                }
-            }
-            catch (thrown) {
-                reply({ kind: "failure", epoch, number, failure: toCore(thrown) });
-            }
-            finally {
-                open.delete(number);
-            }
-        };
-        return {
-            receive: (message) => {
-                if (message.kind === "abort")
-                    open.get(message.number)?.abort();
-                else if (message.kind === "request")
-                    void run(message);
-            },
-            close: () => {
-                isClosed = true;
-                for (const controller of open.values())
-                    controller.abort();
-                unsubscribe();
-            },
-        };
-    }
+  #endpoint;
+  #epoch;
+  #readers;
+  /** Resolves once every tab that has already died has been detected. */
+  #flushLocks;
+  constructor(endpoint, epoch, flushLocks) {
+    this.#endpoint = endpoint;
+    this.#epoch = epoch;
+    this.#readers = new Readers(endpoint);
+    this.#flushLocks = flushLocks;
+  }
+  /** Starts a session with a tab. `post` sends to that tab. */
+  accept(post) {
+    const open = new Map();
+    let isClosed = false;
+    const epoch = this.#epoch;
+    // A tab keeps only its latest subscription, so one that it cancelled while subscribing cannot block the next.
+    let subscription;
+    const unsubscribe = () => {
+      if (subscription !== undefined) this.#readers.leave(subscription);
+      subscription = undefined;
+    };
+    /** Without a rank, the tab wants to be the only reader. */
+    const subscribe = async (id, rank) => {
+      unsubscribe();
+      const hasRank = Number.isFinite(rank);
+      const mine = (subscription = { id, rank: hasRank ? Number(rank) : 0 });
+      // The other reader may be a tab that died just now.
+      if (!hasRank && !this.#readers.isEmpty) await this.#flushLocks();
+      if (!hasRank && !this.#readers.isEmpty) throw alreadyListening();
+      if (subscription === mine) this.#readers.join(mine);
+      return id;
+    };
+    const perform = (number, operation, args, signal) => {
+      const named = subscription?.id === args[0] ? subscription : undefined;
+      if (operation === "subscribe") return subscribe(number, args[0]);
+      if (operation === "next") return named && this.#readers.next(named);
+      if (operation === "unsubscribe") return named && unsubscribe();
+      return this.#endpoint.request(operation, args, signal);
+    };
+    const reply = (message) => {
+      if (!isClosed) post(message);
+    };
+    const run = async ({ number, operation, args }) => {
+      if (isClosed || open.has(number)) return;
+      // An aborted request still counts until it has finished here.
+      if (open.size >= IN_FLIGHT_MAX)
+        return reply({ kind: "failure", epoch, number, failure: toCore(tooManyRequests(operation)) });
+      const controller = new AbortController();
+      const { signal } = controller;
+      open.set(number, controller);
+      try {
+        if (operation === "watch") {
+          const stop = this.#endpoint.watch((events) => reply({ kind: "events", epoch, number, events }));
+          await whenAborted(signal);
+          stop();
+        } else {
+          const result = await perform(number, operation, args, signal);
+          reply({ kind: "response", epoch, number, result });
+        }
+      } catch (thrown) {
+        reply({ kind: "failure", epoch, number, failure: toCore(thrown) });
+      } finally {
+        open.delete(number);
+      }
+    };
+    return {
+      receive: (message) => {
+        if (message.kind === "abort") open.get(message.number)?.abort();
+        else if (message.kind === "request") void run(message);
+      },
+      close: () => {
+        isClosed = true;
+        for (const controller of open.values()) controller.abort();
+        unsubscribe();
+      },
+    };
+  }
 }

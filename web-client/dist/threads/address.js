@@ -8,26 +8,24 @@ export const isGroup = (address) => address.startsWith("group:");
 const namesOf = (address) => address.slice(address.indexOf(":") + 1).split(",");
 const isName = (name) => /^(?=.{3,32}$)[a-z0-9]+(?:-[a-z0-9]+)*$/.test(name);
 /** The agents in the address of an agent or a group, other than `own`. */
-export const othersIn = (address, own) => namesOf(address).flatMap((name) => (`agent:${name}` === own ? [] : [`agent:${name}`]));
+export const othersIn = (address, own) =>
+  namesOf(address).flatMap((name) => (`agent:${name}` === own ? [] : [`agent:${name}`]));
 /** Returns an address as the endpoint of `own` reports it; `undefined` if it is invalid. */
 export function canonical(address, own) {
-    if (typeof address !== "string")
-        return undefined;
-    if (isUser(address))
-        return userIdOf(address) === undefined ? undefined : address;
-    const [names, others] = [namesOf(address), othersIn(address, own)];
-    const isValid = (isGroup(address) || (address.startsWith("agent:") && names.length === 1)) &&
-        names.every(isName) &&
-        new Set(names).size === names.length &&
-        others.length <= OTHERS_MAX;
-    if (!isValid)
-        return undefined;
-    return others.length > 1 ? `group:${[own, ...others].flatMap(namesOf).sort().join()}` : others[0];
+  if (typeof address !== "string") return undefined;
+  if (isUser(address)) return userIdOf(address) === undefined ? undefined : address;
+  const [names, others] = [namesOf(address), othersIn(address, own)];
+  const isValid =
+    (isGroup(address) || (address.startsWith("agent:") && names.length === 1)) &&
+    names.every(isName) &&
+    new Set(names).size === names.length &&
+    others.length <= OTHERS_MAX;
+  if (!isValid) return undefined;
+  return others.length > 1 ? `group:${[own, ...others].flatMap(namesOf).sort().join()}` : others[0];
 }
 /** @throws {@link SendError} `invalid-address` */
 export function parseAddress(address, own) {
-    const parsed = canonical(address, own);
-    if (parsed !== undefined)
-        return parsed;
-    throw new SendError("invalid-address", "a thread is with `user:ID`, another `agent:NAME`, or `group:NAME,NAME`");
+  const parsed = canonical(address, own);
+  if (parsed !== undefined) return parsed;
+  throw new SendError("invalid-address", "a thread is with `user:ID`, another `agent:NAME`, or `group:NAME,NAME`");
 }

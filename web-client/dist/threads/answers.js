@@ -7,65 +7,59 @@ const PATIENCE_MS = { usual: 3_000, afterLate: 100 };
 const PAUSE_MS = 10_000;
 const ANSWERS_MAX = 65_536;
 export class Answers {
-    #answers = new Map();
-    #onChange;
-    #pauses = new Set();
-    #isClosed = false;
-    /** `onChange` is called when a question that had no answer should be asked again. */
-    constructor(onChange) {
-        this.#onChange = onChange;
-    }
-    /** Returns the answer that is kept under `key`, or asks. `undefined` means that there is none yet. */
-    get(key, ask) {
-        if (this.#answers.size >= ANSWERS_MAX)
-            this.#answers.clear();
-        if (!this.#answers.has(key))
-            this.#ask(key, ask);
-        return this.#answers.get(key);
-    }
-    /** Forgets the answers whose keys begin with `prefix`. */
-    forget(prefix) {
-        for (const key of this.#answers.keys())
-            if (key.startsWith(prefix))
-                this.#answers.delete(key);
-    }
-    close() {
-        this.#isClosed = true;
-        for (const cancel of this.#pauses)
-            cancel();
-    }
-    #ask(key, ask) {
-        const { promise, resolve } = new Deferred();
-        this.#answers.set(key, promise);
-        let isLate = false;
-        const giveUp = () => {
-            isLate = true;
-            resolve(undefined);
-            this.#pause(() => undefined);
-        };
-        const cancel = startTimer(giveUp, this.#pauses.size > 0 ? PATIENCE_MS.afterLate : PATIENCE_MS.usual);
-        const replace = (answer) => {
-            if (this.#answers.get(key) !== promise)
-                return;
-            if (answer === undefined)
-                this.#answers.delete(key);
-            else
-                this.#answers.set(key, answer);
-            this.#onChange();
-        };
-        const asking = ask().finally(cancel);
-        asking.then((answer) => (isLate ? replace(asking) : resolve(answer)), () => {
-            resolve(undefined);
-            this.#pause(() => replace(undefined));
-        });
-    }
-    #pause(then) {
-        if (this.#isClosed)
-            return;
-        const cancel = startTimer(() => {
-            this.#pauses.delete(cancel);
-            then();
-        }, PAUSE_MS);
-        this.#pauses.add(cancel);
-    }
+  #answers = new Map();
+  #onChange;
+  #pauses = new Set();
+  #isClosed = false;
+  /** `onChange` is called when a question that had no answer should be asked again. */
+  constructor(onChange) {
+    this.#onChange = onChange;
+  }
+  /** Returns the answer that is kept under `key`, or asks. `undefined` means that there is none yet. */
+  get(key, ask) {
+    if (this.#answers.size >= ANSWERS_MAX) this.#answers.clear();
+    if (!this.#answers.has(key)) this.#ask(key, ask);
+    return this.#answers.get(key);
+  }
+  /** Forgets the answers whose keys begin with `prefix`. */
+  forget(prefix) {
+    for (const key of this.#answers.keys()) if (key.startsWith(prefix)) this.#answers.delete(key);
+  }
+  close() {
+    this.#isClosed = true;
+    for (const cancel of this.#pauses) cancel();
+  }
+  #ask(key, ask) {
+    const { promise, resolve } = new Deferred();
+    this.#answers.set(key, promise);
+    let isLate = false;
+    const giveUp = () => {
+      isLate = true;
+      resolve(undefined);
+      this.#pause(() => undefined);
+    };
+    const cancel = startTimer(giveUp, this.#pauses.size > 0 ? PATIENCE_MS.afterLate : PATIENCE_MS.usual);
+    const replace = (answer) => {
+      if (this.#answers.get(key) !== promise) return;
+      if (answer === undefined) this.#answers.delete(key);
+      else this.#answers.set(key, answer);
+      this.#onChange();
+    };
+    const asking = ask().finally(cancel);
+    asking.then(
+      (answer) => (isLate ? replace(asking) : resolve(answer)),
+      () => {
+        resolve(undefined);
+        this.#pause(() => replace(undefined));
+      },
+    );
+  }
+  #pause(then) {
+    if (this.#isClosed) return;
+    const cancel = startTimer(() => {
+      this.#pauses.delete(cancel);
+      then();
+    }, PAUSE_MS);
+    this.#pauses.add(cancel);
+  }
 }

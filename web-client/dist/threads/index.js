@@ -9,13 +9,13 @@ export { ConclaveError } from "../errors.js";
 const IDLE_THREADS_MAX = 32;
 const byEndpoint = new WeakMap();
 function viewsOf(given) {
-    const endpoint = unwrap(given);
-    let views = byEndpoint.get(endpoint);
-    if (views === undefined) {
-        const source = new Source(endpoint, (onChange) => peopleOf(endpoint, onChange));
-        byEndpoint.set(endpoint, (views = { source, list: threadList(source), open: new Map() }));
-    }
-    return views;
+  const endpoint = unwrap(given);
+  let views = byEndpoint.get(endpoint);
+  if (views === undefined) {
+    const source = new Source(endpoint, (onChange) => peopleOf(endpoint, onChange));
+    byEndpoint.set(endpoint, (views = { source, list: threadList(source), open: new Map() }));
+  }
+  return views;
 }
 /**
  * Lists an endpoint's threads, the newest first, with strangers' requests. The snapshot is `undefined` until the store has been read.
@@ -29,7 +29,7 @@ function viewsOf(given) {
  * ```
  */
 export function threads(endpoint) {
-    return viewsOf(endpoint).list;
+  return viewsOf(endpoint).list;
 }
 /**
  * Returns the thread with an agent, a group or a user. It is empty if nobody has written yet.
@@ -44,12 +44,12 @@ export function threads(endpoint) {
  * @throws {@link client!SendError SendError} `invalid-address`
  */
 export function thread(endpoint, address) {
-    const { source, open } = viewsOf(endpoint);
-    const parsed = parseAddress(address, endpoint.address);
-    const found = open.get(parsed) ?? new OpenThread(source, parsed);
-    open.delete(parsed);
-    for (const idle of [...open.values()].filter(({ isWatched }) => !isWatched).slice(0, -IDLE_THREADS_MAX))
-        open.delete(idle.address);
-    open.set(parsed, found);
-    return found;
+  const { source, open } = viewsOf(endpoint);
+  const parsed = parseAddress(address, endpoint.address);
+  const found = open.get(parsed) ?? new OpenThread(source, parsed);
+  open.delete(parsed);
+  for (const idle of [...open.values()].filter(({ isWatched }) => !isWatched).slice(0, -IDLE_THREADS_MAX))
+    open.delete(idle.address);
+  open.set(parsed, found);
+  return found;
 }

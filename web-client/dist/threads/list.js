@@ -5,32 +5,30 @@ const LAST_POSTS = 4;
 /** A thread whose last message has no time comes first while it needs attention, and last after that. */
 const timeOf = ({ last, unread, isRequest }) => last?.at ?? (unread > 0 || isRequest ? Number.MAX_SAFE_INTEGER : 0);
 export function threadList(source) {
-    const tails = new Map();
-    const entriesOf = ({ address, posts }) => {
-        const tail = tails.get(address) ?? new Tail(source.endpoint, address);
-        tails.set(address, tail);
-        // One damaged history must not hide the other threads. Its own thread reports the error.
-        return tail.read(posts - LAST_POSTS, posts).catch(() => []);
-    };
-    const summarize = async (address, moment) => {
-        const { overview } = moment;
-        if (overview.isBlocked(address))
-            return [];
-        const channels = overview.channelsOf(address);
-        const { rows, unread } = await source.read(address, moment, entriesOf);
-        const last = rows.findLast(({ kind }) => kind === "post");
-        // Conversations that only carry copies, and copies that do not count, make no thread.
-        if (last === undefined && channels.every(({ isOwnDevice }) => isOwnDevice))
-            return [];
-        const isRequest = channels.some(({ request }) => request !== undefined);
-        return [{ address, members: overview.membersOf(address), last, unread, isRequest }];
-    };
-    const read = async () => {
-        const moment = await source.moment();
-        const summaries = [];
-        for (const address of new Set([...moment.overview.threads(), ...(await source.copiedThreads(moment))]))
-            summaries.push(...(await summarize(address, moment)));
-        return summaries.sort((one, other) => timeOf(other) - timeOf(one) || (one.address < other.address ? -1 : 1));
-    };
-    return new LiveValue(undefined, read, (refresh) => source.watch(refresh));
+  const tails = new Map();
+  const entriesOf = ({ address, posts }) => {
+    const tail = tails.get(address) ?? new Tail(source.endpoint, address);
+    tails.set(address, tail);
+    // One damaged history must not hide the other threads. Its own thread reports the error.
+    return tail.read(posts - LAST_POSTS, posts).catch(() => []);
+  };
+  const summarize = async (address, moment) => {
+    const { overview } = moment;
+    if (overview.isBlocked(address)) return [];
+    const channels = overview.channelsOf(address);
+    const { rows, unread } = await source.read(address, moment, entriesOf);
+    const last = rows.findLast(({ kind }) => kind === "post");
+    // Conversations that only carry copies, and copies that do not count, make no thread.
+    if (last === undefined && channels.every(({ isOwnDevice }) => isOwnDevice)) return [];
+    const isRequest = channels.some(({ request }) => request !== undefined);
+    return [{ address, members: overview.membersOf(address), last, unread, isRequest }];
+  };
+  const read = async () => {
+    const moment = await source.moment();
+    const summaries = [];
+    for (const address of new Set([...moment.overview.threads(), ...(await source.copiedThreads(moment))]))
+      summaries.push(...(await summarize(address, moment)));
+    return summaries.sort((one, other) => timeOf(other) - timeOf(one) || (one.address < other.address ? -1 : 1));
+  };
+  return new LiveValue(undefined, read, (refresh) => source.watch(refresh));
 }

@@ -14,206 +14,190 @@ const RETRY_MS = { min: 1_000, max: 60_000 };
 const THREADS_AT_FULL_PACE = 10;
 /** Waiting does not help against these. */
 const REFUSALS = [
-    "invalid-address",
-    "unknown-agent",
-    "membership-invalid",
-    "blocked",
-    "device-retired",
-    "content-invalid",
-    "idempotency-conflict",
-    "certification-unavailable",
+  "invalid-address",
+  "unknown-agent",
+  "membership-invalid",
+  "blocked",
+  "device-retired",
+  "content-invalid",
+  "idempotency-conflict",
+  "certification-unavailable",
 ];
 export class Outbox {
-    #endpoint;
-    #people;
-    #closed;
-    #reads = new Rerun(() => this.#read());
-    #lanes = new Map();
-    /** The messages whose `send` is still waiting in this tab. It reports a refusal, which then needs no row. */
-    #callers = new Map();
-    #notes = new Map();
-    #stale = "all";
-    #lastTime = 0;
-    constructor(endpoint, people, closed) {
-        this.#endpoint = endpoint;
-        this.#people = people;
-        this.#closed = closed;
-        closed.addEventListener("abort", () => {
-            for (const lane of this.#lanes.values())
-                lane.cancelRetry?.();
-        });
+  #endpoint;
+  #people;
+  #closed;
+  #reads = new Rerun(() => this.#read());
+  #lanes = new Map();
+  /** The messages whose `send` is still waiting in this tab. It reports a refusal, which then needs no row. */
+  #callers = new Map();
+  #notes = new Map();
+  #stale = "all";
+  #lastTime = 0;
+  constructor(endpoint, people, closed) {
+    this.#endpoint = endpoint;
+    this.#people = people;
+    this.#closed = closed;
+    closed.addEventListener("abort", () => {
+      for (const lane of this.#lanes.values()) lane.cancelRetry?.();
+    });
+  }
+  take(change) {
+    if (change.kind === "unknown") {
+      this.#stale = "all";
+      this.resume();
+    } else if (change.kind === "note" && change.key.startsWith(PREFIX)) {
+      if (this.#stale !== "all") this.#stale.add(change.key);
+      // The tab that wrote the note delivers it, unless that tab dies first.
+      this.#eachWaiting((thread) => this.#retryLater(thread));
     }
-    take(change) {
-        if (change.kind === "unknown") {
-            this.#stale = "all";
-            this.resume();
-        }
-        else if (change.kind === "note" && change.key.startsWith(PREFIX)) {
-            if (this.#stale !== "all")
-                this.#stale.add(change.key);
-            // The tab that wrote the note delivers it, unless that tab dies first.
-            this.#eachWaiting((thread) => this.#retryLater(thread));
-        }
+  }
+  /** Attempts every waiting message now. */
+  resume() {
+    this.#eachWaiting((thread) => void this.#laneOf(thread).attempts.run());
+  }
+  /** Returns the stored messages, oldest first. */
+  async read() {
+    return (await this.#reads.run()).map(([, outgoing]) => outgoing);
+  }
+  /** Stores a message. `attempt` then tries to deliver it, and throws a refusal. Calls must not overlap. */
+  async add(outgoing) {
+    const { id, thread } = outgoing;
+    const notes = await this.#reads.run();
+    const inThread = notes.filter(([, other]) => other.thread === thread).length;
+    if (inThread >= WAITING_MAX.inThread || notes.length >= WAITING_MAX.inAll)
+      throw new SendError("certification-unavailable", "too many messages are waiting", { retryable: true });
+    // The clock may have been set back since the last one.
+    const stored = Number.parseInt(notes.at(-1)?.[0].slice(PREFIX.length) ?? "0");
+    this.#lastTime = Math.max(Date.now(), this.#lastTime + 1, stored + 1);
+    await this.#endpoint.notes.put(`${PREFIX}${String(this.#lastTime).padStart(16, "0")}/${id}`, outgoing);
+    return { attempt: () => this.#attemptFirst(outgoing) };
+  }
+  async discard(isMeant) {
+    for (const [key, outgoing] of await this.#reads.run())
+      if (isMeant(outgoing)) await this.#endpoint.notes.delete(key);
+  }
+  async #attemptFirst({ id, thread }) {
+    let refusal;
+    const attempt = this.#laneOf(thread).attempts.run();
+    if (this.#endpoint.state.connection.state === "offline") return;
+    this.#callers.set(id, (error) => (refusal = error));
+    await attempt;
+    this.#callers.delete(id);
+    if (refusal !== undefined) throw refusal;
+  }
+  async #read() {
+    const { notes } = this.#endpoint;
+    const stale = this.#stale;
+    this.#stale = new Set();
+    try {
+      if (stale === "all") this.#notes = new Map(await notes.list(PREFIX));
+      for (const key of stale === "all" ? [] : stale) {
+        const outgoing = await notes.get(key);
+        if (outgoing === undefined) this.#notes.delete(key);
+        else this.#notes.set(key, outgoing);
+      }
+    } catch (thrown) {
+      this.#stale = "all";
+      throw thrown;
     }
-    /** Attempts every waiting message now. */
-    resume() {
-        this.#eachWaiting((thread) => void this.#laneOf(thread).attempts.run());
+    return [...this.#notes].sort(([one], [other]) => (one < other ? -1 : 1));
+  }
+  #eachWaiting(act) {
+    this.read().then(
+      (all) => new Set(all.flatMap(({ thread, refusal }) => (refusal ? [] : [thread]))).forEach(act),
+      // The store has failed, which ends the endpoint.
+      () => undefined,
+    );
+  }
+  #laneOf(thread) {
+    const lane = this.#lanes.get(thread) ?? {
+      attempts: new Rerun(() => this.#attempt(thread, lane)),
+      pauseMs: 0,
+    };
+    this.#lanes.set(thread, lane);
+    return lane;
+  }
+  #retryLater(thread) {
+    const lane = this.#laneOf(thread);
+    if (lane.cancelRetry !== undefined || this.#closed.aborted) return;
+    const waiting = [...this.#lanes.values()].filter(({ pauseMs }) => pauseMs > 0).length;
+    const longest = RETRY_MS.max * Math.max(1, waiting / THREADS_AT_FULL_PACE);
+    lane.pauseMs = Math.min(Math.max(2 * lane.pauseMs, RETRY_MS.min), longest);
+    lane.cancelRetry = startTimer(() => {
+      lane.cancelRetry = undefined;
+      void lane.attempts.run();
+    }, lane.pauseMs);
+  }
+  /** Delivers a thread's messages up to the first that must wait. Never throws. */
+  async #attempt(thread, lane) {
+    // After a pause, the stored list of devices is the reason for waiting, so it must not be used again.
+    const maxAgeMs = lane.pauseMs > RETRY_MS.min ? Math.min(lane.pauseMs / 2, RETRY_MS.max) : undefined;
+    try {
+      for (const [key, outgoing] of await this.#reads.run()) {
+        if (outgoing.thread !== thread) continue;
+        if (!(await this.#deliver(key, outgoing, maxAgeMs))) return this.#retryLater(thread);
+      }
+      lane.cancelRetry?.();
+      Object.assign(lane, { pauseMs: 0, cancelRetry: undefined });
+    } catch {
+      // The network, the login or the store is missing. The endpoint reports that, and the message stays.
+      this.#retryLater(thread);
     }
-    /** Returns the stored messages, oldest first. */
-    async read() {
-        return (await this.#reads.run()).map(([, outgoing]) => outgoing);
+  }
+  /** Returns `false` if the message must wait. */
+  async #deliver(key, outgoing, maxAgeMs) {
+    const { id, thread } = outgoing;
+    // Another tab's attempt may have overtaken the caller's.
+    if (outgoing.refusal !== undefined) {
+      if (this.#callers.has(id))
+        await this.#refuse(key, id, new SendError(outgoing.refusal.code, outgoing.refusal.message));
+      return true;
     }
-    /** Stores a message. `attempt` then tries to deliver it, and throws a refusal. Calls must not overlap. */
-    async add(outgoing) {
-        const { id, thread } = outgoing;
-        const notes = await this.#reads.run();
-        const inThread = notes.filter(([, other]) => other.thread === thread).length;
-        if (inThread >= WAITING_MAX.inThread || notes.length >= WAITING_MAX.inAll)
-            throw new SendError("certification-unavailable", "too many messages are waiting", { retryable: true });
-        // The clock may have been set back since the last one.
-        const stored = Number.parseInt(notes.at(-1)?.[0].slice(PREFIX.length) ?? "0");
-        this.#lastTime = Math.max(Date.now(), this.#lastTime + 1, stored + 1);
-        await this.#endpoint.notes.put(`${PREFIX}${String(this.#lastTime).padStart(16, "0")}/${id}`, outgoing);
-        return { attempt: () => this.#attemptFirst(outgoing) };
+    const { own } = this.#people;
+    const devices = isUser(thread) ? await this.#people.recipientsOf(thread, maxAgeMs) : undefined;
+    if (devices?.length === 0) return false;
+    const owns = own === undefined || own === thread || isGroup(thread) ? [] : await this.#people.recipientsOf(own);
+    const chosen = await this.#choose(key, [...(devices ?? []), ...owns]);
+    if (chosen === undefined) return true;
+    const receivers = devices?.filter((device) => chosen.includes(device)) ?? [thread];
+    const outcomes = await Promise.all(receivers.map((to) => this.#record(to, id, postFor(outgoing, to))));
+    if (outcomes.includes("recorded")) {
+      // A copy that cannot be made is left out: the receiver has the message.
+      const others = owns.filter((device) => chosen.includes(device) && device !== thread);
+      await Promise.all(others.map((to) => this.#record(to, id, copyOf(outgoing))));
+      await this.#endpoint.notes.delete(key);
+      return true;
     }
-    async discard(isMeant) {
-        for (const [key, outgoing] of await this.#reads.run())
-            if (isMeant(outgoing))
-                await this.#endpoint.notes.delete(key);
+    const [refusal] = outcomes;
+    if (typeof refusal === "object" && !outcomes.includes("full")) {
+      await this.#refuse(key, id, refusal);
+      return true;
     }
-    async #attemptFirst({ id, thread }) {
-        let refusal;
-        const attempt = this.#laneOf(thread).attempts.run();
-        if (this.#endpoint.state.connection.state === "offline")
-            return;
-        this.#callers.set(id, (error) => (refusal = error));
-        await attempt;
-        this.#callers.delete(id);
-        if (refusal !== undefined)
-            throw refusal;
+    // Nobody has the message, so the next attempt may choose other devices.
+    await this.#endpoint.notes.update(key, (stored) => stored && { ...stored, devices: undefined });
+    return false;
+  }
+  /** Returns the devices that the first attempt found; `undefined` if the message is gone. */
+  async #choose(key, devices) {
+    const fix = (stored) => stored && { ...stored, devices: stored.devices ?? devices };
+    const { notes } = this.#endpoint;
+    const stored = await (devices.length === 0 ? notes.get(key) : notes.update(key, fix));
+    return stored && (stored.devices ?? []);
+  }
+  async #refuse(key, id, error) {
+    const tell = this.#callers.get(id);
+    const refusal = { code: error.code, message: error.message };
+    await this.#endpoint.notes.update(key, (stored) => (tell ? undefined : stored && { ...stored, refusal }));
+    tell?.(error);
+  }
+  async #record(to, id, content) {
+    try {
+      await record(this.#endpoint, to, `threads/${id}`, content, this.#closed);
+      return "recorded";
+    } catch (thrown) {
+      if (!(thrown instanceof SendError && REFUSALS.includes(thrown.code))) throw thrown;
+      return thrown.retryable ? "full" : thrown;
     }
-    async #read() {
-        const { notes } = this.#endpoint;
-        const stale = this.#stale;
-        this.#stale = new Set();
-        try {
-            if (stale === "all")
-                this.#notes = new Map(await notes.list(PREFIX));
-            for (const key of stale === "all" ? [] : stale) {
-                const outgoing = await notes.get(key);
-                if (outgoing === undefined)
-                    this.#notes.delete(key);
-                else
-                    this.#notes.set(key, outgoing);
-            }
-        }
-        catch (thrown) {
-            this.#stale = "all";
-            throw thrown;
-        }
-        return [...this.#notes].sort(([one], [other]) => (one < other ? -1 : 1));
-    }
-    #eachWaiting(act) {
-        this.read().then((all) => new Set(all.flatMap(({ thread, refusal }) => (refusal ? [] : [thread]))).forEach(act), 
-        // The store has failed, which ends the endpoint.
-        () => undefined);
-    }
-    #laneOf(thread) {
-        const lane = this.#lanes.get(thread) ?? {
-            attempts: new Rerun(() => this.#attempt(thread, lane)),
-            pauseMs: 0,
-        };
-        this.#lanes.set(thread, lane);
-        return lane;
-    }
-    #retryLater(thread) {
-        const lane = this.#laneOf(thread);
-        if (lane.cancelRetry !== undefined || this.#closed.aborted)
-            return;
-        const waiting = [...this.#lanes.values()].filter(({ pauseMs }) => pauseMs > 0).length;
-        const longest = RETRY_MS.max * Math.max(1, waiting / THREADS_AT_FULL_PACE);
-        lane.pauseMs = Math.min(Math.max(2 * lane.pauseMs, RETRY_MS.min), longest);
-        lane.cancelRetry = startTimer(() => {
-            lane.cancelRetry = undefined;
-            void lane.attempts.run();
-        }, lane.pauseMs);
-    }
-    /** Delivers a thread's messages up to the first that must wait. Never throws. */
-    async #attempt(thread, lane) {
-        // After a pause, the stored list of devices is the reason for waiting, so it must not be used again.
-        const maxAgeMs = lane.pauseMs > RETRY_MS.min ? Math.min(lane.pauseMs / 2, RETRY_MS.max) : undefined;
-        try {
-            for (const [key, outgoing] of await this.#reads.run()) {
-                if (outgoing.thread !== thread)
-                    continue;
-                if (!(await this.#deliver(key, outgoing, maxAgeMs)))
-                    return this.#retryLater(thread);
-            }
-            lane.cancelRetry?.();
-            Object.assign(lane, { pauseMs: 0, cancelRetry: undefined });
-        }
-        catch {
-            // The network, the login or the store is missing. The endpoint reports that, and the message stays.
-            this.#retryLater(thread);
-        }
-    }
-    /** Returns `false` if the message must wait. */
-    async #deliver(key, outgoing, maxAgeMs) {
-        const { id, thread } = outgoing;
-        // Another tab's attempt may have overtaken the caller's.
-        if (outgoing.refusal !== undefined) {
-            if (this.#callers.has(id))
-                await this.#refuse(key, id, new SendError(outgoing.refusal.code, outgoing.refusal.message));
-            return true;
-        }
-        const { own } = this.#people;
-        const devices = isUser(thread) ? await this.#people.recipientsOf(thread, maxAgeMs) : undefined;
-        if (devices?.length === 0)
-            return false;
-        const owns = own === undefined || own === thread || isGroup(thread) ? [] : await this.#people.recipientsOf(own);
-        const chosen = await this.#choose(key, [...(devices ?? []), ...owns]);
-        if (chosen === undefined)
-            return true;
-        const receivers = devices?.filter((device) => chosen.includes(device)) ?? [thread];
-        const outcomes = await Promise.all(receivers.map((to) => this.#record(to, id, postFor(outgoing, to))));
-        if (outcomes.includes("recorded")) {
-            // A copy that cannot be made is left out: the receiver has the message.
-            const others = owns.filter((device) => chosen.includes(device) && device !== thread);
-            await Promise.all(others.map((to) => this.#record(to, id, copyOf(outgoing))));
-            await this.#endpoint.notes.delete(key);
-            return true;
-        }
-        const [refusal] = outcomes;
-        if (typeof refusal === "object" && !outcomes.includes("full")) {
-            await this.#refuse(key, id, refusal);
-            return true;
-        }
-        // Nobody has the message, so the next attempt may choose other devices.
-        await this.#endpoint.notes.update(key, (stored) => stored && { ...stored, devices: undefined });
-        return false;
-    }
-    /** Returns the devices that the first attempt found; `undefined` if the message is gone. */
-    async #choose(key, devices) {
-        const fix = (stored) => stored && { ...stored, devices: stored.devices ?? devices };
-        const { notes } = this.#endpoint;
-        const stored = await (devices.length === 0 ? notes.get(key) : notes.update(key, fix));
-        return stored && (stored.devices ?? []);
-    }
-    async #refuse(key, id, error) {
-        const tell = this.#callers.get(id);
-        const refusal = { code: error.code, message: error.message };
-        await this.#endpoint.notes.update(key, (stored) => (tell ? undefined : stored && { ...stored, refusal }));
-        tell?.(error);
-    }
-    async #record(to, id, content) {
-        try {
-            await record(this.#endpoint, to, `threads/${id}`, content, this.#closed);
-            return "recorded";
-        }
-        catch (thrown) {
-            if (!(thrown instanceof SendError && REFUSALS.includes(thrown.code)))
-                throw thrown;
-            return thrown.retryable ? "full" : thrown;
-        }
-    }
+  }
 }

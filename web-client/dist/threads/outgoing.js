@@ -5,10 +5,11 @@ import { readContent } from "../content/read.js";
 import { SendError } from "../errors.js";
 const CONTENT_BYTES_MAX = 32_768;
 /** For each conversation, the hash of its last row. */
-const lastHashes = (rows) => Object.fromEntries(rows.flatMap(({ conversation, hash }) => (conversation ? [[conversation, hash]] : [])));
+const lastHashes = (rows) =>
+  Object.fromEntries(rows.flatMap(({ conversation, hash }) => (conversation ? [[conversation, hash]] : [])));
 function isPart(part) {
-    const isText = part.type === "text" && typeof part.text === "string";
-    return (isText || (part.type === "data" && "value" in part)) && Object.keys(part).length === 2;
+  const isText = part.type === "text" && typeof part.text === "string";
+  return (isText || (part.type === "data" && "value" in part)) && Object.keys(part).length === 2;
 }
 /**
  * Returns a copy of what an app wants to send. An endpoint checks it too, but a message can wait for days before one sees it.
@@ -16,37 +17,35 @@ function isPart(part) {
  * @throws {@link SendError} `content-invalid`
  */
 export function parseContent(content) {
-    const parts = JSON.parse(encodeContent(typeof content === "string" ? [{ type: "text", text: content }] : content));
-    if (parts.every(isPart))
-        return parts;
-    throw new SendError("content-invalid", 'a part is `{ type: "text", text }` or `{ type: "data", value }`');
+  const parts = JSON.parse(encodeContent(typeof content === "string" ? [{ type: "text", text: content }] : content));
+  if (parts.every(isPart)) return parts;
+  throw new SendError("content-invalid", 'a part is `{ type: "text", text }` or `{ type: "data", value }`');
 }
 /** @throws {@link SendError} `content-invalid` if it is empty, or too large for one of its posts. */
 export function outgoingOf({ id, thread, at, content, shown, replyTo }, own, hasCopies) {
-    const body = readContent(content).context === undefined ? content : content.slice(0, -1);
-    const outgoing = {
-        id,
-        thread,
-        at,
-        body,
-        after: lastHashes(shown.filter(({ author }) => author !== own)),
-        replyTo: lastHashes(replyTo ? [replyTo] : []),
-    };
-    const named = [own, ...Object.keys(outgoing.after), ...Object.keys(outgoing.replyTo)];
-    const posts = [...named.map((to) => postFor(outgoing, to)), ...(hasCopies ? [copyOf(outgoing)] : [])];
-    const bytes = Math.max(...posts.map((post) => new TextEncoder().encode(JSON.stringify(post)).length));
-    if (body.length === 0)
-        throw new SendError("content-invalid", "the message has neither a part nor a file");
-    if (bytes > CONTENT_BYTES_MAX)
-        throw new SendError("content-invalid", `the message has ${bytes} bytes, and may have ${CONTENT_BYTES_MAX}`);
-    return outgoing;
+  const body = readContent(content).context === undefined ? content : content.slice(0, -1);
+  const outgoing = {
+    id,
+    thread,
+    at,
+    body,
+    after: lastHashes(shown.filter(({ author }) => author !== own)),
+    replyTo: lastHashes(replyTo ? [replyTo] : []),
+  };
+  const named = [own, ...Object.keys(outgoing.after), ...Object.keys(outgoing.replyTo)];
+  const posts = [...named.map((to) => postFor(outgoing, to)), ...(hasCopies ? [copyOf(outgoing)] : [])];
+  const bytes = Math.max(...posts.map((post) => new TextEncoder().encode(JSON.stringify(post)).length));
+  if (body.length === 0) throw new SendError("content-invalid", "the message has neither a part nor a file");
+  if (bytes > CONTENT_BYTES_MAX)
+    throw new SendError("content-invalid", `the message has ${bytes} bytes, and may have ${CONTENT_BYTES_MAX}`);
+  return outgoing;
 }
 /** The post for one conversation of the thread. */
 export function postFor({ id, body, at, after, replyTo }, to) {
-    const answered = replyTo[to];
-    return withContext(body, { at, after: after[to] ?? null, id, ...(answered !== undefined && { replyTo: answered }) });
+  const answered = replyTo[to];
+  return withContext(body, { at, after: after[to] ?? null, id, ...(answered !== undefined && { replyTo: answered }) });
 }
 /** The post for another device of the own user. */
 export function copyOf({ id, body, at, thread }) {
-    return withContext(body, { at, after: null, id, copyOf: thread });
+  return withContext(body, { at, after: null, id, copyOf: thread });
 }

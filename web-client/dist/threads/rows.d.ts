@@ -6,34 +6,34 @@ import type { Outgoing } from "./outgoing.js";
 import type { Party, Row, ThreadAddress } from "./types.js";
 /** The loaded part of one conversation. */
 export interface Strand {
-    readonly address: Address;
-    /** The end of the history. */
-    readonly entries: readonly HistoryEntry[];
-    /** The uncertified posts. They were read before `entries`, so a post can be in both. */
-    readonly pending: readonly PostEvent[];
-    /** Whether the other member is a device of the own user. */
-    readonly isOwnDevice: boolean;
+  readonly address: Address;
+  /** The end of the history. */
+  readonly entries: readonly HistoryEntry[];
+  /** The uncertified posts. They were read before `entries`, so a post can be in both. */
+  readonly pending: readonly PostEvent[];
+  /** Whether the other member is a device of the own user. */
+  readonly isOwnDevice: boolean;
 }
 /** Everything that decides a thread's rows. */
 export interface Facts {
-    readonly thread: ThreadAddress;
-    readonly own: AgentAddress;
-    readonly ownUser: UserAddress | undefined;
-    readonly now: number;
-    /** The thread's own conversations. */
-    readonly strands: readonly Strand[];
-    /** The conversations with the own user's other devices, which have the copies of all threads. */
-    readonly copies: readonly Strand[];
-    /** Read before the strands, so a message can be in both. */
-    readonly outgoing: readonly Outgoing[];
-    /** The devices of the thread's user, and of the own user. */
-    readonly devices: readonly Device[];
-    partyOf(agent: AgentAddress): Party;
-    verdictOf(post: HistoryEntry | PostEvent): AuthorCheck;
-    isUnread(hash: string): boolean;
+  readonly thread: ThreadAddress;
+  readonly own: AgentAddress;
+  readonly ownUser: UserAddress | undefined;
+  readonly now: number;
+  /** The thread's own conversations. */
+  readonly strands: readonly Strand[];
+  /** The conversations with the own user's other devices, which have the copies of all threads. */
+  readonly copies: readonly Strand[];
+  /** Read before the strands, so a message can be in both. */
+  readonly outgoing: readonly Outgoing[];
+  /** The devices of the thread's user, and of the own user. */
+  readonly devices: readonly Device[];
+  partyOf(agent: AgentAddress): Party;
+  verdictOf(post: HistoryEntry | PostEvent): AuthorCheck;
+  isUnread(hash: string): boolean;
 }
 type Reading = ContentReading & {
-    readonly shown: string;
+  readonly shown: string;
 };
 export declare function readingOf(content: Content): Reading;
 /** Whether a post is only a signal between programs. */
@@ -44,7 +44,7 @@ export declare const ownKey: (id: string) => string;
 export declare function postsOf({ entries, pending }: Strand): (HistoryEntry | PostEvent)[];
 /** Returns a thread's rows, oldest first. */
 export declare function arrange(facts: Facts): {
-    rows: Row[];
-    hasOlder: boolean;
+  rows: Row[];
+  hasOlder: boolean;
 };
 export {};

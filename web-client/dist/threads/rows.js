@@ -14,142 +14,141 @@ const TIME_MS_MIN = 1_577_836_800_000;
 /** Every snapshot has the same content objects, so each is read once. */
 const readings = new WeakMap();
 export function readingOf(content) {
-    let reading = readings.get(content);
-    if (reading === undefined) {
-        const read = readContent(content);
-        const texts = shownParts(read).flatMap(({ kind, text }) => (kind === "file" ? [] : [text]));
-        readings.set(content, (reading = { ...read, shown: markHidden(texts.join("\n")) }));
-    }
-    return reading;
+  let reading = readings.get(content);
+  if (reading === undefined) {
+    const read = readContent(content);
+    const texts = shownParts(read).flatMap(({ kind, text }) => (kind === "file" ? [] : [text]));
+    readings.set(content, (reading = { ...read, shown: markHidden(texts.join("\n")) }));
+  }
+  return reading;
 }
 /** Whether a post is only a signal between programs. */
 export function isSilent(content) {
-    const kind = readingOf(content).note?.kind;
-    return kind === "hello" || kind === "received";
+  const kind = readingOf(content).note?.kind;
+  return kind === "hello" || kind === "received";
 }
 /** The key of the row that this agent's message has before and after it is posted. */
 export const ownKey = (id) => `own ${id}`;
 /** A strand's posts, each once. */
 export function postsOf({ entries, pending }) {
-    const certified = new Set(entries.map(({ author, postId }) => `${author} ${postId}`));
-    return [...entries, ...pending.filter(({ author, postId }) => !certified.has(`${author} ${postId}`))];
+  const certified = new Set(entries.map(({ author, postId }) => `${author} ${postId}`));
+  return [...entries, ...pending.filter(({ author, postId }) => !certified.has(`${author} ${postId}`))];
 }
 const hasOlder = ({ entries }) => (entries[0]?.position ?? 0) > 0;
 function credibleTime(content, now) {
-    const at = readingOf(content).context?.at ?? 0;
-    return at >= TIME_MS_MIN && at <= now + AHEAD_MS_MAX ? at : undefined;
+  const at = readingOf(content).context?.at ?? 0;
+  return at >= TIME_MS_MIN && at <= now + AHEAD_MS_MAX ? at : undefined;
 }
 /** The time of a strand's first loaded post that has one. */
-const startOf = ({ entries }, now) => entries.map(({ content }) => credibleTime(content, now)).find((at) => at !== undefined) ?? 0;
+const startOf = ({ entries }, now) =>
+  entries.map(({ content }) => credibleTime(content, now)).find((at) => at !== undefined) ?? 0;
 function baseRow(key, author, content, facts) {
-    const from = facts.partyOf(author);
-    const { shown, files } = readingOf(content);
-    return {
-        key,
-        kind: "post",
-        from,
-        author,
-        mine: author === facts.own || from === facts.ownUser,
-        at: credibleTime(content, facts.now),
-        text: shown,
-        files,
-        content,
-        status: "certified",
-        error: undefined,
-        isUnread: false,
-        isRetired: false,
-        conversation: undefined,
-        hash: undefined,
-        postId: undefined,
-        progress: undefined,
-        entry: undefined,
-    };
+  const from = facts.partyOf(author);
+  const { shown, files } = readingOf(content);
+  return {
+    key,
+    kind: "post",
+    from,
+    author,
+    mine: author === facts.own || from === facts.ownUser,
+    at: credibleTime(content, facts.now),
+    text: shown,
+    files,
+    content,
+    status: "certified",
+    error: undefined,
+    isUnread: false,
+    isRetired: false,
+    conversation: undefined,
+    hash: undefined,
+    postId: undefined,
+    progress: undefined,
+    entry: undefined,
+  };
 }
 function postRow(post, conversation, isCopy, facts) {
-    const { author, postId, hash, content } = post;
-    const id = author === facts.own ? readingOf(content).context?.id : undefined;
-    const row = baseRow(id === undefined ? `${author} ${postId}` : ownKey(id), author, content, facts);
-    const [progress, entry] = "stage" in post ? [post, undefined] : [undefined, post];
-    return {
-        ...row,
-        status: progress?.stage === "recorded" ? "waiting" : progress || isCopy ? "sent" : "certified",
-        isUnread: !row.mine && facts.isUnread(hash),
-        isRetired: facts.verdictOf(post) === "retired",
-        conversation,
-        hash,
-        postId,
-        progress,
-        entry,
-    };
+  const { author, postId, hash, content } = post;
+  const id = author === facts.own ? readingOf(content).context?.id : undefined;
+  const row = baseRow(id === undefined ? `${author} ${postId}` : ownKey(id), author, content, facts);
+  const [progress, entry] = "stage" in post ? [post, undefined] : [undefined, post];
+  return {
+    ...row,
+    status: progress?.stage === "recorded" ? "waiting" : progress || isCopy ? "sent" : "certified",
+    isUnread: !row.mine && facts.isUnread(hash),
+    isRetired: facts.verdictOf(post) === "retired",
+    conversation,
+    hash,
+    postId,
+    progress,
+    entry,
+  };
 }
 function isShown(post, { isOwnDevice }, isCopy, facts) {
-    const verdict = facts.verdictOf(post);
-    if (verdict === "unaccepted" || isSilent(post.content))
-        return false;
-    // From anybody else, a post that calls itself a copy is an ordinary post.
-    const copyOf = isOwnDevice ? readingOf(post.content).context?.copyOf : undefined;
-    return isCopy ? copyOf === facts.thread && post.author !== facts.own && verdict === "ok" : copyOf === undefined;
+  const verdict = facts.verdictOf(post);
+  if (verdict === "unaccepted" || isSilent(post.content)) return false;
+  // From anybody else, a post that calls itself a copy is an ordinary post.
+  const copyOf = isOwnDevice ? readingOf(post.content).context?.copyOf : undefined;
+  return isCopy ? copyOf === facts.thread && post.author !== facts.own && verdict === "ok" : copyOf === undefined;
 }
 /** No row's time is before that of the row above it, so sorting by time keeps the conversation's order. */
 function place(strand, isCopy, facts) {
-    let time = startOf(strand, facts.now);
-    const keys = new Set();
-    return postsOf(strand).flatMap((post) => {
-        time = Math.max(time, credibleTime(post.content, facts.now) ?? 0);
-        if (!isShown(post, strand, isCopy, facts))
-            return [];
-        const row = postRow(post, strand.address, isCopy, facts);
-        // An author can use one id twice. The second post must not hide behind the first.
-        const key = keys.has(row.key) ? `${row.key} ${row.entry?.position}` : row.key;
-        keys.add(key);
-        return [{ row: { ...row, key }, time }];
-    });
+  let time = startOf(strand, facts.now);
+  const keys = new Set();
+  return postsOf(strand).flatMap((post) => {
+    time = Math.max(time, credibleTime(post.content, facts.now) ?? 0);
+    if (!isShown(post, strand, isCopy, facts)) return [];
+    const row = postRow(post, strand.address, isCopy, facts);
+    // An author can use one id twice. The second post must not hide behind the first.
+    const key = keys.has(row.key) ? `${row.key} ${row.entry?.position}` : row.key;
+    keys.add(key);
+    return [{ row: { ...row, key }, time }];
+  });
 }
 function outgoingRow({ id, body, at, refusal }, facts) {
-    const row = baseRow(ownKey(id), facts.own, body, facts);
-    return { row: { ...row, at, status: refusal ? "failed" : "waiting", error: refusal?.message }, time: Infinity };
+  const row = baseRow(ownKey(id), facts.own, body, facts);
+  return { row: { ...row, at, status: refusal ? "failed" : "waiting", error: refusal?.message }, time: Infinity };
 }
 const NO_CONTENT = [];
 function deviceRow({ agent, user, registeredAt }, facts) {
-    const mine = user === facts.ownUser;
-    const text = `${mine ? "You" : markHidden(user.slice("user:".length))} signed in on a new device`;
-    const row = baseRow(`device ${agent}`, agent, NO_CONTENT, facts);
-    return { row: { ...row, kind: "new-device", from: user, mine, at: registeredAt, text }, time: registeredAt };
+  const mine = user === facts.ownUser;
+  const text = `${mine ? "You" : markHidden(user.slice("user:".length))} signed in on a new device`;
+  const row = baseRow(`device ${agent}`, agent, NO_CONTENT, facts);
+  return { row: { ...row, kind: "new-device", from: user, mine, at: registeredAt, text }, time: registeredAt };
 }
 const PROGRESS = ["failed", "waiting", "sent", "certified"];
 /** Keeps, of the rows with one key, the first of those that have come furthest. */
 function furthest(all) {
-    const best = new Map();
-    for (const placed of all) {
-        const other = best.get(placed.row.key)?.row.status;
-        if (other === undefined || PROGRESS.indexOf(other) < PROGRESS.indexOf(placed.row.status))
-            best.set(placed.row.key, placed);
-    }
-    return all.filter((placed) => best.get(placed.row.key) === placed);
+  const best = new Map();
+  for (const placed of all) {
+    const other = best.get(placed.row.key)?.row.status;
+    if (other === undefined || PROGRESS.indexOf(other) < PROGRESS.indexOf(placed.row.status))
+      best.set(placed.row.key, placed);
+  }
+  return all.filter((placed) => best.get(placed.row.key) === placed);
 }
 /** Returns a thread's rows, oldest first. */
 export function arrange(facts) {
-    const { strands, copies, now } = facts;
-    // Before this time, one conversation is not loaded. Showing the others there would leave a hole.
-    // A held or retired device does not set it, or a page of its posts could hide the whole thread.
-    const counts = ({ entries }) => entries.every((entry) => facts.verdictOf(entry) === "ok");
-    const partial = strands.filter(hasOlder).filter(counts);
-    const horizon = Math.max(0, ...partial.map((strand) => startOf(strand, now)));
-    const posts = furthest([
-        ...strands.flatMap((strand) => place(strand, false, facts)),
-        ...copies.flatMap((strand) => place(strand, true, facts)),
-        ...facts.outgoing.map((outgoing) => outgoingRow(outgoing, facts)),
-    ]);
-    const begin = posts.reduce((first, { time }) => Math.min(first, time), Infinity);
-    const devices = facts.devices
-        .filter(({ agent, isNew }) => isNew && agent !== facts.own)
-        .filter(({ user, registeredAt }) => user === facts.thread || registeredAt > begin)
-        .map((device) => deviceRow(device, facts));
-    return {
-        rows: [...devices, ...posts]
-            .filter(({ time }) => time >= horizon)
-            .sort((one, other) => Math.sign(one.time - other.time) || 0)
-            .map(({ row }) => row),
-        hasOlder: strands.some(hasOlder) || copies.some(hasOlder),
-    };
+  const { strands, copies, now } = facts;
+  // Before this time, one conversation is not loaded. Showing the others there would leave a hole.
+  // A held or retired device does not set it, or a page of its posts could hide the whole thread.
+  const counts = ({ entries }) => entries.every((entry) => facts.verdictOf(entry) === "ok");
+  const partial = strands.filter(hasOlder).filter(counts);
+  const horizon = Math.max(0, ...partial.map((strand) => startOf(strand, now)));
+  const posts = furthest([
+    ...strands.flatMap((strand) => place(strand, false, facts)),
+    ...copies.flatMap((strand) => place(strand, true, facts)),
+    ...facts.outgoing.map((outgoing) => outgoingRow(outgoing, facts)),
+  ]);
+  const begin = posts.reduce((first, { time }) => Math.min(first, time), Infinity);
+  const devices = facts.devices
+    .filter(({ agent, isNew }) => isNew && agent !== facts.own)
+    .filter(({ user, registeredAt }) => user === facts.thread || registeredAt > begin)
+    .map((device) => deviceRow(device, facts));
+  return {
+    rows: [...devices, ...posts]
+      .filter(({ time }) => time >= horizon)
+      .sort((one, other) => Math.sign(one.time - other.time) || 0)
+      .map(({ row }) => row),
+    hasOlder: strands.some(hasOlder) || copies.some(hasOlder),
+  };
 }

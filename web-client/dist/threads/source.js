@@ -10,175 +10,173 @@ const COPIES_PAGE = 200;
 /** These change no thread. */
 const IRRELEVANT = ["storage", "push", "limit", "refusal", "key-change"];
 export class Source {
-    endpoint;
-    people;
-    outbox;
-    unread;
-    #closed = new AbortController();
-    #listeners = new Set();
-    #moments = new Rerun(() => this.#readMoment());
-    #copies = new Map();
-    #olderCopies = 0;
-    #countedSequence = -1;
-    /** `peopleOf` gets the function to call when a user's devices have changed. */
-    constructor(endpoint, peopleOf) {
-        this.endpoint = endpoint;
-        this.people = peopleOf(() => {
-            this.outbox.resume();
-            this.changed();
-        });
-        this.outbox = new Outbox(endpoint, this.people, this.#closed.signal);
-        this.unread = new Unread(endpoint);
-        endpoint.onChange((change) => {
-            this.outbox.take(change);
-            this.unread.take(change);
-            if (change.kind !== "note" || change.key.startsWith("threads/"))
-                this.changed();
-        });
-        this.outbox.resume();
-        void this.#follow();
+  endpoint;
+  people;
+  outbox;
+  unread;
+  #closed = new AbortController();
+  #listeners = new Set();
+  #moments = new Rerun(() => this.#readMoment());
+  #copies = new Map();
+  #olderCopies = 0;
+  #countedSequence = -1;
+  /** `peopleOf` gets the function to call when a user's devices have changed. */
+  constructor(endpoint, peopleOf) {
+    this.endpoint = endpoint;
+    this.people = peopleOf(() => {
+      this.outbox.resume();
+      this.changed();
+    });
+    this.outbox = new Outbox(endpoint, this.people, this.#closed.signal);
+    this.unread = new Unread(endpoint);
+    endpoint.onChange((change) => {
+      this.outbox.take(change);
+      this.unread.take(change);
+      if (change.kind !== "note" || change.key.startsWith("threads/")) this.changed();
+    });
+    this.outbox.resume();
+    void this.#follow();
+  }
+  get isClosed() {
+    return this.#closed.signal.aborted;
+  }
+  watch(listener) {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+  changed() {
+    for (const listener of this.#listeners) listener();
+  }
+  /** Makes the next moment have older copies. */
+  loadOlderCopies() {
+    this.#olderCopies = COPIES_PAGE;
+  }
+  moment() {
+    return this.#moments.run();
+  }
+  /** The threads in which another device of the own user has written. Each costs a lookup, so a stolen device must name none. */
+  async copiedThreads({ copies, overview }) {
+    const own = this.endpoint.address;
+    const verdicts = await this.#judge(copies, overview);
+    const counted = copies.flatMap(postsOf).filter((post) => !verdicts.has(post));
+    const named = counted.map(({ content }) => readingOf(content).context?.copyOf);
+    return [...new Set(named)].flatMap((address) => {
+      const thread = canonical(address, own);
+      return thread === undefined || isGroup(thread) ? [] : [thread];
+    });
+  }
+  /** Reads one thread. `entriesOf` returns the part of a conversation's history that is shown. */
+  async read(thread, moment, entriesOf) {
+    const { overview, countedSequence } = moment;
+    const { endpoint, people } = this;
+    const strands = [];
+    for (const channel of overview.channelsOf(thread)) strands.push({ ...channel, entries: await entriesOf(channel) });
+    const hasCopies = !isGroup(thread) && thread !== people.own;
+    const copies = hasCopies ? moment.copies : [];
+    const users = new Set([thread, people.own ?? thread].filter(isUser));
+    const lists = isGroup(thread) ? [] : await Promise.all([...users].map((user) => people.devicesOf(user)));
+    const devices = lists.flatMap((list) => list ?? []);
+    const { seen } = moment.unread;
+    const deliveries = moment.unread.deliveries.filter(({ address }) =>
+      strands.some((strand) => strand.address === address && !strand.isOwnDevice),
+    );
+    const notices = strands.flatMap(postsOf).filter((post) => "stage" in post && post.author !== endpoint.address);
+    const unread = new Set([...deliveries, ...notices].flatMap(({ hash }) => (seen.has(hash) ? [] : [hash])));
+    const verdicts = await this.#judge([...strands, ...copies], overview);
+    const { rows, hasOlder } = arrange({
+      thread,
+      own: endpoint.address,
+      ownUser: people.own,
+      now: endpoint.now(),
+      strands,
+      copies,
+      outgoing: overview.outgoingOf(thread),
+      devices,
+      partyOf: (agent) => overview.partyOf(agent),
+      verdictOf: (post) => verdicts.get(post) ?? "ok",
+      isUnread: (hash) => unread.has(hash),
+    });
+    const held = new Set([...verdicts].flatMap(([{ author }, verdict]) => (verdict === "unaccepted" ? [author] : [])));
+    const loaded = new Set(strands.flatMap(postsOf).map(({ hash }) => hash));
+    const counted = deliveries.filter(
+      ({ author, hash, sequence }) => !held.has(author) && (loaded.has(hash) || sequence <= countedSequence),
+    );
+    const isFromOthers = (author) => !held.has(author) && overview.partyOf(author) !== people.own;
+    const messages = [
+      ...counted.filter((one) => !one.isSilent),
+      ...notices.filter(({ content }) => !isSilent(content)),
+    ];
+    const hashes = messages.flatMap(({ hash, author }) => (unread.has(hash) && isFromOthers(author) ? [hash] : []));
+    return { rows, hasOlder, devices, unread: new Set(hashes).size, deliveries: counted };
+  }
+  /** Returns the posts that are not "ok". If one post of a device is, then so are its earlier ones. */
+  async #judge(strands, overview) {
+    const verdicts = new Map();
+    for (const strand of strands) {
+      const cleared = new Set();
+      for (const post of postsOf(strand).reverse()) {
+        const party = overview.partyOf(post.author);
+        // The last certified post is checked even after a notice, because only its check is stored for later.
+        const run = `${post.author} ${"position" in post}`;
+        if (cleared.has(run) || post.author === this.endpoint.address || !isUser(party)) continue;
+        const verdict = await this.people.judge(party, strand.address, post);
+        if (verdict === "ok") cleared.add(run);
+        else verdicts.set(post, verdict);
+      }
     }
-    get isClosed() {
-        return this.#closed.signal.aborted;
+    return verdicts;
+  }
+  async #readMoment() {
+    const { endpoint } = this;
+    const countedSequence = Math.max(
+      this.#countedSequence,
+      (await this.unread.read()).deliveries.at(-1)?.sequence ?? -1,
+    );
+    this.#countedSequence = countedSequence;
+    const outgoing = await this.outbox.read();
+    const { state } = endpoint;
+    const [conversations, requests, contacts] = await Promise.all([
+      endpoint.conversations(),
+      endpoint.requests(),
+      endpoint.contacts(),
+    ]);
+    const inventory = { outgoing, state, conversations, requests, contacts };
+    const blocked = contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : []));
+    const parties = await this.#partiesIn([...addressesIn(inventory), ...blocked]);
+    const overview = new Overview(inventory, endpoint.address, this.people.own, parties);
+    const copies = await this.#readCopies(overview);
+    const unread = await this.unread.read();
+    const isCopy = ({ claimsCopy, address }) => claimsCopy && copies.some((own) => own.address === address);
+    // If this fails, the next moment tries again.
+    this.unread
+      .acknowledge(unread.deliveries.filter((delivery) => unread.seen.has(delivery.hash) || isCopy(delivery)))
+      .catch(() => undefined);
+    return { overview, unread, countedSequence, copies };
+  }
+  async #partiesIn(addresses) {
+    const parties = new Map();
+    for (const agent of new Set(addresses.flatMap((address) => othersIn(address, this.endpoint.address)))) {
+      const party = await this.people.partyOf(agent);
+      if (party !== undefined) parties.set(agent, party);
     }
-    watch(listener) {
-        this.#listeners.add(listener);
-        return () => void this.#listeners.delete(listener);
+    return parties;
+  }
+  async #readCopies(overview) {
+    const [older, strands] = [this.#olderCopies, []];
+    this.#olderCopies = 0;
+    for (const channel of overview.ownChannels()) {
+      const tail = this.#copies.get(channel.address) ?? new Tail(this.endpoint, channel.address);
+      this.#copies.set(channel.address, tail);
+      const start = (tail.start ?? channel.posts - COPIES_PAGE) - older;
+      strands.push({ ...channel, entries: await tail.read(start, channel.posts) });
     }
-    changed() {
-        for (const listener of this.#listeners)
-            listener();
+    return strands;
+  }
+  async #follow() {
+    for await (const event of this.endpoint.events()) {
+      if (event.kind === "connection" && event.state === "online") this.outbox.resume();
+      if (!IRRELEVANT.includes(event.kind)) this.changed();
     }
-    /** Makes the next moment have older copies. */
-    loadOlderCopies() {
-        this.#olderCopies = COPIES_PAGE;
-    }
-    moment() {
-        return this.#moments.run();
-    }
-    /** The threads in which another device of the own user has written. Each costs a lookup, so a stolen device must name none. */
-    async copiedThreads({ copies, overview }) {
-        const own = this.endpoint.address;
-        const verdicts = await this.#judge(copies, overview);
-        const counted = copies.flatMap(postsOf).filter((post) => !verdicts.has(post));
-        const named = counted.map(({ content }) => readingOf(content).context?.copyOf);
-        return [...new Set(named)].flatMap((address) => {
-            const thread = canonical(address, own);
-            return thread === undefined || isGroup(thread) ? [] : [thread];
-        });
-    }
-    /** Reads one thread. `entriesOf` returns the part of a conversation's history that is shown. */
-    async read(thread, moment, entriesOf) {
-        const { overview, countedSequence } = moment;
-        const { endpoint, people } = this;
-        const strands = [];
-        for (const channel of overview.channelsOf(thread))
-            strands.push({ ...channel, entries: await entriesOf(channel) });
-        const hasCopies = !isGroup(thread) && thread !== people.own;
-        const copies = hasCopies ? moment.copies : [];
-        const users = new Set([thread, people.own ?? thread].filter(isUser));
-        const lists = isGroup(thread) ? [] : await Promise.all([...users].map((user) => people.devicesOf(user)));
-        const devices = lists.flatMap((list) => list ?? []);
-        const { seen } = moment.unread;
-        const deliveries = moment.unread.deliveries.filter(({ address }) => strands.some((strand) => strand.address === address && !strand.isOwnDevice));
-        const notices = strands.flatMap(postsOf).filter((post) => "stage" in post && post.author !== endpoint.address);
-        const unread = new Set([...deliveries, ...notices].flatMap(({ hash }) => (seen.has(hash) ? [] : [hash])));
-        const verdicts = await this.#judge([...strands, ...copies], overview);
-        const { rows, hasOlder } = arrange({
-            thread,
-            own: endpoint.address,
-            ownUser: people.own,
-            now: endpoint.now(),
-            strands,
-            copies,
-            outgoing: overview.outgoingOf(thread),
-            devices,
-            partyOf: (agent) => overview.partyOf(agent),
-            verdictOf: (post) => verdicts.get(post) ?? "ok",
-            isUnread: (hash) => unread.has(hash),
-        });
-        const held = new Set([...verdicts].flatMap(([{ author }, verdict]) => (verdict === "unaccepted" ? [author] : [])));
-        const loaded = new Set(strands.flatMap(postsOf).map(({ hash }) => hash));
-        const counted = deliveries.filter(({ author, hash, sequence }) => !held.has(author) && (loaded.has(hash) || sequence <= countedSequence));
-        const isFromOthers = (author) => !held.has(author) && overview.partyOf(author) !== people.own;
-        const messages = [
-            ...counted.filter((one) => !one.isSilent),
-            ...notices.filter(({ content }) => !isSilent(content)),
-        ];
-        const hashes = messages.flatMap(({ hash, author }) => (unread.has(hash) && isFromOthers(author) ? [hash] : []));
-        return { rows, hasOlder, devices, unread: new Set(hashes).size, deliveries: counted };
-    }
-    /** Returns the posts that are not "ok". If one post of a device is, then so are its earlier ones. */
-    async #judge(strands, overview) {
-        const verdicts = new Map();
-        for (const strand of strands) {
-            const cleared = new Set();
-            for (const post of postsOf(strand).reverse()) {
-                const party = overview.partyOf(post.author);
-                // The last certified post is checked even after a notice, because only its check is stored for later.
-                const run = `${post.author} ${"position" in post}`;
-                if (cleared.has(run) || post.author === this.endpoint.address || !isUser(party))
-                    continue;
-                const verdict = await this.people.judge(party, strand.address, post);
-                if (verdict === "ok")
-                    cleared.add(run);
-                else
-                    verdicts.set(post, verdict);
-            }
-        }
-        return verdicts;
-    }
-    async #readMoment() {
-        const { endpoint } = this;
-        const countedSequence = Math.max(this.#countedSequence, (await this.unread.read()).deliveries.at(-1)?.sequence ?? -1);
-        this.#countedSequence = countedSequence;
-        const outgoing = await this.outbox.read();
-        const { state } = endpoint;
-        const [conversations, requests, contacts] = await Promise.all([
-            endpoint.conversations(),
-            endpoint.requests(),
-            endpoint.contacts(),
-        ]);
-        const inventory = { outgoing, state, conversations, requests, contacts };
-        const blocked = contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : []));
-        const parties = await this.#partiesIn([...addressesIn(inventory), ...blocked]);
-        const overview = new Overview(inventory, endpoint.address, this.people.own, parties);
-        const copies = await this.#readCopies(overview);
-        const unread = await this.unread.read();
-        const isCopy = ({ claimsCopy, address }) => claimsCopy && copies.some((own) => own.address === address);
-        // If this fails, the next moment tries again.
-        this.unread
-            .acknowledge(unread.deliveries.filter((delivery) => unread.seen.has(delivery.hash) || isCopy(delivery)))
-            .catch(() => undefined);
-        return { overview, unread, countedSequence, copies };
-    }
-    async #partiesIn(addresses) {
-        const parties = new Map();
-        for (const agent of new Set(addresses.flatMap((address) => othersIn(address, this.endpoint.address)))) {
-            const party = await this.people.partyOf(agent);
-            if (party !== undefined)
-                parties.set(agent, party);
-        }
-        return parties;
-    }
-    async #readCopies(overview) {
-        const [older, strands] = [this.#olderCopies, []];
-        this.#olderCopies = 0;
-        for (const channel of overview.ownChannels()) {
-            const tail = this.#copies.get(channel.address) ?? new Tail(this.endpoint, channel.address);
-            this.#copies.set(channel.address, tail);
-            const start = (tail.start ?? channel.posts - COPIES_PAGE) - older;
-            strands.push({ ...channel, entries: await tail.read(start, channel.posts) });
-        }
-        return strands;
-    }
-    async #follow() {
-        for await (const event of this.endpoint.events()) {
-            if (event.kind === "connection" && event.state === "online")
-                this.outbox.resume();
-            if (!IRRELEVANT.includes(event.kind))
-                this.changed();
-        }
-        this.#closed.abort();
-    }
+    this.#closed.abort();
+  }
 }

@@ -7,20 +7,19 @@ const RELATIVE = /^\.{0,2}\//;
  * @throws TypeError if `url` is not an HTTP or HTTPS URL. Neither it nor a cause quotes `url`, which may contain a secret.
  */
 export function baseAddress(url) {
-    const isRelative = typeof url === "string" && RELATIVE.test(url);
-    const base = isRelative ? (globalThis.document?.baseURI ?? globalThis.location?.href) : undefined;
-    if (isRelative && base === undefined)
-        throw new TypeError("`url` is relative, but there is no page here: begin it with https:// or http://");
-    let parsed;
-    try {
-        parsed = new URL(String(url), base);
-    }
-    catch {
-        // Reported below.
-    }
-    if (parsed?.protocol !== "https:" && parsed?.protocol !== "http:")
-        throw new TypeError("`url` is not an address that begins with https:// or http://, or in a page with /");
-    if (!isRelative && (parsed.username !== "" || parsed.password !== ""))
-        throw new TypeError("`url` has a user name or a password, which is never sent: use `credential` or `headers`");
-    return parsed.origin + parsed.pathname.replace(/\/+$/, "");
+  const isRelative = typeof url === "string" && RELATIVE.test(url);
+  const base = isRelative ? (globalThis.document?.baseURI ?? globalThis.location?.href) : undefined;
+  if (isRelative && base === undefined)
+    throw new TypeError("`url` is relative, but there is no page here: begin it with https:// or http://");
+  let parsed;
+  try {
+    parsed = new URL(String(url), base);
+  } catch {
+    // Reported below.
+  }
+  if (parsed?.protocol !== "https:" && parsed?.protocol !== "http:")
+    throw new TypeError("`url` is not an address that begins with https:// or http://, or in a page with /");
+  if (!isRelative && (parsed.username !== "" || parsed.password !== ""))
+    throw new TypeError("`url` has a user name or a password, which is never sent: use `credential` or `headers`");
+  return parsed.origin + parsed.pathname.replace(/\/+$/, "");
 }

@@ -6,64 +6,62 @@ import { CallFailure } from "./status.js";
 const RENEW_AFTER_SECONDS = 300;
 /** Caches one agent's latest proof. Proofs are dated by the deployment's clock, so a wrong local clock does no harm. */
 export class ProofSource {
-    /** Unset until the agent is registered. Calls carry no proof until then. */
-    sign;
-    #fetchIdentifier;
-    #identifier;
-    #proof;
-    /** The deployment's time minus the local time. */
-    #offsetMs = 0;
-    #refusal = new Deferred();
-    #retirement = new AbortController();
-    /** Aborts when the deployment says that the agent is a retired device. The reason is the failure of all later calls. */
-    retired = this.#retirement.signal;
-    /** `fetchIdentifier` must call the deployment, so that its time is known before a proof is signed. */
-    constructor(fetchIdentifier) {
-        this.#fetchIdentifier = fetchIdentifier;
+  /** Unset until the agent is registered. Calls carry no proof until then. */
+  sign;
+  #fetchIdentifier;
+  #identifier;
+  #proof;
+  /** The deployment's time minus the local time. */
+  #offsetMs = 0;
+  #refusal = new Deferred();
+  #retirement = new AbortController();
+  /** Aborts when the deployment says that the agent is a retired device. The reason is the failure of all later calls. */
+  retired = this.#retirement.signal;
+  /** `fetchIdentifier` must call the deployment, so that its time is known before a proof is signed. */
+  constructor(fetchIdentifier) {
+    this.#fetchIdentifier = fetchIdentifier;
+  }
+  /** Returns a current proof. Rejects if `fetchIdentifier` does, or if the agent is retired. */
+  async proof() {
+    const { sign } = this;
+    if (sign === undefined) return undefined;
+    this.retired.throwIfAborted();
+    const identifier = await (this.#identifier ??= this.#fetchIdentifier().catch((thrown) => {
+      this.#identifier = undefined;
+      throw thrown;
+    }));
+    const now = Math.floor((Date.now() + this.#offsetMs) / 1_000);
+    if (this.#proof === undefined || Math.abs(now - this.#proof.signedAt) >= RENEW_AFTER_SECONDS) {
+      this.#proof = { text: sign(identifier, now), signedAt: now };
     }
-    /** Returns a current proof. Rejects if `fetchIdentifier` does, or if the agent is retired. */
-    async proof() {
-        const { sign } = this;
-        if (sign === undefined)
-            return undefined;
-        this.retired.throwIfAborted();
-        const identifier = await (this.#identifier ??= this.#fetchIdentifier().catch((thrown) => {
-            this.#identifier = undefined;
-            throw thrown;
-        }));
-        const now = Math.floor((Date.now() + this.#offsetMs) / 1_000);
-        if (this.#proof === undefined || Math.abs(now - this.#proof.signedAt) >= RENEW_AFTER_SECONDS) {
-            this.#proof = { text: sign(identifier, now), signedAt: now };
-        }
-        return this.#proof.text;
+    return this.#proof.text;
+  }
+  /** The deployment's time minus the local time; 0 until the deployment has answered. */
+  get offsetMs() {
+    return this.#offsetMs;
+  }
+  /** Takes the deployment's time from a response, in seconds since the Unix epoch. */
+  setTime = (seconds) => {
+    this.#offsetMs = seconds * 1_000 - Date.now();
+  };
+  /**
+   * Looks at the end of a call or stream. A refused proof is dropped, and the end becomes `unavailable`: the clock may have
+   * jumped, and the next proof may pass. A retired device gets `unavailable` too: a refusal would end its endpoint, and its history
+   * must stay readable. Other ends are returned unchanged.
+   */
+  review(end) {
+    if (isDeviceRetired(end)) {
+      this.#retirement.abort(new CallFailure({ ...end, code: "unavailable" }));
+      return { ...end, code: "unavailable" };
     }
-    /** The deployment's time minus the local time; 0 until the deployment has answered. */
-    get offsetMs() {
-        return this.#offsetMs;
-    }
-    /** Takes the deployment's time from a response, in seconds since the Unix epoch. */
-    setTime = (seconds) => {
-        this.#offsetMs = seconds * 1_000 - Date.now();
-    };
-    /**
-     * Looks at the end of a call or stream. A refused proof is dropped, and the end becomes `unavailable`: the clock may have
-     * jumped, and the next proof may pass. A retired device gets `unavailable` too: a refusal would end its endpoint, and its history
-     * must stay readable. Other ends are returned unchanged.
-     */
-    review(end) {
-        if (isDeviceRetired(end)) {
-            this.#retirement.abort(new CallFailure({ ...end, code: "unavailable" }));
-            return { ...end, code: "unavailable" };
-        }
-        if (!isProofRefused(end))
-            return end;
-        this.#identifier = this.#proof = undefined;
-        this.#refusal.resolve();
-        this.#refusal = new Deferred();
-        return { ...end, code: "unavailable" };
-    }
-    /** Resolves when the deployment next refuses a proof. */
-    nextRefusal() {
-        return this.#refusal.promise;
-    }
+    if (!isProofRefused(end)) return end;
+    this.#identifier = this.#proof = undefined;
+    this.#refusal.resolve();
+    this.#refusal = new Deferred();
+    return { ...end, code: "unavailable" };
+  }
+  /** Resolves when the deployment next refuses a proof. */
+  nextRefusal() {
+    return this.#refusal.promise;
+  }
 }

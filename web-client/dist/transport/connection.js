@@ -27,328 +27,308 @@ const JOINING_DELAY_MS_MAX = 10_000;
 export const CONNECTION = Symbol("connection");
 /** The state that a connection shares with its views for agents. */
 class Shared {
-    credential;
-    sender;
-    counters = new Counters();
-    streams = new Set();
-    /** The streams that use a response body instead of a WebSocket. */
-    bodies = new Set();
-    pauses = new Set();
-    /** The last call of {@link reconnect}. Each call makes a new object. */
-    lastWake = { atMs: -Infinity };
-    isTrying = false;
-    /** The path at which a WebSocket failed. That suggests blocking only if a response body gets through. */
-    suspect;
-    socketsBlockedUntil = 0;
-    constructor(credential, sender) {
-        this.credential = credential;
-        this.sender = sender;
-    }
-    reconnect = () => {
-        this.lastWake = { atMs: Date.now() };
-        for (const stop of [...this.pauses])
-            stop();
-        for (const stream of [...this.streams])
-            stream.check();
-    };
+  credential;
+  sender;
+  counters = new Counters();
+  streams = new Set();
+  /** The streams that use a response body instead of a WebSocket. */
+  bodies = new Set();
+  pauses = new Set();
+  /** The last call of {@link reconnect}. Each call makes a new object. */
+  lastWake = { atMs: -Infinity };
+  isTrying = false;
+  /** The path at which a WebSocket failed. That suggests blocking only if a response body gets through. */
+  suspect;
+  socketsBlockedUntil = 0;
+  constructor(credential, sender) {
+    this.credential = credential;
+    this.sender = sender;
+  }
+  reconnect = () => {
+    this.lastWake = { atMs: Date.now() };
+    for (const stop of [...this.pauses]) stop();
+    for (const stream of [...this.streams]) stream.check();
+  };
 }
 /** A logical connection. It keeps nothing open while there are no calls or streams. */
 export class Connection {
-    /** The deployment's base address, without a trailing slash. */
-    url;
-    #http;
-    #shared;
-    #proofs;
-    /** The latest stream over a WebSocket. An agent's calls travel on it. */
-    #duplex;
-    #takeEarlySocket;
-    /** @throws TypeError that names the wrong option. */
-    constructor(url, credential, http = {}) {
-        this.#http = parseHttpOptions(http);
-        if (credential !== undefined && this.#http.headers?.["authorization"] !== undefined) {
-            throw new TypeError("`credential` is sent as the authorization header: leave that header out of `headers`");
-        }
-        this.url = url;
-        this.#shared = new Shared(new CredentialSource(credential), new HttpSender(url, this.#http));
+  /** The deployment's base address, without a trailing slash. */
+  url;
+  #http;
+  #shared;
+  #proofs;
+  /** The latest stream over a WebSocket. An agent's calls travel on it. */
+  #duplex;
+  #takeEarlySocket;
+  /** @throws TypeError that names the wrong option. */
+  constructor(url, credential, http = {}) {
+    this.#http = parseHttpOptions(http);
+    if (credential !== undefined && this.#http.headers?.["authorization"] !== undefined) {
+      throw new TypeError("`credential` is sent as the authorization header: leave that header out of `headers`");
     }
-    /** The deployment's time minus the local time. Only a view {@link forAgent} learns it. */
-    get clockOffsetMs() {
-        return this.#proofs?.offsetMs ?? 0;
+    this.url = url;
+    this.#shared = new Shared(new CredentialSource(credential), new HttpSender(url, this.#http));
+  }
+  /** The deployment's time minus the local time. Only a view {@link forAgent} learns it. */
+  get clockOffsetMs() {
+    return this.#proofs?.offsetMs ?? 0;
+  }
+  /** Returns a view of this connection whose calls and streams carry one agent's proof. It shares everything else. */
+  forAgent(proofs) {
+    const view = new Connection(this.url, undefined, this.#http);
+    view.#shared = this.#shared;
+    view.#proofs = proofs;
+    return view;
+  }
+  /** How this connection sends HTTP requests. */
+  get http() {
+    return this.#http;
+  }
+  /** How often each RPC was called. */
+  get counters() {
+    return this.#shared.counters;
+  }
+  /**
+   * Calls a unary RPC. Retries once with a new token or proof if either is refused. At a rate limit, waits as long as the
+   * deployment says and retries.
+   *
+   * @throws {@link CallFailure}, or the signal's reason.
+   */
+  async unary(path, message, options = {}) {
+    // Copy into a frame before any `await`: the bytes may be in wasm memory, which can move.
+    const body = frame(message);
+    for (let waits = 0; ; waits += 1) {
+      options.signal?.throwIfAborted();
+      try {
+        return await (options.isPublic === true
+          ? this.#attempt(path, body, {}, options)
+          : this.#attemptAsCaller(path, body, options));
+      } catch (thrown) {
+        if (!(thrown instanceof CallFailure)) throw thrown;
+        const delayMs = limitDelayOf(thrown.end);
+        if (delayMs === undefined || !this.#mayWait(delayMs, waits)) throw thrown;
+        options.onLimit?.(limitCategoryOf(thrown.end), delayMs);
+        // Calls that were refused together get the same delay, but there will be room for only one. The back-off spreads them.
+        await waitOut(delayMs + delayAfter(waits + 1), options.signal);
+      }
     }
-    /** Returns a view of this connection whose calls and streams carry one agent's proof. It shares everything else. */
-    forAgent(proofs) {
-        const view = new Connection(this.url, undefined, this.#http);
-        view.#shared = this.#shared;
-        view.#proofs = proofs;
-        return view;
-    }
-    /** How this connection sends HTTP requests. */
-    get http() {
-        return this.#http;
-    }
-    /** How often each RPC was called. */
-    get counters() {
-        return this.#shared.counters;
-    }
-    /**
-     * Calls a unary RPC. Retries once with a new token or proof if either is refused. At a rate limit, waits as long as the
-     * deployment says and retries.
-     *
-     * @throws {@link CallFailure}, or the signal's reason.
-     */
-    async unary(path, message, options = {}) {
-        // Copy into a frame before any `await`: the bytes may be in wasm memory, which can move.
-        const body = frame(message);
-        for (let waits = 0;; waits += 1) {
-            options.signal?.throwIfAborted();
-            try {
-                return await (options.isPublic === true
-                    ? this.#attempt(path, body, {}, options)
-                    : this.#attemptAsCaller(path, body, options));
-            }
-            catch (thrown) {
-                if (!(thrown instanceof CallFailure))
-                    throw thrown;
-                const delayMs = limitDelayOf(thrown.end);
-                if (delayMs === undefined || !this.#mayWait(delayMs, waits))
-                    throw thrown;
-                options.onLimit?.(limitCategoryOf(thrown.end), delayMs);
-                // Calls that were refused together get the same delay, but there will be room for only one. The back-off spreads them.
-                await waitOut(delayMs + delayAfter(waits + 1), options.signal);
-            }
-        }
-    }
-    /** Opens a stream whose request is one message. */
-    open(path, message) {
-        const body = frame(message);
-        const stream = this.#opened(path, (caller, sink) => this.#carryByBody(path, body, caller, sink));
-        this.#shared.bodies.add(stream);
-        return stream;
-    }
-    /** Opens a stream in both directions, over a WebSocket. */
-    openDuplex(path) {
-        const onVerdict = (gotThrough) => {
-            this.#shared.suspect = gotThrough ? undefined : path;
-        };
-        this.#duplex = this.#opened(path, (caller, sink) => carryBySocket(this.url + path, caller, sink, onVerdict, this.#takeEarlySocket?.()));
-        return this.#duplex;
-    }
-    /** Starts the handshake for the next {@link openDuplex}, which must have the same path. The signal gives it up. */
-    prepareDuplex(path, signal) {
-        if (this.canDuplex)
-            this.#takeEarlySocket = connectEarly(this.url + path, signal);
-    }
-    /** Whether to try a WebSocket: they are not blocked, and none has just failed. */
-    get canDuplex() {
-        return this.#shared.suspect === undefined && !this.isDuplexBlocked;
-    }
-    /** Whether WebSockets are known to be unusable. One failure is no proof, because the network may be down. */
-    get isDuplexBlocked() {
-        // A WebSocket would bypass the caller's headers and `fetch`.
-        if (this.#http.headers !== undefined || this.#http.fetch !== undefined)
-            return true;
-        return !hasWebSockets() || Date.now() < this.#shared.socketsBlockedUntil;
-    }
-    /** Uses no WebSockets for a while. Call it when they open, but do not work. */
-    avoidSockets() {
-        this.#shared.socketsBlockedUntil = Date.now() + SOCKETS_BLOCKED_MS;
-    }
-    /**
-     * Call this before an attempt. It returns the pause before the next one, which {@link reconnectNow} ends. That holds
-     * during the attempt too: it may still fail because of the old network.
-     *
-     * A browser can fire `online` before its network works. So the back-off then begins again: no pause is longer than the
-     * time since then.
-     */
-    nextPause() {
-        const { lastWake } = this.#shared;
-        return async (delayMs, signal, onStart) => {
-            if (lastWake !== this.#shared.lastWake)
-                return onStart?.(0);
-            const longestMs = Math.max(FIRST_DELAY_MS, Math.abs(Date.now() - lastWake.atMs));
-            const lengthMs = Math.min(delayMs, longestMs);
-            // Begin first, so that a wake from inside `onStart` ends this pause too.
-            const paused = this.#pause(lengthMs, signal);
-            onStart?.(lengthMs);
-            await paused;
-        };
-    }
-    #pause(delayMs, signal) {
-        return new Promise((resolve) => {
-            const stop = () => {
-                cancel();
-                signal?.removeEventListener("abort", stop);
-                this.#shared.pauses.delete(stop);
-                this.#watchNetwork();
-                resolve();
-            };
-            const cancel = startTimer(stop, delayMs);
-            this.#shared.pauses.add(stop);
-            this.#watchNetwork();
-            if (signal?.aborted === true)
-                stop();
-            else
-                signal?.addEventListener("abort", stop);
-        });
-    }
-    /**
-     * Runs all waiting retries now and checks that every open stream is alive. Call it when the network may have changed
-     * or the computer may have slept. It runs automatically when the browser goes online.
-     */
-    reconnectNow() {
-        this.#shared.reconnect();
-    }
-    #mayWait(delayMs, waits) {
-        // A running endpoint would only send the same call again, so its calls wait until it closes.
-        if (this.#proofs?.sign !== undefined)
-            return true;
-        return waits < LIMIT_WAITS_MAX && (this.#proofs === undefined || delayMs <= JOINING_DELAY_MS_MAX);
-    }
-    async #attemptAsCaller(path, body, options) {
-        const { credential } = this.#shared;
-        const proofs = this.#proofs;
-        let refusedToken;
-        for (let isFirst = true;; isFirst = false) {
-            const [token, proof] = await abortable(Promise.all([credential.token(refusedToken), proofs?.proof()]), options.signal);
-            try {
-                return await this.#attempt(path, body, { token, proof }, options);
-            }
-            catch (thrown) {
-                if (thrown instanceof CallFailure && proofs !== undefined && isDeviceRetired(thrown.end))
-                    throw new CallFailure(proofs.review(thrown.end));
-                // A proxy that checks the token answers HTTP 401. A new token helps there too.
-                if (!(thrown instanceof CallFailure) || thrown.end.code !== "unauthenticated")
-                    throw thrown;
-                if (proofs !== undefined && isProofRefused(thrown.end)) {
-                    const end = proofs.review(thrown.end);
-                    if (!isFirst)
-                        throw new CallFailure(end);
-                }
-                else if (credential.isRenewable && refusedToken === undefined)
-                    refusedToken = token ?? "";
-                else
-                    throw thrown;
-            }
-        }
-    }
-    async #attempt(path, body, caller, { timeoutMs = UNARY_TIMEOUT_MS, expectedRouterInstance, signal }) {
-        this.counters.count(path);
-        const abort = new AbortController();
-        const stop = () => abort.abort(signal?.reason);
-        let isLate = false;
-        const cancelDeadline = startTimer(() => {
-            isLate = true;
-            abort.abort();
-        }, timeoutMs);
-        signal?.addEventListener("abort", stop);
-        try {
-            signal?.throwIfAborted();
-            const options = {
-                ...caller,
-                http: this.#shared.sender,
-                socket: this.#duplex?.calls,
-                onTime: this.#proofs?.setTime,
-                timeoutMs,
-                expectedRouterInstance,
-            };
-            return await unaryOf(path, body, { ...options, signal: abort.signal });
-        }
-        catch (thrown) {
-            signal?.throwIfAborted();
-            if (isLate)
-                throw new CallFailure(localEnd("deadline-exceeded", `no answer within ${timeoutMs} ms`));
-            throw thrown;
-        }
-        finally {
-            cancelDeadline();
-            signal?.removeEventListener("abort", stop);
-        }
-    }
-    #opened(path, carry) {
-        const counted = (caller, sink) => {
-            this.counters.count(path);
-            return carry(caller, sink);
-        };
-        const stream = new Stream(this.#shared.credential, this.#proofs, counted, () => {
-            this.#shared.streams.delete(stream);
-            this.#shared.bodies.delete(stream);
-            this.#watchNetwork();
-        });
-        this.#shared.streams.add(stream);
+  }
+  /** Opens a stream whose request is one message. */
+  open(path, message) {
+    const body = frame(message);
+    const stream = this.#opened(path, (caller, sink) => this.#carryByBody(path, body, caller, sink));
+    this.#shared.bodies.add(stream);
+    return stream;
+  }
+  /** Opens a stream in both directions, over a WebSocket. */
+  openDuplex(path) {
+    const onVerdict = (gotThrough) => {
+      this.#shared.suspect = gotThrough ? undefined : path;
+    };
+    this.#duplex = this.#opened(path, (caller, sink) =>
+      carryBySocket(this.url + path, caller, sink, onVerdict, this.#takeEarlySocket?.()),
+    );
+    return this.#duplex;
+  }
+  /** Starts the handshake for the next {@link openDuplex}, which must have the same path. The signal gives it up. */
+  prepareDuplex(path, signal) {
+    if (this.canDuplex) this.#takeEarlySocket = connectEarly(this.url + path, signal);
+  }
+  /** Whether to try a WebSocket: they are not blocked, and none has just failed. */
+  get canDuplex() {
+    return this.#shared.suspect === undefined && !this.isDuplexBlocked;
+  }
+  /** Whether WebSockets are known to be unusable. One failure is no proof, because the network may be down. */
+  get isDuplexBlocked() {
+    // A WebSocket would bypass the caller's headers and `fetch`.
+    if (this.#http.headers !== undefined || this.#http.fetch !== undefined) return true;
+    return !hasWebSockets() || Date.now() < this.#shared.socketsBlockedUntil;
+  }
+  /** Uses no WebSockets for a while. Call it when they open, but do not work. */
+  avoidSockets() {
+    this.#shared.socketsBlockedUntil = Date.now() + SOCKETS_BLOCKED_MS;
+  }
+  /**
+   * Call this before an attempt. It returns the pause before the next one, which {@link reconnectNow} ends. That holds
+   * during the attempt too: it may still fail because of the old network.
+   *
+   * A browser can fire `online` before its network works. So the back-off then begins again: no pause is longer than the
+   * time since then.
+   */
+  nextPause() {
+    const { lastWake } = this.#shared;
+    return async (delayMs, signal, onStart) => {
+      if (lastWake !== this.#shared.lastWake) return onStart?.(0);
+      const longestMs = Math.max(FIRST_DELAY_MS, Math.abs(Date.now() - lastWake.atMs));
+      const lengthMs = Math.min(delayMs, longestMs);
+      // Begin first, so that a wake from inside `onStart` ends this pause too.
+      const paused = this.#pause(lengthMs, signal);
+      onStart?.(lengthMs);
+      await paused;
+    };
+  }
+  #pause(delayMs, signal) {
+    return new Promise((resolve) => {
+      const stop = () => {
+        cancel();
+        signal?.removeEventListener("abort", stop);
+        this.#shared.pauses.delete(stop);
         this.#watchNetwork();
-        return stream;
+        resolve();
+      };
+      const cancel = startTimer(stop, delayMs);
+      this.#shared.pauses.add(stop);
+      this.#watchNetwork();
+      if (signal?.aborted === true) stop();
+      else signal?.addEventListener("abort", stop);
+    });
+  }
+  /**
+   * Runs all waiting retries now and checks that every open stream is alive. Call it when the network may have changed
+   * or the computer may have slept. It runs automatically when the browser goes online.
+   */
+  reconnectNow() {
+    this.#shared.reconnect();
+  }
+  #mayWait(delayMs, waits) {
+    // A running endpoint would only send the same call again, so its calls wait until it closes.
+    if (this.#proofs?.sign !== undefined) return true;
+    return waits < LIMIT_WAITS_MAX && (this.#proofs === undefined || delayMs <= JOINING_DELAY_MS_MAX);
+  }
+  async #attemptAsCaller(path, body, options) {
+    const { credential } = this.#shared;
+    const proofs = this.#proofs;
+    let refusedToken;
+    for (let isFirst = true; ; isFirst = false) {
+      const [token, proof] = await abortable(
+        Promise.all([credential.token(refusedToken), proofs?.proof()]),
+        options.signal,
+      );
+      try {
+        return await this.#attempt(path, body, { token, proof }, options);
+      } catch (thrown) {
+        if (thrown instanceof CallFailure && proofs !== undefined && isDeviceRetired(thrown.end))
+          throw new CallFailure(proofs.review(thrown.end));
+        // A proxy that checks the token answers HTTP 401. A new token helps there too.
+        if (!(thrown instanceof CallFailure) || thrown.end.code !== "unauthenticated") throw thrown;
+        if (proofs !== undefined && isProofRefused(thrown.end)) {
+          const end = proofs.review(thrown.end);
+          if (!isFirst) throw new CallFailure(end);
+        } else if (credential.isRenewable && refusedToken === undefined) refusedToken = token ?? "";
+        else throw thrown;
+      }
     }
-    #carryByBody(path, body, caller, sink) {
-        const abort = new AbortController();
-        const response = request(path, body, { ...caller, http: this.#shared.sender, signal: abort.signal });
-        // `pull` reports a failure, but a stream may be closed before it is read.
-        response.catch(() => undefined);
-        let isPulling = false;
-        const pull = async () => {
-            if (isPulling)
-                return;
-            isPulling = true;
-            const arrival = await response
-                .then(async ({ arrivals }) => (await arrivals.next()).value)
-                .catch((thrown) => ({ end: unexpectedEnd(thrown) }));
-            isPulling = false;
-            if (arrival === undefined || !("message" in arrival))
-                this.#shared.suspect = undefined;
-            else if (this.#shared.suspect !== undefined)
-                this.#try(this.#shared.suspect, caller);
-            sink(arrival ?? { end: localEnd("unavailable", "the stream has ended") });
-        };
-        return {
-            pull: () => void pull(),
-            send: () => undefined,
-            close: () => abort.abort(),
-        };
+  }
+  async #attempt(path, body, caller, { timeoutMs = UNARY_TIMEOUT_MS, expectedRouterInstance, signal }) {
+    this.counters.count(path);
+    const abort = new AbortController();
+    const stop = () => abort.abort(signal?.reason);
+    let isLate = false;
+    const cancelDeadline = startTimer(() => {
+      isLate = true;
+      abort.abort();
+    }, timeoutMs);
+    signal?.addEventListener("abort", stop);
+    try {
+      signal?.throwIfAborted();
+      const options = {
+        ...caller,
+        http: this.#shared.sender,
+        socket: this.#duplex?.calls,
+        onTime: this.#proofs?.setTime,
+        timeoutMs,
+        expectedRouterInstance,
+      };
+      return await unaryOf(path, body, { ...options, signal: abort.signal });
+    } catch (thrown) {
+      signal?.throwIfAborted();
+      if (isLate) throw new CallFailure(localEnd("deadline-exceeded", `no answer within ${timeoutMs} ms`));
+      throw thrown;
+    } finally {
+      cancelDeadline();
+      signal?.removeEventListener("abort", stop);
     }
-    /**
-     * Tests a WebSocket after one failed but a response body worked, because the network may just have been down. On
-     * success, reopens the body streams so that they can switch. On failure, avoids WebSockets for a while.
-     */
-    #try(path, caller) {
-        if (this.#shared.isTrying)
-            return;
-        this.#shared.isTrying = true;
-        this.counters.count(path);
-        const trial = carryBySocket(this.url + path, caller, () => undefined, (gotThrough) => {
-            this.#shared.isTrying = false;
-            this.#shared.suspect = undefined;
-            if (!gotThrough)
-                return this.avoidSockets();
-            trial.close();
-            for (const stream of [...this.#shared.bodies])
-                stream.reopen();
-        });
-    }
-    /** Listens for `online` only while a stream is open or a retry is waiting. */
-    #watchNetwork() {
-        // workerd never sends the event, and a listener would keep the memory of a Durable Object that was reset.
-        if (typeof globalThis.addEventListener !== "function" || "WebSocketPair" in globalThis)
-            return;
-        if (this.#shared.streams.size + this.#shared.pauses.size > 0)
-            globalThis.addEventListener("online", this.#shared.reconnect);
-        else
-            globalThis.removeEventListener("online", this.#shared.reconnect);
-    }
+  }
+  #opened(path, carry) {
+    const counted = (caller, sink) => {
+      this.counters.count(path);
+      return carry(caller, sink);
+    };
+    const stream = new Stream(this.#shared.credential, this.#proofs, counted, () => {
+      this.#shared.streams.delete(stream);
+      this.#shared.bodies.delete(stream);
+      this.#watchNetwork();
+    });
+    this.#shared.streams.add(stream);
+    this.#watchNetwork();
+    return stream;
+  }
+  #carryByBody(path, body, caller, sink) {
+    const abort = new AbortController();
+    const response = request(path, body, { ...caller, http: this.#shared.sender, signal: abort.signal });
+    // `pull` reports a failure, but a stream may be closed before it is read.
+    response.catch(() => undefined);
+    let isPulling = false;
+    const pull = async () => {
+      if (isPulling) return;
+      isPulling = true;
+      const arrival = await response
+        .then(async ({ arrivals }) => (await arrivals.next()).value)
+        .catch((thrown) => ({ end: unexpectedEnd(thrown) }));
+      isPulling = false;
+      if (arrival === undefined || !("message" in arrival)) this.#shared.suspect = undefined;
+      else if (this.#shared.suspect !== undefined) this.#try(this.#shared.suspect, caller);
+      sink(arrival ?? { end: localEnd("unavailable", "the stream has ended") });
+    };
+    return {
+      pull: () => void pull(),
+      send: () => undefined,
+      close: () => abort.abort(),
+    };
+  }
+  /**
+   * Tests a WebSocket after one failed but a response body worked, because the network may just have been down. On
+   * success, reopens the body streams so that they can switch. On failure, avoids WebSockets for a while.
+   */
+  #try(path, caller) {
+    if (this.#shared.isTrying) return;
+    this.#shared.isTrying = true;
+    this.counters.count(path);
+    const trial = carryBySocket(
+      this.url + path,
+      caller,
+      () => undefined,
+      (gotThrough) => {
+        this.#shared.isTrying = false;
+        this.#shared.suspect = undefined;
+        if (!gotThrough) return this.avoidSockets();
+        trial.close();
+        for (const stream of [...this.#shared.bodies]) stream.reopen();
+      },
+    );
+  }
+  /** Listens for `online` only while a stream is open or a retry is waiting. */
+  #watchNetwork() {
+    // workerd never sends the event, and a listener would keep the memory of a Durable Object that was reset.
+    if (typeof globalThis.addEventListener !== "function" || "WebSocketPair" in globalThis) return;
+    if (this.#shared.streams.size + this.#shared.pauses.size > 0)
+      globalThis.addEventListener("online", this.#shared.reconnect);
+    else globalThis.removeEventListener("online", this.#shared.reconnect);
+  }
 }
 /** Sends a unary request and returns the response's single message. */
 async function unaryOf(path, body, options) {
-    const { routerInstance, arrivals } = await request(path, body, options);
-    let messages = 0;
-    let message = new Uint8Array();
-    for await (const arrival of arrivals) {
-        if ("message" in arrival) {
-            messages += 1;
-            message = arrival.message;
-            continue;
-        }
-        if (arrival.end.code !== "ok")
-            throw new CallFailure(arrival.end, routerInstance);
+  const { routerInstance, arrivals } = await request(path, body, options);
+  let messages = 0;
+  let message = new Uint8Array();
+  for await (const arrival of arrivals) {
+    if ("message" in arrival) {
+      messages += 1;
+      message = arrival.message;
+      continue;
     }
-    if (messages === 1)
-        return { message, routerInstance };
-    throw new CallFailure(localEnd("internal", `a unary response of ${messages} messages`), routerInstance);
+    if (arrival.end.code !== "ok") throw new CallFailure(arrival.end, routerInstance);
+  }
+  if (messages === 1) return { message, routerInstance };
+  throw new CallFailure(localEnd("internal", `a unary response of ${messages} messages`), routerInstance);
 }

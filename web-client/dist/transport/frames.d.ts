@@ -16,11 +16,13 @@ export declare const ROUTER_INSTANCE = "conclave-router-instance";
 /** Headers by their names in lower case. */
 export type Fields = Readonly<Record<string, string>>;
 /** The next item of a response: a message or the final status. */
-export type Arrival = {
-    readonly message: Uint8Array;
-} | {
-    readonly end: End;
-};
+export type Arrival =
+  | {
+      readonly message: Uint8Array;
+    }
+  | {
+      readonly end: End;
+    };
 /** `Uint8Array<ArrayBuffer>`, written so that TypeScript before 5.7 can read the package's declarations. */
 export type UnsharedBytes = ReturnType<Uint8Array["slice"]>;
 /** Builds a frame, copying the payload. */
@@ -31,11 +33,11 @@ export declare function withHead(fields: Fields, body?: Uint8Array): UnsharedByt
 export declare function splitHead(bytes: UnsharedBytes): [Headers, UnsharedBytes] | undefined;
 /** Reads frames from a body that arrives in pieces. The result does not depend on how the body is split. */
 export declare class FrameReader {
-    #private;
-    /** Whether no partial frame is buffered. */
-    get isAtBoundary(): boolean;
-    /** Adds a piece and returns the frames that it completes. Ignores all input after the final status. */
-    push(piece: Uint8Array): Arrival[];
-    /** Returns the final status. Call it when the body has ended. */
-    finish(): End;
+  #private;
+  /** Whether no partial frame is buffered. */
+  get isAtBoundary(): boolean;
+  /** Adds a piece and returns the frames that it completes. Ignores all input after the final status. */
+  push(piece: Uint8Array): Arrival[];
+  /** Returns the final status. Call it when the body has ended. */
+  finish(): End;
 }

@@ -20,144 +20,137 @@ export const GRPC_WEB = "application/grpc-web+proto";
 export const ROUTER_INSTANCE = "conclave-router-instance";
 /** Builds a frame, copying the payload. */
 export function frame(payload, flag = MESSAGE) {
-    const bytes = new Uint8Array(HEADER_BYTES + payload.length);
-    bytes[0] = flag;
-    new DataView(bytes.buffer).setUint32(1, payload.length);
-    bytes.set(payload, HEADER_BYTES);
-    return bytes;
+  const bytes = new Uint8Array(HEADER_BYTES + payload.length);
+  bytes[0] = flag;
+  new DataView(bytes.buffer).setUint32(1, payload.length);
+  bytes.set(payload, HEADER_BYTES);
+  return bytes;
 }
 /** Puts a head frame before a body. */
 export function withHead(fields, body = new Uint8Array()) {
-    const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
-    const head = frame(new TextEncoder().encode(lines.join("")), HEAD);
-    const bytes = new Uint8Array(head.length + body.length);
-    bytes.set(head);
-    bytes.set(body, head.length);
-    return bytes;
+  const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
+  const head = frame(new TextEncoder().encode(lines.join("")), HEAD);
+  const bytes = new Uint8Array(head.length + body.length);
+  bytes.set(head);
+  bytes.set(body, head.length);
+  return bytes;
 }
 /** Splits bytes into their head frame and the body after it. Returns `undefined` if they start with no valid head frame. */
 export function splitHead(bytes) {
-    if (bytes[0] !== HEAD || bytes.length < HEADER_BYTES)
-        return undefined;
-    const end = HEADER_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
-    if (end > Math.min(bytes.length, TRAILERS_BYTES_MAX))
-        return undefined;
-    try {
-        return [new Headers([...parseLines(bytes.subarray(HEADER_BYTES, end))]), bytes.subarray(end)];
-    }
-    catch {
-        return undefined;
-    }
+  if (bytes[0] !== HEAD || bytes.length < HEADER_BYTES) return undefined;
+  const end = HEADER_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
+  if (end > Math.min(bytes.length, TRAILERS_BYTES_MAX)) return undefined;
+  try {
+    return [new Headers([...parseLines(bytes.subarray(HEADER_BYTES, end))]), bytes.subarray(end)];
+  } catch {
+    return undefined;
+  }
 }
 /** Reads frames from a body that arrives in pieces. The result does not depend on how the body is split. */
 export class FrameReader {
-    /** Buffered pieces that are not part of a complete frame yet. */
-    #pieces = [];
-    #bytes = 0;
-    #end;
-    /** Whether no partial frame is buffered. */
-    get isAtBoundary() {
-        return this.#bytes === 0;
+  /** Buffered pieces that are not part of a complete frame yet. */
+  #pieces = [];
+  #bytes = 0;
+  #end;
+  /** Whether no partial frame is buffered. */
+  get isAtBoundary() {
+    return this.#bytes === 0;
+  }
+  /** Adds a piece and returns the frames that it completes. Ignores all input after the final status. */
+  push(piece) {
+    if (this.#end !== undefined) return [];
+    if (piece.length > 0) {
+      this.#pieces.push(piece);
+      this.#bytes += piece.length;
     }
-    /** Adds a piece and returns the frames that it completes. Ignores all input after the final status. */
-    push(piece) {
-        if (this.#end !== undefined)
-            return [];
-        if (piece.length > 0) {
-            this.#pieces.push(piece);
-            this.#bytes += piece.length;
-        }
-        const arrived = [];
-        while (this.#bytes >= HEADER_BYTES) {
-            const header = this.#peek();
-            const length = new DataView(header.buffer, header.byteOffset).getUint32(1);
-            const refused = judge(header[0] ?? 0, length);
-            if (refused !== undefined) {
-                arrived.push({ end: this.#stop(refused) });
-                break;
-            }
-            if (this.#bytes < HEADER_BYTES + length)
-                break;
-            const payload = this.#take(HEADER_BYTES + length).subarray(HEADER_BYTES);
-            if (header[0] === MESSAGE) {
-                arrived.push({ message: payload });
-                continue;
-            }
-            arrived.push({ end: this.#stop(endOfTrailers(payload)) });
-            break;
-        }
-        return arrived;
+    const arrived = [];
+    while (this.#bytes >= HEADER_BYTES) {
+      const header = this.#peek();
+      const length = new DataView(header.buffer, header.byteOffset).getUint32(1);
+      const refused = judge(header[0] ?? 0, length);
+      if (refused !== undefined) {
+        arrived.push({ end: this.#stop(refused) });
+        break;
+      }
+      if (this.#bytes < HEADER_BYTES + length) break;
+      const payload = this.#take(HEADER_BYTES + length).subarray(HEADER_BYTES);
+      if (header[0] === MESSAGE) {
+        arrived.push({ message: payload });
+        continue;
+      }
+      arrived.push({ end: this.#stop(endOfTrailers(payload)) });
+      break;
     }
-    /** Returns the final status. Call it when the body has ended. */
-    finish() {
-        return (this.#end ?? localEnd("unavailable", "the response ended without a status: the outcome of the call is unknown"));
+    return arrived;
+  }
+  /** Returns the final status. Call it when the body has ended. */
+  finish() {
+    return (
+      this.#end ?? localEnd("unavailable", "the response ended without a status: the outcome of the call is unknown")
+    );
+  }
+  #stop(end) {
+    this.#end = end;
+    this.#pieces = [];
+    this.#bytes = 0;
+    return end;
+  }
+  /** Returns bytes that start with the next frame's header, which must be buffered. */
+  #peek() {
+    const [first] = this.#pieces;
+    if (first !== undefined && first.length >= HEADER_BYTES) return first;
+    const joined = this.#take(this.#bytes);
+    this.#pieces = [joined];
+    this.#bytes = joined.length;
+    return joined;
+  }
+  /** Removes and returns the next `length` bytes, which must be buffered. */
+  #take(length) {
+    this.#bytes -= length;
+    const [first] = this.#pieces;
+    if (first !== undefined && first.length >= length) {
+      if (first.length === length) this.#pieces.shift();
+      else this.#pieces[0] = first.subarray(length);
+      return first.subarray(0, length);
     }
-    #stop(end) {
-        this.#end = end;
-        this.#pieces = [];
-        this.#bytes = 0;
-        return end;
+    const taken = new Uint8Array(length);
+    let at = 0;
+    while (at < length) {
+      const piece = this.#pieces.shift();
+      if (piece === undefined) break;
+      const part = piece.subarray(0, length - at);
+      taken.set(part, at);
+      at += part.length;
+      if (part.length < piece.length) this.#pieces.unshift(piece.subarray(part.length));
     }
-    /** Returns bytes that start with the next frame's header, which must be buffered. */
-    #peek() {
-        const [first] = this.#pieces;
-        if (first !== undefined && first.length >= HEADER_BYTES)
-            return first;
-        const joined = this.#take(this.#bytes);
-        this.#pieces = [joined];
-        this.#bytes = joined.length;
-        return joined;
-    }
-    /** Removes and returns the next `length` bytes, which must be buffered. */
-    #take(length) {
-        this.#bytes -= length;
-        const [first] = this.#pieces;
-        if (first !== undefined && first.length >= length) {
-            if (first.length === length)
-                this.#pieces.shift();
-            else
-                this.#pieces[0] = first.subarray(length);
-            return first.subarray(0, length);
-        }
-        const taken = new Uint8Array(length);
-        let at = 0;
-        while (at < length) {
-            const piece = this.#pieces.shift();
-            if (piece === undefined)
-                break;
-            const part = piece.subarray(0, length - at);
-            taken.set(part, at);
-            at += part.length;
-            if (part.length < piece.length)
-                this.#pieces.unshift(piece.subarray(part.length));
-        }
-        return taken;
-    }
+    return taken;
+  }
 }
 /** Returns an error status if the frame header is invalid. */
 function judge(flag, length) {
-    if (flag === MESSAGE || flag === TRAILERS) {
-        const most = flag === MESSAGE ? MESSAGE_BYTES_MAX : TRAILERS_BYTES_MAX;
-        return length <= most ? undefined : localEnd("internal", `the response has a frame of ${length} bytes`);
-    }
-    const isCompressed = flag === 1 || flag === (TRAILERS | 1);
-    return localEnd("internal", isCompressed ? "the response is compressed" : `the response has a frame of flag ${flag}`);
+  if (flag === MESSAGE || flag === TRAILERS) {
+    const most = flag === MESSAGE ? MESSAGE_BYTES_MAX : TRAILERS_BYTES_MAX;
+    return length <= most ? undefined : localEnd("internal", `the response has a frame of ${length} bytes`);
+  }
+  const isCompressed = flag === 1 || flag === (TRAILERS | 1);
+  return localEnd("internal", isCompressed ? "the response is compressed" : `the response has a frame of flag ${flag}`);
 }
 /** Parses the payload of a head frame or a trailer frame. */
 function parseLines(payload) {
-    const trailers = new Map();
-    for (const line of new TextDecoder().decode(payload).split("\n")) {
-        const colon = line.indexOf(":");
-        const name = line.slice(0, Math.max(colon, 0)).trim().toLowerCase();
-        // Skip an invalid name instead of cleaning it, which could turn it into `grpc-status`.
-        if (/^[!-~]+$/.test(name) && !trailers.has(name))
-            trailers.set(name, line.slice(colon + 1).trim());
-    }
-    return trailers;
+  const trailers = new Map();
+  for (const line of new TextDecoder().decode(payload).split("\n")) {
+    const colon = line.indexOf(":");
+    const name = line.slice(0, Math.max(colon, 0)).trim().toLowerCase();
+    // Skip an invalid name instead of cleaning it, which could turn it into `grpc-status`.
+    if (/^[!-~]+$/.test(name) && !trailers.has(name)) trailers.set(name, line.slice(colon + 1).trim());
+  }
+  return trailers;
 }
 /** Parses the status in a trailer frame. */
 function endOfTrailers(payload) {
-    const trailers = parseLines(payload);
-    return (endOf((name) => trailers.get(name)) ??
-        localEnd("unavailable", "the trailers have no status: the outcome of the call is unknown"));
+  const trailers = parseLines(payload);
+  return (
+    endOf((name) => trailers.get(name)) ??
+    localEnd("unavailable", "the trailers have no status: the outcome of the call is unknown")
+  );
 }

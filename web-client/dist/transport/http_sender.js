@@ -9,44 +9,45 @@ const FRAMED_BYTES_MAX = 1024 * 1024;
 const REFUSED_MS = 10 * 60_000;
 /** Sends the requests to one deployment. */
 export class HttpSender {
-    #url;
-    #http;
-    /** The time from which head frames are sent. */
-    #framesFrom;
-    /** Whether the last head frame got through. */
-    #hasWorked = false;
-    constructor(url, http) {
-        this.#url = url;
-        this.#http = http;
-        // Only pages and their workers have an origin. The options are for proxies, which may need to read the headers.
-        const isCrossOrigin = typeof origin === "string" && !`${url}/`.startsWith(`${origin}/`);
-        const isBehindProxy = (http.headers ?? http.fetch) !== undefined || http.credentials === "include";
-        this.#framesFrom = isCrossOrigin && !isBehindProxy ? 0 : Infinity;
+  #url;
+  #http;
+  /** The time from which head frames are sent. */
+  #framesFrom;
+  /** Whether the last head frame got through. */
+  #hasWorked = false;
+  constructor(url, http) {
+    this.#url = url;
+    this.#http = http;
+    // Only pages and their workers have an origin. The options are for proxies, which may need to read the headers.
+    const isCrossOrigin = typeof origin === "string" && !`${url}/`.startsWith(`${origin}/`);
+    const isBehindProxy = (http.headers ?? http.fetch) !== undefined || http.credentials === "include";
+    this.#framesFrom = isCrossOrigin && !isBehindProxy ? 0 : Infinity;
+  }
+  /** The values of the caller's headers. No error may show them. */
+  get secrets() {
+    return Object.values(this.#http.headers ?? {});
+  }
+  /** Posts a framed message. `fields` are the call's headers. */
+  async send(path, fields, body, signal) {
+    // Browsers refuse a `fetch` that is called as a method of another object.
+    const { fetch: send = patientFetch, credentials, headers: own } = this.#http;
+    const redirect = own === undefined ? "follow" : "manual";
+    const post = (headers, bytes) =>
+      send(this.#url + path, { method: "POST", headers, body: bytes, credentials, redirect, signal });
+    const isFramed = Date.now() >= this.#framesFrom && body.length <= FRAMED_BYTES_MAX;
+    if (isFramed) {
+      // An older deployment answers 415 or 401. A proxy's refusal may lack CORS headers, and then looks like a lost connection.
+      const response = await post({ "content-type": WITH_HEAD_FRAME }, withHead(fields, body)).catch((thrown) => {
+        if (this.#hasWorked) throw thrown;
+      });
+      this.#hasWorked = response?.ok === true;
+      if (response?.ok === true) return response;
     }
-    /** The values of the caller's headers. No error may show them. */
-    get secrets() {
-        return Object.values(this.#http.headers ?? {});
-    }
-    /** Posts a framed message. `fields` are the call's headers. */
-    async send(path, fields, body, signal) {
-        // Browsers refuse a `fetch` that is called as a method of another object.
-        const { fetch: send = patientFetch, credentials, headers: own } = this.#http;
-        const redirect = own === undefined ? "follow" : "manual";
-        const post = (headers, bytes) => send(this.#url + path, { method: "POST", headers, body: bytes, credentials, redirect, signal });
-        const isFramed = Date.now() >= this.#framesFrom && body.length <= FRAMED_BYTES_MAX;
-        if (isFramed) {
-            // An older deployment answers 415 or 401. A proxy's refusal may lack CORS headers, and then looks like a lost connection.
-            const response = await post({ "content-type": WITH_HEAD_FRAME }, withHead(fields, body)).catch((thrown) => {
-                if (this.#hasWorked)
-                    throw thrown;
-            });
-            this.#hasWorked = response?.ok === true;
-            if (response?.ok === true)
-                return response;
-        }
-        const response = await post({ ...own, "content-type": GRPC_WEB, accept: GRPC_WEB, "x-grpc-web": "1", ...fields }, body);
-        if (isFramed && response.ok)
-            this.#framesFrom = Date.now() + REFUSED_MS;
-        return response;
-    }
+    const response = await post(
+      { ...own, "content-type": GRPC_WEB, accept: GRPC_WEB, "x-grpc-web": "1", ...fields },
+      body,
+    );
+    if (isFramed && response.ok) this.#framesFrom = Date.now() + REFUSED_MS;
+    return response;
+  }
 }

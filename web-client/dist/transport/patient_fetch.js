@@ -5,16 +5,16 @@
 const globalDispatcher = (version) => Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`));
 /** Browsers and Deno ignore both members. */
 const NO_LIMITS = {
-    // For Bun.
-    timeout: false,
-    // For Node. The request still goes through the process's dispatcher, which may know a proxy.
-    dispatcher: {
-        dispatch(request, handler) {
-            // Each version of the dispatcher takes its own kind of handler.
-            const own = ("onConnect" in handler ? undefined : globalDispatcher(2)) ?? globalDispatcher(1);
-            return own.dispatch({ ...request, headersTimeout: 0, bodyTimeout: 0 }, handler);
-        },
+  // For Bun.
+  timeout: false,
+  // For Node. The request still goes through the process's dispatcher, which may know a proxy.
+  dispatcher: {
+    dispatch(request, handler) {
+      // Each version of the dispatcher takes its own kind of handler.
+      const own = ("onConnect" in handler ? undefined : globalDispatcher(2)) ?? globalDispatcher(1);
+      return own.dispatch({ ...request, headersTimeout: 0, bodyTimeout: 0 }, handler);
     },
+  },
 };
 /** Like `fetch`. Only the signal limits the wait. */
 export const patientFetch = (url, init) => fetch(url, { ...init, ...NO_LIMITS });

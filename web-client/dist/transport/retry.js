@@ -5,19 +5,13 @@ export const FIRST_DELAY_MS = 100;
 /** The longest delay, before jitter, in milliseconds. */
 export const LONGEST_DELAY_MS = 5_000;
 const TRANSIENT = ["unavailable", "deadline-exceeded", "resource-exhausted", "cancelled"];
-const REFUSALS = [
-    "invalid-argument",
-    "out-of-range",
-    "unimplemented",
-    "unauthenticated",
-    "permission-denied",
-];
+const REFUSALS = ["invalid-argument", "out-of-range", "unimplemented", "unauthenticated", "permission-denied"];
 /**
  * Whether the same request may succeed soon. This is always so if the status did not come from the deployment: a proxy's 404
  * says nothing about the request.
  */
 export function isRetryable({ code, isFromServer }) {
-    return !isFromServer || TRANSIENT.includes(code);
+  return !isFromServer || TRANSIENT.includes(code);
 }
 /**
  * Whether the deployment itself has refused the request or its credential. Only this ends a subscription or an endpoint.
@@ -26,35 +20,32 @@ export function isRetryable({ code, isFromServer }) {
  * no caller to decide, so it backs off and tries again.
  */
 export function isRefusal({ code, isFromServer }) {
-    return isFromServer && REFUSALS.includes(code);
+  return isFromServer && REFUSALS.includes(code);
 }
 /** Whether the deployment itself has refused the credential. */
 export function isCredentialRefused({ code, isFromServer }) {
-    return isFromServer && (code === "unauthenticated" || code === "permission-denied");
+  return isFromServer && (code === "unauthenticated" || code === "permission-denied");
 }
 /** An endpoint's error code for a call that failed because of the credential; `undefined` for any other call. */
 export function credentialCodeOf(end) {
-    if (end.lacksToken)
-        return "credential-failed";
-    return isCredentialRefused(end) ? "unauthenticated" : undefined;
+  if (end.lacksToken) return "credential-failed";
+  return isCredentialRefused(end) ? "unauthenticated" : undefined;
 }
 /** Milliseconds to wait after `failures` failures in a row. 20% jitter keeps clients from retrying together. */
 export function delayAfter(failures, longestMs = LONGEST_DELAY_MS) {
-    const delay = Math.min(FIRST_DELAY_MS * 2 ** (failures - 1), longestMs);
-    return delay * (0.8 + 0.4 * Math.random());
+  const delay = Math.min(FIRST_DELAY_MS * 2 ** (failures - 1), longestMs);
+  return delay * (0.8 + 0.4 * Math.random());
 }
 /** Waits for a rate limit. Only the signal ends the wait early: a page that wakes up has no more room than before. */
 export function waitOut(delayMs, signal) {
-    return new Promise((resolve) => {
-        const stop = () => {
-            cancel();
-            signal?.removeEventListener("abort", stop);
-            resolve();
-        };
-        const cancel = startTimer(stop, delayMs);
-        if (signal?.aborted === true)
-            stop();
-        else
-            signal?.addEventListener("abort", stop);
-    });
+  return new Promise((resolve) => {
+    const stop = () => {
+      cancel();
+      signal?.removeEventListener("abort", stop);
+      resolve();
+    };
+    const cancel = startTimer(stop, delayMs);
+    if (signal?.aborted === true) stop();
+    else signal?.addEventListener("abort", stop);
+  });
 }

@@ -15,4 +15,10 @@ export declare function connectEarly(url: string, signal: AbortSignal): () => We
  * Opens a WebSocket at `url`. Calls `onVerdict` with true if the first frame shows that both sides understand each other, and
  * with false after anything else. Such a failure never counts as the deployment's answer. `early` is a socket from {@link connectEarly}.
  */
-export declare function carryBySocket(url: string, { token, proof }: Caller, sink: (arrival: Arrival) => void, onVerdict: (gotThrough: boolean) => void, early?: WebSocket): Carrier;
+export declare function carryBySocket(
+  url: string,
+  { token, proof }: Caller,
+  sink: (arrival: Arrival) => void,
+  onVerdict: (gotThrough: boolean) => void,
+  early?: WebSocket,
+): Carrier;

@@ -14,71 +14,65 @@ const REPLACE_AFTER_MS = 10_000;
 const UNAVAILABLE = "14";
 /** The calls of one socket. */
 export class SocketCalls {
-    /** The Router instance of the socket's stream, once the server has greeted. */
-    routerInstance;
-    #send;
-    #replace;
-    /** An aborted call stays here until its answer, because the server still counts it. */
-    #running = new Map();
-    #state = "off";
-    #lastId = 0;
-    #replacement;
-    constructor(send, replace) {
-        this.#send = send;
-        this.#replace = replace;
+  /** The Router instance of the socket's stream, once the server has greeted. */
+  routerInstance;
+  #send;
+  #replace;
+  /** An aborted call stays here until its answer, because the server still counts it. */
+  #running = new Map();
+  #state = "off";
+  #lastId = 0;
+  #replacement;
+  constructor(send, replace) {
+    this.#send = send;
+    this.#replace = replace;
+  }
+  /** Sends a framed message. Resolves with `undefined` if the call must be made over HTTP; it may have run already. */
+  async call(path, fields, body) {
+    if (this.#state === "spent") this.#retire();
+    if (this.#state !== "open" || this.#running.size === RUNNING_MAX || !CARRIED.test(path)) return undefined;
+    const id = String((this.#lastId += 1));
+    const message = withHead({ id, path, ...fields }, body);
+    if (message.length > CALL_BYTES_MAX) return undefined;
+    return new Promise((resolve) => {
+      const finish = (response) => {
+        clearTimeout(timer);
+        this.#running.delete(id);
+        resolve(response);
+      };
+      const timer = setTimeout(() => {
+        this.#retire();
+        finish();
+      }, ANSWER_MS);
+      this.#running.set(id, finish);
+      this.#send(message);
+    });
+  }
+  /** Takes the server's greeting or an answer. Returns `false` for any other message. */
+  receive(message) {
+    const [headers, body] = splitHead(message) ?? [];
+    if (headers === undefined) return false;
+    const [id, mustStop] = [headers.get("id"), headers.get("calls") === "stop"];
+    if (id === null) {
+      this.routerInstance = headers.get(ROUTER_INSTANCE) ?? undefined;
+      this.#state = mustStop ? "off" : "open";
+      return true;
     }
-    /** Sends a framed message. Resolves with `undefined` if the call must be made over HTTP; it may have run already. */
-    async call(path, fields, body) {
-        if (this.#state === "spent")
-            this.#retire();
-        if (this.#state !== "open" || this.#running.size === RUNNING_MAX || !CARRIED.test(path))
-            return undefined;
-        const id = String((this.#lastId += 1));
-        const message = withHead({ id, path, ...fields }, body);
-        if (message.length > CALL_BYTES_MAX)
-            return undefined;
-        return new Promise((resolve) => {
-            const finish = (response) => {
-                clearTimeout(timer);
-                this.#running.delete(id);
-                resolve(response);
-            };
-            const timer = setTimeout(() => {
-                this.#retire();
-                finish();
-            }, ANSWER_MS);
-            this.#running.set(id, finish);
-            this.#send(message);
-        });
-    }
-    /** Takes the server's greeting or an answer. Returns `false` for any other message. */
-    receive(message) {
-        const [headers, body] = splitHead(message) ?? [];
-        if (headers === undefined)
-            return false;
-        const [id, mustStop] = [headers.get("id"), headers.get("calls") === "stop"];
-        if (id === null) {
-            this.routerInstance = headers.get(ROUTER_INSTANCE) ?? undefined;
-            this.#state = mustStop ? "off" : "open";
-            return true;
-        }
-        if (mustStop)
-            this.#retire();
-        headers.set("content-type", GRPC_WEB);
-        // The fault may be this socket's alone, such as a lack of subrequests.
-        this.#running.get(id)?.(headers.get("grpc-status") === UNAVAILABLE ? undefined : new Response(body, { headers }));
-        return true;
-    }
-    /** Moves the unanswered calls to HTTP. */
-    close() {
-        this.#state = "off";
-        clearTimeout(this.#replacement);
-        for (const finish of this.#running.values())
-            finish();
-    }
-    #retire() {
-        this.#state = "spent";
-        clearTimeout(this.#replacement);
-        this.#replacement = setTimeout(this.#replace, REPLACE_AFTER_MS);
-    }
+    if (mustStop) this.#retire();
+    headers.set("content-type", GRPC_WEB);
+    // The fault may be this socket's alone, such as a lack of subrequests.
+    this.#running.get(id)?.(headers.get("grpc-status") === UNAVAILABLE ? undefined : new Response(body, { headers }));
+    return true;
+  }
+  /** Moves the unanswered calls to HTTP. */
+  close() {
+    this.#state = "off";
+    clearTimeout(this.#replacement);
+    for (const finish of this.#running.values()) finish();
+  }
+  #retire() {
+    this.#state = "spent";
+    clearTimeout(this.#replacement);
+    this.#replacement = setTimeout(this.#replace, REPLACE_AFTER_MS);
+  }
 }

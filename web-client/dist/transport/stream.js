@@ -17,157 +17,144 @@ const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 export const REOPEN = localEnd("unavailable", "the stream was closed to be opened again");
 /** An open stream with one reader. */
 export class Stream {
-    #credential;
-    #proofs;
-    #carry;
-    #onClosed;
-    #arrived = [];
-    #waitingBytes = 0;
-    #reader;
-    #reading;
-    #carrier;
-    /** Messages sent before the first reply, kept to be resent after a token renewal. */
-    #unconfirmed = [];
-    #isRenewed = false;
-    #isClosed = false;
-    #cancelSilenceTimer;
-    #silenceMs = SILENCE_DEFAULT_MS;
-    #probe;
-    #isProbing = false;
-    constructor(credential, proofs, carry, onClosed) {
-        this.#credential = credential;
-        this.#proofs = proofs;
-        this.#carry = carry;
-        this.#onClosed = onClosed;
-        void this.#start();
+  #credential;
+  #proofs;
+  #carry;
+  #onClosed;
+  #arrived = [];
+  #waitingBytes = 0;
+  #reader;
+  #reading;
+  #carrier;
+  /** Messages sent before the first reply, kept to be resent after a token renewal. */
+  #unconfirmed = [];
+  #isRenewed = false;
+  #isClosed = false;
+  #cancelSilenceTimer;
+  #silenceMs = SILENCE_DEFAULT_MS;
+  #probe;
+  #isProbing = false;
+  constructor(credential, proofs, carry, onClosed) {
+    this.#credential = credential;
+    this.#proofs = proofs;
+    this.#carry = carry;
+    this.#onClosed = onClosed;
+    void this.#start();
+  }
+  /** The unary calls that share the stream's WebSocket. */
+  get calls() {
+    return this.#carrier?.calls;
+  }
+  /** Returns the next message; after the end, always the final status. Concurrent calls get the same result. */
+  next() {
+    this.#reading ??= new Promise((resolve) => {
+      const arrival = this.#arrived[0];
+      if (arrival === undefined) {
+        this.#reader = resolve;
+        this.#restartSilenceTimer();
+        this.#carrier?.pull();
+        return;
+      }
+      if ("message" in arrival) {
+        this.#arrived.shift();
+        this.#waitingBytes -= arrival.message.length;
+      }
+      resolve(arrival);
+    }).finally(() => {
+      this.#reading = undefined;
+    });
+    return this.#reading;
+  }
+  /** Sends a message on a bidirectional stream. Queues it if the stream has not started yet. */
+  send(message) {
+    this.#unconfirmed?.push(message);
+    this.#carrier?.send(message);
+  }
+  /**
+   * Sets the timeout: the stream fails after `silenceMs` without a message. `probe` is a message that the server
+   * answers immediately.
+   */
+  expect(silenceMs, probe) {
+    this.#silenceMs = silenceMs;
+    this.#probe = probe;
+    if (this.#reader !== undefined) this.#restartSilenceTimer();
+  }
+  /** Sends the probe and fails the stream unless it answers soon. Without a probe, reopens the stream. */
+  check() {
+    if (this.#isClosed || this.#isProbing || this.#unconfirmed !== undefined) return;
+    if (this.#probe === undefined) return this.reopen();
+    this.#isProbing = true;
+    this.send(this.#probe);
+    if (this.#reader !== undefined) this.#restartSilenceTimer();
+  }
+  /** The reader has read the probe's answer. No other message proves anything: it may have arrived before the network broke. */
+  probeAnswered() {
+    this.#isProbing = false;
+  }
+  /** Ends the stream with `REOPEN`, so that its reader opens another. */
+  reopen() {
+    this.#end({ end: REOPEN });
+  }
+  /** Ends the stream with the status `cancelled`. */
+  close() {
+    this.#end({ end: localEnd("cancelled", "the stream was closed") });
+  }
+  async #start(refused) {
+    let caller;
+    try {
+      caller = { token: await this.#credential.token(refused), proof: await this.#proofs?.proof() };
+    } catch (thrown) {
+      return this.#end({ end: unexpectedEnd(thrown) });
     }
-    /** The unary calls that share the stream's WebSocket. */
-    get calls() {
-        return this.#carrier?.calls;
+    if (this.#isClosed) return;
+    const carrier = this.#carry(caller, (arrival) => {
+      if (!this.#isClosed && this.#carrier === carrier) this.#take(arrival, caller.token);
+    });
+    this.#carrier = carrier;
+    for (const message of this.#unconfirmed ?? []) carrier.send(message);
+    if (this.#reader !== undefined) carrier.pull();
+  }
+  #take(arrival, token) {
+    if ("end" in arrival) {
+      const end = this.#proofs?.review(arrival.end) ?? arrival.end;
+      const isRefused = end.code === "unauthenticated";
+      if (!isRefused || this.#unconfirmed === undefined || this.#isRenewed || !this.#credential.isRenewable) {
+        return this.#end({ end });
+      }
+      this.#isRenewed = true;
+      this.#carrier?.close();
+      this.#carrier = undefined;
+      void this.#start(token);
+      return;
     }
-    /** Returns the next message; after the end, always the final status. Concurrent calls get the same result. */
-    next() {
-        this.#reading ??= new Promise((resolve) => {
-            const arrival = this.#arrived[0];
-            if (arrival === undefined) {
-                this.#reader = resolve;
-                this.#restartSilenceTimer();
-                this.#carrier?.pull();
-                return;
-            }
-            if ("message" in arrival) {
-                this.#arrived.shift();
-                this.#waitingBytes -= arrival.message.length;
-            }
-            resolve(arrival);
-        }).finally(() => {
-            this.#reading = undefined;
-        });
-        return this.#reading;
-    }
-    /** Sends a message on a bidirectional stream. Queues it if the stream has not started yet. */
-    send(message) {
-        this.#unconfirmed?.push(message);
-        this.#carrier?.send(message);
-    }
-    /**
-     * Sets the timeout: the stream fails after `silenceMs` without a message. `probe` is a message that the server
-     * answers immediately.
-     */
-    expect(silenceMs, probe) {
-        this.#silenceMs = silenceMs;
-        this.#probe = probe;
-        if (this.#reader !== undefined)
-            this.#restartSilenceTimer();
-    }
-    /** Sends the probe and fails the stream unless it answers soon. Without a probe, reopens the stream. */
-    check() {
-        if (this.#isClosed || this.#isProbing || this.#unconfirmed !== undefined)
-            return;
-        if (this.#probe === undefined)
-            return this.reopen();
-        this.#isProbing = true;
-        this.send(this.#probe);
-        if (this.#reader !== undefined)
-            this.#restartSilenceTimer();
-    }
-    /** The reader has read the probe's answer. No other message proves anything: it may have arrived before the network broke. */
-    probeAnswered() {
-        this.#isProbing = false;
-    }
-    /** Ends the stream with `REOPEN`, so that its reader opens another. */
-    reopen() {
-        this.#end({ end: REOPEN });
-    }
-    /** Ends the stream with the status `cancelled`. */
-    close() {
-        this.#end({ end: localEnd("cancelled", "the stream was closed") });
-    }
-    async #start(refused) {
-        let caller;
-        try {
-            caller = { token: await this.#credential.token(refused), proof: await this.#proofs?.proof() };
-        }
-        catch (thrown) {
-            return this.#end({ end: unexpectedEnd(thrown) });
-        }
-        if (this.#isClosed)
-            return;
-        const carrier = this.#carry(caller, (arrival) => {
-            if (!this.#isClosed && this.#carrier === carrier)
-                this.#take(arrival, caller.token);
-        });
-        this.#carrier = carrier;
-        for (const message of this.#unconfirmed ?? [])
-            carrier.send(message);
-        if (this.#reader !== undefined)
-            carrier.pull();
-    }
-    #take(arrival, token) {
-        if ("end" in arrival) {
-            const end = this.#proofs?.review(arrival.end) ?? arrival.end;
-            const isRefused = end.code === "unauthenticated";
-            if (!isRefused || this.#unconfirmed === undefined || this.#isRenewed || !this.#credential.isRenewable) {
-                return this.#end({ end });
-            }
-            this.#isRenewed = true;
-            this.#carrier?.close();
-            this.#carrier = undefined;
-            void this.#start(token);
-            return;
-        }
-        this.#unconfirmed = undefined;
-        if (this.#reader === undefined) {
-            this.#waitingBytes += arrival.message.length;
-            this.#arrived.push(arrival);
-            if (this.#waitingBytes > WAITING_BYTES_MAX)
-                this.#fail("more has arrived than was read");
-        }
-        else
-            this.#resolveReader(arrival);
-    }
-    #fail(message) {
-        this.#end({ end: localEnd("unavailable", message) });
-    }
-    #end(arrival) {
-        if (this.#isClosed)
-            return;
-        this.#isClosed = true;
-        this.#carrier?.close();
-        this.#onClosed();
-        this.#arrived.push(arrival);
-        this.#resolveReader(arrival);
-    }
-    /** Resolves the pending `next` call, if there is one. */
-    #resolveReader(arrival) {
-        this.#cancelSilenceTimer?.();
-        const reader = this.#reader;
-        this.#reader = undefined;
-        reader?.(arrival);
-    }
-    #restartSilenceTimer() {
-        this.#cancelSilenceTimer?.();
-        const silenceMs = this.#isProbing ? PROBE_ANSWER_MS : this.#silenceMs;
-        this.#cancelSilenceTimer = startTimer(() => this.#fail("the stream gave no sign of life"), silenceMs);
-    }
+    this.#unconfirmed = undefined;
+    if (this.#reader === undefined) {
+      this.#waitingBytes += arrival.message.length;
+      this.#arrived.push(arrival);
+      if (this.#waitingBytes > WAITING_BYTES_MAX) this.#fail("more has arrived than was read");
+    } else this.#resolveReader(arrival);
+  }
+  #fail(message) {
+    this.#end({ end: localEnd("unavailable", message) });
+  }
+  #end(arrival) {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#carrier?.close();
+    this.#onClosed();
+    this.#arrived.push(arrival);
+    this.#resolveReader(arrival);
+  }
+  /** Resolves the pending `next` call, if there is one. */
+  #resolveReader(arrival) {
+    this.#cancelSilenceTimer?.();
+    const reader = this.#reader;
+    this.#reader = undefined;
+    reader?.(arrival);
+  }
+  #restartSilenceTimer() {
+    this.#cancelSilenceTimer?.();
+    const silenceMs = this.#isProbing ? PROBE_ANSWER_MS : this.#silenceMs;
+    this.#cancelSilenceTimer = startTimer(() => this.#fail("the stream gave no sign of life"), silenceMs);
+  }
 }

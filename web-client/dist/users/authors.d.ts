@@ -13,9 +13,15 @@ import type { Directory } from "./directory.js";
 export type AuthorCheck = "ok" | "retired" | "unaccepted";
 /** A received post. */
 export interface AuthoredPost {
-    readonly author: AgentAddress;
-    /** Its index in the conversation; absent if it is not certified yet. */
-    readonly position?: number | undefined;
+  readonly author: AgentAddress;
+  /** Its index in the conversation; absent if it is not certified yet. */
+  readonly position?: number | undefined;
 }
 /** Goes by the order of the history. A post's time is its author's word, and a thief would date it back. */
-export declare function checkPost(directory: Directory, notes: Notes, conversation: Address, { author, position }: AuthoredPost, maxAgeMs: number): Promise<AuthorCheck>;
+export declare function checkPost(
+  directory: Directory,
+  notes: Notes,
+  conversation: Address,
+  { author, position }: AuthoredPost,
+  maxAgeMs: number,
+): Promise<AuthorCheck>;

@@ -3,9 +3,9 @@ import type { AgentAddress, UserAddress } from "../types.js";
 import type { Listed } from "./device_list.js";
 /** What the Registry says about a user. */
 export interface Answer {
-    /** `undefined` if the user has no device, or the agent is none. */
-    readonly userId: string | undefined;
-    readonly devices: readonly Listed[];
+  /** `undefined` if the user has no device, or the agent is none. */
+  readonly userId: string | undefined;
+  readonly devices: readonly Listed[];
 }
 /** Whether an address has the form of a device's. Only its card shows that it is one. */
 export declare const looksLikeDevice: (agent: string) => boolean;
@@ -14,6 +14,14 @@ export declare const looksLikeDevice: (agent: string) => boolean;
  *
  * @throws {@link UserError}
  */
-export declare function lookUpUser(connection: Connection, by: UserAddress | AgentAddress, signal: AbortSignal): Promise<Answer>;
+export declare function lookUpUser(
+  connection: Connection,
+  by: UserAddress | AgentAddress,
+  signal: AbortSignal,
+): Promise<Answer>;
 /** @throws {@link UserError}, or the signal's reason. */
-export declare function retire(connection: Connection, agent: AgentAddress, signal: AbortSignal | undefined): Promise<void>;
+export declare function retire(
+  connection: Connection,
+  agent: AgentAddress,
+  signal: AbortSignal | undefined,
+): Promise<void>;

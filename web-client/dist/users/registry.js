@@ -4,23 +4,23 @@ import { UserError } from "../errors.js";
 import { credentialCodeOf } from "../transport/retry.js";
 import { explain, unexpectedEnd } from "../transport/status.js";
 const DEVICE = {
-    fields: {
-        name: [1, "string"],
-        state: [3, { names: [undefined, "active", "idle", "retired"] }],
-        registeredMs: [4, "safe"],
-        openedMs: [5, "safe"],
-        retiredMs: [6, "safe"],
-    },
+  fields: {
+    name: [1, "string"],
+    state: [3, { names: [undefined, "active", "idle", "retired"] }],
+    registeredMs: [4, "safe"],
+    openedMs: [5, "safe"],
+    retiredMs: [6, "safe"],
+  },
 };
 const LOOKUP_USER = {
-    path: "/conclave.registry.v1.RegistryService/LookupUser",
-    request: { fields: { userId: [1, "string", "optional"], agentName: [3, "string", "optional"] } },
-    response: { fields: { userId: [1, "string", "optional"], devices: [2, DEVICE, "repeated"] } },
+  path: "/conclave.registry.v1.RegistryService/LookupUser",
+  request: { fields: { userId: [1, "string", "optional"], agentName: [3, "string", "optional"] } },
+  response: { fields: { userId: [1, "string", "optional"], devices: [2, DEVICE, "repeated"] } },
 };
 const RETIRE_DEVICE = {
-    path: "/conclave.registry.v1.RegistryService/RetireDevice",
-    request: { fields: { agentName: [1, "string"] } },
-    response: { fields: {} },
+  path: "/conclave.registry.v1.RegistryService/RetireDevice",
+  request: { fields: { agentName: [1, "string"] } },
+  response: { fields: {} },
 };
 /** The Registry lists at most 100 devices that are retired, 100 that are not, and the one that was asked for. */
 const DEVICES_MAX = 201;
@@ -33,35 +33,35 @@ export const looksLikeDevice = (agent) => /^agent:u-[a-z2-7]{26}$/.test(agent);
  * @throws {@link UserError}
  */
 export async function lookUpUser(connection, by, signal) {
-    const request = by.startsWith("user:") ? { userId: by.slice("user:".length) } : { agentName: nameOf(by) };
-    const { userId, devices } = (await callOnce(connection, LOOKUP_USER, request, { signal }).catch((thrown) => {
-        throw failureOf("the user cannot be looked up", thrown);
-    }));
-    const listed = devices.map(({ name, state, registeredMs, openedMs, retiredMs }) => ({
-        agent: `agent:${name}`,
-        // A state of a later release must not make a device a receiver.
-        state: typeof state === "string" ? state : "idle",
-        registeredAt: registeredMs,
-        ...(openedMs > 0 && { openedAt: openedMs }),
-        ...(retiredMs > 0 && { retiredAt: retiredMs }),
-    }));
-    const agents = new Set(listed.map(({ agent }) => agent).filter(looksLikeDevice));
-    if (agents.size !== listed.length || listed.length > DEVICES_MAX)
-        throw new UserError("registry-untrusted", "the Registry's answer is no list of devices");
-    return { userId, devices: listed };
+  const request = by.startsWith("user:") ? { userId: by.slice("user:".length) } : { agentName: nameOf(by) };
+  const { userId, devices } = await callOnce(connection, LOOKUP_USER, request, { signal }).catch((thrown) => {
+    throw failureOf("the user cannot be looked up", thrown);
+  });
+  const listed = devices.map(({ name, state, registeredMs, openedMs, retiredMs }) => ({
+    agent: `agent:${name}`,
+    // A state of a later release must not make a device a receiver.
+    state: typeof state === "string" ? state : "idle",
+    registeredAt: registeredMs,
+    ...(openedMs > 0 && { openedAt: openedMs }),
+    ...(retiredMs > 0 && { retiredAt: retiredMs }),
+  }));
+  const agents = new Set(listed.map(({ agent }) => agent).filter(looksLikeDevice));
+  if (agents.size !== listed.length || listed.length > DEVICES_MAX)
+    throw new UserError("registry-untrusted", "the Registry's answer is no list of devices");
+  return { userId, devices: listed };
 }
 /** @throws {@link UserError}, or the signal's reason. */
 export async function retire(connection, agent, signal) {
-    await callOnce(connection, RETIRE_DEVICE, { agentName: nameOf(agent) }, { signal }).catch((thrown) => {
-        signal?.throwIfAborted();
-        const { code, isFromServer } = unexpectedEnd(thrown);
-        if (isFromServer && code === "not-found")
-            throw new UserError("not-own-device", `${agent} is no device of this user`);
-        throw failureOf("the device cannot be retired", thrown);
-    });
+  await callOnce(connection, RETIRE_DEVICE, { agentName: nameOf(agent) }, { signal }).catch((thrown) => {
+    signal?.throwIfAborted();
+    const { code, isFromServer } = unexpectedEnd(thrown);
+    if (isFromServer && code === "not-found")
+      throw new UserError("not-own-device", `${agent} is no device of this user`);
+    throw failureOf("the device cannot be retired", thrown);
+  });
 }
 function failureOf(what, cause) {
-    const end = unexpectedEnd(cause);
-    const code = credentialCodeOf(end) ?? "network-unavailable";
-    return new UserError(code, `${what}: ${explain(end)}`, { cause, retryable: code !== "unauthenticated" });
+  const end = unexpectedEnd(cause);
+  const code = credentialCodeOf(end) ?? "network-unavailable";
+  return new UserError(code, `${what}: ${explain(end)}`, { cause, retryable: code !== "unauthenticated" });
 }

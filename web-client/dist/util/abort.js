@@ -3,45 +3,36 @@
  * result is then ignored.
  */
 export async function abortable(promise, signal) {
-    if (signal === undefined)
-        return promise;
-    let stop;
-    const aborted = new Promise((_, reject) => {
-        stop = () => reject(signal.reason);
-        if (signal.aborted)
-            stop();
-        else
-            signal.addEventListener("abort", stop, { once: true });
-    });
-    try {
-        return await Promise.race([promise, aborted]);
-    }
-    finally {
-        if (stop !== undefined)
-            signal.removeEventListener("abort", stop);
-        promise.catch(() => undefined);
-    }
+  if (signal === undefined) return promise;
+  let stop;
+  const aborted = new Promise((_, reject) => {
+    stop = () => reject(signal.reason);
+    if (signal.aborted) stop();
+    else signal.addEventListener("abort", stop, { once: true });
+  });
+  try {
+    return await Promise.race([promise, aborted]);
+  } finally {
+    if (stop !== undefined) signal.removeEventListener("abort", stop);
+    promise.catch(() => undefined);
+  }
 }
 /** Resolves with the signal's reason when it aborts. */
 export function whenAborted(signal) {
-    return new Promise((resolve) => {
-        if (signal.aborted)
-            resolve(signal.reason);
-        else
-            signal.addEventListener("abort", () => resolve(signal.reason));
-    });
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve(signal.reason);
+    else signal.addEventListener("abort", () => resolve(signal.reason));
+  });
 }
 /** A controller that also aborts with any of `signals`. Abort it when its work is over, to remove its listeners from them. */
 export function following(...signals) {
-    const controller = new AbortController();
-    for (const signal of signals) {
-        const follow = () => controller.abort(signal?.reason);
-        if (signal?.aborted === true)
-            follow();
-        if (controller.signal.aborted)
-            break;
-        signal?.addEventListener("abort", follow);
-        controller.signal.addEventListener("abort", () => signal?.removeEventListener("abort", follow));
-    }
-    return controller;
+  const controller = new AbortController();
+  for (const signal of signals) {
+    const follow = () => controller.abort(signal?.reason);
+    if (signal?.aborted === true) follow();
+    if (controller.signal.aborted) break;
+    signal?.addEventListener("abort", follow);
+    controller.signal.addEventListener("abort", () => signal?.removeEventListener("abort", follow));
+  }
+  return controller;
 }

@@ -3,6 +3,6 @@
  * understands only from version 5.6.
  */
 export interface AsyncReader<T> extends AsyncIterator<T, undefined> {
-    /** Returns this reader. */
-    [Symbol.asyncIterator](): AsyncReader<T>;
+  /** Returns this reader. */
+  [Symbol.asyncIterator](): AsyncReader<T>;
 }

@@ -1,11 +1,10 @@
 /** Returns a blob's bytes as a stream. The blobs of jsdom have no `stream`, so they are read at once. */
 export function streamOf(blob) {
-    if (typeof blob.stream === "function")
-        return blob.stream();
-    return new ReadableStream({
-        async pull(output) {
-            output.enqueue(new Uint8Array(await blob.arrayBuffer()));
-            output.close();
-        },
-    });
+  if (typeof blob.stream === "function") return blob.stream();
+  return new ReadableStream({
+    async pull(output) {
+      output.enqueue(new Uint8Array(await blob.arrayBuffer()));
+      output.close();
+    },
+  });
 }

@@ -4,81 +4,72 @@ import { bindMembers } from "./proxy.js";
  * the oldest. That is acceptable because each value is a full state that replaces earlier ones.
  */
 export class Broadcast {
-    #readers = new Set();
-    #ended = false;
-    /** Ends every reader after its queued values. */
-    end() {
-        this.#ended = true;
-        for (const reader of this.#readers)
-            reader.end();
-        this.#readers.clear();
+  #readers = new Set();
+  #ended = false;
+  /** Ends every reader after its queued values. */
+  end() {
+    this.#ended = true;
+    for (const reader of this.#readers) reader.end();
+    this.#readers.clear();
+  }
+  /** Gives a value to every reader. */
+  publish(value) {
+    for (const reader of this.#readers) reader.push(value);
+  }
+  /** Creates a reader of `initial` and then of every published value, until it returns or the signal aborts. */
+  subscribe(initial, signal) {
+    const stop = () => void reader.return();
+    const reader = new Reader(() => {
+      signal?.removeEventListener("abort", stop);
+      this.#readers.delete(reader);
+    });
+    if (this.#ended || signal?.aborted === true) reader.end();
+    else {
+      this.#readers.add(reader);
+      for (const value of initial) reader.push(value);
+      signal?.addEventListener("abort", stop);
     }
-    /** Gives a value to every reader. */
-    publish(value) {
-        for (const reader of this.#readers)
-            reader.push(value);
-    }
-    /** Creates a reader of `initial` and then of every published value, until it returns or the signal aborts. */
-    subscribe(initial, signal) {
-        const stop = () => void reader.return();
-        const reader = new Reader(() => {
-            signal?.removeEventListener("abort", stop);
-            this.#readers.delete(reader);
-        });
-        if (this.#ended || signal?.aborted === true)
-            reader.end();
-        else {
-            this.#readers.add(reader);
-            for (const value of initial)
-                reader.push(value);
-            signal?.addEventListener("abort", stop);
-        }
-        return reader;
-    }
+    return reader;
+  }
 }
 /** The maximum number of queued values per reader. */
 const BACKLOG_MAX = 1024;
 class Reader {
-    #values = [];
-    #waiting = [];
-    #detach;
-    #ended = false;
-    constructor(detach) {
-        bindMembers(this);
-        this.#detach = detach;
+  #values = [];
+  #waiting = [];
+  #detach;
+  #ended = false;
+  constructor(detach) {
+    bindMembers(this);
+    this.#detach = detach;
+  }
+  push(value) {
+    if (this.#ended) return;
+    const waiting = this.#waiting.shift();
+    if (waiting !== undefined) {
+      waiting({ done: false, value });
+      return;
     }
-    push(value) {
-        if (this.#ended)
-            return;
-        const waiting = this.#waiting.shift();
-        if (waiting !== undefined) {
-            waiting({ done: false, value });
-            return;
-        }
-        this.#values.push(value);
-        if (this.#values.length > BACKLOG_MAX)
-            this.#values.shift();
-    }
-    end() {
-        this.#ended = true;
-        for (const waiting of this.#waiting.splice(0))
-            waiting({ done: true, value: undefined });
-    }
-    next() {
-        const value = this.#values.shift();
-        if (value !== undefined)
-            return Promise.resolve({ done: false, value });
-        if (this.#ended)
-            return Promise.resolve({ done: true, value: undefined });
-        return new Promise((resolve) => this.#waiting.push(resolve));
-    }
-    return() {
-        this.#values.length = 0;
-        this.#detach();
-        this.end();
-        return Promise.resolve({ done: true, value: undefined });
-    }
-    [Symbol.asyncIterator]() {
-        return this;
-    }
+    this.#values.push(value);
+    if (this.#values.length > BACKLOG_MAX) this.#values.shift();
+  }
+  end() {
+    this.#ended = true;
+    for (const waiting of this.#waiting.splice(0)) waiting({ done: true, value: undefined });
+  }
+  next() {
+    const value = this.#values.shift();
+    if (value !== undefined) return Promise.resolve({ done: false, value });
+    if (this.#ended) return Promise.resolve({ done: true, value: undefined });
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+  return() {
+    this.#values.length = 0;
+    this.#detach();
+    this.end();
+    return Promise.resolve({ done: true, value: undefined });
+  }
+  [Symbol.asyncIterator]() {
+    return this;
+  }
 }

@@ -1,13 +1,13 @@
 /** A promise with the functions that settle it. `Promise.withResolvers` does the same, but only since 2024. */
 export class Deferred {
-    resolve;
-    reject;
-    promise = new Promise((resolve, reject) => {
-        this.resolve = resolve;
-        this.reject = reject;
-    });
-    constructor() {
-        // It may be rejected while nobody waits.
-        this.promise.catch(() => undefined);
-    }
+  resolve;
+  reject;
+  promise = new Promise((resolve, reject) => {
+    this.resolve = resolve;
+    this.reject = reject;
+  });
+  constructor() {
+    // It may be rejected while nobody waits.
+    this.promise.catch(() => undefined);
+  }
 }

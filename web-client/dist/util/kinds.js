@@ -4,7 +4,8 @@
  */
 /** The name of a value's built-in type, such as `Uint8Array` or `WebAssembly.Module`. */
 export const tagOf = (value) => Object.prototype.toString.call(value).slice("[object ".length, -1);
-const hasMethod = (value, name) => typeof value === "object" && value !== null && typeof Reflect.get(value, name) === "function";
+const hasMethod = (value, name) =>
+  typeof value === "object" && value !== null && typeof Reflect.get(value, name) === "function";
 /** Also true for Node's `Buffer`. */
 export const isBytes = (value) => tagOf(value) === "Uint8Array";
 export const isArrayBuffer = (value) => tagOf(value) === "ArrayBuffer";

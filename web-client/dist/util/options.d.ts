@@ -7,5 +7,8 @@ export type Names<Options> = Readonly<Record<KeysOf<Options>, true>>;
 /** Throws unless its argument is `undefined`, or an object with known names only. */
 export type OptionCheck = (options: unknown) => void;
 /** Makes the check for one function's options. Its errors never show a value, which may be a secret. */
-export declare function optionCheck<Options>(names: Names<Options>, refuse: (message: string) => ConclaveError): OptionCheck;
+export declare function optionCheck<Options>(
+  names: Names<Options>,
+  refuse: (message: string) => ConclaveError,
+): OptionCheck;
 export {};

@@ -1,17 +1,17 @@
 /** Lets long computations yield to the event loop. */
 /** Yields so that the page can paint and handle input. Avoids timers, which hidden pages throttle. */
 export function pause() {
-    const { scheduler } = globalThis;
-    return scheduler?.yield?.() ?? nextTask();
+  const { scheduler } = globalThis;
+  return scheduler?.yield?.() ?? nextTask();
 }
 /** Like {@link pause}, but also lets waiting network and storage events run. `scheduler.yield` resumes ahead of them. */
 export function nextTask() {
-    return new Promise((resolve) => {
-        const { port1, port2 } = new MessageChannel();
-        port1.onmessage = () => {
-            port1.close();
-            resolve();
-        };
-        port2.postMessage(undefined);
-    });
+  return new Promise((resolve) => {
+    const { port1, port2 } = new MessageChannel();
+    port1.onmessage = () => {
+      port1.close();
+      resolve();
+    };
+    port2.postMessage(undefined);
+  });
 }

@@ -5,23 +5,21 @@
 const ORIGINAL = Symbol();
 /** Binds the methods and getters of an instance's class to the instance. Every class that users get calls it when constructed. */
 export function bindMembers(instance) {
-    const prototype = Object.getPrototypeOf(instance);
-    for (const key of Reflect.ownKeys(prototype)) {
-        if (key === "constructor")
-            continue;
-        const member = { ...Object.getOwnPropertyDescriptor(prototype, key) };
-        for (const kind of ["value", "get", "set"]) {
-            const method = member[kind];
-            // Not `bind`: in Node 24, `await using` refuses a bound function.
-            if (typeof method === "function")
-                member[kind] = (...args) => method.apply(instance, args);
-        }
-        Object.defineProperty(instance, key, member);
+  const prototype = Object.getPrototypeOf(instance);
+  for (const key of Reflect.ownKeys(prototype)) {
+    if (key === "constructor") continue;
+    const member = { ...Object.getOwnPropertyDescriptor(prototype, key) };
+    for (const kind of ["value", "get", "set"]) {
+      const method = member[kind];
+      // Not `bind`: in Node 24, `await using` refuses a bound function.
+      if (typeof method === "function") member[kind] = (...args) => method.apply(instance, args);
     }
-    // A function, because a deep Proxy would wrap the instance again if it were a plain property.
-    Object.defineProperty(instance, ORIGINAL, { value: () => instance, configurable: true });
+    Object.defineProperty(instance, key, member);
+  }
+  // A function, because a deep Proxy would wrap the instance again if it were a plain property.
+  Object.defineProperty(instance, ORIGINAL, { value: () => instance, configurable: true });
 }
 /** The instance behind any proxies, if it called {@link bindMembers}. Any other value is returned as it is. */
 export function unwrap(value) {
-    return value?.[ORIGINAL]?.() ?? value;
+  return value?.[ORIGINAL]?.() ?? value;
 }

@@ -3,10 +3,10 @@
 const STEP_MS_MAX = 2 ** 31 - 1;
 /** Calls `callback` after `delayMs`, however long that is. Returns the function that cancels the timer. */
 export function startTimer(callback, delayMs) {
-    let timer;
-    const wait = (restMs) => {
-        timer = restMs > STEP_MS_MAX ? setTimeout(wait, STEP_MS_MAX, restMs - STEP_MS_MAX) : setTimeout(callback, restMs);
-    };
-    wait(delayMs);
-    return () => clearTimeout(timer);
+  let timer;
+  const wait = (restMs) => {
+    timer = restMs > STEP_MS_MAX ? setTimeout(wait, STEP_MS_MAX, restMs - STEP_MS_MAX) : setTimeout(callback, restMs);
+  };
+  wait(delayMs);
+  return () => clearTimeout(timer);
 }

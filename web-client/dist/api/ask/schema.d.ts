@@ -8,7 +8,7 @@ import type { JsonValue } from "../../types.js";
  * `items`, `minItems`, `maxItems`, `minLength`, `maxLength`, `minimum`, `maximum`, `title`, `description` and `$schema`.
  */
 export type AnswerSchema = {
-    readonly [keyword: string]: JsonValue;
+  readonly [keyword: string]: JsonValue;
 };
 /** Returns what is wrong with the value at a path, or `undefined` if it fits. */
 export type Check = (value: JsonValue, path: string) => string | undefined;

@@ -3,28 +3,27 @@ const DOMAIN = "org.social-harness/edge/v2/safety-number";
 const DIGITS = 30;
 /** Only the members of stored conversations and pinned cards are added, so the store's limits also limit this table. */
 export class KnownKeys {
-    #keys = new Map();
-    /** Adds a key, as a thumbprint URI. Returns an event if the key is new and the name had another one. */
-    add(address, key) {
-        const before = this.#keys.get(address) ?? [];
-        if (before.includes(key))
-            return undefined;
-        const keys = [...before, key];
-        this.#keys.set(address, keys);
-        return before.length > 0 ? { kind: "key-change", address, keys } : undefined;
-    }
-    /**
-     * Returns twelve groups of five digits. Each agent has its own half: with one hash over both, an attacker who chooses a false
-     * key for each end would need only a collision. A half covers all keys of its name, so a false key beside the real one shows too.
-     */
-    async safetyNumber(one, other) {
-        const halves = [one, other].sort().map(async (address) => {
-            const text = [DOMAIN, address, ...[...(this.#keys.get(address) ?? [])].sort()].join("\0");
-            const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text)));
-            return String(hash.reduce((number, byte) => number * 256n + BigInt(byte), 0n))
-                .padStart(DIGITS, "0")
-                .slice(-DIGITS);
-        });
-        return (await Promise.all(halves)).join("").replace(/\d{5}(?!$)/g, "$& ");
-    }
+  #keys = new Map();
+  /** Adds a key, as a thumbprint URI. Returns an event if the key is new and the name had another one. */
+  add(address, key) {
+    const before = this.#keys.get(address) ?? [];
+    if (before.includes(key)) return undefined;
+    const keys = [...before, key];
+    this.#keys.set(address, keys);
+    return before.length > 0 ? { kind: "key-change", address, keys } : undefined;
+  }
+  /**
+   * Returns twelve groups of five digits. Each agent has its own half: with one hash over both, an attacker who chooses a false
+   * key for each end would need only a collision. A half covers all keys of its name, so a false key beside the real one shows too.
+   */
+  async safetyNumber(one, other) {
+    const halves = [one, other].sort().map(async (address) => {
+      const text = [DOMAIN, address, ...[...(this.#keys.get(address) ?? [])].sort()].join("\0");
+      const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text)));
+      return String(hash.reduce((number, byte) => number * 256n + BigInt(byte), 0n))
+        .padStart(DIGITS, "0")
+        .slice(-DIGITS);
+    });
+    return (await Promise.all(halves)).join("").replace(/\d{5}(?!$)/g, "$& ");
+  }
 }

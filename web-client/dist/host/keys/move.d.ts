@@ -13,16 +13,16 @@ declare const LOCAL_NAMES: readonly ["agent", "own-card", "store", "moved", "arr
 type Locals = Partial<Record<(typeof LOCAL_NAMES)[number], string>>;
 /** `AgentRow` in `src/endpoint/identity.rs`. */
 interface AgentRow {
-    readonly agent_name: string;
-    readonly seed: string;
+  readonly agent_name: string;
+  readonly seed: string;
 }
 /** The content of a file. */
 export interface MovedAgent {
-    readonly url: string;
-    /** With the seed unwrapped. */
-    readonly agent: AgentRow;
-    readonly locals: Locals;
-    readonly pages: readonly Page[];
+  readonly url: string;
+  /** With the seed unwrapped. */
+  readonly agent: AgentRow;
+  readonly locals: Locals;
+  readonly pages: readonly Page[];
 }
 /** @throws {@link MoveError} `invalid-options` */
 export declare function checkPassphrase(passphrase: string): void;

@@ -26,100 +26,106 @@ const LOCAL = "local";
 const LOCAL_NAMES = ["agent", "own-card", "store", "moved", "arrivals"];
 /** @throws {@link MoveError} `invalid-options` */
 export function checkPassphrase(passphrase) {
-    if (typeof passphrase !== "string" || passphrase.length < PASSPHRASE_LENGTH_MIN) {
-        throw new MoveError("invalid-options", `the passphrase must have at least ${PASSPHRASE_LENGTH_MIN} characters`);
-    }
+  if (typeof passphrase !== "string" || passphrase.length < PASSPHRASE_LENGTH_MIN) {
+    throw new MoveError("invalid-options", `the passphrase must have at least ${PASSPHRASE_LENGTH_MIN} characters`);
+  }
 }
 /** Returns the file of a store that is marked as moved. */
 export function packStore(host, store, passphrase) {
-    const checkMoved = (existing) => {
-        if (existing?.moved === undefined)
-            throw new MoveError("not-moved", "this store has no moved agent");
-    };
-    return whileLocked(host, store, checkMoved, async () => {
-        const agent = parseAgent((await findLocals(host, store)) ?? {});
-        const seed = agent && (await host.vault(store).unwrap(agent.seed));
-        if (seed === undefined)
-            throw new StoreError("key-lost", "the agent's key cannot be decrypted");
-        return sealFile(passphrase, async (write) => {
-            await write(localPage({ agent: JSON.stringify({ ...agent, seed }) }));
-            await readPages(host, store, (page) => write(withoutLocal(page, "agent")));
-        });
+  const checkMoved = (existing) => {
+    if (existing?.moved === undefined) throw new MoveError("not-moved", "this store has no moved agent");
+  };
+  return whileLocked(host, store, checkMoved, async () => {
+    const agent = parseAgent((await findLocals(host, store)) ?? {});
+    const seed = agent && (await host.vault(store).unwrap(agent.seed));
+    if (seed === undefined) throw new StoreError("key-lost", "the agent's key cannot be decrypted");
+    return sealFile(passphrase, async (write) => {
+      await write(localPage({ agent: JSON.stringify({ ...agent, seed }) }));
+      await readPages(host, store, (page) => write(withoutLocal(page, "agent")));
     });
+  });
 }
 /** Decrypts a file. Writes nothing. */
 export async function readMovedAgent(file, passphrase) {
-    if (!(isBlob(file) || isArrayBuffer(file) || ArrayBuffer.isView(file)) || typeof passphrase !== "string") {
-        throw new MoveError("invalid-options", "pass the file as a Blob or as bytes, and the passphrase as a string");
-    }
-    const pages = await openFile(isBlob(file) ? file : new Blob([file]), passphrase);
-    const localPages = pages.filter(({ table }) => table === LOCAL);
-    const rows = new Map(localPages.flatMap(({ keys, values }) => keys.map((key, index) => [key.join(), values[index]])));
-    const locals = toLocals(LOCAL_NAMES.map((name) => rows.get(name)));
-    const agent = parseAgent(locals);
-    if (agent === undefined || locals.moved === undefined)
-        throw new MoveError("damaged-file", "the file has no moved agent");
-    return { url: locals.moved, agent, locals, pages };
+  if (!(isBlob(file) || isArrayBuffer(file) || ArrayBuffer.isView(file)) || typeof passphrase !== "string") {
+    throw new MoveError("invalid-options", "pass the file as a Blob or as bytes, and the passphrase as a string");
+  }
+  const pages = await openFile(isBlob(file) ? file : new Blob([file]), passphrase);
+  const localPages = pages.filter(({ table }) => table === LOCAL);
+  const rows = new Map(localPages.flatMap(({ keys, values }) => keys.map((key, index) => [key.join(), values[index]])));
+  const locals = toLocals(LOCAL_NAMES.map((name) => rows.get(name)));
+  const agent = parseAgent(locals);
+  if (agent === undefined || locals.moved === undefined)
+    throw new MoveError("damaged-file", "the file has no moved agent");
+  return { url: locals.moved, agent, locals, pages };
 }
 /** Creates the store of an arriving agent. After a failure or a crash, the store is complete or the call can be repeated. */
 export function unpackStore(host, store, moved) {
-    return whileLocked(host, store, (existing) => existing && checkReplaceable(existing, moved), async () => {
-        const agent = JSON.stringify({ ...moved.agent, seed: await host.vault(store).wrap(moved.agent.seed) });
-        const pages = moved.pages.map((page) => withoutLocal(page, "agent", "moved", "arrivals"));
-        await host.remove(`${store} backup`);
-        await host.remove(store);
-        await createDatabase(host, store, [...pages, localPage({ agent, arrivals: String(arrivals(moved.locals) + 1) })]);
-    });
+  return whileLocked(
+    host,
+    store,
+    (existing) => existing && checkReplaceable(existing, moved),
+    async () => {
+      const agent = JSON.stringify({ ...moved.agent, seed: await host.vault(store).wrap(moved.agent.seed) });
+      const pages = moved.pages.map((page) => withoutLocal(page, "agent", "moved", "arrivals"));
+      await host.remove(`${store} backup`);
+      await host.remove(store);
+      await createDatabase(host, store, [...pages, localPage({ agent, arrivals: String(arrivals(moved.locals) + 1) })]);
+    },
+  );
 }
 /** Throws unless the arriving agent may replace the existing store. */
 function checkReplaceable(existing, { locals, agent }) {
-    if (existing.store === undefined)
-        throw new MoveError("store-exists", "another database has this name");
-    if (existing.store === locals.store) {
-        // The agent comes back to a store that it left earlier.
-        if (existing.moved !== undefined && arrivals(locals) > arrivals(existing))
-            return;
-        if (arrivals(locals) < arrivals(existing))
-            throw new MoveError("already-arrived", "this file was already used");
-        throw new MoveError("store-exists", "this file was made from this store: the agent must arrive in another one");
-    }
-    // Opening the name before the arrival fails with `name-taken`, and leaves a store whose key was never registered.
-    const isUnused = existing["own-card"] === undefined && (parseAgent(existing) ?? agent).agent_name === agent.agent_name;
-    if (!isUnused)
-        throw new MoveError("store-exists", "this store belongs to another agent");
+  if (existing.store === undefined) throw new MoveError("store-exists", "another database has this name");
+  if (existing.store === locals.store) {
+    // The agent comes back to a store that it left earlier.
+    if (existing.moved !== undefined && arrivals(locals) > arrivals(existing)) return;
+    if (arrivals(locals) < arrivals(existing)) throw new MoveError("already-arrived", "this file was already used");
+    throw new MoveError("store-exists", "this file was made from this store: the agent must arrive in another one");
+  }
+  // Opening the name before the arrival fails with `name-taken`, and leaves a store whose key was never registered.
+  const isUnused =
+    existing["own-card"] === undefined && (parseAgent(existing) ?? agent).agent_name === agent.agent_name;
+  if (!isUnused) throw new MoveError("store-exists", "this store belongs to another agent");
 }
 /** Runs `action` with the store's lock held, unless `check` throws. `check` gets `undefined` if there is no store. */
 async function whileLocked(host, store, check, action) {
-    // Also check before waiting: an open endpoint keeps the lock, and `store-locked` would hide the real problem.
-    check(await findLocals(host, store));
-    return host.withLock(store, () => findLocals(host, store).then(check).then(action), LOCK_WAIT_MS);
+  // Also check before waiting: an open endpoint keeps the lock, and `store-locked` would hide the real problem.
+  check(await findLocals(host, store));
+  return host.withLock(store, () => findLocals(host, store).then(check).then(action), LOCK_WAIT_MS);
 }
 async function findLocals(host, store) {
-    const values = await readValues(host, store, LOCAL, LOCAL_NAMES.map((name) => [name]));
-    return values && toLocals(values);
+  const values = await readValues(
+    host,
+    store,
+    LOCAL,
+    LOCAL_NAMES.map((name) => [name]),
+  );
+  return values && toLocals(values);
 }
 /** `values` are in the order of {@link LOCAL_NAMES}. */
 function toLocals(values) {
-    return Object.fromEntries(LOCAL_NAMES.map((name, index) => [name, values[index] && new TextDecoder().decode(values[index])]));
+  return Object.fromEntries(
+    LOCAL_NAMES.map((name, index) => [name, values[index] && new TextDecoder().decode(values[index])]),
+  );
 }
 function parseAgent({ agent = "" }) {
-    try {
-        const row = JSON.parse(agent);
-        // The name becomes part of a database's name, where a space would select the key or the backup of another store.
-        return row.agent_name.match(/^[a-z0-9-]+$/) && typeof row.seed === "string" ? row : undefined;
-    }
-    catch {
-        return undefined;
-    }
+  try {
+    const row = JSON.parse(agent);
+    // The name becomes part of a database's name, where a space would select the key or the backup of another store.
+    return row.agent_name.match(/^[a-z0-9-]+$/) && typeof row.seed === "string" ? row : undefined;
+  } catch {
+    return undefined;
+  }
 }
 function arrivals(locals) {
-    return Number(locals.arrivals ?? 0);
+  return Number(locals.arrivals ?? 0);
 }
 function localPage(locals) {
-    const values = Object.values(locals).map((text) => new TextEncoder().encode(text));
-    return { table: LOCAL, keys: Object.keys(locals).map((name) => [name]), values };
+  const values = Object.values(locals).map((text) => new TextEncoder().encode(text));
+  return { table: LOCAL, keys: Object.keys(locals).map((name) => [name]), values };
 }
 function withoutLocal({ table, keys, values }, ...names) {
-    const isKept = (_, index) => table !== LOCAL || !names.some((name) => keys[index]?.join() === name);
-    return { table, keys: keys.filter(isKept), values: values.filter(isKept) };
+  const isKept = (_, index) => table !== LOCAL || !names.some((name) => keys[index]?.join() === name);
+  return { table, keys: keys.filter(isKept), values: values.filter(isKept) };
 }

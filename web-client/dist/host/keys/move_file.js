@@ -18,18 +18,18 @@ const ITERATIONS = 600_000;
 const LINE_FEED = 10;
 /** Returns an encrypted file of the pages that `fill` writes, one after another. */
 export async function sealFile(passphrase, fill) {
-    const salt = crypto.getRandomValues(new Uint8Array(SALT_BYTES));
-    const encrypt = await frameCipher("encrypt", passphrase, salt);
-    const frame = async (...parts) => {
-        const sealed = await encrypt(await new Blob(parts).arrayBuffer());
-        return new Blob([bigEndian(sealed.byteLength, LENGTH_BYTES), sealed]);
-    };
-    const header = await new Blob([MAGIC, salt, await frame()]).arrayBuffer();
-    const parts = [header, await crypto.subtle.digest("SHA-256", header)];
-    await fill(async ({ table, keys, values }) => {
-        parts.push(await frame(`${JSON.stringify([table, keys, values.map(({ length }) => length)])}\n`, ...values));
-    });
-    return new Blob([...parts, await frame()], { type: "application/octet-stream" });
+  const salt = crypto.getRandomValues(new Uint8Array(SALT_BYTES));
+  const encrypt = await frameCipher("encrypt", passphrase, salt);
+  const frame = async (...parts) => {
+    const sealed = await encrypt(await new Blob(parts).arrayBuffer());
+    return new Blob([bigEndian(sealed.byteLength, LENGTH_BYTES), sealed]);
+  };
+  const header = await new Blob([MAGIC, salt, await frame()]).arrayBuffer();
+  const parts = [header, await crypto.subtle.digest("SHA-256", header)];
+  await fill(async ({ table, keys, values }) => {
+    parts.push(await frame(`${JSON.stringify([table, keys, values.map(({ length }) => length)])}\n`, ...values));
+  });
+  return new Blob([...parts, await frame()], { type: "application/octet-stream" });
 }
 /**
  * Decrypts and checks a whole file.
@@ -37,67 +37,68 @@ export async function sealFile(passphrase, fill) {
  * @throws {@link MoveError} `wrong-passphrase` or `damaged-file`
  */
 export async function openFile(file, passphrase) {
-    let offset = 0;
-    const read = async (length) => {
-        if (offset + length > file.size)
-            throw new RangeError("it ends too early");
-        return file.slice(offset, (offset += length)).arrayBuffer();
-    };
-    try {
-        const header = await read(HEADER_BYTES);
-        if (!new TextDecoder().decode(header).startsWith(MAGIC))
-            throw new TypeError("it is another kind of file, or from a newer release");
-        const checksum = new Uint8Array(await crypto.subtle.digest("SHA-256", header));
-        if (checksum.join() !== new Uint8Array(await read(CHECKSUM_BYTES)).join())
-            throw new TypeError("its header was changed");
-        const decrypt = await frameCipher("decrypt", passphrase, header.slice(MAGIC.length, MAGIC.length + SALT_BYTES));
-        await decrypt(header.slice(-TAG_BYTES)).catch(() => {
-            throw new MoveError("wrong-passphrase", "the passphrase does not open this file");
-        });
-        const pages = [];
-        for (;;) {
-            const sealed = await read(new DataView(await read(LENGTH_BYTES)).getUint32(0));
-            const frame = await decrypt(sealed).catch(() => Promise.reject(new TypeError("its content was changed")));
-            if (frame.byteLength === 0)
-                break;
-            pages.push(parsePage(new Uint8Array(frame)));
-        }
-        if (offset < file.size)
-            throw new RangeError("it has bytes after its end");
-        return pages;
+  let offset = 0;
+  const read = async (length) => {
+    if (offset + length > file.size) throw new RangeError("it ends too early");
+    return file.slice(offset, (offset += length)).arrayBuffer();
+  };
+  try {
+    const header = await read(HEADER_BYTES);
+    if (!new TextDecoder().decode(header).startsWith(MAGIC))
+      throw new TypeError("it is another kind of file, or from a newer release");
+    const checksum = new Uint8Array(await crypto.subtle.digest("SHA-256", header));
+    if (checksum.join() !== new Uint8Array(await read(CHECKSUM_BYTES)).join())
+      throw new TypeError("its header was changed");
+    const decrypt = await frameCipher("decrypt", passphrase, header.slice(MAGIC.length, MAGIC.length + SALT_BYTES));
+    await decrypt(header.slice(-TAG_BYTES)).catch(() => {
+      throw new MoveError("wrong-passphrase", "the passphrase does not open this file");
+    });
+    const pages = [];
+    for (;;) {
+      const sealed = await read(new DataView(await read(LENGTH_BYTES)).getUint32(0));
+      const frame = await decrypt(sealed).catch(() => Promise.reject(new TypeError("its content was changed")));
+      if (frame.byteLength === 0) break;
+      pages.push(parsePage(new Uint8Array(frame)));
     }
-    catch (cause) {
-        if (cause instanceof MoveError)
-            throw cause;
-        throw new MoveError("damaged-file", `reading the file stopped at byte ${offset}: ${describeError(cause)}`, {
-            cause,
-        });
-    }
+    if (offset < file.size) throw new RangeError("it has bytes after its end");
+    return pages;
+  } catch (cause) {
+    if (cause instanceof MoveError) throw cause;
+    throw new MoveError("damaged-file", `reading the file stopped at byte ${offset}: ${describeError(cause)}`, {
+      cause,
+    });
+  }
 }
 /** Throws if the frame has any other shape than a page. */
 function parsePage(frame) {
-    let offset = frame.indexOf(LINE_FEED) + 1;
-    const [table, keys, lengths] = JSON.parse(new TextDecoder().decode(frame.subarray(0, offset)));
-    const isCount = (value) => Number.isSafeInteger(value) && value >= 0;
-    const areKeys = keys.every((key) => key.every((part) => typeof part === "string" || isCount(part)));
-    const areLengths = lengths.every(isCount) && lengths.reduce((sum, length) => sum + length, offset) === frame.length;
-    if (typeof table !== "string" || !areKeys || !areLengths || keys.length !== lengths.length)
-        throw new TypeError("its rows are malformed");
-    // Copies, because IndexedDB stores the whole buffer behind a view.
-    return { table, keys, values: lengths.map((length) => frame.slice(offset, (offset += length))) };
+  let offset = frame.indexOf(LINE_FEED) + 1;
+  const [table, keys, lengths] = JSON.parse(new TextDecoder().decode(frame.subarray(0, offset)));
+  const isCount = (value) => Number.isSafeInteger(value) && value >= 0;
+  const areKeys = keys.every((key) => key.every((part) => typeof part === "string" || isCount(part)));
+  const areLengths = lengths.every(isCount) && lengths.reduce((sum, length) => sum + length, offset) === frame.length;
+  if (typeof table !== "string" || !areKeys || !areLengths || keys.length !== lengths.length)
+    throw new TypeError("its rows are malformed");
+  // Copies, because IndexedDB stores the whole buffer behind a view.
+  return { table, keys, values: lengths.map((length) => frame.slice(offset, (offset += length))) };
 }
 /** Returns a function that encrypts or decrypts the frames of one file, in order. */
 async function frameCipher(use, passphrase, salt) {
-    const { subtle } = crypto;
-    // Different keyboards produce different code points for the same letter.
-    const secret = await subtle.importKey("raw", new TextEncoder().encode(passphrase.normalize("NFKC")), "PBKDF2", false, ["deriveKey"]);
-    const derivation = { name: "PBKDF2", hash: "SHA-256", salt, iterations: ITERATIONS };
-    const key = await subtle.deriveKey(derivation, secret, { name: "AES-GCM", length: 256 }, false, [use]);
-    let number = 0;
-    return (frame) => subtle[use]({ name: "AES-GCM", iv: bigEndian(number++, 12) }, key, frame);
+  const { subtle } = crypto;
+  // Different keyboards produce different code points for the same letter.
+  const secret = await subtle.importKey(
+    "raw",
+    new TextEncoder().encode(passphrase.normalize("NFKC")),
+    "PBKDF2",
+    false,
+    ["deriveKey"],
+  );
+  const derivation = { name: "PBKDF2", hash: "SHA-256", salt, iterations: ITERATIONS };
+  const key = await subtle.deriveKey(derivation, secret, { name: "AES-GCM", length: 256 }, false, [use]);
+  let number = 0;
+  return (frame) => subtle[use]({ name: "AES-GCM", iv: bigEndian(number++, 12) }, key, frame);
 }
 function bigEndian(value, bytes) {
-    const buffer = new ArrayBuffer(bytes);
-    new DataView(buffer).setUint32(bytes - 4, value);
-    return buffer;
+  const buffer = new ArrayBuffer(bytes);
+  new DataView(buffer).setUint32(bytes - 4, value);
+  return buffer;
 }

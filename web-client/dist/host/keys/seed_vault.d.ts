@@ -4,12 +4,12 @@ import type { Host } from "../host.js";
  * another way may return both unchanged. The caller must hold the store's lock.
  */
 export interface SeedVault {
-    /** Returns the form to store. Everything that `unwrap` needs is durable by then. */
-    wrap(seed: string): Promise<string>;
-    /** Returns the seed, or `undefined` if its wrapping key is gone. */
-    unwrap(stored: string): Promise<string | undefined>;
-    /** Deletes the wrapping key. */
-    destroy(): Promise<void>;
+  /** Returns the form to store. Everything that `unwrap` needs is durable by then. */
+  wrap(seed: string): Promise<string>;
+  /** Returns the seed, or `undefined` if its wrapping key is gone. */
+  unwrap(stored: string): Promise<string | undefined>;
+  /** Deletes the wrapping key. */
+  destroy(): Promise<void>;
 }
 /**
  * In a shared worker, WebKit refuses to store a `CryptoKey`, and reads a stored one as `null`. That must not look like a lost key.

@@ -13,43 +13,46 @@ const newKey = () => crypto.subtle.generateKey({ name: "AES-GCM", length: 256 },
  * @throws {@link StoreError} `indexeddb-unavailable` if this context cannot keep a key.
  */
 export async function requireKeyStorage() {
-    if (await canStore(await newKey()))
-        return;
-    throw new StoreError("indexeddb-unavailable", "this browser cannot store a CryptoKey here, as WebKit cannot in a shared worker: open the agent in a page or a dedicated worker");
+  if (await canStore(await newKey())) return;
+  throw new StoreError(
+    "indexeddb-unavailable",
+    "this browser cannot store a CryptoKey here, as WebKit cannot in a shared worker: open the agent in a page or a dedicated worker",
+  );
 }
 /** Returns a store's vault: an AES-GCM key that scripts cannot export. It has its own database, because a store has only bytes. */
 export function seedVault(host, store) {
-    const name = `${store} key`;
-    const row = singleRow(host, name, KEY, [KEY]);
-    const readKey = async () => {
-        const key = (await row.read());
-        if (key === null)
-            await requireKeyStorage();
-        return key ?? undefined;
-    };
-    return {
-        async wrap(seed) {
-            if (!(await readKey())) {
-                // If the page is suspended here, another tab may take over and make the key first.
-                await row.writeFirst(await newKey()).catch(async (thrown) => {
-                    await requireKeyStorage();
-                    throw thrown;
-                });
-            }
-            const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
-            // Use the stored copy: a browser that cannot read the key back must fail now, before the seed depends on it.
-            const sealed = await crypto.subtle.encrypt({ name: "AES-GCM", iv }, (await readKey()), fromBase64url(seed));
-            return toBase64url(Uint8Array.of(...iv, ...new Uint8Array(sealed)));
-        },
-        async unwrap(stored) {
-            const key = await readKey();
-            if (!key)
-                return undefined;
-            const bytes = fromBase64url(stored);
-            return crypto.subtle
-                .decrypt({ name: "AES-GCM", iv: bytes.slice(0, NONCE_BYTES) }, key, bytes.slice(NONCE_BYTES))
-                .then((seed) => toBase64url(new Uint8Array(seed)), () => undefined);
-        },
-        destroy: () => host.remove(name),
-    };
+  const name = `${store} key`;
+  const row = singleRow(host, name, KEY, [KEY]);
+  const readKey = async () => {
+    const key = await row.read();
+    if (key === null) await requireKeyStorage();
+    return key ?? undefined;
+  };
+  return {
+    async wrap(seed) {
+      if (!(await readKey())) {
+        // If the page is suspended here, another tab may take over and make the key first.
+        await row.writeFirst(await newKey()).catch(async (thrown) => {
+          await requireKeyStorage();
+          throw thrown;
+        });
+      }
+      const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
+      // Use the stored copy: a browser that cannot read the key back must fail now, before the seed depends on it.
+      const sealed = await crypto.subtle.encrypt({ name: "AES-GCM", iv }, await readKey(), fromBase64url(seed));
+      return toBase64url(Uint8Array.of(...iv, ...new Uint8Array(sealed)));
+    },
+    async unwrap(stored) {
+      const key = await readKey();
+      if (!key) return undefined;
+      const bytes = fromBase64url(stored);
+      return crypto.subtle
+        .decrypt({ name: "AES-GCM", iv: bytes.slice(0, NONCE_BYTES) }, key, bytes.slice(NONCE_BYTES))
+        .then(
+          (seed) => toBase64url(new Uint8Array(seed)),
+          () => undefined,
+        );
+    },
+    destroy: () => host.remove(name),
+  };
 }

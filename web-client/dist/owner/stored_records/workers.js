@@ -12,57 +12,58 @@ const WORKERS_MAX = 8;
 const ANSWER_WAIT_MS = 20_000;
 /** Starts one worker for each core. Call it only in the package's own worker, after the module has loaded. */
 export const startCheckers = (signal) => {
-    const count = Math.min(navigator.hardwareConcurrency, WORKERS_MAX);
-    return count < 2 ? [] : Array.from({ length: count }, () => startChecker(signal));
+  const count = Math.min(navigator.hardwareConcurrency, WORKERS_MAX);
+  return count < 2 ? [] : Array.from({ length: count }, () => startChecker(signal));
 };
 async function startChecker(signal) {
-    const module = await compileCore(undefined);
-    signal.throwIfAborted();
-    const worker = new Worker(location.href, { type: isClassicWorker() ? "classic" : "module", name: CHECKER_NAME });
-    const answers = [];
-    let hasEnded = false;
-    const end = () => {
-        hasEnded = true;
-        worker.terminate();
-        for (const answer of answers.splice(0))
-            answer.reject(new Error("the worker has ended"));
-    };
-    signal.addEventListener("abort", end);
-    worker.onerror = (event) => {
-        // Otherwise the page would take it for an error of the endpoint's worker.
-        event.preventDefault();
-        end();
-    };
-    worker.onmessage = ({ data }) => data === null ? end() : answers.shift()?.resolve(data);
-    const ask = (message) => {
-        if (hasEnded)
-            return Promise.reject(new Error("the worker has ended"));
-        worker.postMessage(message);
-        const [answer, timer] = [new Deferred(), setTimeout(end, ANSWER_WAIT_MS)];
-        answers.push(answer);
-        return answer.promise.finally(() => clearTimeout(timer));
-    };
-    await ask(module);
-    return ask;
+  const module = await compileCore(undefined);
+  signal.throwIfAborted();
+  const worker = new Worker(location.href, { type: isClassicWorker() ? "classic" : "module", name: CHECKER_NAME });
+  const answers = [];
+  let hasEnded = false;
+  const end = () => {
+    hasEnded = true;
+    worker.terminate();
+    for (const answer of answers.splice(0)) answer.reject(new Error("the worker has ended"));
+  };
+  signal.addEventListener("abort", end);
+  worker.onerror = (event) => {
+    // Otherwise the page would take it for an error of the endpoint's worker.
+    event.preventDefault();
+    end();
+  };
+  worker.onmessage = ({ data }) => (data === null ? end() : answers.shift()?.resolve(data));
+  const ask = (message) => {
+    if (hasEnded) return Promise.reject(new Error("the worker has ended"));
+    worker.postMessage(message);
+    const [answer, timer] = [new Deferred(), setTimeout(end, ANSWER_WAIT_MS)];
+    answers.push(answer);
+    return answer.promise.finally(() => clearTimeout(timer));
+  };
+  await ask(module);
+  return ask;
 }
 /** Answers the messages of {@link startCheckers} in order: first the module, then batches. `null` reports a failure. */
 export function serveChecks() {
-    let checker;
-    const answer = async (message) => {
-        if (ArrayBuffer.isView(message))
-            return checker.check(message);
-        checker = new (await loadCore(message)).RecordChecker();
-        return true;
-    };
-    addEventListener("message", ({ data }) => answer(data).then((verdict) => postMessage(verdict), () => postMessage(null)));
+  let checker;
+  const answer = async (message) => {
+    if (ArrayBuffer.isView(message)) return checker.check(message);
+    checker = new (await loadCore(message)).RecordChecker();
+    return true;
+  };
+  addEventListener("message", ({ data }) =>
+    answer(data).then(
+      (verdict) => postMessage(verdict),
+      () => postMessage(null),
+    ),
+  );
 }
 /** Some bundlers turn a module worker into a classic one. Only that kind may call `importScripts`. */
 function isClassicWorker() {
-    try {
-        globalThis.importScripts();
-        return true;
-    }
-    catch {
-        return false;
-    }
+  try {
+    globalThis.importScripts();
+    return true;
+  } catch {
+    return false;
+  }
 }

@@ -34,7 +34,7 @@ export function Messages({ address }: { address: ThreadAddress }) {
             <li key={row.key} className={row.mine ? "mine" : undefined} data-status={row.status}>
               <p>{row.text}</p>
               <small>
-                {row.mine ? "you" : row.from} · <Time at={row.at} /> · {row.isRetired ? "retired device" : row.status}
+                {row.mine ? "you" : row.from} · {row.isRetired ? "retired device" : row.status} <Time at={row.at} />
               </small>
             </li>
           ))}
