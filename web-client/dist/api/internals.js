@@ -1,2 +1,0 @@
-/** @internal */
-export const internals = new WeakMap();

@@ -1,2 +1,0 @@
-/** The backend's data types: envelopes, their metadata, and a deployment's configuration. */
-export {};

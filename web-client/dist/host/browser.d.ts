@@ -1,2 +1,0 @@
-import type { PlatformHost } from "./host.js";
-export declare const browser: PlatformHost;

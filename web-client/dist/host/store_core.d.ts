@@ -1,9 +1,0 @@
-/** Connects the wasm module to the hosts. It is apart from `core.ts`, so that `verify` loads no host. */
-import { type Core } from "../core.js";
-import type { EndpointOptions } from "../types.js";
-import type { Host } from "./host.js";
-/**
- * Loads the wasm module for a function that opens a store. A passed host gets a new instance each time: a Durable Object that is
- * reset stops in the middle of a call, and a shared instance would then hang for all its neighbours.
- */
-export declare function loadStoreCore(host: Host, wasm: EndpointOptions["wasm"]): Promise<Core>;

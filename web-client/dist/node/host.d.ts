@@ -1,2 +1,0 @@
-import type { FileHost } from "../host/host.js";
-export declare const files: FileHost;
