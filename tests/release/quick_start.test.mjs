@@ -21,6 +21,8 @@ const blocks = Object.fromEntries(
 const [APP, VERIFY] = guide.match(/(?<=<http:\/\/127\.0\.0\.1:8787)[^>]+/g);
 const PRESSES = [...guide.matchAll(/[Pp]ress \*\*(.+?)\*\*/g)].map(([, label]) => label);
 
+const EXAMPLE = path.join(root, "docs/examples/approval-app");
+
 const WRANGLER_DEV = "npx wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0";
 const COOKIE = { cookie: `stand-in-user=${USER}` };
 
@@ -59,6 +61,19 @@ describe("the quick start", () => {
     await pressCtrlC(server);
     server = user.shell(command);
     app = new ApprovalApp(browser, await serving(server));
+  }
+
+  /** Stops the server, and continues in a new app from the plain template. It takes over the packages, so it must need no others. */
+  async function moveToPlainApp(name) {
+    await user.run(0, "init", name, "--template", "plain", "--from", RELEASE, "--no-install");
+    const [plain, installed] = [`${name}/`, ""].map((folder) => JSON.parse(user.read(`${folder}package.json`)));
+    assert.partialDeepStrictEqual(installed, {
+      dependencies: plain.dependencies,
+      devDependencies: plain.devDependencies,
+    });
+    await pressCtrlC(server);
+    fs.renameSync(user.file("node_modules"), user.file(`${name}/node_modules`));
+    user.folder = user.file(name);
   }
 
   test("three commands and the page's buttons lead to a receipt, for a user who is new", async () => {
@@ -157,16 +172,7 @@ describe("the quick start", () => {
   });
 
   test("the plain template gives two windows that talk, and a link from elsewhere registers no name", async () => {
-    // It takes over the first app's packages, so it must need no others.
-    await user.run(0, "init", "plain", "--template", "plain", "--from", RELEASE, "--no-install");
-    const [plain, installed] = ["plain/", ""].map((folder) => JSON.parse(user.read(`${folder}package.json`)));
-    assert.partialDeepStrictEqual(installed, {
-      dependencies: plain.dependencies,
-      devDependencies: plain.devDependencies,
-    });
-    await pressCtrlC(server);
-    fs.renameSync(user.file("node_modules"), user.file("plain/node_modules"));
-    user.folder = user.file("plain");
+    await moveToPlainApp("plain");
     await finished(user.shell("npx wrangler deploy --dry-run"));
     await restart("npm run dev -- --port 0");
 
@@ -193,5 +199,25 @@ describe("the quick start", () => {
     user.write(fingerprint, "a forger's file, which must not be read");
     await user.run(0, "verify", "history.jsonl", "--key", fingerprint);
     await user.run(2, "verify", "history.jsonl", "--key", "no key");
+  });
+
+  test("the example approval app has at most 120 lines, and a person who has cleared the site's data approves in it", async () => {
+    const lines = fs
+      .readdirSync(EXAMPLE, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile() && entry.name !== "wrangler.jsonc")
+      .flatMap(({ parentPath, name }) => fs.readFileSync(path.join(parentPath, name), "utf8").trimEnd().split("\n"));
+    assert.ok(lines.length <= 120, `${lines.length} lines`);
+    for (const line of lines) assert.ok(line.length <= 120, line);
+
+    await moveToPlainApp("approvals");
+    // No code of the template may help.
+    for (const name of ["index.html", "src", "worker", "public"]) fs.rmSync(user.file(name), { recursive: true });
+    fs.cpSync(EXAMPLE, user.folder, { recursive: true });
+    await finished(user.shell("echo STAND_IN_LOGIN=local >> .dev.vars"));
+    await restart(WRANGLER_DEV);
+    // The page opens only once, with a deadline. So wait here until the Worker has started.
+    assert.match(await (await fetch(`${app.backend}/verify/`)).text(), /Check a receipt/);
+    await approveAfterLosingData(app, user.folder);
+    assert.deepEqual(app.errors, []);
   });
 });
