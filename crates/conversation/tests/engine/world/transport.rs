@@ -21,17 +21,10 @@ impl World {
     pub(crate) fn unread(&self, member: usize) -> Waiting {
         let this = &self.members[member];
         let waiting = self.router.log.iter().filter_map(|ordered| {
-            let (feed, reading) = *this.readers.get(&ordered.envelope.topic)?;
+            let (feed, _) = *this.readers.get(&ordered.envelope.topic)?;
             let is_unread =
                 ordered.instance == self.router.instance && ordered.position > *this.feeds.get(&feed)?;
-            is_unread.then(|| Delivered {
-                feed,
-                reading,
-                data: ordered.envelope.data.clone(),
-                position: ordered.position,
-                router_instance_id: ordered.instance,
-                stored_ms: ordered.stored_ms,
-            })
+            is_unread.then(|| self.delivered(member, ordered))
         });
         Waiting(if this.sees_unread {
             waiting.collect()
@@ -166,15 +159,19 @@ impl World {
 
     /// Converts an ordered message to an engine input.
     pub(crate) fn input(&self, member: usize, ordered: &Ordered) -> Input {
+        Input::Delivered(Box::new(self.delivered(member, ordered)))
+    }
+
+    fn delivered(&self, member: usize, ordered: &Ordered) -> Delivered {
         let (feed, reading) = self.members[member].readers[&ordered.envelope.topic];
-        Input::Delivered(Box::new(Delivered {
+        Delivered {
             feed,
             reading,
             data: ordered.envelope.data.clone(),
             position: ordered.position,
             router_instance_id: ordered.instance,
             stored_ms: ordered.stored_ms,
-        }))
+        }
     }
 
     /// Transmits and delivers for each member in turn until all are idle. Fires no timers.
