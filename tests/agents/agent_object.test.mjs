@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Webhook } from "standardwebhooks";
-import { contentText, Endpoint } from "../../target/client-package/dist/node/index.js";
+import { contentText, Endpoint, readContent } from "../../target/client-package/dist/node/index.js";
 import { verify } from "../../target/client-package/dist/verify.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment } from "../support/deployment.mjs";
@@ -58,6 +58,8 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     }
     const { handled, errors } = await objects.call("sleeper", "log");
     assert.deepEqual({ handled, errors }, { handled: ["first", "later"], errors: [] });
+    const [message, reply] = await Array.fromAsync(alice.history("agent:sleeper"));
+    assert.equal(readContent(reply.content).context?.after, message.hash, "a reply says what it follows");
   });
 
   test("leaves memory while it sleeps", async () => {

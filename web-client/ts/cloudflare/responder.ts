@@ -1,6 +1,8 @@
 /** Hands each unacknowledged message to the app, records the reply, and only then acknowledges the message. */
 import { record } from "../api/record.js";
 import type { Standing } from "../api/requests.js";
+import { withContext } from "../content/context.js";
+import { readContext } from "../content/read.js";
 import type { Endpoint } from "../endpoint.js";
 import type { Address, Content, Delivery, Message } from "../types.js";
 import { abortable } from "../util/abort.js";
@@ -86,7 +88,10 @@ export class Responder {
         Promise.resolve(this.#handlers.onMessage(message, { id, standing, signal })),
         signal,
       );
-      if (reply !== undefined) await record(this.#endpoint, message.address, message.hash, reply, signal);
+      if (reply === undefined) return;
+      const hasContext = Array.isArray(reply) && readContext(reply) !== undefined;
+      const content = hasContext ? reply : withContext(reply, { at: this.#endpoint.now(), after: message.hash });
+      await record(this.#endpoint, message.address, message.hash, content, signal);
     });
     await acknowledge();
     this.#onAcknowledged();
