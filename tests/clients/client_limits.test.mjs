@@ -64,7 +64,9 @@ for (const method of ["newest", "subscribe"]) {
     // The usual answer is no stream, so a subscription would go on trying.
     answers = method === "subscribe" ? [waitOneMinute, waitOneMinute] : [waitOneMinute];
     const result = backend[method](TOPIC);
-    await pass(59_999);
+    // A subscription takes its usual pause first, and the fake clock starts no timer in the middle of a step.
+    await pass(120);
+    await pass(59_999 - 120);
     backend.reconnect();
     await pass(0);
     assert.equal(proofs.length, 1);

@@ -387,6 +387,7 @@ describe("a subscription over several owners", () => {
     const { rpc } = connectTo(new Owner(read));
     let held;
     return {
+      closed: new Promise(() => {}),
       subscribe() {
         if (held !== undefined) throw new ListenError("already-listening", "messages are already being read");
         const subscription = new TabSubscription(
