@@ -7,6 +7,8 @@ import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
+const SILENT = "OpenError module-unavailable true: the worker's script said nothing for 30 s";
+
 describe("workers and frames", () => {
   const suite = inBrowser();
 
@@ -185,10 +187,7 @@ describe("workers and frames", () => {
       await page.clock.fastForward(5_000);
       return page.evaluate(() => window.said);
     });
-    assert.equal(
-      await page.evaluate(() => window.said),
-      "OpenError module-unavailable true: the worker's script said nothing for 30 s",
-    );
+    assert.equal(await page.evaluate(() => window.said), SILENT);
     assert.equal(await held(page), 0, "nothing is held any more");
   });
 
@@ -226,10 +225,13 @@ describe("workers and frames", () => {
       window.SharedWorker = class extends SharedWorker {
         constructor() {
           super("/client/there-is-none.js", { type: "module" });
+          this.addEventListener("error", () => (window.hasFiredError = true));
         }
       };
     });
-    assert.equal(await outcome("shared"), notLoaded);
+    const ofShared = await outcome("shared");
+    // Chromium loses this event a few times in a thousand, also in a page that does nothing else. The deadline then ends the opening.
+    assert.equal(ofShared, (await page.evaluate(() => window.hasFiredError)) ? notLoaded : SILENT);
     await page.evaluate(() => {
       window.Worker = class {
         constructor() {

@@ -18,7 +18,10 @@ import { onSuspend } from "./page_lifecycle.js";
 /** A worker that the app keeps, or a function that starts one for this endpoint. Only the second kind is ever terminated. */
 export type WorkerChoice = Worker | SharedWorker | (() => Worker | SharedWorker);
 
-/** How long a page waits for its worker's first message, including the time to load the script. */
+/**
+ * How long a page waits for its worker's first message, including the time to load the script. This also ends the wait if a shared
+ * worker's script is missing and Chromium fires no `error`, as it does a few times in a thousand.
+ */
 const WORKER_WAIT_MS = 30_000;
 
 /** How long a page waits for its worker to release the store before terminating it. */
