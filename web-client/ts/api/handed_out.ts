@@ -4,7 +4,8 @@ import type { Address } from "../types.js";
 const byEndpoint = new WeakMap<object, Map<Address, string>>();
 
 /**
- * The `hash` of that post, for each conversation of this tab's endpoint. An endpoint, its wrappers and its client have one `closed`.
+ * The `hash` of that post, for each conversation of this tab's endpoint. The callers have an endpoint, a Proxy around it, or only its
+ * client. So the key is the promise `closed`, which is the same object in all three.
  *
  * @internal
  */
