@@ -1,4 +1,5 @@
 /** Relates a user id to the cards of that user's devices. `crates/crypto/src/user.rs` has the same rules. */
+import type { UserAddress } from "../types.js";
 import { fromBase64url, toBase64url } from "../util/base64url.js";
 import type { Member } from "./certified.js";
 
@@ -14,9 +15,15 @@ export function isUserId(text: unknown): text is string {
   return text !== "" && new TextEncoder().encode(text).length <= USER_ID_BYTES_MAX;
 }
 
-/** The user id in a `user:` address, or `undefined` for any other value. */
+/** Whether an address names a user, and not an agent or a group. {@link userIdOf} also checks the id. */
+export const isUser = (address: string): address is UserAddress => address.startsWith("user:");
+
+/** The id in a user's address. */
+export const idOf = (user: UserAddress): string => user.slice("user:".length);
+
+/** The user id in a valid `user:` address, or `undefined` for any other value. */
 export function userIdOf(address: unknown): string | undefined {
-  const userId = typeof address === "string" && address.startsWith("user:") ? address.slice("user:".length) : "";
+  const userId = typeof address === "string" && isUser(address) ? idOf(address) : "";
   return isUserId(userId) ? userId : undefined;
 }
 

@@ -1,10 +1,11 @@
 /** Follows one approval for its asker: gives an `Inquiry` its facts, and takes its steps. Start at `Follower.run`. */
 import { handedOut } from "../api/handed_out.js";
+import { isUser } from "../api/principal.js";
 import { record } from "../api/record.js";
 import { withContext } from "../content/context.js";
 import type { Endpoint } from "../endpoint.js";
 import { ConclaveError, HistoryError, SendError } from "../errors.js";
-import type { AgentAddress, Content, UserAddress } from "../types.js";
+import type { AgentAddress, Content } from "../types.js";
 import { deviceOf, listDevices, recipientsOf } from "../users.js";
 import { following } from "../util/abort.js";
 import { Deferred } from "../util/deferred.js";
@@ -19,8 +20,6 @@ const LOOK_MS_MAX = 60_000;
 
 /** How long one call may wait for the deployment. It is tried again at the next look. */
 const CALL_MS_MAX = 10_000;
-
-const isUser = (to: string): to is UserAddress => to.startsWith("user:");
 
 /** Names a step. One pass tries each step once. */
 const nameOf = (step: Step): string =>

@@ -4,6 +4,7 @@
  * Any number of processes may follow one approval, and each may crash at any time. So every step is safe to repeat, and a step that
  * others can see follows only from what is stored.
  */
+import { isUser } from "../api/principal.js";
 import type { ApprovalOutcome, FilePart, PostNote } from "../content/read.js";
 import type { AgentAddress, JsonValue, UserAddress } from "../types.js";
 import type { Verdict } from "./format.js";
@@ -194,7 +195,7 @@ export class Inquiry {
   }
 
   #isToUser(): boolean {
-    return this.#stored.to.startsWith("user:");
+    return isUser(this.#stored.to);
   }
 
   #device(agent: AgentAddress): Device {

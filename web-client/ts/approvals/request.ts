@@ -1,5 +1,5 @@
 /** The asker's functions. Each stores or finds the request, and leaves the rest to a `Follower`. */
-import { userIdOf } from "../api/principal.js";
+import { isUser, userIdOf } from "../api/principal.js";
 import { isTime } from "../content/read.js";
 import type { Endpoint } from "../endpoint.js";
 import { SendError } from "../errors.js";
@@ -131,7 +131,7 @@ export async function storeRequest(
 
 /** A user may open the app later. But an agent that nobody knows is a mistake in its name. */
 async function requireAddressee(endpoint: Endpoint, to: string, signal: AbortSignal | undefined): Promise<void> {
-  if (to.startsWith("user:")) {
+  if (isUser(to)) {
     if (userIdOf(to) === undefined)
       throw new SendError("invalid-address", "a user id is well-formed text of 1 to 256 bytes");
   } else if (!(await endpoint.isRegistered(to as AgentAddress, signal && { signal }))) {

@@ -1,4 +1,5 @@
 /** What an asker gets at the end of an approval. */
+import { idOf } from "../api/principal.js";
 import type { ApprovalOutcome } from "../content/read.js";
 import type { Endpoint } from "../endpoint.js";
 import { HistoryError } from "../errors.js";
@@ -55,7 +56,7 @@ export function resultOf(endpoint: Endpoint, entry: LedgerEntry, stored: StoredA
 
 /** The ids of the users behind the local agent and another. */
 export async function usersOf(endpoint: Endpoint, agent: AgentAddress): Promise<string[]> {
-  return [endpoint.user, await userOf(endpoint, agent)].flatMap((user) => user?.slice("user:".length) ?? []);
+  return [endpoint.user, await userOf(endpoint, agent)].flatMap((user) => (user ? idOf(user) : []));
 }
 
 async function receiptOf(endpoint: Endpoint, entry: LedgerEntry, { decision }: Choice): Promise<Blob> {

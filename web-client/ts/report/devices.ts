@@ -1,11 +1,11 @@
 /** Tells a reader whose devices the members are, and since when. */
 import type { Member } from "../api/certified.js";
-import { isDevice } from "../api/principal.js";
+import { idOf, isDevice } from "../api/principal.js";
 import { timeText } from "../content/text.js";
 import type { Finding } from "./findings.js";
 import { isUnusual, userText } from "./names.js";
 
-const userIdIn = ({ user }: Member): string | undefined => user?.slice("user:".length);
+const userIdIn = ({ user }: Member): string | undefined => user && idOf(user);
 
 function deviceText(member: Member): string {
   const userId = userIdIn(member);

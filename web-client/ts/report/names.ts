@@ -1,5 +1,6 @@
 /** Members' names in a report. */
 import type { Member } from "../api/certified.js";
+import { idOf } from "../api/principal.js";
 import type { AgentAddress } from "../types.js";
 
 /** Nothing else in a sentence looks like this: it has no space, and a name has no `@`. */
@@ -20,7 +21,7 @@ function nameIn(members: readonly Member[], agent: AgentAddress): string {
   const [name, user] = [agent.slice("agent:".length), members.find((member) => member.agent === agent)?.user];
   if (user === undefined) return name;
   const isShared = members.some((other) => other.user === user && other.agent !== agent);
-  return userText(user.slice("user:".length)) + (isShared ? ` on ${name}` : "");
+  return userText(idOf(user)) + (isShared ? ` on ${name}` : "");
 }
 
 /** Formats agents as "ann, bob and eve". With a file's `members`, it shows a device as its user. */

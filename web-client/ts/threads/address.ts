@@ -1,12 +1,11 @@
 /** Parses the address of a thread. */
-import { userIdOf } from "../api/principal.js";
+import { isUser, userIdOf } from "../api/principal.js";
 import { SendError } from "../errors.js";
-import type { AgentAddress, GroupAddress, UserAddress } from "../types.js";
+import type { AgentAddress, GroupAddress } from "../types.js";
 import type { ThreadAddress } from "./types.js";
 
 const OTHERS_MAX = 31;
 
-export const isUser = (address: string): address is UserAddress => address.startsWith("user:");
 export const isGroup = (address: string): address is GroupAddress => address.startsWith("group:");
 
 /** The names in the address of an agent or a group. */

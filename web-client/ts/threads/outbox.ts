@@ -4,13 +4,14 @@
  * No lock is needed. Any tab may deliver any message, because all make the same posts, in the same order, with `sendOnce`.
  */
 import type { StoreChange } from "../api/notes.js";
+import { isUser } from "../api/principal.js";
 import { record } from "../api/record.js";
 import type { Endpoint } from "../endpoint.js";
 import { SendError, type SendErrorCode } from "../errors.js";
 import type { Address, AgentAddress, Content } from "../types.js";
 import { Rerun } from "../util/rerun.js";
 import { startTimer } from "../util/timer.js";
-import { isGroup, isUser } from "./address.js";
+import { isGroup } from "./address.js";
 import { copyOf, type Outgoing, postFor } from "./outgoing.js";
 import type { People } from "./people.js";
 import type { ThreadAddress } from "./types.js";

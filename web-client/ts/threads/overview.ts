@@ -1,8 +1,9 @@
 /** Sorts everything that an endpoint has into threads, without reading a history. Does no I/O. */
+import { isUser } from "../api/principal.js";
 import type { Contact, ConversationRequest } from "../api/requests.js";
 import type { EndpointState, PostEvent } from "../events.js";
 import type { Address, AgentAddress, Conversation, UserAddress } from "../types.js";
-import { isGroup, isUser, othersIn } from "./address.js";
+import { isGroup, othersIn } from "./address.js";
 import type { Outgoing } from "./outgoing.js";
 import type { Party, ThreadAddress } from "./types.js";
 

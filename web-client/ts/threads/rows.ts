@@ -4,6 +4,7 @@
  * A context is its author's word. So `id` merges only this agent's own posts, `copyOf` counts only between the devices of the own
  * user, and `at` never changes the order within a conversation.
  */
+import { idOf } from "../api/principal.js";
 import { markHidden } from "../content/hidden.js";
 import { type ContentReading, readContent } from "../content/read.js";
 import { shownParts } from "../content/text.js";
@@ -171,7 +172,7 @@ const NO_CONTENT: Content = [];
 
 function deviceRow({ agent, user, registeredAt }: Device, facts: Facts): Placed {
   const mine = user === facts.ownUser;
-  const text = `${mine ? "You" : markHidden(user.slice("user:".length))} signed in on a new device`;
+  const text = `${mine ? "You" : markHidden(idOf(user))} signed in on a new device`;
   const row = baseRow(`device ${agent}`, agent, NO_CONTENT, facts);
   return { row: { ...row, kind: "new-device", from: user, mine, at: registeredAt, text }, time: registeredAt };
 }

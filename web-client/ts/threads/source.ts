@@ -4,12 +4,13 @@
  *
  * An event only causes a read, and is never applied to a snapshot. So a tab that missed events is right again after the next one.
  */
+import { isUser } from "../api/principal.js";
 import type { Endpoint } from "../endpoint.js";
 import type { EndpointEvent, PostEvent } from "../events.js";
 import type { Address, AgentAddress, HistoryEntry } from "../types.js";
 import type { AuthorCheck, Device } from "../users.js";
 import { Rerun } from "../util/rerun.js";
-import { canonical, isGroup, isUser, othersIn } from "./address.js";
+import { canonical, isGroup, othersIn } from "./address.js";
 import { Outbox } from "./outbox.js";
 import { addressesIn, type Channel, Overview } from "./overview.js";
 import type { People } from "./people.js";

@@ -1,4 +1,5 @@
 /** One open thread: how much of it is loaded, and what its reader does. `types.ts` documents the methods. */
+import { isUser } from "../api/principal.js";
 import { contentText } from "../content/text.js";
 import { FileError, SendError } from "../errors.js";
 import type { Address, AgentAddress, Content } from "../types.js";
@@ -7,7 +8,7 @@ import { describeError } from "../util/foreign_error.js";
 import { isBlob, isError } from "../util/kinds.js";
 import { optionCheck } from "../util/options.js";
 import { bindMembers } from "../util/proxy.js";
-import { isGroup, isUser } from "./address.js";
+import { isGroup } from "./address.js";
 import { LiveValue } from "./live.js";
 import { outgoingOf, parseContent } from "./outgoing.js";
 import type { Channel, Overview } from "./overview.js";

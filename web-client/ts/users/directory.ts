@@ -1,7 +1,7 @@
 /** Looks users up for one endpoint, and keeps the answers in its notes. Start at `Directory.devices`. */
 import { type Internals, internals } from "../api/internals.js";
 import type { Notes } from "../api/notes.js";
-import { isUserId, principalOf, userKey } from "../api/principal.js";
+import { idOf, isUserId, principalOf, userKey } from "../api/principal.js";
 import type { Endpoint } from "../endpoint.js";
 import { SendError, UserError } from "../errors.js";
 import type { AgentAddress, UserAddress } from "../types.js";
@@ -18,7 +18,7 @@ const PAUSE_AFTER_FAILURE_MS = 10_000;
 
 const LIST = "users/list/";
 /** A user id may contain any character, and a note's key may not. */
-const listKey = (user: UserAddress): string => LIST + encodeURIComponent(user.slice("user:".length));
+const listKey = (user: UserAddress): string => LIST + encodeURIComponent(idOf(user));
 
 /** The user whose list a note is, or `undefined` for any other note. */
 export const userOfKey = (key: string): UserAddress | undefined =>
@@ -104,7 +104,7 @@ export class Directory {
   /** Throws unless a listed agent's signed card names this user. */
   async requireDeviceOf(user: UserAddress, agent: AgentAddress): Promise<void> {
     if ((await this.#notes.get(userKey(agent))) === user) return;
-    if ((await this.#principal(agent)) !== (await principalOf(user.slice("user:".length)))) throw untrusted(agent);
+    if ((await this.#principal(agent)) !== (await principalOf(idOf(user)))) throw untrusted(agent);
     await this.#notes.put(userKey(agent), user);
   }
 

@@ -1,4 +1,5 @@
 /** The Registry's calls about users. Their answers are not signed, so `directory.ts` compares them with the devices' cards. */
+import { idOf, isUser } from "../api/principal.js";
 import { callOnce, type Rpc } from "../backend/calls.js";
 import { UserError } from "../errors.js";
 import type { Connection } from "../transport/connection.js";
@@ -66,7 +67,7 @@ export async function lookUpUser(
   by: UserAddress | AgentAddress,
   signal: AbortSignal,
 ): Promise<Answer> {
-  const request = by.startsWith("user:") ? { userId: by.slice("user:".length) } : { agentName: nameOf(by) };
+  const request = isUser(by) ? { userId: idOf(by) } : { agentName: nameOf(by) };
   const { userId, devices } = (await callOnce(connection, LOOKUP_USER, request, { signal }).catch((thrown: unknown) => {
     throw failureOf("the user cannot be looked up", thrown);
   })) as WireUser;
