@@ -5,7 +5,7 @@
  *
  * @module users
  */
-import { userIdOf } from "./api/principal.js";
+import { isAgent, userIdOf } from "./api/principal.js";
 import type { Endpoint } from "./endpoint.js";
 import { UserError } from "./errors.js";
 import type { Address, AgentAddress, UserAddress } from "./types.js";
@@ -56,8 +56,7 @@ function checkUser(user: UserAddress | undefined): asserts user is UserAddress {
 }
 
 function checkAgent(agent: AgentAddress): void {
-  if (typeof agent !== "string" || !/^agent:[a-z0-9-]+$/.test(agent))
-    throw new UserError("invalid-address", "an agent's address is `agent:NAME`");
+  if (!isAgent(agent)) throw new UserError("invalid-address", "an agent's address is `agent:NAME`");
 }
 
 /**

@@ -4,6 +4,9 @@
  */
 import { SendError } from "../errors.js";
 
+/** The most bytes of a post's content as canonical JSON. Checked early by those who store a content long before it is posted. */
+export const CONTENT_BYTES_MAX = 32_768;
+
 // The wasm module checks the exact limits. These two only bound the work here, so they refuse nothing that it accepts.
 const VALUES_MAX = 32_768;
 const DEPTH_MAX = 100;

@@ -1,5 +1,5 @@
 /** Relates a user id to the cards of that user's devices. `crates/crypto/src/user.rs` has the same rules. */
-import type { UserAddress } from "../types.js";
+import type { AgentAddress, UserAddress } from "../types.js";
 import { fromBase64url, toBase64url } from "../util/base64url.js";
 import type { Member } from "./certified.js";
 
@@ -14,6 +14,10 @@ export function isUserId(text: unknown): text is string {
   if (typeof text !== "string" || /\p{Surrogate}/u.test(text)) return false;
   return text !== "" && new TextEncoder().encode(text).length <= USER_ID_BYTES_MAX;
 }
+
+/** Whether a value has the form `agent:NAME`. The wasm module has the exact rules for names. */
+export const isAgent = (address: unknown): address is AgentAddress =>
+  typeof address === "string" && /^agent:[a-z0-9-]+$/.test(address);
 
 /** Whether an address names a user, and not an agent or a group. {@link userIdOf} also checks the id. */
 export const isUser = (address: string): address is UserAddress => address.startsWith("user:");

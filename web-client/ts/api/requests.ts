@@ -6,6 +6,7 @@ import { OpenError } from "../errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress, Content } from "../types.js";
 import { checkOptions } from "./options.js";
+import { isAgent } from "./principal.js";
 
 /** The most calls of the `accept` function that run at once. */
 const DECISIONS_MAX = 8;
@@ -89,7 +90,7 @@ export function parsePolicy({ accept = "all", known = [], shareBytes, sleeps = f
   if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
     throw new OpenError("invalid-options", '`accept` is not "all", "none" or a function');
   }
-  if (!Array.isArray(known) || !known.every((agent) => /^agent:[a-z0-9-]+$/.test(agent))) {
+  if (!Array.isArray(known) || !known.every(isAgent)) {
     throw new OpenError("invalid-options", "`known` is not a list of addresses such as `agent:bob`");
   }
   checkOptions.shareBytes(shareBytes);

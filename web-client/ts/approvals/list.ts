@@ -1,4 +1,5 @@
 /** A person's side: the requests in all direct conversations, as a value that follows the store. Start at `approvals`. */
+import { isAgent } from "../api/principal.js";
 import { record } from "../api/record.js";
 import type { Endpoint } from "../endpoint.js";
 import { HistoryError } from "../errors.js";
@@ -41,9 +42,6 @@ export interface Approvals extends Live<readonly Approval[]> {
 const refuse = (message: string) => new HistoryError("invalid-options", message);
 const checkOptions = /* @__PURE__ */ optionCheck<ApprovalsOptions>({ from: true }, refuse);
 const checkNext = /* @__PURE__ */ optionCheck<{ signal?: unknown }>({ signal: true }, refuse);
-
-const isAgent = (address: unknown): address is AgentAddress =>
-  typeof address === "string" && /^agent:[a-z0-9-]+$/.test(address);
 
 const lists = new WeakMap<Endpoint, Map<string, Approvals>>();
 

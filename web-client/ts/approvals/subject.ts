@@ -1,5 +1,5 @@
 /** What a question shows to the other side: its text, its input and its files. A key stands for exactly one subject. */
-import { encodeContent } from "../api/content.js";
+import { CONTENT_BYTES_MAX, encodeContent } from "../api/content.js";
 import { isEqual } from "../api/ask/schema.js";
 import { type FilePart, isKey, type QuestionForm, readFiles } from "../content/read.js";
 import type { Endpoint } from "../endpoint.js";
@@ -11,7 +11,7 @@ import { isBlob } from "../util/kinds.js";
 import { questionContent } from "./format.js";
 
 /** The wasm module checks these too, but a request may be stored days before it has a device to go to. */
-const CONTENT_MAX = { bytes: 32_768, depth: 64 };
+const CONTENT_MAX = { bytes: CONTENT_BYTES_MAX, depth: 64 };
 
 /** Room for a context with all its fields. */
 const CONTEXT_BYTES = 200;

@@ -1,12 +1,10 @@
 /** A message from its `send` until every conversation has its post, and the posts that it becomes. Does no I/O. */
-import { encodeContent } from "../api/content.js";
+import { CONTENT_BYTES_MAX, encodeContent } from "../api/content.js";
 import { withContext } from "../content/context.js";
 import { readContent } from "../content/read.js";
 import { SendError, type SendErrorCode } from "../errors.js";
 import type { Address, AgentAddress, Content, ContentPart } from "../types.js";
 import type { Row, ThreadAddress } from "./types.js";
-
-const CONTENT_BYTES_MAX = 32_768;
 
 /** It has everything that the posts are made from, so every tab makes the same ones, also after a restart. */
 export interface Outgoing {
