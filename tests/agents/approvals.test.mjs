@@ -12,7 +12,7 @@ import {
   verifyApproval,
 } from "../../target/client-package/dist/approvals/index.js";
 import { Endpoint, readContent, readQuestion } from "../../target/client-package/dist/node/index.js";
-import { listDevices, retireDevice } from "../../target/client-package/dist/users.js";
+import { acceptDevice, listDevices, retireDevice } from "../../target/client-package/dist/users.js";
 import { Machine } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
@@ -158,6 +158,20 @@ test("a decision of a device that was retired before the asker looked does not c
   await own.reject();
   const { outcome, device: by } = await requestApproval(wary, "user:hugo", ORDER);
   assert.deepEqual([outcome, by], ["rejected", phone.address]);
+});
+
+test("a device that waits to be accepted is not asked, even by its own address", async (t) => {
+  const bank = await open(t, "bank", { name: "bank", credential: PROGRAM_KEY, newDevices: "ask" });
+  await device(t, "lars", "laptop");
+  await listDevices(bank, "user:lars");
+  const added = await device(t, "lars", "added");
+  assert.equal(await submitApproval(bank, added.address, ORDER), undefined);
+  assert.deepEqual(await bank.conversations(), []);
+
+  await acceptDevice(bank, added.address);
+  const asked = requestApproval(bank, added.address, ORDER);
+  await (await approvals(added).next()).approve();
+  assert.partialDeepStrictEqual(await asked, { outcome: "approved", device: added.address });
 });
 
 test("a key is refused for another amount, text or file, before and after the decision", async (t) => {

@@ -6,7 +6,7 @@ import { withContext } from "../content/context.js";
 import type { Endpoint } from "../endpoint.js";
 import { ConclaveError, HistoryError, SendError } from "../errors.js";
 import type { AgentAddress, Content } from "../types.js";
-import { deviceOf, listDevices, recipientsOf } from "../users.js";
+import { type Device, deviceOf, listDevices, recipientsOf } from "../users.js";
 import { following } from "../util/abort.js";
 import { Deferred } from "../util/deferred.js";
 import { startTimer } from "../util/timer.js";
@@ -20,6 +20,10 @@ const LOOK_MS_MAX = 60_000;
 
 /** How long one call may wait for the deployment. It is tried again at the next look. */
 const CALL_MS_MAX = 10_000;
+
+/** `undefined` stands for an agent that is no device. */
+const mayDecide = (device: Device | undefined): boolean =>
+  device === undefined || (device.state !== "retired" && device.isAccepted);
 
 /** Names a step. One pass tries each step once. */
 const nameOf = (step: Step): string =>
@@ -154,8 +158,12 @@ export class Follower {
 
   async #lookUp(signal: AbortSignal): Promise<void> {
     const { to } = this.stored;
-    if (!isUser(to)) return this.#inquiry.lookedUp([to], []);
     const maxAgeMs = this.#inquiry.lookEveryMs(this.#endpoint.now(), LOOK_MS_MAX) / 2;
+    if (!isUser(to)) {
+      // An `agent:` address may be that of a device.
+      const device = await deviceOf(this.#endpoint, to, { maxAgeMs, signal });
+      return this.#inquiry.lookedUp(mayDecide(device) ? [to] : [], device?.state === "retired" ? [to] : []);
+    }
     const recipients = await recipientsOf(this.#endpoint, to, { maxAgeMs, signal });
     const devices = await listDevices(this.#endpoint, to, { maxAgeMs: Infinity, signal });
     this.#inquiry.lookedUp(
@@ -182,10 +190,9 @@ export class Follower {
   async #take(step: Extract<Step, { kind: "check" | "ask" | "note" }>, signal: AbortSignal): Promise<void> {
     const [endpoint, { device }] = [this.#endpoint, step];
     if (step.kind === "check") {
-      // Also for an `agent:` address, which may be that of a device.
       const found = await deviceOf(endpoint, device, { maxAgeMs: 0, signal });
       const { to } = this.stored;
-      this.#inquiry.checked(device, found?.state === "retired" || (isUser(to) && found?.user !== to));
+      this.#inquiry.checked(device, !mayDecide(found) || (isUser(to) && found?.user !== to));
     } else if (step.kind === "ask") {
       const { key, text, input, files } = this.stored;
       const form = { answers: APPROVAL_ANSWERS, deadline: step.deadline, key, input };

@@ -128,7 +128,7 @@ export class Inquiry {
     if (line.decision !== undefined) device.decidedSince ??= now;
   }
 
-  /** The step `check` has its answer. */
+  /** The step `check` has its answer. A device that may not decide for another reason counts as retired. */
   checked(agent: AgentAddress, isRetired: boolean): void {
     this.#device(agent).standing = isRetired ? "retired" : "confirmed";
   }
