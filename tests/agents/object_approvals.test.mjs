@@ -1,11 +1,13 @@
 // An `AgentObject` asks for approvals, in workerd. An agent stays open for ten seconds, so the tests run side by side.
 
 import assert from "node:assert/strict";
+import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { approvals } from "../../target/client-package/dist/approvals/index.js";
 import { contentText, Endpoint } from "../../target/client-package/dist/node/index.js";
+import { retireDevice } from "../../target/client-package/dist/users.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
-import { Deployment } from "../support/deployment.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
@@ -13,6 +15,7 @@ const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 250);
 
 describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON_MS }, () => {
   const [objects, killed] = [new AgentObjects(), new AgentObjects()];
+  const folder = temporaryFolder();
   let deployment;
 
   before(async () => {
@@ -21,7 +24,7 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
     deployment = await Deployment.start({ shards: 1, variables });
     for (const one of [objects, killed]) await Object.assign(one, { credential: PROGRAM_KEY }).start(deployment.url);
   });
-  after(() => Promise.all([objects, killed, deployment].map((one) => one?.stop())));
+  after(() => Promise.all([objects, killed, deployment].map((one) => one?.stop())).then(folder.remove));
 
   async function open(t, options) {
     const endpoint = await Endpoint.open({ url: deployment.url, store: ":memory:", ...options });
@@ -47,6 +50,26 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
     await killed.call("shop", "order", "user:dana", "chairs");
     const { results, handled, errors } = await killed.call("shop", "log");
     assert.deepEqual({ results, handled, errors }, { results: ["chairs approved"], handled: [], errors: [] });
+  });
+
+  test("a new device's message waits until the device is accepted, and is dropped if the device is retired", async (t) => {
+    const device = async (name) => open(t, { credential: await loginOf("erin"), store: path.join(folder.path, name) });
+    const laptop = await device("laptop");
+    await objects.call("wary", "lookUp", "user:erin");
+    const [phone, stolen] = [await device("phone"), await device("stolen")];
+    await Promise.all([phone.send("agent:wary", "quiet phone"), stolen.send("agent:wary", "quiet thief")]);
+    const log = () => objects.call("wary", "log");
+    await eventually("both to be held", async () => new Set((await log()).errors).size === 2);
+    assert.deepEqual((await log()).handled, []);
+
+    await retireDevice(laptop, stolen.address);
+    await objects.call("wary", "lookUp", "user:erin");
+    await objects.call("wary", "acceptDevice", phone.address);
+    await eventually("its sleep with nothing left", async () => {
+      const { unclosed, obstacle } = await objects.call("wary", "stored");
+      return unclosed === 0 && obstacle === undefined;
+    });
+    assert.deepEqual((await log()).handled, ["quiet phone"]);
   });
 
   test("an alarm ends a request that nobody decides, and a result comes again if the app throws", async (t) => {

@@ -50,6 +50,7 @@ export class AgentObjects {
       alias: {
         "@conclave/client": path.join(PACKAGE, "index.js"),
         "@conclave/client/cloudflare": path.join(PACKAGE, "cloudflare/index.js"),
+        "@conclave/client/users": path.join(PACKAGE, "users.js"),
       },
       loader: { ".wasm": "copy" },
       logLevel: "error",

@@ -3,6 +3,7 @@
 
 import { contentText } from "@conclave/client";
 import { AgentObject } from "@conclave/client/cloudflare";
+import { acceptDevice, listDevices } from "@conclave/client/users";
 
 /** The memory of the latest wasm instance. */
 let memory;
@@ -43,7 +44,8 @@ export class Agent extends AgentObject {
     this.#log.openings += 1;
     const shareBytes = { known: 1e9 };
     const { CONCLAVE_URL: url, PUBLIC_URL, CREDENTIAL } = this.env;
-    return { url, name, webhook: `${PUBLIC_URL}/${name}/webhook`, shareBytes, credential: CREDENTIAL || undefined };
+    const [webhook, newDevices] = [`${PUBLIC_URL}/${name}/webhook`, name === "wary" ? "ask" : undefined];
+    return { url, name, webhook, shareBytes, newDevices, credential: CREDENTIAL || undefined };
   }
 
   onMessage({ content }) {
@@ -89,6 +91,14 @@ export class Agent extends AgentObject {
 
   accept(address) {
     return this.use((endpoint) => endpoint.accept(address));
+  }
+
+  lookUp(user) {
+    return this.use((endpoint) => listDevices(endpoint, user, { maxAgeMs: 0 }));
+  }
+
+  acceptDevice(address) {
+    return this.use((endpoint) => acceptDevice(endpoint, address));
   }
 
   texts(address) {

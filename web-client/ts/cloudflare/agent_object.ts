@@ -79,6 +79,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * Handles a certified message, and returns the reply, if there is one. Messages come one at a time.
    *
    * A message gets at most one reply. But it comes again if this method throws, or if the object is reset before the reply is stored.
+   *
+   * A retired device's messages never come. With `newDevices: "ask"`, those of a new device wait until it is accepted.
    */
   protected onMessage?(message: Message, context: MessageContext): Reply | Promise<Reply>;
 

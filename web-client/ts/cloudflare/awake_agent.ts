@@ -1,6 +1,8 @@
 /** One opening of an object's agent. It handles messages until nothing has happened for a while, and closes. Start at `#run`. */
 import type { WebhookTarget } from "../api/push.js";
 import type { Endpoint } from "../endpoint.js";
+import type { Message } from "../types.js";
+import { checkAuthor } from "../users.js";
 import { abortable } from "../util/abort.js";
 import { startTimer } from "../util/timer.js";
 import { delay } from "../util/delay.js";
@@ -23,6 +25,13 @@ interface Opened {
 export interface App extends Handlers, ApprovalHandlers {
   /** Whether the app has an `onApproval`. */
   readonly asksForApprovals: boolean;
+}
+
+/** A retired device's message does not count. That of a device that waits to be accepted fails, so that it comes again. */
+async function counts(endpoint: Endpoint, { address, author }: Message): Promise<boolean> {
+  const verdict = await checkAuthor(endpoint, address, { author });
+  if (verdict === "unaccepted") throw new Error(`the messages of ${author} wait until that device is accepted`);
+  return verdict === "ok";
 }
 
 export class AwakeAgent {
@@ -81,15 +90,18 @@ export class AwakeAgent {
     let opened: Opened | undefined;
     try {
       opened = await this.#opened;
+      const { endpoint, webhook } = opened;
       // The same call before closing reports a failure. Messages are handled meanwhile.
-      opened.endpoint.enablePush(opened.webhook).catch(() => undefined);
+      endpoint.enablePush(webhook).catch(() => undefined);
       const approvals = await this.#approvals;
       const handlers: Handlers = {
         onMessage: async (message, context) =>
-          (await approvals.take(message, app.asksForApprovals)) ? undefined : app.onMessage(message, context),
+          (await approvals.take(message, app.asksForApprovals)) || !(await counts(endpoint, message))
+            ? undefined
+            : app.onMessage(message, context),
         onError: app.onError,
       };
-      const responder = new Responder(opened.endpoint, handlers, () => this.#schedule.provedStable());
+      const responder = new Responder(endpoint, handlers, () => this.#schedule.provedStable());
       do {
         await responder.handleAll();
         await approvals.handleAll();
