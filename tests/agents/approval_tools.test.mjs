@@ -6,6 +6,7 @@ import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { approvals, requestApproval } from "../../target/client-package/dist/approvals/index.js";
 import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { retireDevice } from "../../target/client-package/dist/users.js";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { root, tool } from "../support/project.mjs";
@@ -23,8 +24,8 @@ before(async () => {
 afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
-async function device(t, user) {
-  const endpoint = await Endpoint.open({ url: machine.url, store: ":memory:", credential: await loginOf(user) });
+async function device(t, user, store = ":memory:") {
+  const endpoint = await Endpoint.open({ url: machine.url, store, credential: await loginOf(user) });
   t.after(endpoint.close);
   return endpoint;
 }
@@ -80,6 +81,13 @@ test("the command resumes by its key, gives 0 only for an approval, and both com
   const rejected = run("order-9", "9");
   await (await requestOn(dana, 9)).reject("Too dear");
   assert.partialDeepStrictEqual(await rejected, { exit: 6, status: "rejected", reason: "Too dear" });
+});
+
+test("a text that looks like the option for help or for the version does not give 0", async () => {
+  for (const text of ["-h", "--help", "-Very urgent"]) {
+    const run = machine.spawn([process.execPath, AGENT, "request-approval", "user:dana", text, "--key", "k"]);
+    assert.equal(await run.ended, 1, text);
+  }
 });
 
 test("a model asks only the users of its circle, shows only the files of its folder, and resumes after a restart", async (t) => {
@@ -147,6 +155,31 @@ test("a served program gets a request, but no hello, decision or outcome", async
   const served = () => fs.readFileSync(machine.file("served.txt"), "utf8");
   await until("the last message", () => served().endsWith('"Bye"\n'));
   assert.equal(served(), '"May I?"\n"Bye"\n');
+});
+
+test("neither a reader nor a served program gets a retired device's message", async (t) => {
+  const [stolen, phone] = [await device(t, "hana"), await device(t, "hana", machine.file("phone.db"))];
+  // These endpoints only certify the posts.
+  for (const name of ["reader", "follower", "server"]) {
+    const store = machine.file(`${name}.db`);
+    await using agent = await Endpoint.open({ url: machine.url, name, store, credential: PROGRAM_KEY });
+    for (const [author, text] of [
+      [stolen, "thief"],
+      [phone, "owner"],
+    ]) {
+      await author.send(agent.address, text);
+      await until("the message", async () => (await agent.history(author.address)).total === 1);
+    }
+  }
+  await retireDevice(phone, stolen.address);
+
+  const start = (name, ...words) =>
+    machine.spawn([process.execPath, AGENT, "--name", name, "--store", machine.file(`${name}.db`), "--json", ...words]);
+  for (const reader of [start("reader", "wait"), start("follower", "wait", "--follow")])
+    assert.equal(JSON.parse(await until("a message", () => reader.lines[0])).text, "owner");
+  const server = start("server", "serve", "--exec", "cat >> handled.txt");
+  await until("both messages", () => server.lines.filter((line) => line.includes("acknowledged")).length === 2);
+  assert.equal(JSON.parse(fs.readFileSync(machine.file("handled.txt"), "utf8")).text, "owner");
 });
 
 /** Runs before the example. Its model calls `pay` twice, and then repeats the results. */

@@ -238,6 +238,7 @@ function addMessages(program: Command, { signal, options, shown, print, withAgen
             ? endpoint.inbox({ follow, signal })
             : await operations.receive(endpoint, filter, 1, until)) {
             if (!operations.isWanted(delivery, filter)) continue;
+            if (follow && (await operations.dropIfRetired(endpoint, delivery))) continue;
             const view = messageView(delivery);
             const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
             await shown().note(endpoint, [view]);

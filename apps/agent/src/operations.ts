@@ -17,6 +17,7 @@ import {
   type SentPost,
   withContext,
 } from "@conclave/client";
+import { checkAuthor } from "@conclave/client/users";
 import { ask as askAgents, type AskOptions } from "@conclave/client/approvals";
 import { toAddress, toAgent } from "./addresses.js";
 import { Circle } from "./circle.js";
@@ -176,11 +177,34 @@ export function isWanted({ standing, message }: Delivery, { from, knownOnly }: F
   return isFrom && (knownOnly ? standing === "known" : standing !== "blocked");
 }
 
+/** Acknowledges a message if its device is retired, and says whether it did. Whoever holds that device no longer speaks for its user. */
+export async function dropIfRetired(endpoint: Endpoint, { message, acknowledge }: Delivery): Promise<boolean> {
+  if ((await checkAuthor(endpoint, message.address, { author: message.author })) !== "retired") return false;
+  await acknowledge();
+  console.error(`conclave-agent: dropped a message of ${message.author}, because that device is retired`);
+  return true;
+}
+
 /**
  * Returns the oldest unacknowledged messages. Those of known senders come first, but each conversation keeps its order. If there
  * is none, waits for one until the signal aborts.
  */
 export async function receive(
+  endpoint: Endpoint,
+  filter: Filter,
+  limit: number,
+  signal: AbortSignal,
+): Promise<Delivery[]> {
+  for (;;) {
+    // Only these are checked, so that a stranger's message causes no lookup before a known sender's is returned.
+    const found = await oldestWanted(endpoint, filter, limit, signal);
+    const kept: Delivery[] = [];
+    for (const delivery of found) if (!(await dropIfRetired(endpoint, delivery))) kept.push(delivery);
+    if (kept.length > 0 || found.length === 0) return kept;
+  }
+}
+
+async function oldestWanted(
   endpoint: Endpoint,
   filter: Filter,
   limit: number,

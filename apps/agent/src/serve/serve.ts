@@ -17,7 +17,7 @@ import {
 import { isApprovalMessage } from "@conclave/client/approvals";
 import { report } from "../errors.js";
 import { exactJson, Input } from "../exact.js";
-import { findReply, replyOnce } from "../operations.js";
+import { dropIfRetired, findReply, replyOnce } from "../operations.js";
 import type { Shown } from "../shown.js";
 import { messageView, toContent } from "../views.js";
 import type { Handler } from "./handlers.js";
@@ -59,6 +59,7 @@ export async function serve(endpoint: Endpoint, handler: Handler, options: Serve
     // The owner may have acknowledged the message or blocked its sender while it waited.
     const { done, value: current } = await endpoint.inbox({ from: delivery.sequence }).next();
     if (done || current.id !== delivery.id || current.standing === "blocked") return Input.read([]);
+    if (await dropIfRetired(endpoint, current)) return Input.read([]);
     // A model would answer it, and a program could act on a decision that does not count.
     if (await isApprovalMessage(endpoint, current.message)) return Input.read([]);
     // An earlier run has replied, and ended before the acknowledgment. If the look-up fails, the key still prevents a second reply.
