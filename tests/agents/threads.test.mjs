@@ -191,3 +191,14 @@ test("a new device is announced, and is held until it is accepted; a retired dev
     return rows.length === 4 && marked.length === 1 && marked[0].text === "later" && marked[0].entry;
   });
 });
+
+test("with `newDevices: ask`, a device's post stays hidden while its user cannot be looked up", async () => {
+  const failing = async (url, init) =>
+    url.endsWith("/LookupUser") ? new Response(null, { status: 503 }) : fetch(url, init);
+  const wary = await open("wary", { newDevices: "ask", fetch: failing });
+  const unknown = await device("uma", "laptop");
+  await unknown.send("agent:wary", "it is me");
+  await until("the post", async () => (await wary.history(unknown.address)).total === 1);
+  const { rows, unread } = await thread(wary, unknown.address).load();
+  assert.deepEqual([rows, unread], [[], 0]);
+});

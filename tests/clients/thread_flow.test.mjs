@@ -92,7 +92,7 @@ class Store {
         return (this.devices[user] ?? []).map((agent) => ({ agent, user, state: "active", isAccepted: true }));
       },
       recipientsOf: async (user) => this.devices[user],
-      judge: async (_user, _conversation, { author }) => this.verdicts[author] ?? "ok",
+      judge: async (_conversation, { author }) => this.verdicts[author] ?? "ok",
     }));
     const close = () => {
       for (const listener of own) this.listeners.delete(listener);
@@ -122,6 +122,20 @@ test("after a crash, two tabs finish the messages in order: no device is left ou
   await emptied(store);
   for (const device of [LAPTOP, PHONE, MY_PHONE]) assert.deepEqual(store.texts(device), ["one", "two"], device);
   assert.deepEqual(store.texts("agent:lee-new"), ["two"]);
+});
+
+test("after a crash, a message that a retired device has does not go to the device that replaced it", async (context) => {
+  const store = new Store();
+  store.refusals.set(MY_PHONE, OFFLINE);
+  const tab = store.open(context);
+  await tab.send("one");
+  tab.close();
+
+  store.refusals.clear();
+  store.devices["user:lee"] = ["agent:lee-new"];
+  store.open(context);
+  await emptied(store);
+  assert.deepEqual([store.texts(MY_PHONE), store.texts("agent:lee-new")], [["one"], []]);
 });
 
 test("a full device is left out, and a message waits only while all are full", async (context) => {

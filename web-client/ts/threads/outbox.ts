@@ -19,6 +19,9 @@ import type { ThreadAddress } from "./types.js";
 /** A key continues with a time, so the notes are listed in the order of their sends. */
 const PREFIX = "threads/out/";
 
+/** The key for `sendOnce` of a message's post, in each of its conversations. */
+const postKey = (id: string): string => `threads/${id}`;
+
 /** How many messages may wait. One thread cannot take the room of all. */
 export const WAITING_MAX = { inThread: 256, inAll: 4_096 };
 
@@ -202,7 +205,8 @@ export class Outbox {
 
     const receivers = devices?.filter((device) => chosen.includes(device)) ?? [thread as Address];
     const outcomes = await Promise.all(receivers.map((to) => this.#record(to, id, postFor(outgoing, to))));
-    if (outcomes.includes("recorded")) {
+    const gone = chosen.filter((device) => !receivers.includes(device) && !owns.includes(device));
+    if (outcomes.includes("recorded") || (await this.#wasRecorded(gone, id))) {
       // A copy that cannot be made is left out: the receiver has the message.
       const others = owns.filter((device) => chosen.includes(device) && device !== thread);
       await Promise.all(others.map((to) => this.#record(to, id, copyOf(outgoing))));
@@ -217,6 +221,12 @@ export class Outbox {
     // Nobody has the message, so the next attempt may choose other devices.
     await this.#endpoint.notes.update<Outgoing>(key, (stored) => stored && { ...stored, devices: undefined });
     return false;
+  }
+
+  /** Whether an attempt before a crash reached one of these devices, which get no posts any more. */
+  async #wasRecorded(devices: readonly AgentAddress[], id: string): Promise<boolean> {
+    const posts = await Promise.all(devices.map((device) => this.#endpoint.findSent(device, postKey(id))));
+    return posts.some((post) => post !== undefined);
   }
 
   /** Returns the devices that the first attempt found; `undefined` if the message is gone. */
@@ -236,7 +246,7 @@ export class Outbox {
 
   async #record(to: Address, id: string, content: Content): Promise<Outcome> {
     try {
-      await record(this.#endpoint, to, `threads/${id}`, content, this.#closed);
+      await record(this.#endpoint, to, postKey(id), content, this.#closed);
       return "recorded";
     } catch (thrown) {
       if (!(thrown instanceof SendError && REFUSALS.includes(thrown.code))) throw thrown;

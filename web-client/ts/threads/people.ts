@@ -1,4 +1,5 @@
 /** What threads ask about users and their devices. `../users.ts` has the rules, and this file keeps its answers in memory. */
+import { isUser } from "../api/principal.js";
 import type { Endpoint } from "../endpoint.js";
 import type { Address, AgentAddress, Post, UserAddress } from "../types.js";
 import {
@@ -11,6 +12,7 @@ import {
   userOf,
   watchDevices,
 } from "../users.js";
+import { Directory } from "../users/directory.js";
 import { looksLikeDevice } from "../users/registry.js";
 import { Answers } from "./answers.js";
 import type { Party } from "./types.js";
@@ -25,8 +27,8 @@ export interface People {
   lookUp(user: UserAddress): void;
   /** Throws if it is not known. */
   recipientsOf(user: UserAddress, maxAgeMs?: number): Promise<readonly AgentAddress[]>;
-  /** Tells whether the post of one of `user`'s devices counts. */
-  judge(user: UserAddress, conversation: Address, post: Post & { readonly position?: number }): Promise<AuthorCheck>;
+  /** Tells whether a received post counts. */
+  judge(conversation: Address, post: Post & { readonly position?: number }): Promise<AuthorCheck>;
   accept(device: AgentAddress): Promise<void>;
 }
 
@@ -41,18 +43,23 @@ export function peopleOf(endpoint: Endpoint, onChange: () => void): People {
   void endpoint.closed.then(() => answers.close());
   const devicesOf = (user: UserAddress) =>
     answers.get(about(user), () => listDevices(endpoint, user, { maxAgeMs: Infinity }));
+  const partyOf = async (agent: AgentAddress) =>
+    looksLikeDevice(agent) ? answers.get(agent, async () => (await userOf(endpoint, agent)) ?? agent) : agent;
 
   return {
     own: endpoint.user,
     devicesOf,
-    partyOf: async (agent) =>
-      looksLikeDevice(agent) ? answers.get(agent, async () => (await userOf(endpoint, agent)) ?? agent) : agent,
+    partyOf,
     // A failure leaves the stored list as it is.
     lookUp: (user) => void listDevices(endpoint, user).catch(() => undefined),
     recipientsOf: (user, maxAgeMs) => recipientsOf(endpoint, user, maxAgeMs === undefined ? {} : { maxAgeMs }),
     accept: (device) => acceptDevice(endpoint, device),
 
-    async judge(user, conversation, { author, hash, position }) {
+    async judge(conversation, { author, hash, position }) {
+      const user = await partyOf(author);
+      // While a device's user is not known, the device may be a new one.
+      if (user === undefined) return Directory.of(endpoint).asks ? "unaccepted" : "ok";
+      if (!isUser(user)) return "ok";
       const check = () => checkAuthor(endpoint, conversation, { author, position });
       const verdict = await answers.get(about(user, hash, position), check);
       if (verdict !== undefined) return verdict;

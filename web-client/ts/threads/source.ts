@@ -98,9 +98,9 @@ export class Source {
   }
 
   /** The threads in which another device of the own user has written. Each costs a lookup, so a stolen device must name none. */
-  async copiedThreads({ copies, overview }: Moment): Promise<ThreadAddress[]> {
+  async copiedThreads({ copies }: Moment): Promise<ThreadAddress[]> {
     const own = this.endpoint.address;
-    const verdicts = await this.#judge(copies, overview);
+    const verdicts = await this.#judge(copies);
     const counted = copies.flatMap(postsOf).filter((post) => !verdicts.has(post));
     const named = counted.map(({ content }) => readingOf(content).context?.copyOf);
     return [...new Set(named)].flatMap((address) => {
@@ -131,7 +131,7 @@ export class Source {
     );
     const notices = strands.flatMap(postsOf).filter((post) => "stage" in post && post.author !== endpoint.address);
     const unread = new Set([...deliveries, ...notices].flatMap(({ hash }) => (seen.has(hash) ? [] : [hash])));
-    const verdicts = await this.#judge([...strands, ...copies], overview);
+    const verdicts = await this.#judge([...strands, ...copies]);
 
     const { rows, hasOlder } = arrange({
       thread,
@@ -162,16 +162,15 @@ export class Source {
   }
 
   /** Returns the posts that are not "ok". If one post of a device is, then so are its earlier ones. */
-  async #judge(strands: readonly Strand[], overview: Overview) {
+  async #judge(strands: readonly Strand[]) {
     const verdicts = new Map<HistoryEntry | PostEvent, AuthorCheck>();
     for (const strand of strands) {
       const cleared = new Set<string>();
       for (const post of postsOf(strand).reverse()) {
-        const party = overview.partyOf(post.author);
         // The last certified post is checked even after a notice, because only its check is stored for later.
         const run = `${post.author} ${"position" in post}`;
-        if (cleared.has(run) || post.author === this.endpoint.address || !isUser(party)) continue;
-        const verdict = await this.people.judge(party, strand.address, post);
+        if (cleared.has(run) || post.author === this.endpoint.address) continue;
+        const verdict = await this.people.judge(strand.address, post);
         if (verdict === "ok") cleared.add(run);
         else verdicts.set(post, verdict);
       }
