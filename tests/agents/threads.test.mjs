@@ -192,13 +192,15 @@ test("a new device is announced, and is held until it is accepted; a retired dev
   });
 });
 
-test("with `newDevices: ask`, a device's post stays hidden while its user cannot be looked up", async () => {
+test("with `newDevices: ask`, a device's post in a group stays hidden while its user cannot be looked up", async () => {
   const failing = async (url, init) =>
     url.endsWith("/LookupUser") ? new Response(null, { status: 503 }) : fetch(url, init);
   const wary = await open("wary", { newDevices: "ask", fetch: failing });
-  const unknown = await device("uma", "laptop");
-  await unknown.send("agent:wary", "it is me");
-  await until("the post", async () => (await wary.history(unknown.address)).total === 1);
-  const { rows, unread } = await thread(wary, unknown.address).load();
-  assert.deepEqual([rows, unread], [[], 0]);
+  const [host, unknown] = [await open("host"), await device("uma", "laptop")];
+  await host.send(`group:wary,${unknown.name}`, "welcome");
+  await unknown.send("group:host,wary", "it is me");
+  const group = `group:host,${unknown.name}`;
+  await until("both posts", async () => (await wary.history(group)).total === 2);
+  const { rows, unread } = await thread(wary, group).load();
+  assert.deepEqual([rows.map(({ text }) => text), unread], [["welcome"], 1]);
 });
