@@ -80,7 +80,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    *
    * A message gets at most one reply. But it comes again if this method throws, or if the object is reset before the reply is stored.
    *
-   * A retired device's messages never come. With `newDevices: "ask"`, those of a new device wait until it is accepted.
+   * A device's messages are dropped once the agent has learnt that it is retired, which takes up to a minute if the Registry answers.
+   * With `newDevices: "ask"`, those of a new device wait until it is accepted.
    */
   protected onMessage?(message: Message, context: MessageContext): Reply | Promise<Reply>;
 
