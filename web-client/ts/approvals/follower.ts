@@ -7,6 +7,7 @@ import type { Endpoint } from "../endpoint.js";
 import { ConclaveError, HistoryError, SendError } from "../errors.js";
 import type { AgentAddress, Content } from "../types.js";
 import { type Device, deviceOf, listDevices, recipientsOf } from "../users.js";
+import { verdictOn } from "../users/authors.js";
 import { following } from "../util/abort.js";
 import { Deferred } from "../util/deferred.js";
 import { startTimer } from "../util/timer.js";
@@ -22,8 +23,7 @@ const LOOK_MS_MAX = 60_000;
 const CALL_MS_MAX = 10_000;
 
 /** `undefined` stands for an agent that is no device. */
-const mayDecide = (device: Device | undefined): boolean =>
-  device === undefined || (device.state !== "retired" && device.isAccepted);
+const mayDecide = (device: Device | undefined): boolean => device === undefined || verdictOn(device) === "ok";
 
 /** Names a step. One pass tries each step once. */
 const nameOf = (step: Step): string =>

@@ -12,6 +12,7 @@ import {
   userOf,
   watchDevices,
 } from "../users.js";
+import { verdictOn } from "../users/authors.js";
 import { Directory } from "../users/directory.js";
 import { looksLikeDevice } from "../users/registry.js";
 import { Answers } from "./answers.js";
@@ -64,8 +65,7 @@ export function peopleOf(endpoint: Endpoint, onChange: () => void): People {
       const verdict = await answers.get(about(user, hash, position), check);
       if (verdict !== undefined) return verdict;
       // Until the Registry has answered, the stored list decides.
-      const device = (await devicesOf(user))?.find(({ agent }) => agent === author);
-      return device?.state === "retired" ? "retired" : device?.isAccepted ? "ok" : "unaccepted";
+      return verdictOn((await devicesOf(user))?.find(({ agent }) => agent === author));
     },
   };
 }

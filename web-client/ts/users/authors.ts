@@ -6,6 +6,7 @@ import type { Notes } from "../api/notes.js";
 import { UserError } from "../errors.js";
 import type { Address, AgentAddress } from "../types.js";
 import { toBase64url } from "../util/base64url.js";
+import type { Device } from "./device_list.js";
 import type { Directory } from "./directory.js";
 
 /**
@@ -20,6 +21,16 @@ export interface AuthoredPost {
   readonly author: AgentAddress;
   /** Its index in the conversation; absent if it is not certified yet. */
   readonly position?: number | undefined;
+}
+
+/**
+ * Whether a device's word counts now. `undefined` stands for a device that its user's list lacks.
+ *
+ * @internal
+ */
+export function verdictOn(device: Device | undefined): AuthorCheck {
+  if (device?.state === "retired") return "retired";
+  return device?.isAccepted ? "ok" : "unaccepted";
 }
 
 /** The note that has the position of an author's last post that was seen to count. A group's address is too long for a key. */
@@ -42,9 +53,8 @@ export async function checkPost(
     const user = await directory.userOf(author);
     if (user === undefined) return "ok";
     const { devices, isFresh } = await directory.devices(user, maxAgeMs, author);
-    const device = devices.find(({ agent }) => agent === author);
-    if (device?.state === "retired") return "retired";
-    if (device?.isAccepted !== true) return "unaccepted";
+    const verdict = verdictOn(devices.find(({ agent }) => agent === author));
+    if (verdict !== "ok") return verdict;
     if (isFresh && position !== undefined) await notes.update<number>(key, (last = -1) => Math.max(last, position));
     return "ok";
   } catch (thrown) {
