@@ -54,16 +54,15 @@ pub(super) fn requirements(tools: &Tools) -> Outcome {
 /// Fails if clippy cannot be installed.
 pub(super) fn lints(workspace: &Workspace) -> anyhow::Result<Outcome> {
     install_component(workspace, "clippy")?;
-    let arguments = [
-        "clippy",
-        "--quiet",
-        "--workspace",
-        "--all-targets",
-        "--",
-        "-D",
-        "warnings",
-    ];
-    Ok(check("clippy", workspace.cargo().args(arguments)))
+    Ok(check("clippy", &mut clippy(workspace)))
+}
+
+/// Finds what `cargo clippy --workspace --all-targets -- -D warnings` finds. The script says why it is faster.
+fn clippy(workspace: &Workspace) -> Command {
+    let mut cargo = workspace.cargo();
+    cargo.env("RUSTC_WORKSPACE_WRAPPER", workspace.path("xtask/scripts/lint.sh"));
+    cargo.args(["build", "--quiet", "--workspace", "--all-targets"]);
+    cargo
 }
 
 fn check(what: &str, command: &mut Command) -> Outcome {
@@ -71,4 +70,41 @@ fn check(what: &str, command: &mut Command) -> Outcome {
         .inspect_err(progress::failure)
         .is_ok()
         .into()
+}
+
+#[cfg(test)]
+mod thorough {
+    use fs_err as fs;
+
+    use super::*;
+    use crate::folders;
+
+    #[test]
+    fn a_warning_of_clippy_in_a_test_fails_the_lints() -> anyhow::Result<()> {
+        let workspace = Workspace::here();
+        install_component(&workspace, "clippy")?;
+        let folder = workspace.target().join("tmp/linted");
+        folders::empty(&folder)?;
+        let manifest = r#"
+            package = { name = "linted", edition = "2024" }
+            workspace = {}
+            lib.path = "lib.rs"
+            test = [{ name = "outer", path = "outer.rs" }]"#;
+        fs::write(folder.join("Cargo.toml"), manifest)?;
+        fs::write(folder.join("lib.rs"), "pub const TEXT: &str = \"a\";")?;
+        let lint = |claim: &str| {
+            let test = format!("#[test] fn holds() {{ assert!({claim}); }}");
+            fs::write(folder.join("outer.rs"), test)?;
+            let mut clippy = clippy(&workspace);
+            clippy
+                .current_dir(&folder)
+                .env("CARGO_TARGET_DIR", folder.join("target"));
+            clippy.output()
+        };
+        assert!(lint("linted::TEXT.contains('a')")?.status.success());
+        let refused = lint("linted::TEXT.to_owned().len() != 0")?;
+        assert!(!refused.status.success());
+        assert!(String::from_utf8_lossy(&refused.stderr).contains("clippy::len_zero"));
+        Ok(())
+    }
 }
