@@ -348,6 +348,9 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
             }
             true
         }
+        Command::Test(arguments) if arguments.all => {
+            test::run(&workspace.without_incremental_cache(), &arguments)?
+        }
         Command::Test(arguments) => test::run(&workspace, &arguments)?,
         Command::Docs => docs::run(&workspace).map(|()| true)?,
         Command::Proto => {

@@ -10,6 +10,8 @@ use std::{
 #[derive(Clone, Debug)]
 pub(crate) struct Workspace {
     root: PathBuf,
+    /// Whether cargo may compile incrementally.
+    is_incremental: bool,
 }
 
 impl Workspace {
@@ -18,6 +20,16 @@ impl Workspace {
         let manifest = Path::new(env!("CARGO_MANIFEST_DIR"));
         Self {
             root: manifest.parent().unwrap_or(manifest).to_owned(),
+            is_incremental: true,
+        }
+    }
+
+    /// The same checkout, in which cargo compiles without its incremental cache. Filling that cache makes the first
+    /// build of a crate almost twice as slow, and pays only after small edits.
+    pub(crate) fn without_incremental_cache(self) -> Self {
+        Self {
+            is_incremental: false,
+            ..self
         }
     }
 
@@ -42,6 +54,9 @@ impl Workspace {
         command
             .current_dir(self.root())
             .env("CARGO_TARGET_DIR", self.target());
+        if !self.is_incremental {
+            command.env("CARGO_PROFILE_DEV_INCREMENTAL", "false");
+        }
         command
     }
 }
