@@ -19,8 +19,7 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The package's folder in `target`. Not `client`, because cargo uses that folder for the profile of the same name, and
-/// it must not be emptied.
+/// The package's folder in `target`.
 pub(crate) const PACKAGE_FOLDER: &str = "client-package";
 
 /// Where packed packages go, below the target folder.
@@ -32,12 +31,6 @@ const GLUE: &str = "conclave_web_client";
 /// The folder in `target` that caches the optimised module and its glue. They take minutes to build, so a TypeScript
 /// change must not rebuild them.
 const MODULE_FOLDER: &str = "client-module";
-
-/// Flags of `wasm-opt` that keep the copies of a generic function alike and side by side, so that they compress well (decision 0020).
-const COMPRESSIBLE: &[&str] = &[
-    "--one-caller-inline-max-function-size=40",
-    "--reorder-functions-by-name",
-];
 
 /// The inputs of the module and its glue, in addition to cargo's output.
 const MODULE_INPUTS: &[&str] = &[
@@ -166,7 +159,7 @@ fn module(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Res
     if !options.debug {
         let plain = folder.join("plain.wasm");
         fs::rename(&module, &plain)?;
-        wasm::optimise(tools, &plain, &module, COMPRESSIBLE)?;
+        wasm::optimise(tools, &plain, &module)?;
     }
     stamp.keep()?;
     Ok(folder)

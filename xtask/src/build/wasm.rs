@@ -8,7 +8,7 @@ use std::{
 use anyhow::Context as _;
 use fs_err as fs;
 
-use super::{COMMON_FEATURES, Options, UNOPTIMISED_ENGINE};
+use super::{COMMON_FEATURES, Options, for_simulated_crates};
 use crate::{
     children, folders, progress,
     stamp::Stamp,
@@ -29,6 +29,12 @@ const WASM_FEATURES: &[&str] = &[
     "--enable-sign-ext",
 ];
 
+/// Flags of `wasm-opt` that keep the copies of a generic function alike and side by side, so that they compress well (decision 0020).
+const COMPRESSIBLE: &[&str] = &[
+    "--one-caller-inline-max-function-size=40",
+    "--reorder-functions-by-name",
+];
+
 /// The sources of the WebAssembly modules.
 const SOURCES: &[&str] = &[
     "Cargo.toml",
@@ -39,6 +45,7 @@ const SOURCES: &[&str] = &[
     "proto",
     "tests/bench/verification",
     "web-client/Cargo.toml",
+    "web-client/profile.toml",
     "web-client/src",
     "xtask/src",
 ];
@@ -54,8 +61,8 @@ pub(super) fn stamp_of_sources(workspace: &Workspace, name: &str) -> anyhow::Res
 pub(crate) struct WasmCrate {
     /// The package's name in its manifest.
     package: &'static str,
-    /// The cargo profile of its release build.
-    profile: &'static str,
+    /// The file that changes the profile `release` for this crate.
+    profile_changes: Option<&'static str>,
     /// The cargo feature that its test build adds.
     test_feature: Option<&'static str>,
 }
@@ -64,21 +71,21 @@ impl WasmCrate {
     /// The Worker. Its test build has requests that fail on purpose.
     pub(super) const WORKER: Self = Self {
         package: "conclave-edge",
-        profile: "release",
+        profile_changes: None,
         test_feature: Some("test-panics"),
     };
 
     /// The client library. Its test build has the cases of the store suite.
     pub(crate) const CLIENT: Self = Self {
         package: "conclave-web-client",
-        profile: "client",
+        profile_changes: Some("web-client/profile.toml"),
         test_feature: Some("store-suite"),
     };
 
     /// The module that the verification benchmark measures, compiled as the Worker is.
     pub(crate) const FIGURES: Self = Self {
         package: "conclave-bench-verification",
-        profile: "release",
+        profile_changes: None,
         test_feature: None,
     };
 
@@ -107,15 +114,23 @@ impl WasmCrate {
         let what = format!("compiling {} for {WASM_TARGET}", self.package);
         progress::step(&what);
         let mut cargo = workspace.cargo();
-        cargo.args(["build", "--quiet", "--lib", "--target", WASM_TARGET]);
+        cargo.args([
+            "build",
+            "--quiet",
+            "--lib",
+            "--target",
+            WASM_TARGET,
+            COMMON_FEATURES,
+        ]);
         let (folder, crates) = if options.debug {
             // The profile `dev` shares macros and build scripts with the native builds. Both crates are named, because
             // each alone turns on other features of their common dependencies, which cargo would compile again.
-            cargo.args([COMMON_FEATURES, UNOPTIMISED_ENGINE]);
+            cargo.args(for_simulated_crates("opt-level=0"));
             ("debug", &[Self::WORKER, Self::CLIENT][..])
         } else {
-            cargo.args(["--profile", self.profile]);
-            (self.profile, &[self][..])
+            cargo.arg("--release");
+            cargo.args(self.profile_changes.map(|file| format!("--config={file}")));
+            ("release", &[self][..])
         };
         for Self {
             package,
@@ -162,14 +177,14 @@ impl Bindings {
     }
 }
 
-/// Shrinks `input` into `output` with binaryen. `flags` follow its usual passes.
+/// Shrinks `input` into `output` with binaryen.
 ///
 /// # Errors
 ///
 /// When `wasm-opt` is missing or refuses the module.
-pub(crate) fn optimise(tools: &Tools, input: &Path, output: &Path, flags: &[&str]) -> anyhow::Result<()> {
+pub(crate) fn optimise(tools: &Tools, input: &Path, output: &Path) -> anyhow::Result<()> {
     progress::step(format_args!("optimising {}", output.display()));
     let mut command = tools.npm_program("node_modules/.bin/wasm-opt")?;
-    command.arg("-Os").args(flags).args(WASM_FEATURES);
+    command.arg("-Os").args(COMPRESSIBLE).args(WASM_FEATURES);
     children::run("wasm-opt", command.arg(input).arg("-o").arg(output))
 }

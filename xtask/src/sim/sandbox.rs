@@ -14,7 +14,10 @@ use std::{
 
 use super::PROGRAM;
 use crate::{
-    build::{UNOPTIMISED_ENGINE, test_program::AS_FOR_UNIT_TESTS},
+    build::{
+        for_simulated_crates,
+        test_program::{self, AS_FOR_UNIT_TESTS},
+    },
     children, lock,
     workspace::Workspace,
 };
@@ -58,12 +61,15 @@ impl<'a> Sandbox<'a> {
 
     /// A cargo command that uses the checkout's build cache but puts finished programs into the sandbox.
     pub(super) fn cargo(&self, command: &str) -> Command {
-        let mut cargo = self.workspace.cargo();
+        let mut cargo = test_program::cargo(self.workspace);
         cargo
             .current_dir(&self.root)
             .env("CARGO_BUILD_BUILD_DIR", self.workspace.target())
             .env("CARGO_TARGET_DIR", self.root.join("target"))
-            .args([command, "--quiet", UNOPTIMISED_ENGINE]);
+            .args([command, "--quiet"])
+            // Every mutant compiles some of these crates again.
+            .args(for_simulated_crates("opt-level=0"))
+            .args(for_simulated_crates("incremental=true"));
         cargo
     }
 

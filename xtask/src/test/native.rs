@@ -12,7 +12,7 @@ use super::{
     outcome::{Outcome, Timed},
     plan::{Plan, Scope},
 };
-use crate::{children, workspace::Workspace};
+use crate::{build::test_program, children, workspace::Workspace};
 
 /// The quick run leaves out the tests in modules of this name.
 const THOROUGH: &str = "thorough::";
@@ -25,14 +25,14 @@ const TARGETS: [&str; 2] = ["--workspace", "--tests"];
 
 /// Compiles the test programs. Fails if the compiler reports errors.
 pub(super) fn compile(workspace: &Workspace) -> anyhow::Result<()> {
-    let mut cargo = workspace.cargo();
+    let mut cargo = test_program::cargo(workspace);
     cargo.args(["test", "--quiet", "--no-run"]).args(TARGETS);
     children::run("compiling the tests of the crates", &mut cargo)
 }
 
 /// Runs the chosen tests. Prefers nextest, which keeps all cores busy and times each test.
 pub(super) fn run(workspace: &Workspace, plan: &Plan) -> anyhow::Result<Outcome> {
-    let mut cargo = workspace.cargo();
+    let mut cargo = test_program::cargo(workspace);
     if children::output(Command::new("cargo-nextest").args(["nextest", "--version"])).is_some() {
         cargo.args(["nextest", "run", "--no-tests=pass", "--status-level=pass"]);
     } else {
@@ -57,7 +57,7 @@ pub(super) fn run(workspace: &Workspace, plan: &Plan) -> anyhow::Result<Outcome>
 
 /// Runs the examples in doc comments.
 pub(super) fn run_examples(workspace: &Workspace, plan: &Plan) -> anyhow::Result<Outcome> {
-    let mut cargo = workspace.cargo();
+    let mut cargo = test_program::cargo(workspace);
     cargo.args(["test", "--quiet", "--doc", "--no-fail-fast", "--workspace"]);
     cargo.args(plan.filter());
     counted(cargo)
