@@ -22,6 +22,7 @@ import { SOON_MS, until } from "./until.mjs";
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const SERVER = "apps/cli/tools/serve.mjs";
 const GATEWAY = "target/debug/conclave-gateway";
+const OBJECTS = /^objects keep their storage in (.+)\n/m;
 
 /** Variables for a test that intercepts or counts an endpoint's publishes or lookups. They would travel on its WebSocket. */
 export const CALLS_OVER_HTTP = { CONCLAVE_SOCKET_CALLS: "0" };
@@ -50,6 +51,8 @@ export class Deployment {
   url = "";
   /** @type {Buffer[]} */
   #log = [];
+  /** The folder in which the server records the processes that use its state. */
+  #stateUsers = "";
 
   /**
    * Starts a deployment and waits until it answers.
@@ -94,11 +97,14 @@ export class Deployment {
       if (match) this.url = match[1];
     });
     const hasEnded = () => this.#process.exitCode !== null || this.#process.signalCode !== null;
-    await until("the deployment to be ready", () => this.url !== "" || hasEnded(), 2 * SOON_MS).catch((error) => {
+    const isReady = () => this.url !== "" && OBJECTS.test(this.log);
+    await until("the deployment to be ready", () => isReady() || hasEnded(), 2 * SOON_MS).catch((error) => {
       this.#process.kill("SIGTERM");
       throw new Error(`${error.message}\n${this.log}`);
     });
-    if (this.url === "") throw new Error(`the deployment ended before it was ready\n${this.log}`);
+    const objects = OBJECTS.exec(this.log)?.[1];
+    if (this.url === "" || !objects) throw new Error(`the deployment ended before it was ready\n${this.log}`);
+    this.#stateUsers = path.join(objects, "../processes");
   }
 
   /** Everything the deployment has written to its log. */
@@ -111,9 +117,10 @@ export class Deployment {
     return childrenOf(this.#process.pid).find(({ command }) => command.includes("conclave-gate"))?.pid;
   }
 
-  /** The process ids of the runtime behind the port. */
+  /** The process ids of the runtime behind the port. Starts no `ps`, so it suits polling. */
   runtimes() {
-    return childrenOf(this.#process.pid).filter(({ command }) => command.startsWith("workerd"));
+    const users = fs.readdirSync(this.#stateUsers).map((name) => ({ pid: Number(name) }));
+    return users.filter(({ pid }) => pid !== this.#process.pid);
   }
 
   /** Kills the runtime with SIGKILL and waits until a new runtime process exists. */
