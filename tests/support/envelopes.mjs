@@ -46,10 +46,14 @@ export function commitLogTopic(group) {
  * @param {Uint8Array | number[]} bytes
  */
 export function variableLength(bytes) {
-  const { length } = bytes;
-  if (length < 1 << 6) return [length, ...bytes];
-  if (length < 1 << 14) return [0x40 | (length >> 8), length & 0xff, ...bytes];
-  return [0x80 | (length >>> 24), (length >> 16) & 0xff, (length >> 8) & 0xff, length & 0xff, ...bytes];
+  return [...lengthPrefix(bytes.length), ...bytes];
+}
+
+/** @param {number} length */
+function lengthPrefix(length) {
+  if (length < 1 << 6) return [length];
+  if (length < 1 << 14) return [0x40 | (length >> 8), length & 0xff];
+  return [0x80 | (length >>> 24), (length >> 16) & 0xff, (length >> 8) & 0xff, length & 0xff];
 }
 
 /**
@@ -57,7 +61,7 @@ export function variableLength(bytes) {
  * @param {Uint8Array} group @param {Uint8Array | number[]} ciphertext
  */
 export function privateMessage(group, ciphertext, contentType = APPLICATION) {
-  return new Uint8Array([
+  const header = [
     0,
     1, // MLS 1.0
     0,
@@ -74,8 +78,13 @@ export function privateMessage(group, ciphertext, contentType = APPLICATION) {
     contentType,
     ...variableLength([]), // authenticated data
     ...variableLength([]), // encrypted sender data
-    ...variableLength(ciphertext),
-  ]);
+    ...lengthPrefix(ciphertext.length),
+  ];
+  // A ciphertext can have megabytes. Spreading them into an array takes a hundred times as long as this copy.
+  const message = new Uint8Array(header.length + ciphertext.length);
+  message.set(header);
+  message.set(ciphertext, header.length);
+  return message;
 }
 
 /**
