@@ -2,6 +2,8 @@
 //!
 //! The client is no declared dependency, not even a bundled one: Bun would ask the registry for it.
 
+use std::path::Path;
+
 use fs_err as fs;
 
 use super::client;
@@ -15,6 +17,16 @@ const PACKED_FOLDER: &str = "npm-agent";
 
 const INPUTS: &[&str] = &["target/stamps/client", "apps/agent", "xtask/src/build/agent.rs"];
 
+/// The client's entry points that the agent imports. With `index.js` among them, the code that looks for the wasm
+/// module goes into a chunk beside that module.
+const CLIENT_ENTRIES: [&str; 5] = [
+    "index.js",
+    "node/index.js",
+    "approvals/index.js",
+    "report.js",
+    "users.js",
+];
+
 /// Builds the package unless its inputs are unchanged. The client must be built first.
 pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
     let package = workspace.target().join(PACKAGE_FOLDER);
@@ -26,8 +38,8 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     stamp.forget()?;
     progress::step("compiling the agent's TypeScript");
     folders::empty(&package)?;
-    let client = workspace.target().join(client::PACKAGE_FOLDER);
-    folders::copy(&client, &package.join("dist/node_modules/@conclave/client"), &[])?;
+    let client = package.join("dist/node_modules/@conclave/client");
+    bundle_client(workspace, tools, &client)?;
     fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
     for name in ["package.json", "README.md", "CHANGELOG.md"] {
         fs::copy(workspace.path("apps/agent").join(name), package.join(name))?;
@@ -40,4 +52,19 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     client::pack(workspace, &package, &packed)?;
     progress::step(format_args!("agent built and packed in target/{PACKED_FOLDER}"));
     stamp.keep()
+}
+
+/// Writes the client into `folder` as a few scripts. Loading each of its own would double the time a command takes to start.
+fn bundle_client(workspace: &Workspace, tools: &Tools, folder: &Path) -> anyhow::Result<()> {
+    let client = workspace.target().join(client::PACKAGE_FOLDER);
+    let mut esbuild = tools.esbuild()?;
+    esbuild
+        .args(CLIENT_ENTRIES.map(|entry| client.join("dist").join(entry)))
+        .args(["--bundle", "--splitting", "--format=esm", "--platform=node"])
+        .arg(format!("--outdir={}", folder.join("dist").display()));
+    children::run("bundling the agent's client", &mut esbuild)?;
+    for name in ["package.json", "dist/conclave_web_client_bg.wasm"] {
+        fs::copy(client.join(name), folder.join(name))?;
+    }
+    Ok(())
 }

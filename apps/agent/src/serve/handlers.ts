@@ -3,8 +3,7 @@ import { Buffer } from "node:buffer";
 import { spawn } from "node:child_process";
 import { createHmac } from "node:crypto";
 import { once } from "node:events";
-import http from "node:http";
-import https from "node:https";
+import type { IncomingMessage } from "node:http";
 import process from "node:process";
 import { markedJson } from "@conclave/client";
 import { AgentError } from "../errors.js";
@@ -97,8 +96,10 @@ function post(
   headers: Readonly<Record<string, string>>,
   body: string,
   signal: AbortSignal,
-): Promise<http.IncomingMessage> {
-  const { request } = new URL(url).protocol === "https:" ? https : http;
+): Promise<IncomingMessage> {
+  // An `import` of these modules would slow down the start of every command.
+  const { request } =
+    new URL(url).protocol === "https:" ? process.getBuiltinModule("node:https") : process.getBuiltinModule("node:http");
   return new Promise((resolve, reject) => {
     request(url, { method: "POST", headers, signal }, resolve).on("error", reject).end(body);
   });
