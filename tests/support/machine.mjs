@@ -3,7 +3,7 @@
 /** @import { SpawnOptionsWithoutStdio } from "node:child_process" */
 /** @import * as client from "@conclave/client" */
 /** @import { Address, Endpoint } from "@conclave/client" */
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
@@ -14,7 +14,7 @@ import { until } from "./until.mjs";
 
 /** The command line that runs a script, for each supported runtime. */
 export const RUNTIMES = {
-  Node: [process.execPath, "--expose-gc"],
+  Node: [process.execPath],
   "Node 22.13": [path.join(root, "tests/runtimes/node_modules/node/bin/node")],
   Bun: [tool("bun")],
   Deno: [tool("deno"), "run", "--allow-all"],
@@ -103,6 +103,8 @@ export class Machine {
   /** @type {Child[]} */
   #children = [];
   #folder = "";
+  /** @type {string | undefined} */
+  #bundledMember;
 
   async start(variables = {}, options = {}) {
     this.deployment = await Deployment.start({ shards: 1, variables, ...options });
@@ -143,12 +145,23 @@ export class Machine {
   }
 
   /**
-   * Starts a process that opens an agent.
-   * @param {string} name
+   * Starts a process that opens an agent. With one of `RUNTIMES`, it loads the client's scripts as they are installed.
+   * Without, Node loads them as one bundle, which saves a quarter of a short member's time.
+   * @param {string} name @param {string[]} [runtime]
    */
-  startMember(name, options = {}, runtime = RUNTIMES.Node) {
-    const command = [...runtime, "member.mjs", JSON.stringify({ url: this.url, name, ...options })];
+  startMember(name, options = {}, runtime) {
+    const program = runtime ? [...runtime, "member.mjs"] : [process.execPath, this.#bundleMember()];
+    const command = [...program, JSON.stringify({ url: this.url, name, ...options })];
     return /** @type {Member} */ (this.spawn(command, {}, Member));
+  }
+
+  #bundleMember() {
+    if (this.#bundledMember) return this.#bundledMember;
+    // Beside the wasm module, where the client looks first.
+    const file = this.file("node_modules/@conclave/client/dist/member.js");
+    const flags = ["--bundle", "--format=esm", "--platform=node", "--log-level=error", `--outfile=${file}`];
+    execFileSync(tool("esbuild"), ["member.mjs", ...flags], { cwd: this.#folder });
+    return (this.#bundledMember = file);
   }
 
   /**
