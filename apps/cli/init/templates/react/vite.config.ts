@@ -1,4 +1,3 @@
-import { cloudflare } from "@cloudflare/vite-plugin";
 import react from "@vitejs/plugin-react";
 import { defineConfig, type Plugin } from "vite";
 
@@ -15,7 +14,11 @@ const contentSecurityPolicy: Plugin = {
 };
 
 // `vite` runs the Worker beside the page. `vite build` builds only the page: wrangler calls it, and then bundles the Worker.
-export default defineConfig(({ command }) => ({
-  plugins: [react(), command === "serve" ? cloudflare() : contentSecurityPolicy],
+// Cloudflare's plugin takes longer to load than the page takes to build, so only `vite` loads it.
+export default defineConfig(async ({ command }) => ({
+  plugins: [
+    react(),
+    command === "serve" ? (await import("@cloudflare/vite-plugin")).cloudflare() : contentSecurityPolicy,
+  ],
   server: { host: "127.0.0.1", port: 8787, strictPort: true },
 }));
