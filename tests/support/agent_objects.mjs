@@ -64,7 +64,13 @@ export class AgentObjects {
       migrations: [{ new_sqlite_classes: [className] }],
     };
     const variables = { CONCLAVE_URL: deploymentUrl, PUBLIC_URL: this.url, CREDENTIAL: this.credential };
-    this.#config = writeRuntime(path.join(this.#folder.path, "runtime"), config, { variables, site: "", state });
+    const options = {
+      variables,
+      site: "",
+      state,
+      v8Flags: process.env.MINIFLARE_WORKERD_V8_FLAGS?.match(/\S+/g) ?? [],
+    };
+    this.#config = writeRuntime(path.join(this.#folder.path, "runtime"), config, options);
     await this.restart();
   }
 

@@ -20,6 +20,7 @@ import { patiently } from "./patience.mjs";
  * @property {WorkerConfig} config
  * @property {string} site The folder of the static files. workerd reads them at each request.
  * @property {NodeJS.ProcessEnv} variables They replace those of `config`. No file contains them, as some are secrets.
+ * @property {string[]} [v8Flags] Flags for workerd's JavaScript engine.
  */
 
 /** A death after this many milliseconds is no longer a failure to start. */
@@ -55,11 +56,11 @@ export class Runtime {
   }
 
   /** Starts workerd, or replaces the one that runs. After a failure, that one still runs. */
-  async load(/** @type {Backend} */ { config, site, variables }) {
+  async load(/** @type {Backend} */ { config, site, variables, v8Flags }) {
     // workerd gets its own copy of the Worker, so that a restart during a build finds a complete one.
     const folder = fs.mkdtempSync(path.join(this.#scratch, "build-"));
     const options = { variables: config.vars, secrets: Object.keys(variables), site, state: this.#state.objects };
-    const file = await patiently(() => writeRuntime(folder, config, options));
+    const file = await patiently(() => writeRuntime(folder, config, { ...options, v8Flags }));
     const earlier = this.#wanted;
     this.#wanted = { file, env: { ...process.env, ...variables } };
     if (earlier) {

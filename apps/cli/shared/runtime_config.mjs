@@ -20,6 +20,7 @@ import { Failure } from "./failure.mjs";
  * @property {string[]} [secrets] The variables that workerd reads from its environment. They replace `variables`.
  * @property {string} site The folder of the static files.
  * @property {string} state The folder where the objects keep their storage.
+ * @property {string[]} [v8Flags] Flags for workerd's JavaScript engine.
  */
 
 /** workerd's word for a module, by the file's extension. */
@@ -63,7 +64,7 @@ export function copyWorker(/** @type {string} */ main, /** @type {string} */ fol
 }
 
 /** @param {WorkerConfig} config @param {string[]} modules @param {RuntimeOptions} options */
-function render(config, modules, { variables = {}, secrets = [], site, state }) {
+function render(config, modules, { variables = {}, secrets = [], site, state, v8Flags = [] }) {
   const objects = config.durable_objects?.bindings ?? [];
   const withSql = (config.migrations ?? []).flatMap((migration) => migration.new_sqlite_classes ?? []);
   const services = [
@@ -99,7 +100,7 @@ function render(config, modules, { variables = {}, secrets = [], site, state }) 
 
 const config :Workerd.Config = (
   services = ${list(services)},
-  sockets = [(name = "http", http = (), service = "worker")],
+  sockets = [(name = "http", http = (), service = "worker")],${v8Flags.length > 0 ? `\n  v8Flags = [${v8Flags.map(quoted).join(", ")}],` : ""}
 );
 
 const worker :Workerd.Worker = (

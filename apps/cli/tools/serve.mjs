@@ -62,7 +62,9 @@ async function serveEachBuild(server, variables) {
 function readBackend(/** @type {Backend["variables"]} */ variables) {
   const config = readWranglerFile();
   const main = path.resolve(options.worker, path.basename(config.main));
-  return { config: { ...config, main }, site: path.resolve(config.assets?.directory ?? ""), variables };
+  // wrangler and its emulator read this variable too, so `cargo xtask test` sets the flags of every workerd in one place.
+  const v8Flags = process.env.MINIFLARE_WORKERD_V8_FLAGS?.match(/\S+/g) ?? [];
+  return { config: { ...config, main }, site: path.resolve(config.assets?.directory ?? ""), variables, v8Flags };
 }
 
 /** Changes when workerd must restart. A new site needs no restart. */

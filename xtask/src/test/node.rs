@@ -21,6 +21,10 @@ const FILE_TIMEOUT: Duration = Duration::from_secs(600);
 /// Each file may run a browser and a deployment, so memory limits their number on a machine with many cores.
 const FILES_AT_ONCE_MAX: usize = 6;
 
+/// Most runtimes of a test live for seconds, and would spend a third of their time on optimising WebAssembly that they hardly
+/// run again. With these flags V8 optimises only the hottest functions. The benchmarks do not use them.
+const WORKERD_V8_FLAGS: &str = "--wasm-tiering-budget=2000000000 --no-wasm-inlining";
+
 /// Runs `files`, starting them in order. Only tests whose name contains `filter` run.
 pub(super) fn run(
     workspace: &Workspace,
@@ -64,7 +68,9 @@ fn run_file(
         "NODE_COMPILE_CACHE",
         workspace.target().join("node-compile-cache"),
     );
-    node.args(["--test", &format!("--test-timeout={TEST_TIMEOUT_MS}")])
+    node.env("MINIFLARE_WORKERD_V8_FLAGS", WORKERD_V8_FLAGS);
+    // Without `--test`, which would only start a second process for the one file.
+    node.arg(format!("--test-timeout={TEST_TIMEOUT_MS}"))
         .args(["--test-reporter=spec", "--test-reporter-destination=stdout"])
         .arg("--test-reporter=tap")
         .arg(format!("--test-reporter-destination={}", report.display()))
