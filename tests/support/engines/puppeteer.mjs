@@ -6,11 +6,12 @@ import { createRequire } from "node:module";
 import { LAUNCH } from "../browser.mjs";
 import { SOON_MS } from "../until.mjs";
 
-/** @param {{ browser: "chrome" | "firefox", executablePath: string, args?: string[] }} options @returns {Promise<Engine>} */
+/** @param {{ browser: "chrome" | "firefox", executablePath: string, args?: string[], extraPrefsFirefox?: object }} options @returns {Promise<Engine>} */
 async function start(options) {
   // Not imported, because types are checked before the packages of `tests/tools` are installed.
   const puppeteer = createRequire(import.meta.url)("puppeteer-core");
-  const browser = await puppeteer.launch({ ...options, timeout: 4 * SOON_MS });
+  // No test looks at requests, and reporting each one took a third of the time in Firefox.
+  const browser = await puppeteer.launch({ ...options, networkEnabled: false, timeout: 4 * SOON_MS });
   return {
     async tab(url) {
       const page = await browser.newPage();
@@ -31,5 +32,17 @@ async function start(options) {
 export const startChromium = () =>
   start({ browser: "chrome", executablePath: LAUNCH.executablePath, args: LAUNCH.args });
 
+/** Turns off work that no page can observe. */
+const FIREFOX_PREFERENCES = {
+  "browser.cache.disk.enable": false,
+  "browser.newtab.preload": false,
+  "browser.pagethumbnails.capturing_disabled": true,
+  "dom.ipc.processPrelaunch.enabled": false,
+};
+
 export const startFirefox = () =>
-  start({ browser: "firefox", executablePath: process.env.CONCLAVE_FIREFOX ?? "/usr/bin/firefox-esr" });
+  start({
+    browser: "firefox",
+    executablePath: process.env.CONCLAVE_FIREFOX ?? "/usr/bin/firefox-esr",
+    extraPrefsFirefox: FIREFOX_PREFERENCES,
+  });

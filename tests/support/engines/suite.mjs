@@ -55,7 +55,8 @@ export function inEngine(start) {
 
   before(async () => {
     deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*" } });
-    site = await serve(project.path);
+    // Each page and worker imports up to 90 scripts.
+    site = await serve(project.path, { "cache-control": "max-age=3600" });
     /** @type {typeof client} */
     const { Endpoint } = await import(path.join(project.path, DIST, "node/index.js"));
     peer = await Endpoint.open({ url: deployment.url, name: "peer", store: path.join(project.path, "peer.db") });
