@@ -29,6 +29,27 @@ const separateGlue = {
     })),
 };
 
+/** Pages use these together with `index.js`. */
+const ADDITIONS = ["report.js", "threads/index.js", "verify.js"].map((entry) => path.join(DIST, entry));
+
+/**
+ * Makes each addition import `index.js`. esbuild writes one chunk for each set of entry points that share code. Without
+ * these imports, `index.js` alone needs 14 chunks.
+ *
+ * @type {import("esbuild").Plugin}
+ */
+const fewChunks = {
+  name: "few-chunks",
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /\.js$/ }, ({ path: file }) =>
+      ADDITIONS.includes(file)
+        ? {
+            contents: `${fs.readFileSync(file, "utf8")}\nexport {} from ${JSON.stringify(path.join(DIST, "index.js"))};`,
+          }
+        : undefined,
+    ),
+};
+
 /**
  * Writes `/client/` of the site in the folder `site`.
  * @param {string} site
@@ -48,7 +69,7 @@ export async function buildClient(site) {
       minifyWhitespace: true,
       format: "esm",
       target: "es2022",
-      plugins: [separateGlue],
+      plugins: [separateGlue, fewChunks],
     });
   }
 }
