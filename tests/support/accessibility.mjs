@@ -2,7 +2,10 @@
 
 /** @import { Page } from "playwright-core" */
 import assert from "node:assert/strict";
-import axe from "axe-core";
+import fs from "node:fs";
+
+/** Each page parses this script, and the minified one has less than half the size. */
+const AXE = fs.readFileSync(new URL(import.meta.resolve("axe-core/axe.min.js")), "utf8");
 
 const RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
 
@@ -12,7 +15,7 @@ const RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
  */
 export async function assertAccessible(page, { except = [] } = {}) {
   // The page's content security policy would refuse a script element.
-  await page.evaluate(`if (!globalThis.axe) { ${axe.source} }`);
+  await page.evaluate(`if (!globalThis.axe) { ${AXE}\n}`);
   const { violations } = await page.evaluate(
     (runOnly) => window.axe.run({ runOnly, resultTypes: ["violations"] }),
     RULES,

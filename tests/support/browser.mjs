@@ -15,6 +15,15 @@ const FLAGS = [
   "--disable-sync",
 ];
 
+/** These flags save CPU, and no page can observe them. Benchmarks do not use them. */
+const THRIFTY_FLAGS = [
+  // Most pages end within seconds, before optimised code has paid for its compilation.
+  "--js-flags=--wasm-tiering-budget=60000000",
+  // The second feature hardens the browser's own memory against attacks.
+  "--enable-features=NetworkServiceInProcess2,PartitionAllocBackupRefPtr:brp-mode/disabled",
+  "--in-process-gpu",
+];
+
 /** Playwright's options for the ordinary browser, the one that users have. */
 export const LAUNCH = {
   executablePath: process.env.CONCLAVE_CHROMIUM ?? "/usr/bin/chromium",
@@ -35,7 +44,7 @@ const HEADLESS_SHELL = `${LAUNCH.executablePath}-headless-shell`;
  */
 export function launch(...flags) {
   const executablePath = fs.existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : LAUNCH.executablePath;
-  return chromium.launch({ ...LAUNCH, executablePath, args: [...FLAGS, ...flags] });
+  return chromium.launch({ ...LAUNCH, executablePath, args: [...FLAGS, ...THRIFTY_FLAGS, ...flags] });
 }
 
 /** Starts the ordinary browser: for benchmarks, and for tests of privacy settings, which the headless shell lacks. */
@@ -164,10 +173,11 @@ export class AgentWindow {
 
   /** The posts on the page, in their order, as text and stage. */
   posts() {
-    return byId(this.page, "post").evaluateAll((posts) =>
-      posts.map((post) => ({
+    // A locator would load Playwright's large script into the page a second time, and needs more calls.
+    return this.page.evaluate(() =>
+      Array.from(document.querySelectorAll('[data-testid="post"]'), (post) => ({
         text: post.querySelector('[data-testid="post-text"]')?.textContent,
-        stage: post.dataset.stage,
+        stage: post.getAttribute("data-stage"),
       })),
     );
   }
