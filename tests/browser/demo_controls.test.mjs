@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { registerAgent } from "../support/agents.mjs";
 import { AgentWindow } from "../support/browser.mjs";
 import { demoOf } from "../support/demo.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -21,7 +22,7 @@ describe("the demo's controls", () => {
     await page.getByTestId("name-submit").click();
     assert.match(await window.alert(), /name/i);
 
-    const alice = await agent("alice");
+    const alice = await registerAgent(suite.deployment.url, named("alice"));
     await page.getByTestId("name-input").fill(alice.name);
     await page.getByTestId("name-submit").click();
     await page
@@ -31,7 +32,7 @@ describe("the demo's controls", () => {
   });
 
   test("a sentence or an unknown agent is refused before a post can be written, in the field and in a link", async () => {
-    const [alice, bob] = [await agent("alice"), await agent("bob")];
+    const [alice, bob] = [await agent("alice"), await registerAgent(suite.deployment.url, named("bob"))];
     const isRefused = async (message) => {
       await alice.page.getByRole("alert").filter({ hasText: message }).waitFor();
       assert.equal(await alice.page.getByTestId("post-input").count(), 0);

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Deployment } from "../support/deployment.mjs";
 import { recordedStore, storesInPage } from "../support/stores.mjs";
+import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
@@ -13,7 +14,8 @@ const CALLS = /Service\//;
 
 describe("the deployment of a store", () => {
   const suite = inBrowser();
-  const { tab, open, tabs, peer, send, history } = tabsOf(suite);
+  const { tab, open, tabs, send, history } = tabsOf(suite);
+  const program = programsOf(suite);
 
   const close = (page) => page.evaluate(() => window.endpoint.close());
   const statically = (page, method, name) =>
@@ -34,7 +36,7 @@ describe("the deployment of a store", () => {
 
   test("another address of the deployment opens the same agent, beside the first tab and alone", async () => {
     const [first] = await tabs(1, "moved");
-    await peer("stayed");
+    await program("stayed");
     await send(first, "agent:stayed", "1");
     const url = suite.deployment.url.replace("127.0.0.1", "localhost");
     const second = await tab(first.context());
@@ -109,7 +111,7 @@ describe("the deployment of a store", () => {
     const twin = await Deployment.start({ shards: 1 });
     t.after(() => twin.stop());
     const [first] = await tabs(1, "twin");
-    await peer("witness");
+    await program("witness");
     await send(first, "agent:witness", "1");
     const second = await tab(first.context());
     const { url } = twin;

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
+import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
@@ -12,7 +13,8 @@ const LOOKUP = "**/conclave.registry.v1.RegistryService/Lookup";
 
 describe("the order of posts", () => {
   const suite = inBrowser({ variables: CALLS_OVER_HTTP });
-  const { open, tabs, peer, listen, holds, send, history, beginSends, outcomes } = tabsOf(suite);
+  const { open, tabs, listen, holds, send, history, beginSends, outcomes } = tabsOf(suite);
+  const program = programsOf(suite);
 
   /** Holds back the first lookup that `begin` causes, and returns its route. Later lookups pass. */
   async function holdLookup(page, begin) {
@@ -25,7 +27,7 @@ describe("the order of posts", () => {
   test("a slow lookup neither reorders the first posts nor delays another conversation", async () => {
     const [alice] = await tabs(1, "slow-a");
     const [bob] = await tabs(1, "slow-b");
-    await peer("slow-c");
+    await program("slow-c");
     const lookup = await holdLookup(alice, () => beginSends(alice, "group:slow-b,slow-c", ["1", "2"]));
     // Both cards are cached after this, so "3" needs no lookup.
     await send(alice, "agent:slow-c", "aside");
@@ -39,7 +41,7 @@ describe("the order of posts", () => {
 
   test("a failed lookup leaves no gap in the posts that waited for it", async () => {
     const [alice] = await tabs(1, "gap-a");
-    await peer("gap-b");
+    await program("gap-b");
     const lookup = await holdLookup(alice, () => beginSends(alice, "agent:gap-b", TEXTS));
     await lookup.abort();
     assert.deepEqual(
@@ -52,7 +54,7 @@ describe("the order of posts", () => {
 
   test("sends with and without a signal keep their order when another tab takes over", async () => {
     const [owner, other] = await tabs(2, "signal-a");
-    await peer("signal-b");
+    await program("signal-b");
     await holdLookup(owner, () =>
       other.evaluate(() => {
         const send = (text, signal) => window.endpoint.send("agent:signal-b", text, { signal });
@@ -69,7 +71,7 @@ describe("the order of posts", () => {
 
   test("posts whose proposal was lost keep their order over a reload", async () => {
     const [alice] = await tabs(1, "lost-a");
-    await peer("lost-b");
+    await program("lost-b");
     await alice.route("**/Publish", (route) => route.abort());
     await beginSends(alice, "agent:lost-b", TEXTS);
     await until("the posts to be stored", () => alice.evaluate(() => window.endpoint.state.posts.length === 3));

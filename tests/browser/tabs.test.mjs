@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
@@ -9,10 +10,11 @@ import { until } from "../support/until.mjs";
 describe("many tabs", () => {
   const suite = inBrowser();
 
-  const { tab, open, tabs, peer, listen, holds, send, history, beginSends, allCertified, crash } = tabsOf(suite);
+  const { tab, open, tabs, listen, holds, send, history, beginSends, allCertified, crash } = tabsOf(suite);
+  const program = programsOf(suite);
 
   test("calls of sendOnce with one key make one post, from two tabs and under the next owner", async () => {
-    await peer("shop");
+    await program("shop");
     const [owner, other] = await tabs(2, "buyer");
     const order = (page) =>
       page.evaluate(async () => (await window.endpoint.sendOnce("agent:shop", "order", "once")).postId);
@@ -25,7 +27,7 @@ describe("many tabs", () => {
 
   // CONV-G18
   test("a second tab works through the first: it sends, reads, listens and fails as the owner does", async () => {
-    await peer("mirror");
+    await program("mirror");
     const [owner, other] = await tabs(2, "double");
     await send(owner, "agent:mirror", "from the owner");
     await send(other, "agent:mirror", "from the other");
@@ -70,7 +72,7 @@ describe("many tabs", () => {
 
   // CONV-M08
   test("one tab listens at a time: another is refused, and listens once the first has stopped or died", async () => {
-    const mirror = await peer("speaker");
+    const mirror = await program("speaker");
     const [owner, second, third] = await tabs(3, "audience");
     const attempt = (page) =>
       page.evaluate(() => {
@@ -80,7 +82,7 @@ describe("many tabs", () => {
           (error) => `${error.name} ${error.code}`,
         );
       });
-    await send(mirror, "agent:audience", "one");
+    await mirror.send("agent:audience", "one");
     assert.equal(await attempt(second), "one");
     assert.equal(await attempt(owner), "ListenError already-listening");
     assert.equal(await attempt(third), "ListenError already-listening");
@@ -91,7 +93,7 @@ describe("many tabs", () => {
   });
 
   test("a tab tells whether it owns the store, and what it shows of the endpoint is what the owner shows", async () => {
-    await peer("shown");
+    await program("shown");
     const [owner, other] = await tabs(2, "showing", { worker: false });
     const roles = (page) => page.evaluate(() => window.endpoint.state.role);
     assert.deepEqual([await roles(owner), await roles(other)], ["owner", "attached"]);
@@ -122,16 +124,19 @@ describe("many tabs", () => {
     // CONV-M04, CONV-M10, CONV-D11
     test(`when the owner ${how}, sends and the subscription of another tab go on: nothing is lost, nothing comes twice`, async () => {
       const suffix = how.replaceAll(" ", "-");
-      const mirror = await peer(`peer-${suffix}`);
+      const mirror = await program(`peer-${suffix}`);
       const [owner, other] = await tabs(2, `agent-${suffix}`);
+      const answer = async (texts) => {
+        for (const text of texts) await mirror.send(`agent:agent-${suffix}`, text);
+      };
       await listen(other, 2);
       const before = ["b0", "b1", "b2"];
-      await send(mirror, `agent:agent-${suffix}`, ...before);
+      await answer(before);
       await holds(other, before);
       const bodies = Array.from({ length: 6 }, (_, at) => `post ${at}`);
       await beginSends(other, `agent:peer-${suffix}`, bodies);
       const more = ["a0", "a1", "a2"];
-      await Promise.all([end(owner), send(mirror, `agent:agent-${suffix}`, ...more)]);
+      await Promise.all([end(owner), answer(more)]);
       await allCertified(other, `agent:peer-${suffix}`);
       await holds(other, [...before, ...more]);
       const held = await history(other, `agent:peer-${suffix}`);
@@ -144,13 +149,13 @@ describe("many tabs", () => {
   }
 
   test("of five tabs the store passes from one to the next, and each still does everything", async () => {
-    const mirror = await peer("witness-of-five");
+    const mirror = await program("witness-of-five");
     const pages = await tabs(5, "five");
     await listen(pages[4]);
     const expected = [];
     while (pages.length > 1) {
       const text = `with ${pages.length}`;
-      await send(mirror, "agent:five", text);
+      await mirror.send("agent:five", text);
       expected.push(text);
       await pages.shift().close();
       await Promise.all(pages.map((page, at) => send(page, "agent:witness-of-five", `${text} from ${at}`)));
@@ -160,7 +165,7 @@ describe("many tabs", () => {
   });
 
   test("a page that is put aside lets go of the store, and is served again when it is shown", async () => {
-    await peer("asider");
+    await program("asider");
     const [owner, other] = await tabs(2, "aside");
     await owner.evaluate(() => {
       window.dispatchEvent(new PageTransitionEvent("pagehide", { persisted: true }));

@@ -5,6 +5,7 @@ import { describe, test } from "node:test";
 import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
 import { startProxy } from "../support/proxy.mjs";
 import { frame } from "../support/raw.mjs";
+import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 import { encode } from "../support/wire.mjs";
@@ -53,10 +54,14 @@ const next = ({ page }) =>
     return value.message.content[0].text;
   });
 
+/** The text of a program's first message. */
+const firstOf = async (endpoint) => (await endpoint.messages().next()).value.message.content[0].text;
+
 const statistics = ({ page }) => page.evaluate(() => window.agent.statistics());
 
 describe("the connection of an endpoint", () => {
   const suite = inBrowser();
+  const program = programsOf(suite);
 
   test("conversations join one WebSocket while it is open", async () => {
     const windows = [];
@@ -80,16 +85,13 @@ describe("the connection of an endpoint", () => {
   });
 
   test("where no WebSocket gets through a body is read, and WebSockets are not tried again soon", async () => {
-    const [a, b] = [
-      await pageOf(suite.browser, suite.deployment.url, { blocked: true }),
-      await pageOf(suite.browser, suite.deployment.url),
-    ];
+    const a = await pageOf(suite.browser, suite.deployment.url, { blocked: true });
     await open(a, "two-a", { worker: false });
-    await open(b, "two-b");
-    await send(b, "agent:two-a", "through a body");
+    const b = await program("two-b");
+    await b.send("agent:two-a", "through a body");
     assert.equal(await next(a), "through a body");
     await send(a, "agent:two-b", "and back");
-    assert.equal(await next(b), "and back");
+    assert.equal(await firstOf(b), "and back");
     assert.ok(
       [2, 3].includes(a.sockets.length),
       "one, another to be sure, and the early one if it failed before it was needed",
@@ -99,11 +101,10 @@ describe("the connection of an endpoint", () => {
 
   /** Opens an agent in `window` and another on a good network, and certifies one post each way. */
   const converse = async (window, name, options) => {
-    const peer = await pageOf(suite.browser, suite.deployment.url);
-    await Promise.all([open(window, name, options), open(peer, `${name}-peer`)]);
-    await send(peer, `agent:${name}`, "there");
+    const [, peer] = await Promise.all([open(window, name, options), program(`${name}-peer`)]);
+    await peer.send(`agent:${name}`, "there");
     await send(window, `agent:${name}-peer`, "and back");
-    assert.deepEqual([await next(window), await next(peer)], ["there", "and back"]);
+    assert.deepEqual([await next(window), await firstOf(peer)], ["there", "and back"]);
   };
 
   test("posts are certified behind a proxy that refuses WebSockets and buffers responses", async (t) => {

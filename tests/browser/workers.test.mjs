@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { launch, launchOrdinary } from "../support/browser.mjs";
+import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
@@ -12,11 +13,12 @@ const SILENT = "OpenError module-unavailable true: the worker's script said noth
 describe("workers and frames", () => {
   const suite = inBrowser();
 
-  const { tab, open, tabs, peer, send, history, beginSends, allCertified } = tabsOf(suite);
+  const { tab, open, tabs, send, history, beginSends, allCertified } = tabsOf(suite);
+  const program = programsOf(suite);
 
   for (const worker of ["dedicated", "shared"]) {
     test(`a ${worker} worker runs the endpoint, and the page's own thread never loads the module`, async () => {
-      await peer(`peer-of-${worker}`);
+      await program(`peer-of-${worker}`);
       const [first, second] = await tabs(2, `in-${worker}`, { worker });
       await send(first, `agent:peer-of-${worker}`, "through the worker");
       await send(second, `agent:peer-of-${worker}`, "and again");
@@ -39,7 +41,7 @@ describe("workers and frames", () => {
   }
 
   test("by default a page uses a worker, its state is complete at once, and it resumes without the network", async () => {
-    const absent = await peer("absent");
+    const absent = await program("absent");
     await absent.close();
     const [page] = await tabs(1, "by-default");
     await beginSends(page, "agent:absent", ["waits"]);
@@ -115,7 +117,7 @@ describe("workers and frames", () => {
   });
 
   test("a page whose own worker is terminated goes on by itself; a failure in a worker is the page's", async () => {
-    await peer("peer-of-own");
+    await program("peer-of-own");
     const context = await suite.browser.newContext();
     const page = await tab(context);
     await page.evaluate(async () => {
@@ -247,7 +249,7 @@ describe("workers and frames", () => {
   });
 
   test("an error in a worker that is ready is the worker's own affair", async () => {
-    await peer("peer-of-faulty");
+    await program("peer-of-faulty");
     const context = await suite.browser.newContext();
     const source = `import "/client/worker.js"; addEventListener("message", ({ data }) => { if (data === "fail") throw new Error("a fault"); });`;
     await context.route("**/own-worker.js", (route) => route.fulfill({ contentType: "text/javascript", body: source }));
@@ -266,7 +268,7 @@ describe("workers and frames", () => {
   });
 
   test("in an iframe of another origin it works where storage is granted, and is a typed error where not", async (t) => {
-    await peer("host-of-frames");
+    await program("host-of-frames");
     const elsewhere = suite.deployment.url.replace("127.0.0.1", "localhost");
     /** Opens a page with a cross-origin frame. */
     const framed = async (where, sandbox) => {

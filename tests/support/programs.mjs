@@ -1,0 +1,25 @@
+// Agents in the test's own process. One costs a small part of a browser profile, so use it where a page only needs a partner.
+
+/** @import * as client from "@conclave/client" */
+/** @import { Suite } from "./suite.mjs" */
+import { afterEach } from "node:test";
+
+const CLIENT = new URL("../../target/client-package/dist/node/index.js", import.meta.url).href;
+
+/**
+ * Returns a function that opens an agent on the suite's deployment. The agent is closed after the test.
+ * @param {Suite} suite
+ */
+export function programsOf(suite) {
+  /** @type {client.Endpoint[]} */
+  const opened = [];
+  afterEach(() => Promise.all(opened.splice(0).map((endpoint) => endpoint.close())));
+
+  return async (/** @type {string} */ name) => {
+    /** @type {typeof client} */
+    const { Endpoint } = await import(CLIENT);
+    const endpoint = await Endpoint.open({ url: suite.deployment.url, name, store: ":memory:" });
+    opened.push(endpoint);
+    return endpoint;
+  };
+}
