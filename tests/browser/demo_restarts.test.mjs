@@ -1,7 +1,8 @@
 // Conversations in the demo survive reloads, closed windows, a killed runtime and a move to another browser.
+// The tests share one conversation, and each adds its posts to `texts`.
 
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
+import { before, describe, test } from "node:test";
 import { AgentWindow } from "../support/browser.mjs";
 import { demoOf } from "../support/demo.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -9,12 +10,22 @@ import { inBrowser } from "../support/suite.mjs";
 describe("the demo across restarts", () => {
   const suite = inBrowser();
   const { profile, pair } = demoOf(suite);
+  let alice, bob;
+  before(async () => {
+    [alice, bob] = await pair();
+  });
+
+  /** The certified posts of the conversation. */
+  const texts = ["first"];
+  const grownBy = (text) => {
+    texts.push(text);
+    return texts;
+  };
 
   // CONV-N01, CONV-D11, CONV-M04
   test("a reload of both windows in the middle of a post loses and repeats nothing", async () => {
-    const [alice, bob] = await pair();
     for (let round = 0; round < 3; round += 1) {
-      const texts = ["first", ...Array.from({ length: round + 1 }, (_, number) => `round ${number}`)];
+      texts.push(`round ${round}`);
       await alice.say(`round ${round}`);
       await alice.sees(`round ${round}`);
       await Promise.all([alice.page.reload(), bob.page.reload()]);
@@ -26,7 +37,6 @@ describe("the demo across restarts", () => {
 
   // CONV-D11
   test("a post written while the other window is closed is certified when it opens again", async () => {
-    const [alice, bob] = await pair();
     const url = bob.page.url();
     await bob.page.close();
     await alice.say("are you there?");
@@ -35,19 +45,17 @@ describe("the demo across restarts", () => {
     await alice.sees("are you there?");
     assert.deepEqual(
       (await alice.posts()).map(({ stage }) => stage === "certified"),
-      [true, false],
+      [...texts.map(() => true), false],
     );
-    const again = new AgentWindow(await bob.page.context().newPage(), bob.name);
-    await again.page.goto(url);
-    await again.isOpen();
-    await alice.holds(["first", "are you there?"]);
-    await again.holds(["first", "are you there?"]);
+    bob = new AgentWindow(await bob.page.context().newPage(), bob.name);
+    await bob.page.goto(url);
+    await bob.isOpen();
+    await alice.holds(grownBy("are you there?"));
+    await bob.holds(texts);
   });
 
   // CONV-H12, API-224
   test("a runtime killed in the middle of posts loses and repeats nothing", async () => {
-    const [alice, bob] = await pair();
-    const texts = ["first"];
     for (let round = 0; round < 3; round += 1) {
       const text = `before kill ${round}`;
       await alice.say(text);
@@ -58,22 +66,36 @@ describe("the demo across restarts", () => {
       await bob.holds(texts);
     }
     await bob.say("after the kills");
-    await alice.holds([...texts, "after the kills"]);
+    await alice.holds(grownBy("after the kills"));
+    await bob.holds(texts);
   });
 
   // CONV-N01, CONV-H12
   test("a kill of the runtime and a reload of both pages at once lose and repeat nothing", async () => {
-    const [alice, bob] = await pair();
     await alice.say("through everything");
     await alice.sees("through everything");
     const killed = suite.deployment.killRuntime();
     await Promise.all([alice, bob].map((window) => window.reloadWhile(killed)));
-    await alice.holds(["first", "through everything"]);
-    await bob.holds(["first", "through everything"]);
+    await alice.holds(grownBy("through everything"));
+    await bob.holds(texts);
   });
 
+  // CONV-G18
+  test("the same agent in a second window of one browser works through the first, and goes on when that is closed", async () => {
+    const second = await AgentWindow.open(alice.page.context(), suite.deployment.url, alice.name);
+    await second.talkTo(bob.name);
+    await second.say("from the second window");
+    texts.push("from the second window");
+    for (const window of [alice, second, bob]) await window.holds(texts);
+    await alice.page.close();
+    alice = second;
+    await second.say("after the first was closed");
+    texts.push("after the first was closed");
+    for (const window of [second, bob]) await window.holds(texts);
+  });
+
+  // This test comes last, because alice leaves her profile.
   test("an agent moves to another browser, also when the first download is lost", async () => {
-    const [alice, bob] = await pair();
     const submit = async ({ page }, form) => {
       await page.getByTestId(`${form}-passphrase`).fill("five words that nobody guesses");
       await page.getByTestId(`${form}-submit`).click();
@@ -91,25 +113,13 @@ describe("the demo across restarts", () => {
     await submit(arrived, "arrive");
     await arrived.join(`agent:${bob.name}`);
     await arrived.say("from the new browser");
-    for (const window of [arrived, bob]) await window.holds(["first", "from the new browser"]);
+    texts.push("from the new browser");
+    for (const window of [arrived, bob]) await window.holds(texts);
     alice.page.once("dialog", (dialog) => dialog.accept());
     await alice.page.getByTestId("moved-delete").click();
     await alice.page.getByTestId("name-form").waitFor();
     assert.deepEqual(await alice.page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name)), [
       "conclave addresses",
     ]);
-  });
-
-  // CONV-G18
-  test("the same agent in a second window of one browser works through the first, and goes on when that is closed", async () => {
-    const [alice, bob] = await pair();
-    const second = await AgentWindow.open(alice.page.context(), suite.deployment.url, alice.name);
-    await second.talkTo(bob.name);
-    await second.say("from the second window");
-    for (const window of [alice, second, bob]) await window.holds(["first", "from the second window"]);
-    await alice.page.close();
-    await second.say("after the first was closed");
-    for (const window of [second, bob])
-      await window.holds(["first", "from the second window", "after the first was closed"]);
   });
 });

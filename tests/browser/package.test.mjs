@@ -1,11 +1,13 @@
 // Tests the package in a page: import as a plain module, missing browser features, and typed errors.
 
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
+import { before, describe, test } from "node:test";
+import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 
 describe("the package in a browser", () => {
   const suite = inBrowser();
+  const program = programsOf(suite);
 
   /** A page of a fresh profile, prepared by `prepare` before any script runs. */
   const page = async (prepare) => {
@@ -15,6 +17,12 @@ describe("the package in a browser", () => {
     await opened.goto(`${suite.deployment.url}/favicon.svg`);
     return opened;
   };
+
+  /** For the tests that need nothing of a new page or profile. It compiles the module once for all their agents. */
+  let shared;
+  before(async () => {
+    shared = await page();
+  });
 
   /** Opens an endpoint in the page, keeps it in `window[name]`, and returns the code of its failure, if any. */
   const open = (opened, name, options = {}) =>
@@ -60,41 +68,37 @@ describe("the package in a browser", () => {
 
   // CONV-A03, CONV-A04, CONV-A06, CONV-A07, CONV-B07
   test("a refused send has a stable code and stores nothing", async () => {
-    const opened = await page();
-    assert.equal(await open(opened, "sender"), undefined);
-    assert.equal(await refused(opened, "sender", "somebody", "hi"), "invalid-address");
-    assert.equal(await refused(opened, "sender", "agent:sender", "hi"), "invalid-address");
-    assert.equal(await refused(opened, "sender", "agent:nobody-here", "hi"), "unknown-agent");
-    assert.equal(await refused(opened, "sender", "group:one-one,one-one,two-two", "hi"), "membership-invalid");
+    assert.equal(await open(shared, "sender"), undefined);
+    assert.equal(await refused(shared, "sender", "somebody", "hi"), "invalid-address");
+    assert.equal(await refused(shared, "sender", "agent:sender", "hi"), "invalid-address");
+    assert.equal(await refused(shared, "sender", "agent:nobody-here", "hi"), "unknown-agent");
+    assert.equal(await refused(shared, "sender", "group:one-one,one-one,two-two", "hi"), "membership-invalid");
     const many = `group:${Array.from({ length: 33 }, (_, number) => `member-${number}`).join(",")}`;
-    assert.equal(await refused(opened, "sender", many, "hi"), "membership-invalid");
-    const other = await page();
-    assert.equal(await open(other, "receiver"), undefined);
-    assert.equal(await refused(opened, "sender", "agent:receiver", []), "content-invalid");
-    assert.equal(await refused(opened, "sender", "agent:receiver", "x".repeat(32_769)), "content-invalid");
-    assert.equal(await refused(opened, "sender", "agent:receiver", "\ud800"), "content-invalid");
+    assert.equal(await refused(shared, "sender", many, "hi"), "membership-invalid");
+    await program("receiver");
+    assert.equal(await refused(shared, "sender", "agent:receiver", []), "content-invalid");
+    assert.equal(await refused(shared, "sender", "agent:receiver", "x".repeat(32_769)), "content-invalid");
+    assert.equal(await refused(shared, "sender", "agent:receiver", "\ud800"), "content-invalid");
     assert.equal(
-      await refused(opened, "sender", "agent:receiver", [{ type: "data", value: Number.NaN }]),
+      await refused(shared, "sender", "agent:receiver", [{ type: "data", value: Number.NaN }]),
       "content-invalid",
     );
-    assert.deepEqual(await opened.evaluate(() => window.sender.conversations()), []);
+    assert.deepEqual(await shared.evaluate(() => window.sender.conversations()), []);
   });
 
   test("a name can be checked without a post, and is known as soon as it is registered", async () => {
-    const opened = await page();
     const check = (address) =>
-      opened.evaluate((agent) => window.asker.isRegistered(agent).catch(({ code }) => code), address);
-    assert.equal(await open(opened, "asker"), undefined);
+      shared.evaluate((agent) => window.asker.isRegistered(agent).catch(({ code }) => code), address);
+    assert.equal(await open(shared, "asker"), undefined);
     assert.equal(await check("agent:latecomer"), false);
-    assert.equal(await open(opened, "latecomer"), undefined);
+    assert.equal(await open(shared, "latecomer"), undefined);
     assert.equal(await check("agent:latecomer"), true);
     for (const wrong of ["latecomer", "agent:Not A Name", 7]) assert.equal(await check(wrong), "invalid-address");
   });
 
   test("what is no string where a string belongs is refused by a typed error, and the endpoint goes on", async () => {
-    const opened = await page();
-    assert.equal(await open(opened, "untyped"), undefined);
-    const codes = await opened.evaluate(async () => {
+    assert.equal(await open(shared, "untyped"), undefined);
+    const codes = await shared.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
       const code = (attempt) =>
         attempt.then(
@@ -111,17 +115,14 @@ describe("the package in a browser", () => {
       return [...new Set(seen)];
     });
     assert.deepEqual(codes, ["invalid-address", "invalid-options"]);
-    assert.deepEqual(await opened.evaluate(() => window.untyped.conversations()), []);
+    assert.deepEqual(await shared.evaluate(() => window.untyped.conversations()), []);
   });
 
   // CONV-M03, CONV-M04, CONV-M08, CONV-M10
   test("messages are delivered again until they are acknowledged, to one reader at a time", async () => {
-    const [alice, bob] = [await page(), await page()];
-    assert.equal(await open(alice, "giver"), undefined);
+    const [giver, bob] = [await program("giver"), await page()];
     assert.equal(await open(bob, "taker"), undefined);
-    await alice.evaluate(async () => {
-      for (const text of ["one", "two"]) await window.giver.send("agent:taker", text);
-    });
+    for (const text of ["one", "two"]) await giver.send("agent:taker", text);
     const taken = await bob.evaluate(async () => {
       const texts = [];
       const iterator = window.taker.messages();
@@ -152,26 +153,25 @@ describe("the package in a browser", () => {
 
   // CONV-D09
   test("two sends of equal content are two posts", async () => {
-    const [alice, bob] = [await page(), await page()];
-    assert.equal(await open(alice, "twice"), undefined);
-    assert.equal(await open(bob, "witness"), undefined);
-    const ids = await alice.evaluate(async () => {
+    assert.equal(await open(shared, "twice"), undefined);
+    await program("witness");
+    const ids = await shared.evaluate(async () => {
       const one = await window.twice.send("agent:witness", "same");
       const two = await window.twice.send("agent:witness", "same");
       return [one.postId, two.postId];
     });
     assert.notEqual(ids[0], ids[1]);
-    assert.equal(await alice.evaluate(async () => (await window.twice.history("agent:witness")).entries.length), 2);
+    assert.equal(await shared.evaluate(async () => (await window.twice.history("agent:witness")).entries.length), 2);
   });
 
   // CONV-D10
   test("a send whose caller gives up is still certified", async () => {
-    const [alice, bob] = [await page(), await page()];
-    assert.equal(await open(alice, "impatient"), undefined);
+    const bob = await page();
+    assert.equal(await open(shared, "impatient"), undefined);
     assert.equal(await open(bob, "patient"), undefined);
-    await alice.evaluate(() => window.impatient.send("agent:patient", "begin"));
+    await shared.evaluate(() => window.impatient.send("agent:patient", "begin"));
     await bob.evaluate(() => window.patient.close());
-    const reason = await alice.evaluate(async () => {
+    const reason = await shared.evaluate(async () => {
       const controller = new AbortController();
       const sending = window.impatient.send("agent:patient", "go on", { signal: controller.signal });
       const recorded = (async () => {
@@ -219,20 +219,18 @@ describe("the package in a browser", () => {
   });
 
   test("a Registry other than the pinned one is not trusted", async () => {
-    const opened = await page();
     const other = { crv: "Ed25519", kty: "OKP", x: "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo" };
-    const { code } = await open(opened, "careful", { registryKey: other });
+    const { code } = await open(shared, "careful", { registryKey: other });
     assert.equal(code, "registry-untrusted");
   });
 
   test("the Registry's key is accepted as JSON in any spelling", async () => {
-    const opened = await page();
-    const { crv, kty, x } = await opened.evaluate(async () => {
+    const { crv, kty, x } = await shared.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
       return (await Endpoint.open({ url: location.origin, name: "key-reader" })).registryKey();
     });
     assert.equal(
-      await open(opened, "key-speller", { registryKey: ` ${JSON.stringify({ x, kty, crv, rotations: "" })}\n` }),
+      await open(shared, "key-speller", { registryKey: ` ${JSON.stringify({ x, kty, crv, rotations: "" })}\n` }),
       undefined,
     );
   });

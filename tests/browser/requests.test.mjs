@@ -1,7 +1,7 @@
 // Tests requests, blocks and shares through the package's API, and the end of a store that was copied.
 
 import assert from "node:assert/strict";
-import { beforeEach, describe, test } from "node:test";
+import { afterEach, before, describe, test } from "node:test";
 import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
 import { countLookups, requestAt, standings } from "../support/requests.mjs";
@@ -11,9 +11,10 @@ import { until } from "../support/until.mjs";
 describe("requests and blocks", () => {
   const suite = inBrowser({ shards: 2, variables: CALLS_OVER_HTTP });
   let page;
-  beforeEach(async () => {
+  before(async () => {
     page = await EndpointPage.open(suite.browser, suite.deployment.url);
   });
+  afterEach(() => page.clear());
 
   const stateOf = (name) => page.evaluate((of) => window.agents[of].endpoint.state, name);
   const contactsOf = async (name) =>

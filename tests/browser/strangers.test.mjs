@@ -1,7 +1,7 @@
 // Attacks endpoints from outside, as a stranger who knows the deployment's address and every card.
 
 import assert from "node:assert/strict";
-import { beforeEach, describe, test } from "node:test";
+import { afterEach, before, describe, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
 import * as fillRequests from "../support/attacks/fill_requests.mjs";
 import * as findConversations from "../support/attacks/find_conversations.mjs";
@@ -21,10 +21,11 @@ describe("private conversations", () => {
   const suite = inBrowser({ shards: 2, variables: CALLS_OVER_HTTP });
   let page;
   let url;
-  beforeEach(async () => {
+  before(async () => {
     ({ url } = suite.deployment);
     page = await EndpointPage.open(suite.browser, url);
   });
+  afterEach(() => page.clear());
 
   /** Opens agents and returns their public data. */
   async function join(options, ...names) {
@@ -90,9 +91,9 @@ describe("private conversations", () => {
       return [rows.length, await commitsOf(page, "forged")];
     };
     const costOf = async (work) => {
-      const before = await counts();
+      const earlier = await counts();
       await work();
-      return (await counts()).map((count, at) => count - before[at]);
+      return (await counts()).map((count, at) => count - earlier[at]);
     };
     await inviteAndWait(page, honest[0], victim);
     const alone = await costOf(() => inviteAndWait(page, honest[1], victim));

@@ -258,6 +258,16 @@ export class EndpointPage {
     return this.page.evaluate((of) => void (window.agents[of].events.length = 0), name);
   }
 
+  /** Closes all agents and removes all routes. The next test can then use the page, whose module is already compiled. */
+  async clear() {
+    await this.page.unrouteAll({ behavior: "ignoreErrors" });
+    await this.page.evaluate(async () => {
+      const agents = Object.values(window.agents);
+      window.agents = {};
+      await Promise.all(agents.map(({ endpoint }) => endpoint.close()));
+    });
+  }
+
   close() {
     return this.context.close();
   }
