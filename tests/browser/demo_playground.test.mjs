@@ -26,6 +26,8 @@ describe("the demo's playground", () => {
     await certified("I’m a small program");
     await byId("slow-motion").uncheck();
     await byId("show-signatures").check();
+    // The first posts have run the transitions. Drawing them for every later signature would only cost time.
+    await page.emulateMedia({ reducedMotion: "reduce" });
   });
 
   const byId = (id) => page.getByTestId(id);
