@@ -69,6 +69,9 @@ export function watch(page, name) {
 /** @param {Page} page @param {string} id */
 const byId = (page, id) => page.getByTestId(id);
 
+/** The pause between two looks at a window's posts. Each look slows down the page that it waits for. */
+const POSTS_POLL_MS = 100;
+
 /** One agent of the demo, in one window. */
 export class AgentWindow {
   /** @param {Page} page @param {string} name */
@@ -199,6 +202,7 @@ export class AgentWindow {
           );
         },
         2 * SOON_MS,
+        POSTS_POLL_MS,
       );
     } catch (error) {
       throw new Error(
