@@ -28,10 +28,5 @@ pub(crate) use wasm::WasmCrate;
 /// Makes a cargo command reuse the macros that other commands in its profile compiled. See `xtask/features`.
 const COMMON_FEATURES: &str = "--package=xtask-features";
 
-/// The large crates that the profile `dev` optimises. Only runs of many seeds need that, and it triples their compile time.
-const SIMULATED: [&str; 3] = ["conclave-conversation", "conclave-topiclog", "conclave-sim"];
-
-/// Arguments for cargo that change one `setting` of those crates, such as `opt-level=0`.
-pub(crate) fn for_simulated_crates(setting: &str) -> [String; 3] {
-    SIMULATED.map(|name| format!("--config=profile.dev.package.{name}.{setting}"))
-}
+/// Makes a cargo command compile the engine in a third of the time. Only runs of many seeds need it optimised.
+pub(crate) const UNOPTIMISED_ENGINE: &str = "--config=profile.dev.package.conclave-conversation.opt-level=0";

@@ -8,7 +8,7 @@ use std::{
 use anyhow::Context as _;
 use fs_err as fs;
 
-use super::{COMMON_FEATURES, Options, for_simulated_crates};
+use super::{COMMON_FEATURES, Options, UNOPTIMISED_ENGINE};
 use crate::{
     children, folders, progress,
     stamp::Stamp,
@@ -125,7 +125,7 @@ impl WasmCrate {
         let (folder, crates) = if options.debug {
             // The profile `dev` shares macros and build scripts with the native builds. Both crates are named, because
             // each alone turns on other features of their common dependencies, which cargo would compile again.
-            cargo.args(for_simulated_crates("opt-level=0"));
+            cargo.arg(UNOPTIMISED_ENGINE);
             ("debug", &[Self::WORKER, Self::CLIENT][..])
         } else {
             cargo.arg("--release");

@@ -15,12 +15,15 @@ use std::{
 use super::PROGRAM;
 use crate::{
     build::{
-        for_simulated_crates,
+        UNOPTIMISED_ENGINE,
         test_program::{self, AS_FOR_UNIT_TESTS},
     },
     children, lock,
     workspace::Workspace,
 };
+
+/// Every mutant compiles some of these again, so they keep their incremental cache when the other crates have none.
+const RECOMPILED: [&str; 3] = ["conclave-conversation", "conclave-topiclog", "conclave-sim"];
 
 const VERSION: &str = "\nversion.workspace = true";
 const MUTANT_VERSION: &str = "\nversion = \"0.0.0-mutant\"";
@@ -66,10 +69,8 @@ impl<'a> Sandbox<'a> {
             .current_dir(&self.root)
             .env("CARGO_BUILD_BUILD_DIR", self.workspace.target())
             .env("CARGO_TARGET_DIR", self.root.join("target"))
-            .args([command, "--quiet"])
-            // Every mutant compiles some of these crates again.
-            .args(for_simulated_crates("opt-level=0"))
-            .args(for_simulated_crates("incremental=true"));
+            .args([command, "--quiet", UNOPTIMISED_ENGINE])
+            .args(RECOMPILED.map(|name| format!("--config=profile.dev.package.{name}.incremental=true")));
         cargo
     }
 
