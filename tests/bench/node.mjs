@@ -1,7 +1,7 @@
 // `cargo xtask bench node`: what a post costs its members in Node, in CPU time, bytes and memory. Name parts in
 // CONCLAVE_BENCH_PARTS to run only those.
 
-import { Machine } from "../support/machine.mjs";
+import { Machine, RUNTIMES } from "../support/machine.mjs";
 import { broadcast } from "./node/broadcast.mjs";
 import { history } from "./node/history.mjs";
 import { missed } from "./node/missed.mjs";
@@ -11,7 +11,7 @@ import { RAISED_LIMITS } from "./support/load.mjs";
 
 const PARTS = { posts, sizes, missed, broadcast, history };
 
-const machine = new Machine();
+const machine = new Machine(RUNTIMES.Node);
 await machine.start(RAISED_LIMITS);
 try {
   for (const name of process.env.CONCLAVE_BENCH_PARTS?.split(",") ?? Object.keys(PARTS)) {

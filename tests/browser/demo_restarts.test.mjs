@@ -17,10 +17,6 @@ describe("the demo across restarts", () => {
 
   /** The certified posts of the conversation. */
   const texts = ["first"];
-  const grownBy = (text) => {
-    texts.push(text);
-    return texts;
-  };
 
   // CONV-N01, CONV-D11, CONV-M04
   test("a reload of both windows in the middle of a post loses and repeats nothing", async () => {
@@ -50,7 +46,8 @@ describe("the demo across restarts", () => {
     bob = new AgentWindow(await bob.page.context().newPage(), bob.name);
     await bob.page.goto(url);
     await bob.isOpen();
-    await alice.holds(grownBy("are you there?"));
+    texts.push("are you there?");
+    await alice.holds(texts);
     await bob.holds(texts);
   });
 
@@ -66,7 +63,8 @@ describe("the demo across restarts", () => {
       await bob.holds(texts);
     }
     await bob.say("after the kills");
-    await alice.holds(grownBy("after the kills"));
+    texts.push("after the kills");
+    await alice.holds(texts);
     await bob.holds(texts);
   });
 
@@ -76,7 +74,8 @@ describe("the demo across restarts", () => {
     await alice.sees("through everything");
     const killed = suite.deployment.killRuntime();
     await Promise.all([alice, bob].map((window) => window.reloadWhile(killed)));
-    await alice.holds(grownBy("through everything"));
+    texts.push("through everything");
+    await alice.holds(texts);
     await bob.holds(texts);
   });
 

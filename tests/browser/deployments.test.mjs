@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Deployment } from "../support/deployment.mjs";
-import { recordedStore, storesInPage } from "../support/stores.mjs";
 import { programsOf } from "../support/programs.mjs";
+import { recordedStore, storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";

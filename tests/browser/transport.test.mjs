@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
+import { programsOf } from "../support/programs.mjs";
 import { startProxy } from "../support/proxy.mjs";
 import { frame } from "../support/raw.mjs";
-import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 import { encode } from "../support/wire.mjs";

@@ -7,7 +7,7 @@ import http from "node:http";
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { build } from "esbuild";
-import { writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
+import { v8FlagsOfEnvironment, writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { root } from "./project.mjs";
 
@@ -64,12 +64,7 @@ export class AgentObjects {
       migrations: [{ new_sqlite_classes: [className] }],
     };
     const variables = { CONCLAVE_URL: deploymentUrl, PUBLIC_URL: this.url, CREDENTIAL: this.credential };
-    const options = {
-      variables,
-      site: "",
-      state,
-      v8Flags: process.env.MINIFLARE_WORKERD_V8_FLAGS?.match(/\S+/g) ?? [],
-    };
+    const options = { variables, site: "", state, v8Flags: v8FlagsOfEnvironment() };
     this.#config = writeRuntime(path.join(this.#folder.path, "runtime"), config, options);
     await this.restart();
   }

@@ -15,12 +15,12 @@ const FLAGS = [
   "--disable-sync",
 ];
 
-/** These flags save CPU, and no page can observe them. Benchmarks do not use them. */
+/** These flags save CPU, and no page can observe them. No benchmark measures a browser that has them. */
 const THRIFTY_FLAGS = [
   // Most pages end within seconds, before optimised code has paid for its compilation.
   "--js-flags=--wasm-tiering-budget=60000000",
-  // The second feature hardens the browser's own memory against attacks.
-  "--enable-features=NetworkServiceInProcess2,PartitionAllocBackupRefPtr:brp-mode/disabled",
+  // This list replaces Playwright's, whose screenshots need the first feature. The last one hardens the browser's own memory.
+  "--enable-features=CDPScreenshotNewSurface,NetworkServiceInProcess2,PartitionAllocBackupRefPtr:brp-mode/disabled",
   "--in-process-gpu",
 ];
 

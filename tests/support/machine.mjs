@@ -105,6 +105,12 @@ export class Machine {
   #folder = "";
   /** @type {string | undefined} */
   #bundledMember;
+  #runtime;
+
+  /** @param {string[]} [runtime] The default for every member. Benchmarks give one, to measure the client as it is installed. */
+  constructor(runtime) {
+    this.#runtime = runtime;
+  }
 
   async start(variables = {}, options = {}) {
     this.deployment = await Deployment.start({ shards: 1, variables, ...options });
@@ -149,7 +155,7 @@ export class Machine {
    * Without, Node loads them as one bundle, which saves a quarter of a short member's time.
    * @param {string} name @param {string[]} [runtime]
    */
-  startMember(name, options = {}, runtime) {
+  startMember(name, options = {}, runtime = this.#runtime) {
     const program = runtime ? [...runtime, "member.mjs"] : [process.execPath, this.#bundleMember()];
     const command = [...program, JSON.stringify({ url: this.url, name, ...options })];
     return /** @type {Member} */ (this.spawn(command, {}, Member));

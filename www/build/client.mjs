@@ -29,8 +29,8 @@ const separateGlue = {
     })),
 };
 
-/** Pages use these together with `index.js`. */
-const ADDITIONS = ["report.js", "threads/index.js", "verify.js"].map((entry) => path.join(DIST, entry));
+/** Pages use these together with `index.js`. Not `verify.js`: a page that only verifies should load little. */
+const ADDITIONS = ["report.js", "threads/index.js"].map((entry) => path.join(DIST, entry));
 
 /**
  * Makes each addition import `index.js`. esbuild writes one chunk for each set of entry points that share code. Without

@@ -23,6 +23,9 @@ import { Failure } from "./failure.mjs";
  * @property {string[]} [v8Flags] Flags for workerd's JavaScript engine.
  */
 
+/** The flags that wrangler and its emulator give to workerd's JavaScript engine. So one variable sets those of every workerd. */
+export const v8FlagsOfEnvironment = () => process.env.MINIFLARE_WORKERD_V8_FLAGS?.match(/\S+/g) ?? [];
+
 /** workerd's word for a module, by the file's extension. */
 const MODULE_KINDS = new Map([
   [".js", "esModule"],

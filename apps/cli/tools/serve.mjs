@@ -13,7 +13,7 @@ import { Server, variablesOfFile } from "../dev/server.mjs";
 import { EXIT, assignments, reportFailures } from "../shared/command_line.mjs";
 import { messageOf } from "../shared/failure.mjs";
 import { scratchFolder } from "../shared/files.mjs";
-import { buildOf } from "../shared/runtime_config.mjs";
+import { buildOf, v8FlagsOfEnvironment } from "../shared/runtime_config.mjs";
 import { readWranglerFile } from "./wrangler_file.mjs";
 
 const { values: options } = parseArgs({
@@ -62,8 +62,7 @@ async function serveEachBuild(server, variables) {
 function readBackend(/** @type {Backend["variables"]} */ variables) {
   const config = readWranglerFile();
   const main = path.resolve(options.worker, path.basename(config.main));
-  // wrangler and its emulator read this variable too, so `cargo xtask test` sets the flags of every workerd in one place.
-  const v8Flags = process.env.MINIFLARE_WORKERD_V8_FLAGS?.match(/\S+/g) ?? [];
+  const v8Flags = v8FlagsOfEnvironment();
   return { config: { ...config, main }, site: path.resolve(config.assets?.directory ?? ""), variables, v8Flags };
 }
 

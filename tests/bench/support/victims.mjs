@@ -7,7 +7,7 @@ import { fillGroupTopic, fillInvitationTopic, registerBeyond } from "../../suppo
 import { leaveFirstPosts } from "../../support/attacks/leave_first_posts.mjs";
 import { prepareRequests } from "../../support/attacks/repeat_catch_up.mjs";
 import { connect } from "../../support/clients.mjs";
-import { Machine, send } from "../../support/machine.mjs";
+import { Machine, RUNTIMES, send } from "../../support/machine.mjs";
 import { lookUp } from "../../support/private_topics.mjs";
 import { report, reportValue } from "./figures.mjs";
 import { median } from "./load.mjs";
@@ -22,7 +22,7 @@ const RATIO_MAX = 2;
 const [LOW_ID, HIGH_ID] = [32, 224];
 const MIB = 1 << 20;
 
-const machine = new Machine();
+const machine = new Machine(RUNTIMES.Node);
 
 /** A function for `Member.run`. Returns the milliseconds of one post, or `null` if it was not certified in time. */
 const timePost = async (endpoint, [to, withinMs]) => {
