@@ -32,6 +32,12 @@ const GLUE: &str = "conclave_web_client";
 /// change must not rebuild them.
 const MODULE_FOLDER: &str = "client-module";
 
+/// Flags of `wasm-opt` that keep the copies of a generic function alike and side by side, so that they compress well (decision 0020).
+const COMPRESSIBLE: &[&str] = &[
+    "--one-caller-inline-max-function-size=40",
+    "--reorder-functions-by-name",
+];
+
 /// The inputs of the module and its glue, in addition to cargo's output.
 const MODULE_INPUTS: &[&str] = &[
     "node_modules/binaryen/package.json",
@@ -159,7 +165,7 @@ fn module(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Res
     if !options.debug {
         let plain = folder.join("plain.wasm");
         fs::rename(&module, &plain)?;
-        wasm::optimise(tools, &plain, &module)?;
+        wasm::optimise(tools, &plain, &module, COMPRESSIBLE)?;
     }
     stamp.keep()?;
     Ok(folder)

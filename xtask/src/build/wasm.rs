@@ -29,12 +29,6 @@ const WASM_FEATURES: &[&str] = &[
     "--enable-sign-ext",
 ];
 
-/// Flags of `wasm-opt` that keep the copies of a generic function alike and side by side, so that they compress well (decision 0020).
-const COMPRESSIBLE: &[&str] = &[
-    "--one-caller-inline-max-function-size=40",
-    "--reorder-functions-by-name",
-];
-
 /// The sources of the WebAssembly modules.
 const SOURCES: &[&str] = &[
     "Cargo.toml",
@@ -177,14 +171,14 @@ impl Bindings {
     }
 }
 
-/// Shrinks `input` into `output` with binaryen.
+/// Shrinks `input` into `output` with binaryen. `flags` follow its usual passes.
 ///
 /// # Errors
 ///
 /// When `wasm-opt` is missing or refuses the module.
-pub(crate) fn optimise(tools: &Tools, input: &Path, output: &Path) -> anyhow::Result<()> {
+pub(crate) fn optimise(tools: &Tools, input: &Path, output: &Path, flags: &[&str]) -> anyhow::Result<()> {
     progress::step(format_args!("optimising {}", output.display()));
     let mut command = tools.npm_program("node_modules/.bin/wasm-opt")?;
-    command.arg("-Os").args(COMPRESSIBLE).args(WASM_FEATURES);
+    command.arg("-Os").args(flags).args(WASM_FEATURES);
     children::run("wasm-opt", command.arg(input).arg("-o").arg(output))
 }

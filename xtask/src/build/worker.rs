@@ -63,7 +63,7 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
     if options.debug || options.test_build {
         fs::copy(&module, next.join(MODULE))?;
     } else {
-        wasm::optimise(tools, &module, &next.join(MODULE))?;
+        wasm::optimise(tools, &module, &next.join(MODULE), &[])?;
     }
     stamp.inside(&next).keep()?;
     empty(&artifacts)?;
