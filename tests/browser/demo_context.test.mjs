@@ -8,6 +8,7 @@ import { checkExport } from "../../target/client-package/dist/report.js";
 import { AgentWindow } from "../support/browser.mjs";
 import { demoOf } from "../support/demo.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
+import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
@@ -15,6 +16,7 @@ const INVOICE = "Approve my invoice of 50,000?";
 
 describe("a post in the demo", () => {
   const suite = inBrowser({ shards: 1 });
+  const program = programsOf(suite);
   const folder = temporaryFolder();
   after(() => folder.remove());
 
@@ -56,11 +58,10 @@ describe("a post in the demo", () => {
     );
   });
 
-  test("shows its author's time in the reader's time zone, with the day unless it is today", async (t) => {
+  test("shows its author's time in the reader's time zone, with the day unless it is today", async () => {
     const context = await suite.browser.newContext({ locale: "en-GB", timezoneId: "Asia/Tokyo" });
     const bob = await AgentWindow.open(context, suite.deployment.url, "reader");
-    const ann = await Endpoint.open({ url: suite.deployment.url, name: "ann", store: ":memory:" });
-    t.after(() => ann.close());
+    const ann = await program("ann");
     await bob.talkTo("ann");
     await bob.say("now");
     await bob.holds(["now"]);

@@ -2,16 +2,17 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
 import { registerAgent } from "../support/agents.mjs";
 import { AgentWindow } from "../support/browser.mjs";
 import { demoOf } from "../support/demo.mjs";
+import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
 describe("the demo's controls", () => {
   const suite = inBrowser();
   const { named, profile, agent, pair } = demoOf(suite);
+  const program = programsOf(suite);
 
   test("what is refused says why: a name that breaks the grammar, a taken one", async () => {
     const context = await profile();
@@ -91,10 +92,9 @@ describe("the demo's controls", () => {
     assert.equal(await bob.page.getByRole("alert").evaluate(isInView), true);
   });
 
-  test("a long conversation opens at its last 50 posts, and older ones appear without moving those", async (t) => {
+  test("a long conversation opens at its last 50 posts, and older ones appear without moving those", async () => {
     const alice = await agent("alice");
-    const writer = await Endpoint.open({ url: suite.deployment.url, name: "writer", store: ":memory:" });
-    t.after(() => writer.close());
+    const writer = await program("writer");
     await alice.talkTo("writer");
     await alice.say("first");
     await alice.holds(["first"]);

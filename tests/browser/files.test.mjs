@@ -2,9 +2,10 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Endpoint, withContext } from "../../target/client-package/dist/node/index.js";
+import { withContext } from "../../target/client-package/dist/node/index.js";
 import { fingerprintOf } from "../../target/client-package/dist/report.js";
 import { assertAccessible } from "../support/accessibility.mjs";
+import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { SOON_MS } from "../support/until.mjs";
@@ -12,14 +13,9 @@ import { SOON_MS } from "../support/until.mjs";
 describe("files", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_FILES_ENABLED: "true" } });
   const { tabs } = tabsOf(suite);
+  const program = programsOf(suite);
 
-  async function inNode(t, name) {
-    const endpoint = await Endpoint.open({ url: suite.deployment.url, name, store: ":memory:" });
-    t.after(() => endpoint.close());
-    return endpoint;
-  }
-
-  test("a second tab attaches to another origin with progress, and every tab has the file until the store is reset", async (t) => {
+  test("a second tab attaches to another origin with progress, and every tab has the file until the store is reset", async () => {
     const url = suite.deployment.url.replace("127.0.0.1", "localhost");
     const [owner, other] = await tabs(2, "sender", { url });
     await other.route("**/files/*", () => other.evaluate(() => window.giveUp()), { times: 1 });
@@ -32,7 +28,7 @@ describe("files", () => {
       return { part, progress, cancelled };
     });
     assert.deepEqual([cancelled, progress.at(-1)], ["RangeError: enough", { bytes: 3 << 20, total: 3 << 20 }]);
-    const receiver = await inNode(t, "receiver");
+    const receiver = await program("receiver");
     assert.ok(Buffer.alloc(3 << 20, 7).equals(await (await receiver.download(part.value)).bytes()));
 
     const download = (page, file) =>
@@ -62,8 +58,8 @@ describe("files", () => {
     assert.deepEqual(kept, [1, 0]);
   });
 
-  test("the page that checks a history is green only when the right file is supplied", async (t) => {
-    const [buyer, seller] = [await inNode(t, "buyer"), await inNode(t, "seller")];
+  test("the page that checks a history is green only when the right file is supplied", async () => {
+    const [buyer, seller] = [await program("buyer"), await program("seller")];
     const part = await seller.attach(new File(["pay 5"], "contract.pdf", { type: "application/pdf" }));
     await seller.send(buyer.address, withContext([part], { at: seller.now(), after: null }));
     await buyer.inbox({ follow: true }).next();
