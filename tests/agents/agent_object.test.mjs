@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Webhook } from "standardwebhooks";
-import { contentText, Endpoint, readContent } from "../../target/client-package/dist/node/index.js";
+import { contentText, Endpoint, readContent } from "../../target/client-package/dist/node.js";
 import { verify } from "../../target/client-package/dist/verify.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment } from "../support/deployment.mjs";

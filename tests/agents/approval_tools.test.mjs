@@ -4,9 +4,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { approvals, requestApproval } from "../../target/client-package/dist/approvals/index.js";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
-import { retireDevice } from "../../target/client-package/dist/users.js";
+import { approvals, requestApproval, retireDevice } from "../../target/client-package/dist/app.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { root, tool } from "../support/project.mjs";
@@ -69,7 +68,10 @@ test("the command resumes by its key, gives 0 only for an approval, and both com
   assert.partialDeepStrictEqual(checked, { decision: "approved", by: result.by, filesMatch: true });
   fs.cpSync(path.join(root, "apps/cli"), machine.file("cli"), { recursive: true });
   // Packing replaces this file in the same way, because it points into the checkout.
-  fs.copyFileSync(path.join(root, "web-client/ts/util/foreign_error.js"), machine.file("cli/shared/foreign_error.mjs"));
+  fs.copyFileSync(
+    path.join(root, "web-client/ts/rules/util/foreign_error.js"),
+    machine.file("cli/shared/foreign_error.mjs"),
+  );
   const words = ["verify", receipt, "secret.txt", "--key", checked.fingerprint];
   const outsider = machine.spawn([process.execPath, "cli/conclave.mjs", ...words]);
   assert.equal(await outsider.ended, 5, outsider.stderr);

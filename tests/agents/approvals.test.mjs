@@ -3,16 +3,18 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import {
+  acceptDevice,
   approvals,
   ask,
   findApproval,
   isApprovalMessage,
+  listDevices,
   requestApproval,
+  retireDevice,
   submitApproval,
   verifyApproval,
-} from "../../target/client-package/dist/approvals/index.js";
-import { Endpoint, readContent, readQuestion } from "../../target/client-package/dist/node/index.js";
-import { acceptDevice, listDevices, retireDevice } from "../../target/client-package/dist/users.js";
+} from "../../target/client-package/dist/app.js";
+import { Endpoint, readContent, readQuestion } from "../../target/client-package/dist/node.js";
 import { Machine } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { AjvJsonSchemaValidator } from "@modelcontextprotocol/server/validators/ajv";
-import { compile } from "../../target/client-package/dist/api/ask/schema.js";
-import { ask } from "../../target/client-package/dist/approvals/index.js";
-import { Endpoint, readQuestion } from "../../target/client-package/dist/node/index.js";
+import { compile } from "../../target/client-package/dist/rules/content/schema.js";
+import { ask } from "../../target/client-package/dist/app.js";
+import { Endpoint, readQuestion } from "../../target/client-package/dist/node.js";
 import { Machine } from "../support/machine.mjs";
 
 const machine = new Machine();

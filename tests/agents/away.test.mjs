@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { contentText, Endpoint } from "../../target/client-package/dist/node/index.js";
+import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
 import { Machine } from "../support/machine.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { ask } from "../../target/client-package/dist/approvals/index.js";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { ask } from "../../target/client-package/dist/app.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Machine, texts } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
 

@@ -5,9 +5,9 @@ import { createHash, randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { KeptFiles } from "../../target/client-package/dist/files/kept.js";
-import { Endpoint, FileError, readFiles, withContext } from "../../target/client-package/dist/node/index.js";
-import { memory } from "../../target/client-package/dist/node/memory_host.js";
+import { KeptFiles } from "../../target/client-package/dist/endpoint/files/kept.js";
+import { Endpoint, FileError, readFiles, withContext } from "../../target/client-package/dist/node.js";
+import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
 import { Deployment } from "../support/deployment.mjs";
 import { AGENT, Machine, RUNTIMES } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
@@ -254,7 +254,10 @@ test("the commands send and save a file, and both checkers are green only with t
 
   // The command needs the client beside it. Packing replaces the second file in the same way.
   fs.cpSync(path.join(root, "apps/cli"), machine.file("cli"), { recursive: true });
-  fs.copyFileSync(path.join(root, "web-client/ts/util/foreign_error.js"), machine.file("cli/shared/foreign_error.mjs"));
+  fs.copyFileSync(
+    path.join(root, "web-client/ts/rules/util/foreign_error.js"),
+    machine.file("cli/shared/foreign_error.mjs"),
+  );
   const key = JSON.stringify(await buyer.registryKey());
   for (const [program, supplied, exit, answer] of [
     ["cli/conclave.mjs", ["contract.pdf"], 0, "Yes"],

@@ -61,7 +61,7 @@ test("everything works when the globals are those of another realm, as under Vit
     globalThis.Blob = class extends NativeBlob { stream = undefined; };
     globalThis.URL = class extends NativeUrl {};
     const { Backend, Endpoint, topics, verify } = await import("@conclave/client");
-    const { checkExport } = await import("@conclave/client/report");
+    const { checkExport } = await import("@conclave/client/verify");
     const url = process.env.CONCLAVE_URL;
     const open = (name) => Endpoint.open({ url, name, store: new NativeUrl(name + ".db", import.meta.url) });
     const [first, bob] = [await open("realm-a"), await open("realm-b")];

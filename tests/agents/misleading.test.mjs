@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import { ask } from "../../target/client-package/dist/approvals/index.js";
-import { Endpoint, readContent, readQuestion, withContext } from "../../target/client-package/dist/node/index.js";
-import { checkExport, reportText } from "../../target/client-package/dist/report.js";
+import { ask } from "../../target/client-package/dist/app.js";
+import { Endpoint, readContent, readQuestion, withContext } from "../../target/client-package/dist/node.js";
+import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
 import * as withholdSignature from "../support/attacks/withhold_signature.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
@@ -22,7 +22,10 @@ before(async () => {
   // The command needs the client beside it.
   fs.cpSync(path.join(root, "apps/cli"), machine.file("cli"), { recursive: true });
   // Packing replaces this file in the same way, because it points into the checkout.
-  fs.copyFileSync(path.join(root, "web-client/ts/util/foreign_error.js"), machine.file("cli/shared/foreign_error.mjs"));
+  fs.copyFileSync(
+    path.join(root, "web-client/ts/rules/util/foreign_error.js"),
+    machine.file("cli/shared/foreign_error.mjs"),
+  );
 });
 after(() => machine.stop());
 

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
-import { memory } from "../../target/client-package/dist/node/memory_host.js";
-import { ANY, writeNote } from "../../target/client-package/dist/owner/note_rows.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
+import { ANY, writeNote } from "../../target/client-package/dist/endpoint/owner/note_rows.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 

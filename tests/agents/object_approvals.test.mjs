@@ -3,9 +3,8 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
-import { approvals } from "../../target/client-package/dist/approvals/index.js";
-import { contentText, Endpoint } from "../../target/client-package/dist/node/index.js";
-import { retireDevice } from "../../target/client-package/dist/users.js";
+import { approvals, retireDevice } from "../../target/client-package/dist/app.js";
+import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { SOON_MS, until } from "../support/until.mjs";

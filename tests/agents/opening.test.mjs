@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
-import { fingerprintOf } from "../../target/client-package/dist/report.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { fingerprintOf } from "../../target/client-package/dist/verify.js";
 import { failure } from "../support/backend_client.mjs";
 import { KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
 import { Machine } from "../support/machine.mjs";

@@ -94,9 +94,12 @@ test("a process of another release is told to restart, and garbage does not dist
   const later = makeProject({ "member.mjs": fs.readFileSync(machine.file("member.mjs")) });
   t.after(later.remove);
   const protocol = fs
-    .readFileSync(path.join(root, "web-client/ts/tabs/protocol.ts"), "utf8")
+    .readFileSync(path.join(root, "web-client/ts/endpoint/tabs/protocol.ts"), "utf8")
     .replace(/PROTOCOL = \d+/, "PROTOCOL = 1000");
-  later.write("node_modules/@conclave/client/dist/tabs/protocol.js", transformSync(protocol, { loader: "ts" }).code);
+  later.write(
+    "node_modules/@conclave/client/dist/endpoint/tabs/protocol.js",
+    transformSync(protocol, { loader: "ts" }).code,
+  );
   const options = JSON.stringify({ url: machine.url, name: "frank", store: machine.file("frank.db") });
   await machine
     .spawn([process.execPath, "member.mjs", options], { cwd: later.path })

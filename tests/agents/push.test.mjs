@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment } from "../support/deployment.mjs";
 import { PushReceiver } from "../support/push.mjs";
 import { until } from "../support/until.mjs";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AGENT, Machine, Member, RUNTIMES, send, take } from "../support/machine.mjs";
 
 const machine = new Machine();

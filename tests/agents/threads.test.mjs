@@ -1,11 +1,10 @@
-// Tests `@conclave/client/threads` on real endpoints. Two endpoints of one name are two tabs of one store.
+// Tests `@conclave/client/app` on real endpoints. Two endpoints of one name are two tabs of one store.
 
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { Endpoint, readContent } from "../../target/client-package/dist/node/index.js";
-import { thread, threads } from "../../target/client-package/dist/threads/index.js";
-import { listDevices, retireDevice } from "../../target/client-package/dist/users.js";
+import { Endpoint, readContent } from "../../target/client-package/dist/node.js";
+import { listDevices, retireDevice, thread, threads } from "../../target/client-package/dist/app.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { Endpoint, verify } from "../../target/client-package/dist/node/index.js";
-import { checkExport, reportText } from "../../target/client-package/dist/report.js";
+import { Endpoint, verify } from "../../target/client-package/dist/node.js";
+import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
 import {
   acceptDevice,
   checkAuthor,
@@ -13,7 +13,7 @@ import {
   retireDevice,
   userOf,
   watchDevices,
-} from "../../target/client-package/dist/users.js";
+} from "../../target/client-package/dist/app.js";
 import { Machine, texts } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";

@@ -2,7 +2,7 @@
 // all its objects, and an event 30 seconds of CPU time. Each opening is measured in a new process.
 
 import fs from "node:fs";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";

@@ -26,7 +26,7 @@ describe("endpoints whose proof is their only credential", () => {
       const page = await suite.browser.newPage();
       await page.goto(`${suite.deployment.url}/favicon.svg`);
       const text = await page.evaluate(async (where) => {
-        const { Backend } = await import("/client/backend/index.js");
+        const { Backend } = await import("/client/backend.js");
         const { Endpoint } = await import("/client/index.js");
         const [url, { now }] = [location.origin, Date];
         if (where === "shared") Date.now = () => now() - 86_400_000;

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, describe, test } from "node:test";
-import { Endpoint, withContext } from "../../target/client-package/dist/node/index.js";
-import { checkExport } from "../../target/client-package/dist/report.js";
+import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
+import { checkExport } from "../../target/client-package/dist/verify.js";
 import { AgentWindow } from "../support/browser.mjs";
 import { demoOf } from "../support/demo.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";

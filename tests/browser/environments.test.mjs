@@ -57,7 +57,7 @@ describe("the package in unusual places", () => {
   test("on plain http a report says that it needs https", async (t) => {
     const page = await open(t, { host: "plain.test" });
     const failures = await page.evaluate(async (dist) => {
-      const { checkExport, fingerprintOf } = await import(`/${dist}/report.js`);
+      const { checkExport, fingerprintOf } = await import(`/${dist}/verify.js`);
       const key = { crv: "Ed25519", kty: "OKP", x: "A".repeat(43) };
       const file = new Blob([`{"kind":"export_header","registryKey":"${key.x}"}\n`]);
       const calls = [checkExport(file), checkExport(file, { key }), fingerprintOf(key)];

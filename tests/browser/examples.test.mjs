@@ -86,9 +86,7 @@ describe("the examples", () => {
   });
 
   test("a bot in Node: its journal has every envelope once, over a restart", async () => {
-    const { Backend, topics } = await import(
-      path.join(project.path, "node_modules/@conclave/client/dist/backend/index.js")
-    );
+    const { Backend, topics } = await import(path.join(project.path, "node_modules/@conclave/client/dist/backend.js"));
     const group = groupId();
     const topic = topics.groupMessages(group);
     const backend = await Backend.connect({ url: suite.deployment.url });

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { withContext } from "../../target/client-package/dist/node/index.js";
-import { fingerprintOf } from "../../target/client-package/dist/report.js";
+import { withContext } from "../../target/client-package/dist/node.js";
+import { fingerprintOf } from "../../target/client-package/dist/verify.js";
 import { assertAccessible } from "../support/accessibility.mjs";
 import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";

@@ -11,7 +11,7 @@ import { json } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { build } from "esbuild";
 import { chromium } from "playwright-core";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
 import { LAUNCH } from "../support/browser.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { listen } from "../support/listen.mjs";

@@ -64,7 +64,7 @@ describe("the code that we show", () => {
       server: { port: 0, host: "127.0.0.1", watch: null },
     });
     await vite.listen();
-    const { Endpoint } = await import(path.join(project.path, "node_modules/@conclave/client/dist/node/index.js"));
+    const { Endpoint } = await import(path.join(project.path, "node_modules/@conclave/client/dist/node.js"));
     bob = await Endpoint.open({ url: suite.deployment.url, name: "bob", store: path.join(project.path, "bob.db") });
   });
   after(async () => {
@@ -178,7 +178,7 @@ describe("the code that we show", () => {
   });
 
   test("the provider and its hooks render on a server, and open nothing there", async () => {
-    const entry = path.join(project.path, "node_modules/@conclave/client/dist/react/index.js");
+    const entry = path.join(project.path, "node_modules/@conclave/client/dist/react.js");
     const { ConclaveProvider, useConnection, useDevices, useThread, useThreads } = await import(entry);
     const [{ createElement }, { renderToString }] = await Promise.all([import("react"), import("react-dom/server")]);
     const Page = () =>
@@ -189,7 +189,12 @@ describe("the code that we show", () => {
   });
 
   test("every page shows the loop that these tests run", () => {
-    for (const file of ["README.md", "web-client/README.md", "web-client/ts/endpoint.ts", "docs/messages.md"]) {
+    for (const file of [
+      "README.md",
+      "web-client/README.md",
+      "web-client/ts/endpoint/endpoint.ts",
+      "docs/messages.md",
+    ]) {
       assert.notDeepEqual(loopsIn(file), [], file);
       for (const loop of loopsIn(file)) assert.match(loop, /takeOver: true/, file);
     }
@@ -204,7 +209,7 @@ describe("the code that we show", () => {
       const body = read(`apps/cli/init/templates/plain${file}`)
         .replace('url: "/conclave"', "url: location.origin")
         .replace('"@conclave/client"', '"/client/index.js"')
-        .replace('"@conclave/client/threads"', '"/client/threads/index.js"');
+        .replace('"@conclave/client/app"', '"/client/app.js"');
       const contentType = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css" }[path.extname(file)];
       return route.fulfill({ body, contentType });
     });

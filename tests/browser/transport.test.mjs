@@ -162,7 +162,7 @@ describe("the connection of an endpoint", () => {
   test("an endpoint shares the connection of a backend, and everyone sees and clears one set of counts", async () => {
     const { page } = await pageOf(suite.browser, suite.deployment.url);
     const seen = await page.evaluate(async () => {
-      const { Backend } = await import("/client/backend/index.js");
+      const { Backend } = await import("/client/backend.js");
       const { Endpoint } = await import("/client/index.js");
       const backend = await Backend.connect({ url: location.origin });
       const endpoint = await Endpoint.open({ backend, name: "four-a" });

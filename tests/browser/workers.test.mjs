@@ -172,7 +172,7 @@ describe("workers and frames", () => {
   test("an opening over a worker that never answers ends with its signal, and lets go of everything", async () => {
     const page = await tab(await suite.browser.newContext());
     // This script does not implement the worker protocol.
-    await begin(page, "unanswered", "/client/errors.js", true);
+    await begin(page, "unanswered", "/client/rules/errors.js", true);
     await until("the page to wait for its worker", async () => (await held(page)) > 0);
     await page.evaluate(() => window.abort.abort(new RangeError("enough")));
     assert.equal(await page.evaluate(() => window.outcome), "RangeError  : enough");
@@ -184,7 +184,7 @@ describe("workers and frames", () => {
     const context = await suite.browser.newContext();
     await context.clock.install();
     const page = await tab(context);
-    await begin(page, "silent", "/client/errors.js");
+    await begin(page, "silent", "/client/rules/errors.js");
     await until("the opening to end", async () => {
       await page.clock.fastForward(5_000);
       return page.evaluate(() => window.said);

@@ -8,7 +8,7 @@ import {
   readDecision,
   readOutcome,
   readRequest,
-} from "../../target/client-package/dist/approvals/format.js";
+} from "../../target/client-package/dist/rules/approvals/format.js";
 import { contentText } from "../../target/client-package/dist/index.js";
 
 const NOW = Date.parse("2026-10-21T12:00:00Z");

@@ -7,9 +7,14 @@ import {
   decisionContent,
   noteContent,
   questionContent,
-} from "../../target/client-package/dist/approvals/format.js";
-import { changed, DEVICES_MAX, Inquiry, LATECOMERS_MS } from "../../target/client-package/dist/approvals/inquiry.js";
-import { Requests } from "../../target/client-package/dist/approvals/requests.js";
+} from "../../target/client-package/dist/rules/approvals/format.js";
+import {
+  changed,
+  DEVICES_MAX,
+  Inquiry,
+  LATECOMERS_MS,
+} from "../../target/client-package/dist/rules/approvals/inquiry.js";
+import { Requests } from "../../target/client-package/dist/rules/approvals/requests.js";
 import { draws } from "../support/draws.mjs";
 
 const [SHOP, LAPTOP, PHONE] = ["agent:shop", "agent:laptop", "agent:phone"];

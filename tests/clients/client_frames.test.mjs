@@ -10,8 +10,8 @@ const {
   FrameReader,
   frame: framed,
   MESSAGE_BYTES_MAX,
-} = await import("../../target/client-package/dist/transport/frames.js");
-const { CODES, endOf, endOfHead } = await import("../../target/client-package/dist/transport/status.js");
+} = await import("../../target/client-package/dist/endpoint/transport/frames.js");
+const { CODES, endOf, endOfHead } = await import("../../target/client-package/dist/endpoint/transport/status.js");
 
 const text = (value) => Buffer.from(value);
 

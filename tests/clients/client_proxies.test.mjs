@@ -10,9 +10,9 @@ import { until } from "../support/until.mjs";
 import { encode } from "../support/wire.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
-const { Backend, topics } = await import(new URL("backend/index.js", dist));
-const { clientEnvelope } = await import(new URL("backend/tables.js", dist));
-const { decode } = await import(new URL("backend/wire.js", dist));
+const { Backend, topics } = await import(new URL("backend.js", dist));
+const { clientEnvelope } = await import(new URL("endpoint/backend/tables.js", dist));
+const { decode } = await import(new URL("endpoint/transport/wire.js", dist));
 
 describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_000 }, () => {
   let deployment;

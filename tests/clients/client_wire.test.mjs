@@ -7,8 +7,8 @@ import { draws } from "../support/draws.mjs";
 import { message } from "../support/wire.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
-const tables = await import(new URL("backend/tables.js", dist));
-const { decode, encode, WireError } = await import(new URL("backend/wire.js", dist));
+const tables = await import(new URL("endpoint/backend/tables.js", dist));
+const { decode, encode, WireError } = await import(new URL("endpoint/transport/wire.js", dist));
 
 const ROUNDS = 200;
 

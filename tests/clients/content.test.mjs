@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import vm from "node:vm";
 import { reactive } from "@vue/reactivity";
-import { encode } from "../../target/client-package/dist/backend/wire.js";
-import { encodeContent } from "../../target/client-package/dist/api/content.js";
+import { encode } from "../../target/client-package/dist/endpoint/transport/wire.js";
+import { encodeContent } from "../../target/client-package/dist/rules/content/encode.js";
 
 const data = (value) => [{ type: "data", value }];
 const refuses = (content, message) =>

@@ -5,7 +5,7 @@ import { after, describe, test } from "node:test";
 import { build } from "esbuild";
 import { makeProject } from "../support/project.mjs";
 
-/** Each is an entry point, and the name of its file or folder in `dist/`. */
+/** Each is a folder in `dist/app/`. */
 const LAYERS = ["approvals", "react", "receipt", "threads", "users"];
 
 describe("the bundle of an app", () => {
@@ -24,7 +24,7 @@ describe("the bundle of an app", () => {
       write: false,
     });
     const files = Object.keys(metafile.inputs);
-    return LAYERS.filter((layer) => files.some((file) => new RegExp(`/dist/${layer}[/.]`).test(file)));
+    return LAYERS.filter((layer) => files.some((file) => file.includes(`/dist/app/${layer}/`)));
   }
 
   test("has none of the layers above Endpoint if the app imports only Endpoint, in the page or in its worker", async () => {
@@ -34,7 +34,7 @@ describe("the bundle of an app", () => {
 
   test("has each layer that the app imports", async () => {
     assert.deepEqual(
-      await layersIn(LAYERS.map((layer) => `export * as ${layer} from "@conclave/client/${layer}";`).join("")),
+      await layersIn('export * as app from "@conclave/client/app"; export * as react from "@conclave/client/react";'),
       LAYERS,
     );
   });

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isDevice, isDeviceOf, principalOf, userIdOf } from "../../target/client-package/dist/api/principal.js";
-import { devicesFinding } from "../../target/client-package/dist/report/devices.js";
-import { lookalikes, namesText } from "../../target/client-package/dist/report/names.js";
-import { devicesOf, withAccepted, withAnswer } from "../../target/client-package/dist/users/device_list.js";
+import { isDevice, isDeviceOf, principalOf, userIdOf } from "../../target/client-package/dist/rules/users/principal.js";
+import { devicesFinding } from "../../target/client-package/dist/app/report/devices.js";
+import { lookalikes, namesText } from "../../target/client-package/dist/app/report/names.js";
+import { devicesOf, withAccepted, withAnswer } from "../../target/client-package/dist/rules/users/device_list.js";
 
 const listed = (name, state = "active") => ({ agent: `agent:${name}`, state, registeredAt: name.charCodeAt(0) });
 /** Takes answers in order, one each millisecond. */

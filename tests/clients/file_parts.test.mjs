@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { createCipheriv, createHash, randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { contentText, readContent, readFiles, safeFileName } from "../../target/client-package/dist/index.js";
-import { filesFinding, matchFiles } from "../../target/client-package/dist/report/files.js";
-import { reportMessages } from "../../target/client-package/dist/report/messages.js";
+import { filesFinding, matchFiles } from "../../target/client-package/dist/app/report/files.js";
+import { reportMessages } from "../../target/client-package/dist/app/report/messages.js";
 
 const sha256 = (bytes) => createHash("sha256").update(bytes).digest("hex");
 

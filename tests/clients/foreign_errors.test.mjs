@@ -47,7 +47,7 @@ test("a closed port, an unknown authority and a port without TLS are told apart"
 test("a proxy that refuses, or that Node does not use, is named without its password", async (t) => {
   const proxy = http.createServer().on("connect", (_, socket) => socket.end("HTTP/1.1 403 Forbidden\r\n\r\n"));
   const HTTPS_PROXY = (await start(t, proxy)).replace("//", "//user:hunter2@");
-  const script = `const { Backend } = await import("./target/client-package/dist/backend/index.js");
+  const script = `const { Backend } = await import("./target/client-package/dist/backend.js");
     await Backend.connect({ url: "https://127.0.0.1:2" }).catch((error) => console.log(error.message));`;
   const [used, unused] = await Promise.all(
     [{ NODE_USE_ENV_PROXY: "1" }, {}].map((env) =>

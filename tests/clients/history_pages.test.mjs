@@ -6,8 +6,10 @@ import { describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
-const { exportHistory, History, Snapshots } = await import(`${root}target/client-package/dist/api/history.js`);
-const { HistoryError } = await import(`${root}target/client-package/dist/errors.js`);
+const { exportHistory, History, Snapshots } = await import(
+  `${root}target/client-package/dist/endpoint/history/history.js`
+);
+const { HistoryError } = await import(`${root}target/client-package/dist/rules/errors.js`);
 
 const file = fs.readFileSync(`${root}crates/conversation/tests/export/history.jsonl`, "utf8");
 const [descriptor, ...items] = file.trimEnd().split("\n");

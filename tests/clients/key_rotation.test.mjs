@@ -10,7 +10,7 @@ import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
 
-const { Backend, topics } = await import(new URL("../../target/client-package/dist/backend/index.js", import.meta.url));
+const { Backend, topics } = await import(new URL("../../target/client-package/dist/backend.js", import.meta.url));
 
 const tokenOf = (pair) => sign(pair, { exp: now() + 300 });
 

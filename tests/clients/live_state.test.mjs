@@ -5,9 +5,9 @@ import { describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 const dist = fileURLToPath(new URL("../../target/client-package/dist/", import.meta.url));
-const { BEGIN, LiveState } = await import(`${dist}tabs/live_state.js`);
-const { StorageUse } = await import(`${dist}owner/storage_use.js`);
-const { SendError, StoreError } = await import(`${dist}errors.js`);
+const { BEGIN, LiveState } = await import(`${dist}endpoint/owner/live_state.js`);
+const { StorageUse } = await import(`${dist}endpoint/owner/storage_use.js`);
+const { SendError, StoreError } = await import(`${dist}rules/errors.js`);
 
 const ADDRESS = "agent:bob";
 const online = { kind: "connection", state: "online", since: 1, detail: null, nextAttemptAt: null };

@@ -5,8 +5,8 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import { test } from "node:test";
-import { Connection } from "../../target/client-package/dist/transport/connection.js";
-import { waitOut } from "../../target/client-package/dist/transport/retry.js";
+import { Connection } from "../../target/client-package/dist/endpoint/transport/connection.js";
+import { waitOut } from "../../target/client-package/dist/endpoint/transport/retry.js";
 import { outlastFetch } from "../support/impatient_fetch.mjs";
 import { listen } from "../support/listen.mjs";
 import { root } from "../support/project.mjs";
@@ -56,12 +56,12 @@ test("a wait that is longer than one timer ends at its time", async (t) => {
   assert.deepEqual([await after(TIMER_MS_MAX), await after(4), await after(1)], [undefined, undefined, "over"]);
 });
 
-test("only util/timer.ts gives the runtime a delay that is not a constant", () => {
+test("only timer.ts gives the runtime a delay that is not a constant", () => {
   const folder = path.join(root, "web-client/ts");
   const found = [];
   for (const file of fs.readdirSync(folder, { recursive: true })) {
     // In node/, `setTimeout` is that of `node:timers/promises`.
-    if (!file.endsWith(".ts") || file === "util/timer.ts" || file.startsWith("node/")) continue;
+    if (!file.endsWith(".ts") || file === "endpoint/time/timer.ts" || file.startsWith("endpoint/node/")) continue;
     const source = fs.readFileSync(path.join(folder, file), "utf8");
     for (const call of source.matchAll(/\b(setTimeout|setInterval|AbortSignal\.timeout)\(/g)) {
       let end = call.index + call[0].length;

@@ -5,9 +5,9 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import * as approvals from "../../target/client-package/dist/approvals/index.js";
+import * as approvals from "../../target/client-package/dist/app.js";
 import { Backend, Endpoint } from "../../target/client-package/dist/index.js";
-import { CredentialSource } from "../../target/client-package/dist/transport/credential.js";
+import { CredentialSource } from "../../target/client-package/dist/endpoint/transport/credential.js";
 
 const DIST = new URL("../../target/client-package/dist/", import.meta.url);
 
@@ -74,13 +74,13 @@ test("every public function that takes options refuses unknown ones, before it l
   const checked = [];
   const list = approvals.approvals({ closed: new Promise(() => {}) });
   for (const [file, ...holders] of [
-    ["endpoint.d.ts", Endpoint, Endpoint.prototype],
-    ["backend/backend.d.ts", Backend, Backend.prototype],
-    ["verify.d.ts", await import(new URL("verify.js", DIST))],
-    ...["ask", "list", "request"].map((name) => [`approvals/${name}.d.ts`, approvals, list]),
-    ["receipt/index.d.ts", await import(new URL("receipt/index.js", DIST))],
-    ["users.d.ts", await import(new URL("users.js", DIST))],
-    ["report.d.ts", await import(new URL("report.js", DIST))],
+    ["endpoint/endpoint.d.ts", Endpoint, Endpoint.prototype],
+    ["endpoint/backend/backend.d.ts", Backend, Backend.prototype],
+    ["endpoint/verify.d.ts", await import(new URL("verify.js", DIST))],
+    ...["ask", "list", "request"].map((name) => [`app/approvals/${name}.d.ts`, approvals, list]),
+    ["app/evidence/verify_approval.d.ts", await import(new URL("verify.js", DIST))],
+    ["app/users/devices.d.ts", await import(new URL("app.js", DIST))],
+    ["app/evidence/check.d.ts", await import(new URL("verify.js", DIST))],
   ]) {
     for (const [name, position] of takingOptions(file)) {
       const run = holders.map((holder) => Object.hasOwn(holder, name) && holder[name]).find(Boolean);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Schedule } from "../../target/client-package/dist/cloudflare/schedule.js";
+import { Schedule } from "../../target/client-package/dist/app/cloudflare/schedule.js";
 
 const DAY_SECONDS = 86_400;
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { deploymentClock } from "../../target/client-package/dist/api/clock.js";
+import { deploymentClock } from "../../target/client-package/dist/endpoint/posts/clock.js";
 import {
   contentText,
   markedJson,
@@ -11,8 +11,8 @@ import {
   readQuestion,
   withContext,
 } from "../../target/client-package/dist/index.js";
-import { reportMessages } from "../../target/client-package/dist/report/messages.js";
-import { lookalikes } from "../../target/client-package/dist/report/names.js";
+import { reportMessages } from "../../target/client-package/dist/app/report/messages.js";
+import { lookalikes } from "../../target/client-package/dist/app/report/names.js";
 
 const NOW = Date.parse("2026-10-21T12:00:00Z");
 const hash = (number) => `pit_${String(number).padStart(43, "0")}`;

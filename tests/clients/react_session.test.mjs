@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTask } from "node:timers/promises";
 import { Endpoint, OpenError } from "../../target/client-package/dist/index.js";
-import { openerOf } from "../../target/client-package/dist/react/opener.js";
-import { Session } from "../../target/client-package/dist/react/session.js";
-import { Broadcast } from "../../target/client-package/dist/util/broadcast.js";
+import { openerOf } from "../../target/client-package/dist/app/react/opener.js";
+import { Session } from "../../target/client-package/dist/app/react/session.js";
+import { Broadcast } from "../../target/client-package/dist/rules/util/broadcast.js";
 
 /** `openings` has a `resolve` and a `reject` for each call of `open`. `steps` lists what was closed and reset. */
 function scene(context) {

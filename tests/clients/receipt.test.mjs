@@ -3,8 +3,13 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, test } from "node:test";
-import { verifyApproval } from "../../target/client-package/dist/receipt/index.js";
-import { checkExport, checkFile, fingerprintOf, reportText } from "../../target/client-package/dist/report.js";
+import {
+  checkExport,
+  checkFile,
+  fingerprintOf,
+  reportText,
+  verifyApproval,
+} from "../../target/client-package/dist/verify.js";
 import { DANA, DEADLINE, QUOTE, quotePart, registry, Scene, TEXT } from "../support/approval_scene.mjs";
 import { FakeRegistry, principalOf } from "../support/receipts.mjs";
 

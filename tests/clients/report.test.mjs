@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 import { calculateJwkThumbprintUri } from "jose";
-import { checkExport, fingerprintOf, reportText } from "../../target/client-package/dist/report.js";
-import { explain } from "../../target/client-package/dist/report/wording.js";
+import { checkExport, fingerprintOf, reportText } from "../../target/client-package/dist/verify.js";
+import { explain } from "../../target/client-package/dist/app/report/wording.js";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
 const sample = read("www/verify/sample.jsonl");

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import net from "node:net";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import { Endpoint } from "../../target/client-package/dist/node/index.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Backend, post, topics } from "../support/backend_client.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { groupId } from "../support/envelopes.mjs";

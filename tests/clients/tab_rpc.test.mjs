@@ -6,14 +6,16 @@ import { describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 const dist = fileURLToPath(new URL("../../target/client-package/dist/", import.meta.url));
-const { parse, withVersion, IN_FLIGHT_MAX } = await import(`${dist}tabs/protocol.js`);
-const { RpcClient, DISCONNECTED } = await import(`${dist}tabs/rpc_client.js`);
-const { RpcServer } = await import(`${dist}tabs/rpc_server.js`);
-const { Messages } = await import(`${dist}api/messages.js`);
-const { Broadcast } = await import(`${dist}util/broadcast.js`);
-const { TabSubscription } = await import(`${dist}tabs/subscription.js`);
-const { fromCore } = await import(`${dist}core_errors.js`);
-const { AcknowledgeError, ConclaveError, HistoryError, ListenError, SendError } = await import(`${dist}errors.js`);
+const { parse, withVersion, IN_FLIGHT_MAX } = await import(`${dist}endpoint/tabs/protocol.js`);
+const { RpcClient, DISCONNECTED } = await import(`${dist}endpoint/tabs/rpc_client.js`);
+const { RpcServer } = await import(`${dist}endpoint/tabs/rpc_server.js`);
+const { Messages } = await import(`${dist}endpoint/posts/messages.js`);
+const { Broadcast } = await import(`${dist}rules/util/broadcast.js`);
+const { TabSubscription } = await import(`${dist}endpoint/tabs/subscription.js`);
+const { fromCore } = await import(`${dist}endpoint/module/core_errors.js`);
+const { AcknowledgeError, ConclaveError, HistoryError, ListenError, SendError } = await import(
+  `${dist}rules/errors.js`
+);
 
 /** A fake endpoint. Each request waits in `asked` until the test settles it. */
 class Scripted {

@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTask } from "node:timers/promises";
 import { readContent, SendError, withContext } from "../../target/client-package/dist/index.js";
-import { Answers } from "../../target/client-package/dist/threads/answers.js";
-import { threadList } from "../../target/client-package/dist/threads/list.js";
-import { Source } from "../../target/client-package/dist/threads/source.js";
-import { OpenThread } from "../../target/client-package/dist/threads/thread.js";
-import { Broadcast } from "../../target/client-package/dist/util/broadcast.js";
+import { Answers } from "../../target/client-package/dist/app/threads/answers.js";
+import { threadList } from "../../target/client-package/dist/app/threads/list.js";
+import { Source } from "../../target/client-package/dist/app/threads/source.js";
+import { OpenThread } from "../../target/client-package/dist/app/threads/thread.js";
+import { Broadcast } from "../../target/client-package/dist/rules/util/broadcast.js";
 import { until } from "../support/until.mjs";
 
 const [ME, MY_PHONE, LAPTOP, PHONE] = ["agent:me-laptop", "agent:me-phone", "agent:lee-laptop", "agent:lee-phone"];

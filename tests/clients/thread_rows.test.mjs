@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readContent, withContext } from "../../target/client-package/dist/index.js";
-import { canonical } from "../../target/client-package/dist/threads/address.js";
-import { keepUnchanged } from "../../target/client-package/dist/threads/live.js";
-import { copyOf, outgoingOf, postFor } from "../../target/client-package/dist/threads/outgoing.js";
-import { arrange } from "../../target/client-package/dist/threads/rows.js";
+import { canonical } from "../../target/client-package/dist/rules/threads/address.js";
+import { keepUnchanged } from "../../target/client-package/dist/app/threads/live.js";
+import { copyOf, outgoingOf, postFor } from "../../target/client-package/dist/rules/threads/outgoing.js";
+import { arrange } from "../../target/client-package/dist/rules/threads/rows.js";
 
 const NOW = 1_798_171_200_000;
 const MINUTE = 60_000;

@@ -49,8 +49,8 @@ export class AgentObjects {
       external: ["cloudflare:workers"],
       alias: {
         "@conclave/client": path.join(PACKAGE, "index.js"),
-        "@conclave/client/cloudflare": path.join(PACKAGE, "cloudflare/index.js"),
-        "@conclave/client/users": path.join(PACKAGE, "users.js"),
+        "@conclave/client/cloudflare": path.join(PACKAGE, "cloudflare.js"),
+        "@conclave/client/app": path.join(PACKAGE, "app.js"),
       },
       loader: { ".wasm": "copy" },
       logLevel: "error",

@@ -1,7 +1,11 @@
 // One honest approval, signed without a deployment, of which a test can replace any part.
 
-import { decisionContent, noteContent, questionContent } from "../../target/client-package/dist/approvals/format.js";
-import { encrypt, newKey, sha256 } from "../../target/client-package/dist/files/cipher.js";
+import {
+  decisionContent,
+  noteContent,
+  questionContent,
+} from "../../target/client-package/dist/rules/approvals/format.js";
+import { encrypt, newKey, sha256 } from "../../target/client-package/dist/rules/content/cipher.js";
 import { FakeConversation, FakeRegistry } from "./receipts.mjs";
 
 /** @import { Member, Post } from "./receipts.mjs" */

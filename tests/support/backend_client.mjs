@@ -1,12 +1,12 @@
 // The built `Backend` client, and conversions between its envelopes and those of the tests.
 
 /** @import { Envelope } from "./messages.js" */
-import { clientEnvelope } from "../../target/client-package/dist/backend/tables.js";
-import { decode } from "../../target/client-package/dist/backend/wire.js";
+import { clientEnvelope } from "../../target/client-package/dist/endpoint/backend/tables.js";
+import { decode } from "../../target/client-package/dist/endpoint/transport/wire.js";
 import * as envelopes from "./envelopes.mjs";
 import { encode } from "./wire.mjs";
 
-export { Backend, BackendError, PublishError, topics } from "../../target/client-package/dist/backend/index.js";
+export { Backend, BackendError, PublishError, topics } from "../../target/client-package/dist/backend.js";
 
 /**
  * Converts a test envelope to the package's type.

@@ -1,6 +1,6 @@
 // For `node --import`: kills `conclave-agent` at the moment when it would acknowledge a message.
 
-const client = "../../target/agent-package/dist/node_modules/@conclave/client/dist/node/index.js";
+const client = "../../target/agent-package/dist/node_modules/@conclave/client/dist/node.js";
 const { Endpoint } = await import(client);
 
 for (const method of ["messages", "inbox"]) {

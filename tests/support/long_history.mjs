@@ -15,7 +15,7 @@
 async function lengthenHistory({ reader, writer, posts, last }) {
   const POSTS_A_TRANSACTION = 200;
   const [TOKEN_AT, POST_ID_AT, SIGNATURES_FROM_END] = [65, 111, [260, 195, 129, 64]];
-  const { hostOf } = await import("/client/host/select.js");
+  const { hostOf } = await import("/client/endpoint/host/select.js");
   /** @param {string} text */
   const utf8 = (text) => new TextEncoder().encode(text);
   /** @param {Uint8Array} bytes */

@@ -4,7 +4,7 @@
 import process from "node:process";
 import { createInterface } from "node:readline";
 import * as client from "@conclave/client";
-import * as approvals from "@conclave/client/approvals";
+import * as approvals from "@conclave/client/app";
 
 /** @param {number} id @param {() => Promise<unknown>} work */
 const respond = (id, work) =>

@@ -45,5 +45,5 @@ export async function importNextRelease(folder) {
   const core = await import(pathToFileURL(inDist(GLUE)).href);
   core.initSync({ module: fs.readFileSync(inDist(MODULE)) });
   core.actAsNextRelease();
-  return import(pathToFileURL(inDist("node/index.js")).href);
+  return import(pathToFileURL(inDist("node.js")).href);
 }

@@ -4,7 +4,7 @@
 /** @import { Suite } from "./suite.mjs" */
 import { afterEach } from "node:test";
 
-const CLIENT = new URL("../../target/client-package/dist/node/index.js", import.meta.url).href;
+const CLIENT = new URL("../../target/client-package/dist/node.js", import.meta.url).href;
 
 /**
  * Returns a function that opens an agent on the suite's deployment. The agent is closed after the test.

@@ -1,6 +1,6 @@
 //! The stable error codes that the module reports: one enum for each error class of the package.
 //!
-//! `ts/error_codes.ts` explains each code, and has more that only TypeScript reports. A test compares the two files.
+//! `ts/rules/error_codes.ts` explains each code, and has more that only TypeScript reports. A test compares the two files.
 
 use crate::store::StoreFault;
 

@@ -1,6 +1,6 @@
 //! The events that the module sends to JavaScript.
 //!
-//! `ts/events.ts` explains each field, and has the events that TypeScript makes itself. A test compares the two files.
+//! `ts/rules/events.ts` explains each field, and has the events that TypeScript makes itself. A test compares the two files.
 
 use conclave_conversation::values::Content;
 use serde::Serialize;

@@ -1,6 +1,6 @@
 //! The error type that is passed to JavaScript: a stable code, a message and a cause.
 //!
-//! `ts/errors.ts` converts it to a typed error.
+//! `ts/rules/errors.ts` converts it to a typed error.
 
 use serde::ser::{Serialize, SerializeStruct as _, Serializer};
 use wasm_bindgen::JsValue;
@@ -59,7 +59,7 @@ impl Failure {
     }
 }
 
-/// Writes the `CoreFailure` of `ts/errors.ts`.
+/// Writes the `CoreFailure` of `ts/rules/errors.ts`.
 impl Serialize for Failure {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let (operation, code) = self.code.texts();

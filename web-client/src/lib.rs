@@ -12,7 +12,7 @@
 //! | `observer`, `events` | the events sent to JavaScript |
 //! | `platform` | the browser's clock, randomness and tasks |
 //!
-//! The rules of a conversation are in the engine. The wire protocol is in `ts/transport`.
+//! The rules of a conversation are in the engine. The wire protocol is in `ts/endpoint/transport`.
 
 mod codes;
 mod endpoint;

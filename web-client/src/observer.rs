@@ -9,8 +9,8 @@ use crate::platform::to_js;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `EventHub` in `ts/owner/event_hub.ts`.
-    #[wasm_bindgen(typescript_type = "import('./owner/event_hub.js').EventHub")]
+    /// `EventHub` in `ts/endpoint/owner/event_hub.ts`.
+    #[wasm_bindgen(typescript_type = "import('./endpoint/owner/event_hub.js').EventHub")]
     pub type Observer;
 
     #[wasm_bindgen(method)]

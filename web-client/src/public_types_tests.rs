@@ -12,9 +12,9 @@ use crate::failure::Failure;
 use crate::store::StoreFault;
 
 const SOURCES: [&str; 3] = [
-    include_str!("../ts/error_codes.ts"),
-    include_str!("../ts/events.ts"),
-    include_str!("../ts/types.ts"),
+    include_str!("../ts/rules/error_codes.ts"),
+    include_str!("../ts/rules/events.ts"),
+    include_str!("../ts/rules/types.ts"),
 ];
 
 /// The events that TypeScript makes itself.

@@ -1,4 +1,4 @@
-//! Lets JavaScript verify batches of stored records on any thread. See `ts/owner/stored_records/workers.ts`.
+//! Lets JavaScript verify batches of stored records on any thread. See `ts/endpoint/owner/stored_records/workers.ts`.
 
 use conclave_conversation::engine;
 use conclave_crypto::WireVersions;

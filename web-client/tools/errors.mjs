@@ -3,7 +3,7 @@
 //     node web-client/tools/errors.mjs            writes the tables
 //     node web-client/tools/errors.mjs --check    fails when they are stale
 //
-// The text comes from the comment above each code in ts/error_codes.ts: when the error occurs, then `Retryable:` or
+// The text comes from the comment above each code in ts/rules/error_codes.ts: when the error occurs, then `Retryable:` or
 // `Final:`, then what to do. Retryable means that the same call, with the same arguments, can succeed later.
 
 import fs from "node:fs";
@@ -13,7 +13,7 @@ import { put } from "./generated.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const source = ["errors.ts", "error_codes.ts"]
-  .map((name) => fs.readFileSync(path.join(root, "web-client/ts", name), "utf8"))
+  .map((name) => fs.readFileSync(path.join(root, "web-client/ts/rules", name), "utf8"))
   .join("\n");
 
 const COMMENT = String.raw`/\*\*((?:[^*]|\*(?!/))*)\*/`;
@@ -64,7 +64,7 @@ const sections = classes.map(({ name, union, about }) => {
   if (start < 0 || codes.length === 0) problems.push(`${union} has no codes`);
   return `## ${name}\n\n${about}\n\n| code | when | retryable | what to do |\n|---|---|---|---|\n${codes.join("\n")}`;
 });
-if (classes.length === 0) problems.push("ts/errors.ts has no classes of errors");
+if (classes.length === 0) problems.push("ts/rules/errors.ts has no classes of errors");
 
 for (const problem of problems) console.error(problem);
 if (problems.length > 0) process.exitCode = 1;

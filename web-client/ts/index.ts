@@ -4,83 +4,62 @@
  *
  * @module client
  */
-export { type Question, type QuestionResponse, readQuestion } from "./api/ask/question.js";
-export type { AnswerSchema } from "./api/ask/schema.js";
-export * from "./backend/index.js";
-export type { ExportedHistory, ExportOptions } from "./api/ending.js";
-export { withContext } from "./content/context.js";
-export { safeFileName } from "./content/file_name.js";
-export { markedJson, markHidden } from "./content/hidden.js";
-export { FILE_BYTES_MAX, readContent, readFiles } from "./content/read.js";
-export type {
-  ApprovalOutcome,
-  ContentReading,
-  FilePart,
-  PostContext,
-  PostNote,
-  PostResponse,
-  QuestionForm,
-} from "./content/read.js";
-export { contentText } from "./content/text.js";
-export { Endpoint } from "./endpoint.js";
+export { type Question, type QuestionResponse, readQuestion } from "./rules/content/question.js";
+export type { AnswerSchema } from "./rules/content/schema.js";
+export * from "./backend.js";
+export type { ExportedHistory, ExportOptions } from "./endpoint/history/ending.js";
+export { withContext } from "./rules/content/context.js";
+export { safeFileName } from "./rules/content/file_name.js";
+export { markedJson, markHidden } from "./rules/content/hidden.js";
+export {
+  type ApprovalOutcome,
+  type ContentReading,
+  FILE_BYTES_MAX,
+  type FilePart,
+  type PostContext,
+  type PostNote,
+  type PostResponse,
+  type QuestionForm,
+  readContent,
+  readFiles,
+} from "./rules/content/read.js";
+export { contentText } from "./rules/content/text.js";
+export { Endpoint } from "./endpoint/endpoint.js";
 export {
   AcknowledgeError,
+  type AcknowledgeErrorCode,
+  type ErrorCode,
   FileError,
+  type FileErrorCode,
   HistoryError,
+  type HistoryErrorCode,
   ListenError,
+  type ListenErrorCode,
   MoveError,
+  type MoveErrorCode,
   OpenError,
+  type OpenErrorCode,
   PushError,
+  type PushErrorCode,
   SendError,
+  type SendErrorCode,
   StoreError,
+  type StoreErrorCode,
   VerifyError,
-} from "./errors.js";
-export type {
-  AcknowledgeErrorCode,
-  ErrorCode,
-  FileErrorCode,
-  HistoryErrorCode,
-  ListenErrorCode,
-  MoveErrorCode,
-  OpenErrorCode,
-  PushErrorCode,
-  SendErrorCode,
-  StoreErrorCode,
-  VerifyErrorCode,
-} from "./errors.js";
-export type { AttachOptions, DownloadOptions, FileProgress } from "./files/files.js";
-export { HISTORY_PAGE_DEFAULT, HISTORY_PAGE_MAX, HISTORY_SNAPSHOTS_MAX } from "./api/history.js";
-export type { History, HistoryOptions, HistoryPage } from "./api/history.js";
-export type { InboxOptions } from "./api/inbox.js";
-export type { MessagesOptions } from "./api/messages.js";
-export type { Notes, StoreChange } from "./api/notes.js";
-export type { GeneralJws } from "./api/certified.js";
-export type {
-  ActionSignatureStatement,
-  DurabilityVoteStatement,
-  PostProof,
-  ProofOptions,
-  SignedStatement,
-} from "./api/proof.js";
-export type { BrowserTarget, PushOptions, WebhookTarget } from "./api/push.js";
-export type { Contact, ConversationRequest, RequestOptions, Standing } from "./api/requests.js";
-export type { SettledOptions } from "./api/settled.js";
-export { describeError } from "./util/foreign_error.js";
-export type { KeyedPost } from "./api/sending.js";
-export { verify } from "./verify.js";
-export type {
-  AnchorEntry,
-  Completeness,
-  ExportFile,
-  ExportProblem,
-  ExportVerification,
-  FailedExport,
-  Member,
-  VerifiedExport,
-  VerifyOptions,
-  VerifyProgress,
-} from "./verify.js";
-export type { StoreInspection, StoreOptions } from "./api/store.js";
+  type VerifyErrorCode,
+} from "./rules/errors.js";
+export type { AttachOptions, DownloadOptions, FileProgress } from "./endpoint/files/files.js";
+export {
+  type History,
+  HISTORY_PAGE_DEFAULT,
+  HISTORY_PAGE_MAX,
+  HISTORY_SNAPSHOTS_MAX,
+  type HistoryOptions,
+  type HistoryPage,
+} from "./endpoint/history/history.js";
+export type { InboxOptions } from "./endpoint/posts/inbox.js";
+export type { MessagesOptions } from "./endpoint/posts/messages.js";
+export type { Notes } from "./endpoint/notes.js";
 export type {
   ConnectionEvent,
   ConversationEvent,
@@ -101,30 +80,61 @@ export type {
   StallEvent,
   StallWait,
   StorageUseEvent,
-} from "./events.js";
+  StoreChange,
+} from "./rules/events.js";
+export type { AnchorEntry, GeneralJws, Member } from "./rules/evidence/certified.js";
+export type {
+  ActionSignatureStatement,
+  DurabilityVoteStatement,
+  PostProof,
+  ProofOptions,
+  SignedStatement,
+} from "./endpoint/history/proof.js";
+export type { BrowserTarget, PushOptions, WebhookTarget } from "./endpoint/push.js";
 export type {
   Address,
   AgentAddress,
-  ArriveOptions,
   AsJson,
+  Contact,
   Content,
   ContentPart,
   Conversation,
+  ConversationRequest,
   ConversationState,
   Delivery,
-  DeploymentOptions,
   Ed25519Jwk,
-  EndpointOptions,
   GroupAddress,
   HistoryEntry,
   JsonValue,
   Message,
   OpeningProgress,
-  OpenOptions,
   Post,
   SendOptions,
   SentPost,
-  SharedConnection,
   SignerEntry,
+  Standing,
   UserAddress,
-} from "./types.js";
+} from "./rules/types.js";
+export type {
+  ArriveOptions,
+  DeploymentOptions,
+  EndpointOptions,
+  OpenOptions,
+  RequestOptions,
+  SharedConnection,
+} from "./endpoint/deployment/open_options.js";
+export type { SettledOptions } from "./endpoint/posts/settled.js";
+export { describeError } from "./rules/util/foreign_error.js";
+export type { KeyedPost } from "./endpoint/posts/sending.js";
+export {
+  type Completeness,
+  type ExportFile,
+  type ExportProblem,
+  type ExportVerification,
+  type FailedExport,
+  type VerifiedExport,
+  verify,
+  type VerifyOptions,
+  type VerifyProgress,
+} from "./endpoint/verify.js";
+export type { StoreInspection, StoreOptions } from "./endpoint/opening/store.js";

@@ -1,7 +1,7 @@
 /** Compile-time tests of the public types: `tsc -p tsconfig.types.json`. This file is never run or shipped. */
 import {
-  type Address,
   AcknowledgeError,
+  type Address,
   Backend,
   BackendError,
   ConclaveError,

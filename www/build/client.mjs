@@ -10,7 +10,7 @@ import { inCheckout } from "./files.mjs";
 const DIST = inCheckout("target/client-package/dist");
 
 /** A page may import several of these. They share chunks, so that it has one wasm module and one set of error classes. */
-const ENTRY_POINTS = ["index.js", "backend/index.js", "report.js", "threads/index.js", "verify.js", "worker.js"];
+const ENTRY_POINTS = ["index.js", "app.js", "backend.js", "verify.js", "worker.js"];
 
 /** The script that the client starts in a worker. No other script runs there, so it needs no chunks. */
 const WORKER_SCRIPT = "conclave_worker.js";
@@ -30,7 +30,7 @@ const separateGlue = {
 };
 
 /** Pages use these together with `index.js`. Not `verify.js`: a page that only verifies should load little. */
-const ADDITIONS = ["report.js", "threads/index.js"].map((entry) => path.join(DIST, entry));
+const ADDITIONS = ["app.js"].map((entry) => path.join(DIST, entry));
 
 /**
  * Makes each addition import `index.js`. esbuild writes one chunk for each set of entry points that share code. Without

@@ -20,9 +20,8 @@ export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
     target: "es2022",
     alias: {
       "@conclave/client": "/client/index.js",
-      "@conclave/client/threads": "/client/threads/index.js",
       ...Object.fromEntries(
-        ["report", "verify", "worker"].map((entry) => [`@conclave/client/${entry}`, `/client/${entry}.js`]),
+        ["app", "verify", "worker"].map((entry) => [`@conclave/client/${entry}`, `/client/${entry}.js`]),
       ),
     },
     external: ["/client/*"],

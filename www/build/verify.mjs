@@ -23,7 +23,7 @@ async function bundled(entry) {
     write: false,
     format: "esm",
     target: "es2022",
-    alias: { "@conclave/client/report": inCheckout(`${CLIENT}/report.js`) },
+    alias: { "@conclave/client/verify": inCheckout(`${CLIENT}/verify.js`) },
   });
   return outputFiles[0].text;
 }

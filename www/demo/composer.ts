@@ -1,5 +1,5 @@
 /** The form for a new post. */
-import type { Row, Thread } from "@conclave/client/threads";
+import type { Row, Thread } from "@conclave/client/app";
 
 import { element } from "../shared/dom.js";
 import { clearFailure, showFailure } from "./alert.js";

@@ -1,5 +1,5 @@
 import { type Address, type Endpoint, type HistoryEntry, verify } from "@conclave/client";
-import { type Row, type Thread, thread } from "@conclave/client/threads";
+import { type Row, type Thread, thread } from "@conclave/client/app";
 
 import { element, setText } from "../shared/dom.js";
 import { othersIn } from "./addresses.js";

@@ -1,5 +1,5 @@
 import type { Address } from "@conclave/client";
-import type { ThreadSummary } from "@conclave/client/threads";
+import type { ThreadSummary } from "@conclave/client/app";
 
 import { arrange, element, setAttribute, setText } from "../shared/dom.js";
 import { nameOf, othersIn } from "./addresses.js";

@@ -1,5 +1,5 @@
 import type { Address, Endpoint } from "@conclave/client";
-import { fingerprintOf } from "@conclave/client/report";
+import { fingerprintOf } from "@conclave/client/verify";
 
 import { element } from "../shared/dom.js";
 import { action, hint, section } from "./controls.js";

@@ -1,5 +1,5 @@
 import { type Endpoint, type HistoryEntry, markHidden, readContent } from "@conclave/client";
-import type { Row, Thread } from "@conclave/client/threads";
+import type { Row, Thread } from "@conclave/client/app";
 
 import { element, setAttribute, setText } from "../shared/dom.js";
 import { nameOf } from "./addresses.js";

@@ -3,7 +3,7 @@
  * signed, or has stored. See `.steps` in styles/posts.css.
  */
 import type { HistoryEntry } from "@conclave/client";
-import type { Row } from "@conclave/client/threads";
+import type { Row } from "@conclave/client/app";
 
 import { element, setAttribute, setText } from "../shared/dom.js";
 import { nameOf } from "./addresses.js";

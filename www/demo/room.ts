@@ -1,5 +1,5 @@
 import type { Address, Endpoint } from "@conclave/client";
-import { thread, threads } from "@conclave/client/threads";
+import { thread, threads } from "@conclave/client/app";
 
 import { element, setText } from "../shared/dom.js";
 import { addressOf, parseOthers } from "./addresses.js";

@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { Endpoint, withContext } from "../../target/client-package/dist/node/index.js";
+import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { Deployment, temporaryFolder } from "../../tests/support/deployment.mjs";
 
 const GROUP = "group:buyer,courier,supplier";

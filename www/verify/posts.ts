@@ -1,5 +1,5 @@
 /** Lists who said what, who signed it and who stored it. */
-import type { Report, ReportedFile, ReportedMessage } from "@conclave/client/report";
+import type { Report, ReportedFile, ReportedMessage } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 
 /** How many posts are added at a time, so that a long history does not freeze the page. */

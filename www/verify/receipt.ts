@@ -1,5 +1,5 @@
 /** Shows the request of a receipt. Everything that the asker or the decider wrote stands inside a frame, and nothing else does. */
-import type { ReceiptReport } from "@conclave/client/report";
+import type { ReceiptReport } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 
 export function quotationsView({ quotations }: ReceiptReport): HTMLElement[] {

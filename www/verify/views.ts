@@ -1,5 +1,5 @@
-/** Lays out a report. Its sentences come from `@conclave/client/report`. */
-import { markHidden, type ReceiptReport, type Report, timeText } from "@conclave/client/report";
+/** Lays out a report. Its sentences come from `@conclave/client/verify`. */
+import { markHidden, type ReceiptReport, type Report, timeText } from "@conclave/client/verify";
 import { byId, element } from "../shared/dom.js";
 
 const MARKS = { full: "✓", partial: "!", none: "?" };

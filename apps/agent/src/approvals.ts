@@ -14,7 +14,7 @@ import {
   type ApprovalResult,
   requestApproval,
   submitApproval,
-} from "@conclave/client/approvals";
+} from "@conclave/client/app";
 import { toParty } from "./addresses.js";
 import { Circle } from "./circle.js";
 import { readNamedFiles } from "./files.js";

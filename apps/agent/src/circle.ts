@@ -6,7 +6,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Address, AgentAddress, Delivery, Endpoint, UserAddress } from "@conclave/client";
-import { listDevices } from "@conclave/client/users";
+import { listDevices } from "@conclave/client/app";
 import { isUser } from "./addresses.js";
 import { AgentError } from "./errors.js";
 

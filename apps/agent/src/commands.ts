@@ -12,7 +12,7 @@ import {
   type Endpoint,
   markedJson,
 } from "@conclave/client";
-import { EXIT_BY_VERDICT, fingerprintOf, isKeyText, reportText } from "@conclave/client/report";
+import { EXIT_BY_VERDICT, fingerprintOf, isKeyText, reportText } from "@conclave/client/verify";
 import { Command, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
 import { addApprovalCommand } from "./approval_command.js";

@@ -17,8 +17,7 @@ import {
   type SentPost,
   withContext,
 } from "@conclave/client";
-import { checkAuthor } from "@conclave/client/users";
-import { ask as askAgents, type AskOptions } from "@conclave/client/approvals";
+import { ask as askAgents, type AskOptions, checkAuthor } from "@conclave/client/app";
 import { toAddress, toAgent } from "./addresses.js";
 import { Circle } from "./circle.js";
 import { AgentError, report } from "./errors.js";

@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Ed25519Jwk } from "@conclave/client";
-import { checkFile } from "@conclave/client/report";
+import { checkFile } from "@conclave/client/verify";
 import { AgentError } from "./errors.js";
 
 async function openFile(file: string) {

@@ -2,8 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { checkFile, EXIT_BY_VERDICT, isKeyText, markedJson, reportText } from "@conclave/client/report";
-import { VerifyError } from "@conclave/client/verify";
+import { checkFile, EXIT_BY_VERDICT, isKeyText, markedJson, reportText, VerifyError } from "@conclave/client/verify";
 import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 

@@ -3,7 +3,7 @@
 //     node ai_sdk.ts URL USER_ID "Pay Ann 120 EUR for the chairs"
 
 import { Endpoint } from "@conclave/client";
-import { requestApproval } from "@conclave/client/approvals";
+import { requestApproval } from "@conclave/client/app";
 import { ToolLoopAgent, tool } from "ai";
 import { z } from "zod";
 

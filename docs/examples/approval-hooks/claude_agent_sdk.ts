@@ -4,7 +4,7 @@
 
 import { type CanUseTool, query } from "@anthropic-ai/claude-agent-sdk";
 import { Endpoint } from "@conclave/client";
-import { requestApproval } from "@conclave/client/approvals";
+import { requestApproval } from "@conclave/client/app";
 
 const [url = "", user = "", prompt = ""] = process.argv.slice(2);
 const credential = process.env.CONCLAVE_CREDENTIAL;

@@ -3,7 +3,7 @@
 
 import { contentText } from "@conclave/client";
 import { AgentObject } from "@conclave/client/cloudflare";
-import { acceptDevice, listDevices } from "@conclave/client/users";
+import { acceptDevice, listDevices } from "@conclave/client/app";
 
 /** The memory of the latest wasm instance. */
 let memory;

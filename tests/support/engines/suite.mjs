@@ -58,7 +58,7 @@ export function inEngine(start) {
     // Each page and worker imports up to 90 scripts.
     site = await serve(project.path, { "cache-control": "max-age=3600" });
     /** @type {typeof client} */
-    const { Endpoint } = await import(path.join(project.path, DIST, "node/index.js"));
+    const { Endpoint } = await import(path.join(project.path, DIST, "node.js"));
     peer = await Endpoint.open({ url: deployment.url, name: "peer", store: path.join(project.path, "peer.db") });
     engine = await start();
   });
@@ -136,7 +136,7 @@ export function inEngine(start) {
       await post(second, "after the takeover");
 
       const { isVerified, file } = await second.evaluate(async () => {
-        const { checkExport } = await import("/client/report.js");
+        const { checkExport } = await import("/client/verify.js");
         const exported = await window.endpoint.export("agent:peer");
         const report = await checkExport(exported, { key: await window.endpoint.registryKey() });
         return { isVerified: report.result?.verified, file: await exported.text() };

@@ -12,7 +12,7 @@ use crate::codes::OpenCode;
 use crate::failure::Failure;
 use crate::store::HostStore;
 
-/// The store key of the addresses: one on each line, oldest first. `ts/api/store.ts` reads it too.
+/// The store key of the addresses: one on each line, oldest first. `ts/endpoint/opening/store.ts` reads it too.
 const ADDRESSES: &str = "addresses";
 /// Beyond this many addresses, the oldest must be confirmed again.
 const ADDRESSES_MAX: usize = 16;

@@ -1,4 +1,4 @@
-//! Makes and checks the lines that end an export. `ts/api/ending.ts` decides whom to ask, and how long to wait.
+//! Makes and checks the lines that end an export. `ts/endpoint/history/ending.ts` decides whom to ask, and how long to wait.
 
 use conclave_conversation::binding::HeadRole;
 use conclave_conversation::engine::Input;
@@ -16,9 +16,9 @@ use crate::verifier::is_timestamp_of;
 
 #[wasm_bindgen]
 impl Handle {
-    /// Returns the `SignedHeads` of `ts/api/ending.ts`, with the answers to requests since `since_ms`. Also asks the members
+    /// Returns the `SignedHeads` of `ts/endpoint/history/ending.ts`, with the answers to requests since `since_ms`. Also asks the members
     /// whose bits are set in `places`.
-    #[wasm_bindgen(unchecked_return_type = "import('./api/ending.js').SignedHeads")]
+    #[wasm_bindgen(unchecked_return_type = "import('./endpoint/history/ending.js').SignedHeads")]
     pub async fn sign_head(
         &self,
         conversation_id: String,

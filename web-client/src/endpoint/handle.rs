@@ -38,7 +38,7 @@ pub(super) struct Shared {
 }
 
 impl Shared {
-    /// `RawDelivery` in `ts/tabs/endpoint_client.ts`.
+    /// `RawDelivery` in `ts/endpoint/owner/messages.ts`.
     fn raw(&self, delivery: Delivery) -> Vec<String> {
         let standings = self.standings.borrow();
         let contact = standings
@@ -122,7 +122,7 @@ impl Handle {
     }
 
     /// Waits for the next delivery. `None` when the subscription has ended.
-    #[wasm_bindgen(unchecked_return_type = "import('./tabs/endpoint_client.js').RawDelivery | undefined")]
+    #[wasm_bindgen(unchecked_return_type = "import('./endpoint/owner/messages.js').RawDelivery | undefined")]
     pub async fn next_delivery(&self, subscription: u32) -> Option<Vec<String>> {
         let (deliveries, id) = (&self.shared.deliveries, SubscriptionId(subscription));
         let next = poll_fn(|context| deliveries.borrow_mut().poll_next(id, context.waker())).await?;
@@ -130,7 +130,7 @@ impl Handle {
     }
 
     /// The oldest unacknowledged delivery with at least this sequence.
-    #[wasm_bindgen(unchecked_return_type = "import('./tabs/endpoint_client.js').RawDelivery | undefined")]
+    #[wasm_bindgen(unchecked_return_type = "import('./endpoint/owner/messages.js').RawDelivery | undefined")]
     pub fn peek(&self, from: f64) -> Option<Vec<String>> {
         let delivery = self.shared.deliveries.borrow().peek(from as u64)?;
         Some(self.shared.raw(delivery))
@@ -180,7 +180,7 @@ impl Handle {
     }
 
     /// The pinned key of the Registry, as a JWK with its rotations.
-    #[wasm_bindgen(unchecked_return_type = "import('./types.js').Ed25519Jwk")]
+    #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Ed25519Jwk")]
     pub fn registry_key(&self) -> JsValue {
         let mut jwk = serde_json::json!({ "crv": "Ed25519", "kty": "OKP", "x": base64url::encode(self.registry.signer().as_bytes()) });
         let rotations = base64url::encode(self.registry.keys().rotations());
@@ -196,7 +196,7 @@ impl Handle {
     }
 
     /// Lists the agent's conversations.
-    #[wasm_bindgen(unchecked_return_type = "import('./types.js').Conversation[]")]
+    #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Conversation[]")]
     pub async fn conversations(&self) -> Result<JsValue, Failure> {
         self.with_driver(|driver| to_js(&driver.conversations())).await
     }

@@ -19,7 +19,7 @@ use super::handle::Handle;
 use crate::codes::HistoryCode;
 use crate::failure::{Failure, corrupt};
 
-/// `PageQuery` in `ts/api/history.ts`. A place in a history is a count of records and a count of re-anchors.
+/// `PageQuery` in `ts/endpoint/history/history.ts`. A place in a history is a count of records and a count of re-anchors.
 #[derive(Deserialize)]
 struct PageQuery {
     start: Start,

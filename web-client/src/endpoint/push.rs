@@ -1,4 +1,4 @@
-//! Gives `ts/owner/push/` its row of the store, and the topics that the engine wants pushes for.
+//! Gives `ts/endpoint/owner/push/` its row of the store, and the topics that the engine wants pushes for.
 
 use conclave_conversation::engine::{PushTopic, Sleeper};
 use conclave_conversation::store::Key;
@@ -8,7 +8,7 @@ use wasm_bindgen::prelude::*;
 use super::handle::Handle;
 use crate::failure::Failure;
 
-/// The store key of `Row` in `ts/owner/push/recipient.ts`.
+/// The store key of `Row` in `ts/endpoint/owner/push/recipient.ts`.
 const PUSH: &str = "push";
 
 #[wasm_bindgen]

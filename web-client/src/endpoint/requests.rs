@@ -1,4 +1,4 @@
-//! Shows the host its requests, contacts and used-up shares, and passes its choices to the engine. `ts/api/requests.ts` has the types.
+//! Shows the host its requests, contacts and used-up shares, and passes its choices to the engine. `ts/endpoint/opening/requests.ts` has the types.
 
 use conclave_conversation::address::{Destination, agent_address, canonical_address};
 use conclave_conversation::engine::{Accept, Choice, Effect, Policy, RequestView, Standing, Step};
@@ -25,7 +25,7 @@ const PREVIEW_ENVELOPES_MAX: u32 = 4;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `Policy` in `ts/api/requests.ts`.
+    /// `Policy` in `ts/endpoint/deployment/open_options.ts`.
     pub(super) type JsPolicy;
 
     #[wasm_bindgen(method, getter, js_name = admitsAll)]
@@ -77,7 +77,7 @@ pub(super) type Request = (ConversationId, Event);
 #[wasm_bindgen]
 impl Handle {
     /// Lists the requests.
-    #[wasm_bindgen(unchecked_return_type = "import('./api/requests.js').RawRequest[]")]
+    #[wasm_bindgen(unchecked_return_type = "import('./endpoint/opening/requests.js').RawRequest[]")]
     pub async fn requests(&self) -> Result<JsValue, Failure> {
         self.with_driver(|driver| {
             // A group that has begun outlasts a block of its beginner, but the owner has decided.
@@ -92,7 +92,7 @@ impl Handle {
     }
 
     /// Lists the known and the blocked agents.
-    #[wasm_bindgen(unchecked_return_type = "import('./api/requests.js').Contact[]")]
+    #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Contact[]")]
     pub async fn contacts(&self) -> Result<JsValue, Failure> {
         self.with_driver(|driver| {
             let contacts = driver.engine.contacts().map(|view| {
@@ -107,7 +107,7 @@ impl Handle {
     }
 
     /// Fetches the content that the beginner of the request at this canonical address has proposed, or `null`.
-    #[wasm_bindgen(unchecked_return_type = "import('./types.js').Content | null")]
+    #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Content | null")]
     pub async fn preview(&self, address: String) -> Result<JsValue, Failure> {
         let request = self.with_driver(move |driver| {
             let view = driver.request_at(&address)?;
@@ -258,7 +258,7 @@ pub(super) fn changes_requests(step: &Step) -> bool {
     step.transitions.iter().any(changes_row) || step.effects.iter().any(changes_reading)
 }
 
-/// `Standing` in `ts/api/requests.ts`.
+/// `Standing` in `ts/rules/types.ts`.
 pub(super) fn standing_name(standing: Standing) -> &'static str {
     match standing {
         Standing::Known => "known",

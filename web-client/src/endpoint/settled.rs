@@ -1,4 +1,4 @@
-//! Tells `ts/owner/settled.ts` for how long the endpoint has had nothing to do.
+//! Tells `ts/endpoint/owner/settled.ts` for how long the endpoint has had nothing to do.
 
 use conclave_conversation::engine::{Activity, Input};
 use futures_channel::oneshot;

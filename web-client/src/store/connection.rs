@@ -1,4 +1,4 @@
-//! A connection to one database, and transactions on it. The host provides the database: see `ts/host/host.ts`.
+//! A connection to one database, and transactions on it. The host provides the database: see `ts/endpoint/host/host.ts`.
 
 use std::cell::RefCell;
 
@@ -13,9 +13,9 @@ use super::requests::{Change, Lookup, Rows, rows_from_js};
 
 #[wasm_bindgen]
 extern "C" {
-    /// `Databases` in `ts/host/host.ts`.
+    /// `Databases` in `ts/endpoint/host/host.ts`.
     #[derive(Clone)]
-    #[wasm_bindgen(typescript_type = "import('./host/host.js').Databases")]
+    #[wasm_bindgen(typescript_type = "import('./endpoint/host/host.js').Databases")]
     pub type Databases;
 
     #[wasm_bindgen(method)]

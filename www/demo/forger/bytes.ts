@@ -1,8 +1,8 @@
 import { edwardsToMontgomeryPub, x25519 } from "@noble/curves/ed25519";
 import { concatBytes, utf8ToBytes } from "@noble/hashes/utils";
 
-import { fromBase64url, toBase64url } from "../../../web-client/ts/util/base64url.js";
-import type { Member } from "../../../web-client/ts/api/certified.js";
+import { fromBase64url, toBase64url } from "../../../web-client/ts/rules/util/base64url.js";
+import type { Member } from "../../../web-client/ts/rules/evidence/certified.js";
 
 type Part = string | ArrayLike<number>;
 

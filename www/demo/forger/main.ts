@@ -7,7 +7,7 @@ import { ed25519 } from "@noble/curves/ed25519";
 import { sha256 } from "@noble/hashes/sha2";
 import { randomBytes } from "@noble/hashes/utils";
 
-import { payloadOf, readDescriptor } from "../../../web-client/ts/api/certified.js";
+import { payloadOf, readDescriptor } from "../../../web-client/ts/rules/evidence/certified.js";
 import { encode, join } from "./bytes.js";
 import { sealBody, sealEnvelope } from "./sealing.js";
 import { readSecrets } from "./secrets.js";

@@ -7,8 +7,8 @@ import { hmac } from "@noble/hashes/hmac";
 import { sha256 } from "@noble/hashes/sha2";
 import { randomBytes } from "@noble/hashes/utils";
 
-import type { Member } from "../../../web-client/ts/api/certified.js";
-import { fromBase64url } from "../../../web-client/ts/util/base64url.js";
+import type { Member } from "../../../web-client/ts/rules/evidence/certified.js";
+import { fromBase64url } from "../../../web-client/ts/rules/util/base64url.js";
 import { agree, encode, join, keyInfo, uint32 } from "./bytes.js";
 
 const KEY_WRAP = "ECDH-ES+A256KW";

@@ -4,10 +4,10 @@ import { edwardsToMontgomeryPriv } from "@noble/curves/ed25519";
 import { hkdf } from "@noble/hashes/hkdf";
 import { sha256 } from "@noble/hashes/sha2";
 
-import { fromBase64url } from "../../../web-client/ts/util/base64url.js";
-import type { Member } from "../../../web-client/ts/api/certified.js";
-import { browser } from "../../../web-client/ts/host/browser.js";
-import { singleRow } from "../../../web-client/ts/host/rows.js";
+import { fromBase64url } from "../../../web-client/ts/rules/util/base64url.js";
+import type { Member } from "../../../web-client/ts/rules/evidence/certified.js";
+import { browser } from "../../../web-client/ts/endpoint/host/browser.js";
+import { singleRow } from "../../../web-client/ts/endpoint/host/rows.js";
 import { agree, keyInfo } from "./bytes.js";
 
 /** Returns the seed of the liar's key, and the secret of one of its conversations. `members` are in the membership's order. */

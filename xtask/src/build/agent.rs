@@ -19,13 +19,7 @@ const INPUTS: &[&str] = &["target/stamps/client", "apps/agent", "xtask/src/build
 
 /// The client's entry points that the agent imports. With `index.js` among them, the code that looks for the wasm
 /// module goes into a chunk beside that module.
-const CLIENT_ENTRIES: [&str; 5] = [
-    "index.js",
-    "node/index.js",
-    "approvals/index.js",
-    "report.js",
-    "users.js",
-];
+const CLIENT_ENTRIES: [&str; 4] = ["index.js", "node.js", "app.js", "verify.js"];
 
 /// Builds the package unless its inputs are unchanged. The client must be built first.
 pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {

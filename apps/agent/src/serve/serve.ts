@@ -14,7 +14,7 @@ import {
   readQuestion,
   withContext,
 } from "@conclave/client";
-import { isApprovalMessage } from "@conclave/client/approvals";
+import { isApprovalMessage } from "@conclave/client/app";
 import { report } from "../errors.js";
 import { exactJson, Input } from "../exact.js";
 import { dropIfRetired, findReply, replyOnce } from "../operations.js";

@@ -1,5 +1,5 @@
 import { Endpoint, safeFileName } from "@conclave/client";
-import { approvals } from "@conclave/client/approvals";
+import { approvals } from "@conclave/client/app";
 
 const byId = (id) => document.getElementById(id);
 const element = (tag, properties) => Object.assign(document.createElement(tag), properties);

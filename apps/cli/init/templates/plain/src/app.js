@@ -1,7 +1,7 @@
 // A chat between two agents. The address names them: /?name=alice&to=bob
 
 import { Endpoint } from "@conclave/client";
-import { thread } from "@conclave/client/threads";
+import { thread } from "@conclave/client/app";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const other = `agent:${to}`;

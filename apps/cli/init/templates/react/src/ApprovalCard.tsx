@@ -1,4 +1,4 @@
-import type { Approval } from "@conclave/client/approvals";
+import type { Approval } from "@conclave/client/app";
 import { Action, save, Time } from "./parts.tsx";
 
 const STATUS = {

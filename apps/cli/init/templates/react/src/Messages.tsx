@@ -1,5 +1,5 @@
 import { useThread } from "@conclave/client/react";
-import type { ThreadAddress } from "@conclave/client/threads";
+import type { ThreadAddress } from "@conclave/client/app";
 import { useState } from "react";
 import { Action, Time, useAction } from "./parts.tsx";
 

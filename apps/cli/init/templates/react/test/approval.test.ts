@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Endpoint } from "@conclave/client";
-import { approvals, verifyApproval } from "@conclave/client/approvals";
+import { approvals, verifyApproval } from "@conclave/client/app";
 import { startApp } from "conclave/testing";
 
 test("the shop asks, the user approves, and the receipt proves it", { timeout: 120_000 }, async (context) => {

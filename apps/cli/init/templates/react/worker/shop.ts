@@ -1,6 +1,6 @@
 // The agent. It lives in a Durable Object, and sleeps while it waits for a decision.
 
-import type { ApprovalResult } from "@conclave/client/approvals";
+import type { ApprovalResult } from "@conclave/client/app";
 import { AgentObject } from "@conclave/client/cloudflare";
 import { makePdf } from "./pdf.ts";
 

@@ -1,0 +1,39 @@
+/**
+ * What apps build on an `Endpoint`:
+ *
+ * - Approvals: an agent calls {@link requestApproval}, and a person's page shows {@link approvals}.
+ * - Threads: {@link threads} and {@link thread} arrange conversations as a person sees them.
+ * - Users: {@link listDevices} and {@link retireDevice} manage the agents of a person, one for each browser.
+ *
+ * @module app
+ */
+export type { ApprovalOutcome } from "./rules/content/read.js";
+export { ConclaveError, FileError, HistoryError, SendError, UserError } from "./rules/errors.js";
+export { verifyApproval } from "./app/evidence/verify_approval.js";
+export type { VerifiedApproval } from "./app/receipt/approval.js";
+export type { Live } from "./app/threads/live.js";
+export type { Approval, ApprovalFile } from "./app/approvals/approval.js";
+export { ask, type AskOptions, type AskOutcome } from "./app/approvals/ask.js";
+export type { Verdict } from "./rules/approvals/format.js";
+export { approvals, type Approvals, type ApprovalsOptions } from "./app/approvals/list.js";
+export { isApprovalMessage } from "./app/approvals/message.js";
+export { type ApprovalOptions, findApproval, requestApproval, submitApproval } from "./app/approvals/request.js";
+export type { ApprovalState, ApprovalStatus } from "./rules/approvals/requests.js";
+export type { ApprovalResult } from "./app/approvals/result.js";
+export { thread, threads } from "./app/threads/threads.js";
+export type * from "./app/threads/types.js";
+export type { AuthoredPost } from "./app/users/authors.js";
+export {
+  acceptDevice,
+  type CancelOptions,
+  checkAuthor,
+  deviceOf,
+  listDevices,
+  type LookupOptions,
+  recipientsOf,
+  retireDevice,
+  userOf,
+  watchDevices,
+} from "./app/users/devices.js";
+export type * from "./rules/threads/types.js";
+export type { AuthorCheck, Device } from "./rules/users/device_list.js";

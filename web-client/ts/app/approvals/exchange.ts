@@ -1,0 +1,96 @@
+/**
+ * One question in one direct conversation. It is posted under a key, and found again by that key after a restart. Responses are read
+ * from the history, so they do not compete with `messages()`.
+ */
+import { type Endpoint, type KeyedPost, record } from "../../endpoint/index.js";
+import { readContent } from "../../rules/content/read.js";
+import { HistoryError } from "../../rules/errors.js";
+import type { AgentAddress, Content, Post } from "../../rules/types.js";
+
+/** What has come of a question so far. */
+export interface Progress<Response> {
+  /** Whether the question is recorded. */
+  readonly isAsked: boolean;
+  /** The question's `hash`. It is known a moment after the question is recorded. */
+  readonly hash: string | undefined;
+  /** The other side's first certified response. Its later ones mean nothing. */
+  readonly response: (Response & Pick<Post, "hash" | "postId">) | undefined;
+  /** Whether the other side has announced a response, and none is certified. */
+  readonly isAnnounced: boolean;
+}
+
+/** Use one call at a time. */
+export class Exchange<Response extends object> {
+  readonly #endpoint: Endpoint;
+  readonly #agent: AgentAddress;
+  readonly #key: string;
+  readonly #parse: (content: Content) => Response | undefined;
+  #sent: KeyedPost | undefined;
+  /** The certified question, and the number of posts that were read. */
+  #certified: { readonly hash: string; read: number } | undefined;
+  #response: Progress<Response>["response"];
+
+  /** `parse` gets the posts that respond to the question. It returns `undefined` for one that does not count. */
+  constructor(endpoint: Endpoint, agent: AgentAddress, key: string, parse: (content: Content) => Response | undefined) {
+    this.#endpoint = endpoint;
+    this.#agent = agent;
+    this.#key = key;
+    this.#parse = parse;
+  }
+
+  /** Returns the question, if it is recorded. */
+  async find(): Promise<KeyedPost | undefined> {
+    return (this.#sent ??= await this.#endpoint.findSent(this.#agent, this.#key));
+  }
+
+  /** Records the question. Returns the one that the key has then, which another process may have recorded. */
+  async ask(content: Content, signal: AbortSignal): Promise<KeyedPost> {
+    return (this.#sent = await record(this.#endpoint, this.#agent, this.#key, content, signal));
+  }
+
+  async read(): Promise<Progress<Response>> {
+    const { postId } = (await this.find()) ?? {};
+    if (postId === undefined) return { isAsked: false, hash: undefined, response: undefined, isAnnounced: false };
+    // Before the history: a post that is certified in between is then found twice, and not lost.
+    const unfinished = this.#endpoint.state.posts.filter(({ address }) => address === this.#agent);
+    const waiting = unfinished.find((post) => post.author !== this.#agent && post.postId === postId);
+    if (waiting === undefined) await this.#readHistory(postId);
+    const [hash, response] = [waiting?.hash ?? this.#certified?.hash, this.#response];
+    const isAnnounced = response === undefined && unfinished.some((post) => this.#responseIn(post, hash));
+    return { isAsked: true, hash, response, isAnnounced };
+  }
+
+  async #readHistory(postId: string): Promise<void> {
+    const question = (this.#certified ??= await this.#locate(postId));
+    if (question === undefined || this.#response !== undefined) return;
+    for await (const post of this.#endpoint.history(this.#agent, { after: question.read })) {
+      question.read += 1;
+      this.#response = this.#responseIn(post, question.hash);
+      if (this.#response !== undefined) return;
+    }
+  }
+
+  async #locate(postId: string) {
+    const proof = await certifiedPost(this.#endpoint, this.#agent, postId);
+    return proof && { hash: proof.hash, read: proof.position + 1 };
+  }
+
+  #responseIn({ author, content, hash, postId }: Post, question: string | undefined): Progress<Response>["response"] {
+    if (author !== this.#agent || question === undefined) return undefined;
+    const response = readContent(content).response?.question === question ? this.#parse(content) : undefined;
+    return response && { ...response, hash, postId };
+  }
+}
+
+/** Returns a post of the local agent, if it is certified. */
+function certifiedPost(endpoint: Endpoint, agent: AgentAddress, postId: string) {
+  return endpoint.proof(agent, postId, { author: endpoint.address }).catch((thrown: unknown) => {
+    if (!(thrown instanceof HistoryError && thrown.code === "not-found")) throw thrown;
+    return undefined;
+  });
+}
+
+/** Resolves, when the endpoint has ended, with the error that its reads throw from then on. */
+export async function closingOf(endpoint: Endpoint): Promise<Error> {
+  return (await endpoint.closed) ?? new HistoryError("persistence-failed", "the endpoint is closed");
+}

@@ -1,0 +1,57 @@
+/** The approvals that an agent has asked for, in the notes of its store. They are never deleted: a key must stay used. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { HistoryError, SendError } from "../../rules/errors.js";
+import { sha256 } from "../../rules/content/cipher.js";
+import type { AgentAddress, UserAddress } from "../../rules/types.js";
+import { type Change, changed, type StoredApproval, type Terms } from "../../rules/approvals/inquiry.js";
+
+/** The place of one approval, which may be empty. */
+export class LedgerEntry {
+  /** Stands for the addressee and the key, in 48 hexadecimal digits. */
+  readonly id: string;
+  readonly #endpoint: Endpoint;
+
+  constructor(endpoint: Endpoint, id: string) {
+    this.#endpoint = endpoint;
+    this.id = id;
+  }
+
+  /** @throws {@link SendError} `invalid-address` */
+  static async of(endpoint: Endpoint, to: AgentAddress | UserAddress, key: string): Promise<LedgerEntry> {
+    if (typeof to !== "string" || !/^(agent|user):./s.test(to) || to === endpoint.address)
+      throw new SendError("invalid-address", "an approval is asked of `user:ID`, or of another `agent:NAME`");
+    const digest = await sha256(new TextEncoder().encode(JSON.stringify([to, key])));
+    return new LedgerEntry(endpoint, digest.slice(0, 48));
+  }
+
+  get noteKey(): string {
+    return `approvals/asked/${this.id}`;
+  }
+
+  /** The key of `sendOnce` for one of the approval's posts. It is also the `id` in that post's context, for all devices. */
+  postKey(kind: string): string {
+    return `${kind}-${this.id}`;
+  }
+
+  find(): Promise<StoredApproval | undefined> {
+    return this.#endpoint.notes.get<StoredApproval>(this.noteKey);
+  }
+
+  async load(): Promise<StoredApproval> {
+    return present(await this.find());
+  }
+
+  /** Returns what is stored afterwards. That has other terms if another call came first. */
+  create(terms: Terms): Promise<StoredApproval> {
+    return this.#endpoint.notes.putIfAbsent<StoredApproval>(this.noteKey, { ...terms, devices: [] });
+  }
+
+  async change(change: Change): Promise<void> {
+    await this.#endpoint.notes.update<StoredApproval>(this.noteKey, (stored) => changed(present(stored), change));
+  }
+}
+
+function present(stored: StoredApproval | undefined): StoredApproval {
+  if (stored === undefined) throw new HistoryError("corrupt", "the note of an approval has been deleted");
+  return stored;
+}

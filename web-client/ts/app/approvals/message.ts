@@ -1,0 +1,27 @@
+/** Tells the messages that only serve an approval from those that an app should answer. */
+import { readContent } from "../../rules/content/read.js";
+import type { Endpoint } from "../../endpoint/index.js";
+import type { Message } from "../../rules/types.js";
+import { readDecision, readRequest } from "../../rules/approvals/format.js";
+
+/** How many posts before a decision are searched for its request. Anybody can send a decision, and each post is verified again. */
+const SEARCHED_POSTS = 100;
+
+/**
+ * Whether a message only serves an approval: a device's hello, an asker's note, or a decision on a request of this agent among the
+ * 100 posts before it. Acknowledge such a message without a reply. Never act on it: only `requestApproval` says which decision counts.
+ *
+ * @throws {@link client!HistoryError HistoryError}
+ */
+export async function isApprovalMessage(endpoint: Endpoint, message: Message): Promise<boolean> {
+  const { kind, address, author, postId, content } = message;
+  if (readContent(content).note !== undefined) return true;
+  const decision = kind === "direct" ? readDecision(content) : undefined;
+  if (decision === undefined) return false;
+  const { position } = await endpoint.proof(address, postId, { author });
+  for await (const post of endpoint.history(address, { after: Math.max(position - SEARCHED_POSTS, 0) })) {
+    if (post.position >= position) break;
+    if (post.hash === decision.request) return post.author !== author && readRequest(post.content) !== undefined;
+  }
+  return false;
+}

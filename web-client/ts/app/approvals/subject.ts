@@ -1,0 +1,92 @@
+/** What a question shows to the other side: its text, its input and its files. A key stands for exactly one subject. */
+import { CONTENT_BYTES_MAX, encodeContent } from "../../rules/content/encode.js";
+import { isEqual } from "../../rules/content/schema.js";
+import { type FilePart, isKey, type QuestionForm, readFiles } from "../../rules/content/read.js";
+import { bytesOf, type Endpoint, labelOf } from "../../endpoint/index.js";
+import { SendError } from "../../rules/errors.js";
+import { sha256 } from "../../rules/content/cipher.js";
+import type { JsonValue } from "../../rules/types.js";
+import { isBlob } from "../../rules/util/kinds.js";
+import { questionContent } from "../../rules/approvals/format.js";
+
+/** The wasm module checks these too, but a request may be stored days before it has a device to go to. */
+const CONTENT_MAX = { bytes: CONTENT_BYTES_MAX, depth: 64 };
+
+/** Room for a context with all its fields. */
+const CONTEXT_BYTES = 200;
+
+/** A subject as it was signed or stored. */
+export interface Shown {
+  readonly text: string;
+  readonly input?: JsonValue | undefined;
+  readonly files: readonly FilePart[];
+}
+
+const depthOf = (value: unknown): number =>
+  typeof value === "object" && value !== null ? 1 + Math.max(0, ...Object.values(value).map(depthOf)) : 0;
+
+/** @throws {@link SendError} `invalid-key` */
+export function parseKey(key: unknown): string {
+  if (typeof key === "string" && isKey(key)) return key;
+  throw new SendError("invalid-key", "a question's key has 1 to 128 characters, and no control character");
+}
+
+export class Subject {
+  readonly text: string;
+  readonly input: JsonValue | undefined;
+  readonly #blobs: readonly Blob[];
+
+  /**
+   * Copies `input`, so that a later change by the caller is not sent.
+   *
+   * @throws {@link SendError} `invalid-options`, or `content-invalid` if a question with this form could not be signed.
+   */
+  constructor(text: unknown, input: unknown, blobs: unknown = [], form: Pick<QuestionForm, "answers" | "key">) {
+    if (typeof text !== "string" || text === "") throw new SendError("content-invalid", "a question needs a text");
+    if (!Array.isArray(blobs) || !blobs.every(isBlob))
+      throw new SendError("invalid-options", "`files` is not a list of files: use `new File([bytes], name)`");
+    const [digits, longest] = ["0".repeat(64), Number.MAX_SAFE_INTEGER];
+    const files = blobs.map((blob) => ({
+      ...labelOf(blob),
+      size: blob.size,
+      sha256: digits,
+      digest: digits,
+      key: digits,
+    }));
+    const draft = { ...form, input: input as JsonValue, deadline: longest };
+    const json = encodeContent(questionContent(text, files, draft, { at: 0, after: null }));
+    const parts = JSON.parse(json) as { value: QuestionForm }[];
+    if (new TextEncoder().encode(json).length + CONTEXT_BYTES > CONTENT_MAX.bytes)
+      throw new SendError("content-invalid", "the text and the input may have 32 KB together: send more as a file");
+    if (depthOf(parts) > CONTENT_MAX.depth) throw new SendError("content-invalid", "the input is nested too deeply");
+    this.text = text;
+    this.input = parts.at(-2)?.value.input;
+    this.#blobs = [...blobs];
+  }
+
+  get hasFiles(): boolean {
+    return this.#blobs.length > 0;
+  }
+
+  /** Uploads the files. */
+  async attach(endpoint: Endpoint, signal: AbortSignal | undefined): Promise<FilePart[]> {
+    return readFiles(await Promise.all(this.#blobs.map((blob) => endpoint.attach(blob, { signal }))));
+  }
+
+  /**
+   * Each upload has its own secret and place. So files are compared by what the person gets: name, type and bytes.
+   *
+   * @throws {@link SendError} `idempotency-conflict` if `earlier` is another subject.
+   */
+  async requireSame(earlier: Shown): Promise<void> {
+    if (earlier.text !== this.text) throw conflict("another text");
+    if (!isEqual(earlier.input, this.input)) throw conflict("another input");
+    const files = [];
+    for (const blob of this.#blobs) files.push({ ...labelOf(blob), sha256: await sha256(await bytesOf(blob)) });
+    const labels = earlier.files.map(({ name, type, sha256 }) => ({ name, type, sha256 }));
+    if (!isEqual(labels, files)) throw conflict("other files");
+  }
+}
+
+export const conflict = (what: string): SendError =>
+  new SendError("idempotency-conflict", `this key was used with ${what}: a new question needs a new key`);

@@ -1,0 +1,206 @@
+/** An agent that lives in a Durable Object. See `docs/decisions/0063-an-agent-in-an-object.md`. */
+import { DurableObject } from "cloudflare:workers";
+import type { ApprovalOptions } from "../approvals/request.js";
+import type { ApprovalResult } from "../approvals/result.js";
+import wasm from "../../conclave_web_client_bg.wasm";
+import {
+  delay,
+  type DeploymentOptions,
+  Endpoint,
+  type EndpointOptions,
+  HOST,
+  objectHost,
+  type OpenOptions,
+} from "../../endpoint/index.js";
+import { OpenError } from "../../rules/errors.js";
+import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { isUrl } from "../../rules/util/kinds.js";
+import { AwakeAgent } from "./awake_agent.js";
+import { ownBackend } from "./own_backend.js";
+import type { MessageContext, Reply } from "./responder.js";
+import { Schedule } from "./schedule.js";
+import { isSignedWith } from "./webhook.js";
+
+const IDENTITY_KEY = "conclave.identity";
+const SIGNING_KEY_BYTES = 32;
+
+/** The runtime ends an alarm's handler after 15 minutes. The next alarm takes over before that. */
+const ALARM_MS_MAX = 300_000;
+
+/** Stored at the first opening. */
+interface Identity {
+  /** The runtime does not always tell an object its name. */
+  readonly objectName: string;
+  /** Signs the deployment's webhooks. */
+  readonly signingKey: Uint8Array<ArrayBuffer>;
+}
+
+/**
+ * The options of `Endpoint.open` that make sense in an object. Without `url` and `webhook`, the agent uses the backend in its own
+ * Worker, and by default has the object's name.
+ */
+export type AgentOptions = Omit<
+  EndpointOptions,
+  "name" | "store" | "storageName" | "share" | "worker" | "wasm" | "sleeps"
+> &
+  (
+    | (DeploymentOptions & {
+        readonly name: string;
+        /** The address at which your Worker passes requests to this object's `fetch`. The deployment's operator must allow its domain. */
+        readonly webhook: string | URL;
+      })
+    | { readonly name?: string; readonly url?: never; readonly backend?: never; readonly webhook?: never }
+  );
+
+/**
+ * An agent in a Durable Object with SQLite storage. It sleeps until the deployment's webhook tells it of a post. It registers
+ * at its first use, or in {@link AgentObject.start}. The class owns the object's alarm, and the keys and tables whose names begin with `conclave`.
+ *
+ * **Never restore the object's storage to an earlier time:** the agent could sign two posts for one position.
+ *
+ * @example
+ * ```ts
+ * export class Shouter extends AgentObject<Env> {
+ *   protected onMessage(message: Message) {
+ *     return contentText(message.content).toUpperCase();
+ *   }
+ * }
+ * ```
+ */
+export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
+  readonly #schedule = new Schedule(this.ctx.storage);
+  #awake: AwakeAgent | undefined;
+
+  /**
+   * Called at every opening, with the name that was given to `getByName`, or else the object's id. Override it if the backend is
+   * not in this Worker, or to set other options.
+   */
+  protected options(objectName: string): AgentOptions | Promise<AgentOptions> {
+    return { name: objectName };
+  }
+
+  /**
+   * Handles a certified message, and returns the reply, if there is one. Messages come one at a time.
+   *
+   * A message gets at most one reply. But it comes again if this method throws, or if the object is reset before the reply is stored.
+   *
+   * A device's messages are dropped once the agent has learnt that it is retired, which takes up to a minute if the Registry answers.
+   * With `newDevices: "ask"`, those of a new device wait until it is accepted.
+   */
+  protected onMessage?(message: Message, context: MessageContext): Reply | Promise<Reply>;
+
+  /**
+   * Handles the result of {@link AgentObject.requestApproval}, and returns a reply for the devices that were asked, if there is one.
+   * With this method, `onMessage` gets no decisions and no refusals.
+   *
+   * A result comes again if this method throws, or if the object is reset before it has ended. So act only once for each `key`.
+   */
+  protected onApproval?(result: ApprovalResult): Reply | Promise<Reply>;
+
+  /** Called when an opening or a message fails. An alarm tries again. By default the error is logged. */
+  protected onError(error: unknown): void {
+    console.error(`the agent in ${this.#identity()?.objectName} failed: ${describeError(error)}`);
+  }
+
+  /**
+   * Registers the agent's name and its webhook, and returns its address. Safe to repeat.
+   *
+   * @throws the errors of `Endpoint.open` and `Endpoint.enablePush`.
+   */
+  start(): Promise<AgentAddress> {
+    return this.#whenAwake((agent) =>
+      agent.use(({ endpoint, webhook }) => endpoint.enablePush(webhook).then(() => endpoint.address)),
+    );
+  }
+
+  /**
+   * Opens the agent if it sleeps, and keeps it open until `action` ends. Do not keep the endpoint, close it, or read its `messages()`.
+   *
+   * @throws the errors of `Endpoint.open` and of `action`.
+   */
+  protected use<T>(action: (endpoint: Endpoint) => T | Promise<T>): Promise<T> {
+    return this.#whenAwake((agent) => agent.use(({ endpoint }) => action(endpoint)));
+  }
+
+  /**
+   * Asks for an approval, like `requestApproval` of `@conclave/client/app`, but resolves when the request is stored. The object
+   * then sleeps, and {@link AgentObject.onApproval} gets the result. Safe to repeat.
+   *
+   * @throws the errors of `Endpoint.open` and of that function.
+   */
+  protected requestApproval(to: AgentAddress | UserAddress, options: ApprovalOptions): Promise<void> {
+    return this.#whenAwake((agent) => agent.use((_, approvals) => approvals.request(to, options)));
+  }
+
+  /** Answers the deployment's webhook. Any other request changes nothing, and gets the status 401 or 404. */
+  fetch(request: Request): Promise<Response> {
+    return this.#answerWebhook(request);
+  }
+
+  /** @internal The webhook of a backend in the same Worker. Resolves with the status. */
+  async conclaveWebhook(request: Request): Promise<number> {
+    return (await this.#answerWebhook(request)).status;
+  }
+
+  async #answerWebhook(request: Request): Promise<Response> {
+    const identity = this.#identity();
+    if (identity === undefined) return new Response(null, { status: 404 });
+    if (!(await isSignedWith(identity.signingKey, request))) return new Response(null, { status: 401 });
+    if (this.#awake?.isClosing === false) this.#awake.needed();
+    else this.#schedule.called();
+    return new Response(null, { status: 204 });
+  }
+
+  /** Opens the agent. It keeps running while the agent is open, because the runtime evicts an object that handles no event. */
+  async alarm(): Promise<void> {
+    // The app has deleted the object's storage.
+    if (this.#identity() === undefined) return;
+    const over = new AbortController();
+    await this.#whenAwake((agent) => {
+      this.#schedule.stillOpen();
+      return Promise.race([agent.closed, delay(ALARM_MS_MAX, over.signal).then(() => this.#schedule.provedStable())]);
+    }).finally(() => over.abort());
+  }
+
+  /** Calls `work` in a turn in which the agent is opening or open. */
+  async #whenAwake<T>(work: (agent: AwakeAgent) => Promise<T>): Promise<T> {
+    while (this.#awake?.isClosing) await this.#awake.closed;
+    return work(this.#awake ?? this.#wake());
+  }
+
+  #wake(): AwakeAgent {
+    const agent = new AwakeAgent(() => this.#open(), this.#schedule, {
+      onMessage: (message, context) => this.onMessage?.(message, context),
+      onApproval: (result) => this.onApproval?.(result),
+      asksForApprovals: this.onApproval !== undefined,
+      // In a task of its own, so that an error in it cannot stop the agent.
+      onError: (error) => void Promise.resolve().then(() => this.onError(error)),
+    });
+    // This runs before anybody who waits for `closed`, and frees the wasm instance.
+    void agent.closed.then(() => (this.#awake = undefined));
+    return (this.#awake = agent);
+  }
+
+  async #open() {
+    const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
+    const given = await this.options(objectName);
+    const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
+    const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, given.name ?? objectName)) };
+    if (typeof url !== "string" && !isUrl(url)) throw new OpenError("invalid-options", "`webhook` is not an address");
+    const own = { wasm, sleeps: true, [HOST]: objectHost(this.ctx.storage) };
+    return { endpoint: await Endpoint.open({ ...options, ...own } as OpenOptions), webhook: { url, signingKey } };
+  }
+
+  #identity(): Identity | undefined {
+    return this.ctx.storage.kv.get<Identity>(IDENTITY_KEY);
+  }
+
+  #createIdentity(): Identity {
+    const { id, storage } = this.ctx;
+    const signingKey = crypto.getRandomValues(new Uint8Array(SIGNING_KEY_BYTES));
+    const identity = { objectName: id.name ?? id.toString(), signingKey };
+    storage.kv.put(IDENTITY_KEY, identity);
+    return identity;
+  }
+}

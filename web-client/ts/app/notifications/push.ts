@@ -1,0 +1,128 @@
+/** Handles a push in a service worker. Start at `handlePush`. */
+import { checkOpenOptions, Endpoint, type OpenOptions, type StoreOptions } from "../../endpoint/index.js";
+import { markHidden } from "../../rules/content/hidden.js";
+import { contentText } from "../../rules/content/text.js";
+import { PushError } from "../../rules/errors.js";
+import type { PostEvent } from "../../rules/events.js";
+import { unseenPosts } from "./unseen.js";
+import { Tray } from "./tray.js";
+import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
+import { checkAuthor, userOf } from "../users/devices.js";
+
+/** How long opening may take, and then the visit. Firefox ends a push event after 60 seconds. */
+const PHASE_MS = 20_000;
+
+/** How long a silent conversation is given to certify a post. Its other members may have left. */
+const UNFINISHED_QUIET_MS = 5_000;
+
+/** The part of a service worker's `PushEvent` that {@link handlePush} uses. */
+export interface PushMessageEvent {
+  /** The payload. */
+  readonly data: {
+    /** The payload as text. */
+    text(): string;
+  } | null;
+  /** The notification that Safari shows by itself. */
+  readonly notification?: Notification | null;
+  /** Keeps the service worker running. */
+  waitUntil(promise: Promise<unknown>): void;
+}
+
+/** The part of a service worker's `NotificationEvent` that {@link handleNotificationClick} uses. */
+export interface NotificationClickEvent {
+  /** The notification that was clicked. */
+  readonly notification: Notification;
+  /** Keeps the service worker running. */
+  waitUntil(promise: Promise<unknown>): void;
+}
+
+/**
+ * Words the notification for a post. A `PostEvent` is signed by its author, but not certified yet. If it throws, the error is
+ * reported as uncaught, and that post gets no notification of its own. `from` is the author's user, or else the author.
+ */
+export type DescribePost = (
+  post: PostEvent | Message,
+  from: AgentAddress | UserAddress,
+) => { readonly title: string; readonly body: string };
+
+/**
+ * Handles a push of `Endpoint.enablePush`. Shows a plain notification at once, opens the agent, lets it sign and vote, and replaces that
+ * notification by one for each new post of a known agent. It acknowledges nothing. Outside Safari, it shows nothing while a page is visible.
+ *
+ * Pass the options that the page opens with. No page may be open, so a `credential` function must get its token by itself.
+ *
+ * @example
+ * ```ts
+ * self.addEventListener("push", (event) => handlePush(event, { url: "https://conclave.example", name: "alice" }));
+ * ```
+ *
+ * @param options - the options of `Endpoint.open`, without `backend`, or a promise of them.
+ * @throws {@link PushError} `no-agent`, or the errors of `Endpoint.open`. The plain notification stays.
+ */
+export function handlePush(
+  event: PushMessageEvent,
+  options: OpenOptions | Promise<OpenOptions>,
+  describe: DescribePost = authorAndText,
+): Promise<void> {
+  const handled = handle(event, options, describe);
+  event.waitUntil(handled);
+  return handled;
+}
+
+/** Closes a notification of {@link handlePush}, and focuses or opens its page. It ignores the app's other notifications. */
+export function handleNotificationClick(event: NotificationClickEvent): void {
+  event.waitUntil(Tray.follow(event.notification));
+}
+
+async function handle(
+  event: PushMessageEvent,
+  given: OpenOptions | Promise<OpenOptions>,
+  describe: DescribePost,
+): Promise<void> {
+  // Nothing that can fail comes before the notification: browsers punish a push that shows none.
+  const [shown, loaded] = await Promise.allSettled([Tray.open(event), given]);
+  if (loaded.status === "rejected") throw loaded.reason;
+  if (shown.status === "rejected") throw shown.reason;
+  const [tray, options] = [shown.value, loaded.value];
+  checkOpenOptions(options);
+  // Opening would create a new agent.
+  if (["create", "moved", "store-evicted"].includes(await Endpoint.inspect(options as StoreOptions))) {
+    await tray.unsubscribe();
+    throw new PushError("no-agent", "this browser has no such agent any more, so its subscription has been ended");
+  }
+  const endpoint = await Endpoint.open({ signal: AbortSignal.timeout(PHASE_MS), ...options });
+  try {
+    const signal = AbortSignal.timeout(PHASE_MS);
+    const visit = async (quiet: { quietMs?: number }): Promise<void> => {
+      await endpoint.settled({ ...quiet, signal }).catch((thrown: unknown) => {
+        if (!signal.aborted) throw thrown;
+      });
+      await unseenPosts(endpoint, async (posts, hasOthers) => {
+        const names = new Map<AgentAddress, AgentAddress | UserAddress>();
+        for (const { author } of posts) {
+          if (names.has(author)) continue;
+          // A retired device must not speak as its user.
+          const check = await checkAuthor(endpoint, author, { author });
+          if (check === "ok") names.set(author, (await userOf(endpoint, author).catch(() => undefined)) ?? author);
+        }
+        const shown = posts.filter(({ author }) => names.has(author));
+        const words = (post: PostEvent | Message) => describe(post, names.get(post.author) ?? post.author);
+        await tray.add(shown, words, hasOthers || shown.length < posts.length);
+      });
+    };
+    await visit({});
+    if (endpoint.state.connection.isRetired) {
+      await tray.unsubscribe();
+      throw new PushError("no-agent", "this device is retired, so its subscription has been ended");
+    }
+    if (endpoint.state.posts.length > 0) await visit({ quietMs: UNFINISHED_QUIET_MS });
+    await tray.tidy();
+  } finally {
+    await endpoint.close();
+  }
+}
+
+function authorAndText(post: PostEvent | Message, from: AgentAddress | UserAddress): ReturnType<DescribePost> {
+  const name = markHidden(from.slice(from.indexOf(":") + 1));
+  return { title: post.kind === "post" ? `${name} (not certified yet)` : name, body: contentText(post.content) };
+}

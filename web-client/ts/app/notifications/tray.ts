@@ -1,0 +1,135 @@
+/** The notifications of one push. The browsers' rules differ, and all of them are here. Start at `Tray.open`. */
+import type { DescribePost, PushMessageEvent } from "./push.js";
+
+type ShownPost = Parameters<DescribePost>[0];
+type Describe = (post: ShownPost) => ReturnType<DescribePost>;
+
+/** The tag of the plain notification, and the start of every post's tag. */
+const TAG = "conclave";
+
+/** A notification shows less, and browsers limit its size. */
+const BODY_LENGTH_MAX = 500;
+
+interface WindowClient {
+  readonly url: string;
+  readonly visibilityState: string;
+  focus(): Promise<unknown>;
+}
+
+/** The service worker's global scope. TypeScript has its types in a library that excludes a page's. */
+const scope = globalThis as unknown as {
+  readonly registration: ServiceWorkerRegistration;
+  readonly clients: {
+    matchAll(options: { type: "window"; includeUncontrolled: true }): Promise<WindowClient[]>;
+    openWindow(url: string): Promise<unknown>;
+  };
+};
+
+const isOfPost = ({ tag }: Notification): boolean => tag.startsWith(`${TAG} `);
+
+const windows = () => scope.clients.matchAll({ type: "window", includeUncontrolled: true });
+
+/** The plain notification, as the payload declares it. */
+interface Plain {
+  readonly title: string;
+  readonly navigate: string;
+}
+
+export class Tray {
+  readonly #plain: Plain;
+  /** `hidden` shows nothing at all. `wanted` keeps the plain notification, because it stands for something that has no other. */
+  #state: "hidden" | "plain" | "wanted" | "replaced";
+
+  private constructor(plain: Plain, isHidden: boolean) {
+    this.#plain = plain;
+    this.#state = isHidden ? "hidden" : "plain";
+  }
+
+  /** Shows the plain notification, unless the browser does so itself or a page is visible. Only this one makes a sound. */
+  static async open(event: PushMessageEvent): Promise<Tray> {
+    const subscription = await scope.registration.pushManager?.getSubscription().catch(() => null);
+    // Safari ends a subscription at the third push that shows nothing, even with a visible page.
+    const isSafari =
+      Boolean(event.notification) || /^https:\/\/[^/]*\.push\.apple\.com\//.test(subscription?.endpoint ?? "");
+    const isHidden = !isSafari && (await windows()).some(({ visibilityState }) => visibilityState === "visible");
+    const tray = new Tray(plainOf(event), isHidden);
+    if (!isHidden && !event.notification) await tray.#show(tray.#plain.title, { tag: TAG, renotify: true });
+    return tray;
+  }
+
+  /** Follows a click on a notification. */
+  static async follow(notification: Notification): Promise<void> {
+    if (notification.tag !== TAG && !isOfPost(notification)) return;
+    notification.close();
+    const { navigate } = notification.data as Plain;
+    const open = (await windows()).find(({ url }) => url.split("#")[0] === navigate.split("#")[0]);
+    await (open?.focus() ?? scope.clients.openWindow(navigate));
+  }
+
+  /** Shows posts in place of the plain notification. `hasOthers` keeps the plain one if there is no post to show. */
+  async add(posts: readonly ShownPost[], describe: Describe, hasOthers: boolean): Promise<void> {
+    if (this.#state === "hidden") return;
+    let shown = 0;
+    for (const post of posts) {
+      const words = wordsFor(post, describe);
+      if (words === undefined) continue;
+      await this.#show(words.title, { tag: `${TAG} ${post.hash}`, body: words.body, silent: true }, post.address);
+      shown += 1;
+    }
+    if (shown > 0) {
+      this.#state = "replaced";
+      await this.tidy();
+    } else if ((hasOthers || posts.length > 0) && this.#state === "plain") this.#state = "wanted";
+  }
+
+  /** Closes the plain notification if a post's is showing. A push may come for a post that the previous push has already found. */
+  async tidy(): Promise<void> {
+    if (this.#state === "hidden" || this.#state === "wanted") return;
+    const showing = await scope.registration.getNotifications();
+    if (showing.some(isOfPost)) showing.find(({ tag }) => tag === TAG)?.close();
+  }
+
+  /** Ends the browser's subscription. The backend drops the recipient at its next push. */
+  async unsubscribe(): Promise<void> {
+    await (await scope.registration.pushManager?.getSubscription())?.unsubscribe();
+  }
+
+  #show(title: string, options: NotificationOptions & { renotify?: boolean }, address?: string): Promise<void> {
+    const { navigate } = this.#plain;
+    // Safari opens `navigate` by itself, and refuses to replace its own notification by one without it.
+    return scope.registration.showNotification(title, {
+      ...options,
+      navigate,
+      data: { navigate, address },
+    } as NotificationOptions);
+  }
+}
+
+/** A member chooses a post's content. One that the app's function cannot word must not hide all later posts. */
+function wordsFor(post: ShownPost, describe: Describe): ReturnType<DescribePost> | undefined {
+  try {
+    const { title, body } = describe(post);
+    return { title, body: body.slice(0, BODY_LENGTH_MAX) };
+  } catch (thrown) {
+    reportError(thrown);
+    return undefined;
+  }
+}
+
+/** Any payload gives a notification. */
+function plainOf({ notification, data }: PushMessageEvent): Plain {
+  let declared: Partial<Record<keyof Plain, unknown>> | undefined;
+  try {
+    declared = notification ?? JSON.parse(data?.text() ?? "").notification;
+  } catch {
+    // A push from the browser's developer tools has any text.
+  }
+  const { title, navigate } = declared ?? {};
+  const home = scope.registration.scope;
+  // The deployment writes the payload. It must not put a link to another site under a friend's words.
+  const isOwnPage = typeof navigate === "string" && navigate.startsWith(`${new URL(home).origin}/`);
+  return {
+    title: typeof title === "string" ? title : "New message",
+    navigate: isOwnPage ? navigate : home,
+  };
+}

@@ -1,0 +1,30 @@
+/** Opens and resets the endpoint that a provider's props select. */
+import { Endpoint, type OpenOptions, type StoreOptions } from "../../endpoint/index.js";
+import { threads } from "../threads/threads.js";
+import { following } from "../../rules/util/abort.js";
+import type { Opener } from "./session.js";
+
+/** `latest` returns the props of the last render, so that an endpoint never keeps an old `credential`. */
+export function openerOf(first: OpenOptions, latest: () => OpenOptions): Opener {
+  const credential = async (): Promise<string> => {
+    const current = latest().credential ?? "";
+    return typeof current === "function" ? current() : current;
+  };
+  const optionsOf = ({ children: _, ...options }: OpenOptions & { readonly children?: unknown }) =>
+    ({ ...options, ...(options.credential !== undefined && { credential }) }) as OpenOptions;
+  let options = optionsOf(first);
+  return {
+    async open(stopped) {
+      options = optionsOf(latest());
+      return withThreads(await Endpoint.open({ ...options, signal: following(stopped, options.signal).signal }));
+    },
+    // The props and the login may have changed since the opening, and must not select another agent's store.
+    reset: (closed) => Endpoint.reset({ ...options, ...(closed?.user && { user: closed.user }) } as StoreOptions),
+  };
+}
+
+/** Resumes the waiting messages, even if no component shows a thread. */
+export function withThreads(endpoint: Endpoint): Endpoint {
+  threads(endpoint);
+  return endpoint;
+}

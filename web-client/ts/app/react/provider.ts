@@ -1,0 +1,94 @@
+/** Gives the components below it one endpoint. */
+import {
+  createContext,
+  createElement,
+  type ReactNode,
+  useContext,
+  useEffect,
+  useMemo,
+  useRef,
+  useSyncExternalStore,
+} from "react";
+import type { Endpoint, OpenOptions } from "../../endpoint/index.js";
+import { OpenError } from "../../rules/errors.js";
+import type { AgentAddress, UserAddress } from "../../rules/types.js";
+import { openerOf, withThreads } from "./opener.js";
+import { OPENING, Session, type SessionState } from "./session.js";
+
+/** The options of `Endpoint.open`, or an `endpoint` that the app opens and closes itself. */
+export type ConclaveProviderProps = (OpenOptions | { readonly endpoint: Endpoint }) & { readonly children?: ReactNode };
+
+/** The result of {@link useConnection}. */
+export interface ConnectionState {
+  /** `opening` until there is an endpoint. `failed` if opening has failed, or if the endpoint has ended. A `retired` device only reads its history. */
+  readonly status: "opening" | "connecting" | "online" | "offline" | "retired" | "failed";
+  /** Why it has failed or is retired. If the error is `retryable`, the provider opens again by itself. */
+  readonly error: Error | undefined;
+  /** This agent, once it is open. */
+  readonly address: AgentAddress | undefined;
+  /** This agent's user, if it has one. */
+  readonly user: UserAddress | undefined;
+  /** Opens again after a failure. */
+  retry(): void;
+  /** Deletes this agent with its history, as `Endpoint.reset` does, and opens a new device. The agent's other tabs must be closed. */
+  reset(): Promise<void>;
+}
+
+const SessionContext = /* @__PURE__ */ createContext<Session | undefined>(undefined);
+
+/**
+ * Opens an endpoint while it is mounted. Its children always render, also on a server, where nothing is opened.
+ *
+ * It opens another endpoint when a prop that selects the agent changes: `url`, `backend`, `name`, `user`, `store` or `storageName`. The latest
+ * `credential` is always used. When another user logs in, change `user` or the provider's `key`.
+ *
+ * @example
+ * ```tsx
+ * <ConclaveProvider key={userId} url="/conclave" credential={getToken}>
+ *   <Inbox />
+ * </ConclaveProvider>
+ * ```
+ */
+export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
+  const latest = useRef(props);
+  useEffect(() => void (latest.current = props));
+  const { endpoint, ...options } = props as OpenOptions & { readonly endpoint?: Endpoint };
+  const { url, backend, name, user, store, storageName, credential } = options;
+  const session = useMemo(
+    () =>
+      new Session(
+        endpoint ? { open: async () => withThreads(endpoint) } : openerOf(options, () => latest.current as OpenOptions),
+      ),
+    [endpoint, String(url), backend, name, user, String(store), storageName, credential === undefined],
+  );
+  useEffect(() => {
+    session.start();
+    return () => session.stop();
+  }, [session]);
+  return createElement(SessionContext.Provider, { value: session }, props.children);
+}
+
+function useSession<T>(select: (state: SessionState) => T): [T, Session] {
+  const session = useContext(SessionContext);
+  if (session === undefined) throw new OpenError("invalid-options", "this hook needs a <ConclaveProvider> above it");
+  const selected = useSyncExternalStore(
+    session.subscribe,
+    () => select(session.get()),
+    () => select(OPENING),
+  );
+  return [selected, session];
+}
+
+/** Returns the provider's endpoint, for what the other hooks do not cover. It is `undefined` while none is open. */
+export function useEndpoint(): Endpoint | undefined {
+  return useSession(({ endpoint }) => endpoint)[0];
+}
+
+/** Returns whether the endpoint is open and online, and who it is. */
+export function useConnection(): ConnectionState {
+  const [state, { retry, reset }] = useSession((whole) => whole);
+  return useMemo(() => {
+    const { status, error, endpoint } = state;
+    return { status, error, address: endpoint?.address, user: endpoint?.user, retry, reset };
+  }, [state, retry, reset]);
+}

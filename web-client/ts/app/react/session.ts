@@ -1,0 +1,125 @@
+/** Keeps an endpoint open while a provider is mounted. Knows nothing of React. */
+import { type Endpoint, startTimer } from "../../endpoint/index.js";
+import { ConclaveError, SendError } from "../../rules/errors.js";
+import type { ConnectionEvent } from "../../rules/events.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { isError } from "../../rules/util/kinds.js";
+
+/** The pause before opening again doubles between these. */
+const RETRY_MS = { min: 1_000, max: 30_000 };
+
+export type SessionState =
+  | { readonly status: "opening"; readonly endpoint?: undefined; readonly error?: undefined }
+  | { readonly status: ConnectionEvent["state"]; readonly endpoint: Endpoint; readonly error?: undefined }
+  | { readonly status: "retired"; readonly endpoint: Endpoint; readonly error: Error }
+  | { readonly status: "failed"; readonly endpoint?: undefined; readonly error: Error };
+
+export const OPENING: SessionState = { status: "opening" };
+
+/** Where a session gets its endpoint. */
+export interface Opener {
+  open(signal: AbortSignal): Promise<Endpoint>;
+  /** Deletes the store of `closed`, or the one that could not be opened. Absent if the app owns the endpoint, and closes it itself. */
+  reset?(closed: Endpoint | undefined): Promise<void>;
+}
+
+export class Session {
+  readonly #opener: Opener;
+  readonly #listeners = new Set<() => void>();
+  #state = OPENING;
+  /** Ends the current attempt, or the pause before it. `undefined` while the session is stopped. */
+  #cancel: (() => void) | undefined;
+  #pauseMs = 0;
+  /** What the last attempt opened. It stays after its end, because another user may be logged in by the time of a reset. */
+  #opened: Endpoint | undefined;
+  #resetting: Promise<void> | undefined;
+
+  constructor(opener: Opener) {
+    this.#opener = opener;
+  }
+
+  readonly get = (): SessionState => this.#state;
+
+  readonly subscribe = (listener: () => void): (() => void) => {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  };
+
+  /** Opens the endpoint, in a later task: StrictMode starts, stops and starts at once, and must open it only once. */
+  start(): void {
+    this.#openAfter(0);
+  }
+
+  /** Closes the endpoint, also one that is still opening. The session can be started again. */
+  stop(): void {
+    this.#cancel?.();
+    this.#cancel = undefined;
+    this.#set(OPENING);
+  }
+
+  /** Opens again after a failure. */
+  readonly retry = (): void => {
+    if (this.#state.status !== "failed") return;
+    this.#set(OPENING);
+    this.start();
+  };
+
+  /** Deletes the store, and opens a new one unless the session is stopped. If the store cannot be deleted, it is opened again. */
+  readonly reset = (): Promise<void> =>
+    (this.#resetting ??= this.#reset().finally(() => (this.#resetting = undefined)));
+
+  async #reset(): Promise<void> {
+    if (this.#opener.reset === undefined)
+      throw new ConclaveError("invalid-options", "reset an `endpoint` with `Endpoint.reset`");
+    const endpoint = this.#opened;
+    let isWanted = this.#cancel !== undefined;
+    this.stop();
+    if (isWanted) this.#cancel = () => (isWanted = false);
+    try {
+      await endpoint?.close();
+      await this.#opener.reset(endpoint);
+    } finally {
+      if (isWanted) this.start();
+    }
+  }
+
+  #openAfter(delayMs: number): void {
+    this.#cancel?.();
+    const attempt = new AbortController();
+    const cancelTimer = startTimer(() => void this.#run(attempt.signal), delayMs);
+    this.#cancel = () => {
+      cancelTimer();
+      attempt.abort();
+    };
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const failure = await this.#use(signal).catch((thrown: unknown) => thrown);
+    if (signal.aborted) return;
+    this.#set({ status: "failed", error: isError(failure) ? failure : new Error(describeError(failure)) });
+    if (!(this.#opener.reset && failure instanceof ConclaveError && failure.retryable)) return;
+    this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, RETRY_MS.min), RETRY_MS.max);
+    this.#openAfter(this.#pauseMs);
+  }
+
+  /** Follows the endpoint until the signal aborts or the endpoint ends. Returns the reason for its end. */
+  async #use(signal: AbortSignal): Promise<unknown> {
+    this.#opened = undefined;
+    const endpoint = await this.#opener.open(signal);
+    if (!signal.aborted) this.#opened = endpoint;
+    this.#pauseMs = 0;
+    for await (const _ of endpoint.events({ signal })) {
+      const { state, isRetired } = endpoint.state.connection;
+      if (signal.aborted || (isRetired ? "retired" : state) === this.#state.status) continue;
+      const error = isRetired && new SendError("device-retired", "this device is retired");
+      this.#set(error ? { status: "retired", endpoint, error } : { status: state, endpoint });
+    }
+    if (signal.aborted) return this.#opener.reset && endpoint.close();
+    return (await endpoint.closed) ?? new ConclaveError("closed", "the endpoint was closed");
+  }
+
+  #set(state: SessionState): void {
+    this.#state = state;
+    for (const listener of [...this.#listeners]) listener();
+  }
+}

@@ -1,0 +1,67 @@
+/** The hook for a screen that lists and retires the own user's devices. */
+import { useMemo } from "react";
+import type { Endpoint } from "../../endpoint/index.js";
+import { UserError } from "../../rules/errors.js";
+import { type Live, LiveValue } from "../threads/live.js";
+import type { AgentAddress } from "../../rules/types.js";
+import type { Device } from "../../rules/users/device_list.js";
+import { listDevices, retireDevice, watchDevices } from "../users/devices.js";
+import { useEndpoint } from "./provider.js";
+import { useLive } from "./use_live.js";
+
+/** While the list is shown, the Registry is asked this often. */
+const LOOKUP_EVERY_MS = 60_000;
+/** Younger answers are used as they are, so a screen that has just opened shows a device that has just signed in. */
+const MAX_AGE_MS = 2_000;
+
+/** A device of the own user. */
+export interface OwnDevice extends Device {
+  /** Whether it is the device that shows the list. */
+  readonly isCurrent: boolean;
+}
+
+/** The result of {@link useDevices}. */
+export interface DevicesState {
+  /** Oldest first; `undefined` until they are known. */
+  readonly devices: readonly OwnDevice[] | undefined;
+  /** Why they are not known, for example because the endpoint has no user. */
+  readonly error: Error | undefined;
+  /** Ends a device for good. See {@link app!retireDevice retireDevice}. */
+  retire(device: AgentAddress): Promise<void>;
+}
+
+type Listing = Omit<DevicesState, "retire">;
+
+const UNKNOWN: Listing = { devices: undefined, error: undefined };
+
+function ownDevices(endpoint: Endpoint): Live<Listing> {
+  const read = (): Promise<Listing> =>
+    listDevices(endpoint, endpoint.user, { maxAgeMs: MAX_AGE_MS }).then(
+      (all) => ({ ...UNKNOWN, devices: all.map((one) => ({ ...one, isCurrent: one.agent === endpoint.address })) }),
+      (error: Error) => ({ ...UNKNOWN, error }),
+    );
+  return new LiveValue(UNKNOWN, read, (refresh) => {
+    const timer = setInterval(refresh, LOOKUP_EVERY_MS);
+    const stop = watchDevices(endpoint, (user) => user === endpoint.user && refresh());
+    return () => {
+      clearInterval(timer);
+      stop();
+    };
+  });
+}
+
+/** Returns the devices on which the user has signed in. */
+export function useDevices(): DevicesState {
+  const endpoint = useEndpoint();
+  const live = useMemo(() => endpoint && ownDevices(endpoint), [endpoint]);
+  const listing = useLive(live, UNKNOWN);
+  return useMemo(() => {
+    const retire = async (device: AgentAddress): Promise<void> => {
+      // `retireDevice` would take a missing argument for this device.
+      if (endpoint === undefined || device === undefined)
+        throw new UserError("invalid-options", "pass the `agent` of one of the listed `devices`");
+      await retireDevice(endpoint, device);
+    };
+    return { ...listing, retire };
+  }, [endpoint, listing]);
+}

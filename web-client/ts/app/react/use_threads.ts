@@ -1,0 +1,81 @@
+/** The hooks on `@conclave/client/app`. */
+import { useEffect, useMemo } from "react";
+import { SendError } from "../../rules/errors.js";
+import { thread, threads } from "../threads/threads.js";
+import { LOADING } from "../../rules/threads/state.js";
+import type { Thread, ThreadActions } from "../threads/types.js";
+import type { ThreadAddress, ThreadState, ThreadSummary } from "../../rules/threads/types.js";
+import { optionCheck } from "../../rules/util/options.js";
+import { useEndpoint } from "./provider.js";
+import { useLive } from "./use_live.js";
+
+/** How to use a thread. */
+export interface UseThreadOptions {
+  /** Marks the rendered rows as read whenever the page is visible. */
+  readonly markRead?: boolean;
+}
+
+const checkOptions = /* @__PURE__ */ optionCheck<UseThreadOptions>(
+  { markRead: true },
+  (message) => new SendError("invalid-options", message),
+);
+
+/** Returns the threads, the newest first. It is `undefined` until they have been read. */
+export function useThreads(): readonly ThreadSummary[] | undefined {
+  const endpoint = useEndpoint();
+  return useLive(endpoint && threads(endpoint), undefined);
+}
+
+/** The actions of a component that has rendered `state`. */
+function actionsOf(opened: Thread | undefined, { rows, error }: ThreadState): ThreadActions {
+  const open = (): Thread => {
+    if (opened === undefined)
+      throw error ?? new SendError("closed", "the thread is not open: wait for `isLoading` to end");
+    return opened;
+  };
+  return {
+    send: async (content, options) => open().send(content, { ...options, shown: options?.shown ?? rows }),
+    markRead: async (shown) => opened?.markRead(Array.isArray(shown) ? shown : rows),
+    loadOlder: async () => opened?.loadOlder(),
+    discard: async (row) => open().discard(row),
+    accept: async () => open().accept(),
+    acceptDevice: async (device) => open().acceptDevice(device),
+    block: async () => open().block(),
+  };
+}
+
+/**
+ * Returns a thread's rows, and what a person can do in it. `send` and `markRead` take the rows of this render as shown.
+ * An invalid address is reported in `error`. Without an address, the thread stays loading.
+ *
+ * @example
+ * ```tsx
+ * const { rows, send } = useThread("agent:shop", { markRead: true });
+ * ```
+ */
+export function useThread(
+  address: ThreadAddress | undefined,
+  options: UseThreadOptions = {},
+): ThreadState & ThreadActions {
+  checkOptions(options);
+  const endpoint = useEndpoint();
+  const [opened, initial] = useMemo((): [Thread | undefined, ThreadState] => {
+    try {
+      return [endpoint && address !== undefined ? thread(endpoint, address) : undefined, LOADING];
+    } catch (error) {
+      return [undefined, { ...LOADING, isLoading: false, error: error as SendError }];
+    }
+  }, [endpoint, address]);
+  const state = useLive(opened, initial);
+  const actions = useMemo(() => actionsOf(opened, state), [opened, state.rows, initial]);
+  const isDue = options.markRead === true && state.unread > 0;
+  useEffect(() => {
+    if (!isDue) return undefined;
+    // After a failure the rows stay unread, which the app shows.
+    const mark = (): void => void (document.hidden || actions.markRead().catch(() => undefined));
+    mark();
+    document.addEventListener("visibilitychange", mark);
+    return () => document.removeEventListener("visibilitychange", mark);
+  }, [isDue, actions, state.unread]);
+  return useMemo(() => ({ ...state, ...actions }), [state, actions]);
+}

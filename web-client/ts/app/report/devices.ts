@@ -1,0 +1,34 @@
+/** Tells a reader whose devices the members are, and since when. */
+import type { Member } from "../../rules/evidence/certified.js";
+import { idOf, isDevice } from "../../rules/users/principal.js";
+import { timeText } from "../../rules/content/text.js";
+import type { Finding } from "./findings.js";
+import { isUnusual, userText } from "./names.js";
+
+const userIdIn = ({ user }: Member): string | undefined => user && idOf(user);
+
+function deviceText(member: Member): string {
+  const userId = userIdIn(member);
+  const whose = userId === undefined ? "a user whom the file does not name" : userText(userId);
+  return `The server registered ${member.agent.slice("agent:".length)} on ${timeText(member.issuedAt)}, as a device of ${whose}.`;
+}
+
+/** Returns nothing for a file without devices. */
+export function devicesFinding(members: readonly Member[]): Finding[] {
+  const devices = members.filter(isDevice);
+  if (devices.length === 0) return [];
+  const asked = { topic: "devices", question: "Whose devices are these?" } as const;
+  const details = [
+    ...devices.map(deviceText),
+    "Anybody with a user's login can register a device, and so can the server's operator. The file does not show whether a device was retired, or what the user's other devices said.",
+  ];
+  const userIds = devices.flatMap((device) => userIdIn(device) ?? []);
+  if (userIds.length < devices.length)
+    return [{ ...asked, support: "none", answer: "Not every user is named", details }];
+  if (userIds.some(isUnusual)) {
+    const answer = "Take care: a user id has spaces or unusual characters, so it can look like another";
+    return [{ ...asked, support: "partial", answer, details }];
+  }
+  const answer = `Those of ${[...new Set(userIds)].sort().map(userText).join(" and ")}, by the server's word`;
+  return [{ ...asked, support: "full", answer, details }];
+}

@@ -1,0 +1,204 @@
+/**
+ * Prepares a file's posts for a reader, and marks those that could be misread. Start at `reportMessages`.
+ *
+ * A context is its author's word. So a mark speaks only about its own post, and never says that an author saw another.
+ */
+import { compile } from "../../rules/content/schema.js";
+import { markedJson } from "../../rules/content/hidden.js";
+import { type ContentReading, type PostContext, readContent } from "../../rules/content/read.js";
+import { type ShownPart, shownParts, timeText } from "../../rules/content/text.js";
+import type { HistoryEntry } from "../../rules/types.js";
+import type { ExportVerification } from "../../endpoint/verify.js";
+import { disguisesOf } from "./disguises.js";
+import { namesText } from "./names.js";
+
+/** A reason why a message could be misread. */
+export interface Mark {
+  /** The finding that it weakens. */
+  readonly topic: "order" | "wording";
+  /** Whole sentences, which quote nothing from the post. */
+  readonly text: string;
+}
+
+/** A post, in the words that the page and the commands show. */
+export interface ReportedMessage {
+  /** Counts from 1. */
+  readonly number: number;
+  /** The author's name, or the user of a device. */
+  readonly author: string;
+  /** A sentence with the time that the author claims; `undefined` for a post without a context. */
+  readonly written: string | undefined;
+  /** The earlier message that this one answers: a line that names it, and its words. */
+  readonly repliesTo: { readonly title: string; readonly text: string } | undefined;
+  readonly parts: readonly ShownPart[];
+  readonly marks: readonly Mark[];
+  /** A sentence with the members that signed and stored it. */
+  readonly signers: string;
+}
+
+/** How far two clocks may differ before the report warns. */
+export const TIME_GAP_MS_MAX = 300_000;
+
+/** A message that is quoted above its reply is shortened to this many characters. */
+const QUOTE_LENGTH_MAX = 400;
+
+/** A post, with what the rules need to know about its neighbours. Positions count from 0, and -1 is before the first post. */
+interface Placed extends ContentReading {
+  readonly post: HistoryEntry;
+  /** The author, as the report names it. */
+  readonly name: string;
+  /** The position of the same author's previous post. */
+  readonly previousOwn: number;
+  /** Whether the others have posted only answers, refusals and notes since then. */
+  readonly followsOnlyResponses: boolean;
+  /** The posts of this author that stand in a row with this one. */
+  readonly row: { readonly first: number; last: number };
+}
+
+/** The posts of a file, in order. */
+class Sequence {
+  readonly #posts: Placed[] = [];
+  readonly #byHash = new Map<string, Placed>();
+  readonly #lastOf = new Map<string, number>();
+  /** The position of the last post that is no answer, refusal or note. */
+  #lastFree = -1;
+
+  /** Adds the next post. */
+  add(post: HistoryEntry, name: string): Placed {
+    const { position, author, hash } = post;
+    const before = this.#posts.at(-1);
+    const row = before?.post.author === author ? before.row : { first: position, last: position };
+    row.last = position;
+    const previousOwn = this.#lastOf.get(author) ?? -1;
+    const followsOnlyResponses = this.#lastFree <= previousOwn;
+    const placed = { ...readContent(post.content), post, name, previousOwn, followsOnlyResponses, row };
+    this.#posts.push(placed);
+    this.#lastOf.set(author, position);
+    if ((placed.response ?? placed.note) === undefined) this.#lastFree = position;
+    // An author can have one post certified twice. The first is the one that others may have answered.
+    if (!this.#byHash.has(hash)) this.#byHash.set(hash, placed);
+    return placed;
+  }
+
+  /** The post with this hash, among those added so far. No post can contain its own hash. */
+  named(hash: string | null | undefined): Placed | undefined {
+    return this.#byHash.get(hash ?? "");
+  }
+
+  at(position: number): Placed | undefined {
+    return this.#posts[position];
+  }
+
+  /** The positions of the first and the last post of other members between the position `after` and a post. */
+  othersBetween(after: number, { post, row }: Placed): readonly [first: number, last: number] | undefined {
+    const [next, last] = [this.#posts[after + 1], row.first - 1];
+    if (next === undefined || last <= after) return undefined;
+    return [next.post.author === post.author ? next.row.last + 1 : after + 1, last];
+  }
+}
+
+/** Marks a post that another member's post may have overtaken. */
+function overtaking(placed: Placed, earlier: Sequence): string | undefined {
+  const { context, question, response, note, post, previousOwn } = placed;
+  // A note has no words that could be read as a reply to another post.
+  if (note !== undefined) return undefined;
+  if (context === undefined) {
+    // A post that is slipped in before a reply leaves two of its author's posts where the reader expects one.
+    const before = earlier.at(post.position - 1);
+    if (before === undefined || before.post.author === post.author) return undefined;
+    const meant = earlier.named(response?.question)?.post.position ?? before.previousOwn;
+    if (meant <= previousOwn || meant === before.post.position) return undefined;
+    return `May have been written before message ${post.position}, as a reply to message ${meant + 1}. It does not say which.`;
+  }
+  // A program that has just started asks like this. Only responses may stand above it: they are shown with their own questions.
+  if (question !== undefined && context.after === null && placed.followsOnlyResponses) return undefined;
+  const shown = earlier.named(context.after);
+  if (context.after !== null && shown === undefined)
+    return `${placed.name} says that it followed a message which is not before it in this file.`;
+  const [first, last] = earlier.othersBetween(shown?.post.position ?? -1, placed) ?? [];
+  if (first === undefined || last === undefined) return undefined;
+  const more = last > first ? ` So it is also older than the others' messages up to ${last + 1}.` : "";
+  return `Written before message ${first + 1}.${more} That is ${placed.name}'s own word.`;
+}
+
+/** Marks a reply whose target is missing or is no question, and an answer that the asker's program refuses. */
+function strayReply({ context, response }: Placed, earlier: Sequence): string | undefined {
+  const targets = new Set([response?.question, context?.replyTo].filter((hash) => hash !== undefined));
+  const target = earlier.named([...targets][0]);
+  if (targets.size === 0) return undefined;
+  if (targets.size > 1) return "Names two different messages as the one that it answers.";
+  if (target === undefined) return "Answers a message which is not before it in this file.";
+  if (response !== undefined && target.question === undefined)
+    return `Answers message ${target.post.position + 1}, which is not a valid question.`;
+  if (response?.kind === "answer" && compile(target.question?.answers)(response.value, "") !== undefined)
+    return `Does not have the form that message ${target.post.position + 1} asked for, so a program takes it for no answer.`;
+  return undefined;
+}
+
+/** Compares an author's time only with the server's and its own, because another member's clock proves nothing against the author. */
+function impossibleTime(
+  { context, post, previousOwn }: Placed,
+  earlier: Sequence,
+  result: ExportVerification,
+): string | undefined {
+  if (context === undefined) return undefined;
+  const registered = result.members.find(({ agent }) => agent === post.author)?.issuedAt;
+  if (registered !== undefined && Date.parse(registered) - context.at > TIME_GAP_MS_MAX)
+    return "Its time is wrong: the server issued its author's name only later.";
+  const dated = result.verified ? result.existedBefore : undefined;
+  if (dated !== undefined && context.at - Date.parse(dated) > TIME_GAP_MS_MAX)
+    return "Its time is wrong: the server dated this file earlier.";
+  if ((earlier.at(previousOwn)?.context?.at ?? 0) - context.at > TIME_GAP_MS_MAX)
+    return `Its time is earlier than the one that its author gave for message ${previousOwn + 1}.`;
+  return undefined;
+}
+
+function writtenText({ at, copyOf }: PostContext): string {
+  const copy = copyOf === undefined ? "" : `, as a copy of a message to ${markedJson(copyOf)}`;
+  return `Written on ${timeText(at)}${copy}, by its author's word.`;
+}
+
+function quote(target: Placed, { number, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
+  const words = parts.filter(({ kind }) => kind !== "sentence" || target.response !== undefined);
+  const characters = [...words.map(({ text }) => text).join("\n")];
+  const warning = characters.length > QUOTE_LENGTH_MAX ? ". It is shortened here, so read all of it" : "";
+  return {
+    title: `In reply to message ${number}, from ${target.name}${warning}`,
+    text: characters.slice(0, QUOTE_LENGTH_MAX).join("") + (warning && "…"),
+  };
+}
+
+/** Returns the verified posts of a file, with their marks. */
+export function reportMessages(result: ExportVerification): ReportedMessage[] {
+  const sequence = new Sequence();
+  const messages: ReportedMessage[] = [];
+  /** The first response of each author to each question. */
+  const responses = new Map<string, Placed>();
+  for (const post of result.posts) {
+    const placed = sequence.add(post, namesText([{ agent: post.author }], result.members));
+    const { context, response } = placed;
+    const key = `${post.author} ${response?.question}`;
+    if (response !== undefined && !responses.has(key)) responses.set(key, placed);
+    const first = responses.get(key) ?? placed;
+    const changed =
+      JSON.stringify(first.response) !== JSON.stringify(response) &&
+      `${placed.name} answered the same question differently in message ${first.post.position + 1}.`;
+    const marksOf = (topic: Mark["topic"], ...texts: (string | false | undefined)[]): Mark[] =>
+      texts.flatMap((text) => (text ? [{ topic, text }] : []));
+    const target = sequence.named(response?.question ?? context?.replyTo);
+    const quoted = target && messages[target.post.position];
+    messages.push({
+      number: post.position + 1,
+      author: placed.name,
+      written: context && writtenText(context),
+      repliesTo: target && quoted && quote(target, quoted),
+      parts: shownParts(placed),
+      marks: [
+        ...marksOf("order", overtaking(placed, sequence), strayReply(placed, sequence), changed),
+        ...marksOf("wording", ...disguisesOf(post.content, placed), impossibleTime(placed, sequence, result)),
+      ],
+      signers: `Signed by ${namesText(post.actionSigners, result.members)}. Stored by ${namesText(post.durabilitySigners, result.members)}.`,
+    });
+  }
+  return messages;
+}

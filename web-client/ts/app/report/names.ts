@@ -1,0 +1,51 @@
+/** Members' names in a report. */
+import type { Member } from "../../rules/evidence/certified.js";
+import { idOf } from "../../rules/users/principal.js";
+import type { AgentAddress } from "../../rules/types.js";
+
+/** Nothing else in a sentence looks like this: it has no space, and a name has no `@`. */
+const MAIL_ADDRESS = /^[\w.+-]+@[a-z\d.-]+$/i;
+
+/** Whether a user id has spaces, or characters outside ASCII. Either can make it look like another id. */
+export const isUnusual = (userId: string): boolean => /[^!-~]/.test(userId);
+
+/** Such as `dana@example.org` or `user "auth0|5f7c"`. Every character outside ASCII is written as its code. */
+export function userText(userId: string): string {
+  if (MAIL_ADDRESS.test(userId)) return userId;
+  const code = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return `user ${JSON.stringify(userId).replace(/[^ -~]|(?<= ) /g, code)}`;
+}
+
+/** A device goes by its user. Its own name is added only where two members have that user. */
+function nameIn(members: readonly Member[], agent: AgentAddress): string {
+  const [name, user] = [agent.slice("agent:".length), members.find((member) => member.agent === agent)?.user];
+  if (user === undefined) return name;
+  const isShared = members.some((other) => other.user === user && other.agent !== agent);
+  return userText(idOf(user)) + (isShared ? ` on ${name}` : "");
+}
+
+/** Formats agents as "ann, bob and eve". With a file's `members`, it shows a device as its user. */
+export function namesText(
+  agents: readonly { readonly agent: AgentAddress }[],
+  members: readonly Member[] = [],
+): string {
+  const names = agents.map(({ agent }) => nameIn(members, agent)).sort();
+  return [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" and ");
+}
+
+/** Gives names that a reader easily confuses the same form. A name has only `a` to `z`, digits and hyphens; a user id has capitals too. */
+function shapeOf(name: string): string {
+  return name
+    .toLowerCase()
+    .replaceAll("-", "")
+    .replace(/[1i]/g, "l")
+    .replaceAll("0", "o")
+    .replaceAll("rn", "m")
+    .replaceAll("vv", "w");
+}
+
+/** Returns the members whose name looks like another member's, such as "alice" and "a1ice". */
+export function lookalikes(members: readonly Member[]): Member[] {
+  const shapes = members.map(({ agent }) => shapeOf(nameIn(members, agent)));
+  return members.filter((_, index) => shapes.some((shape, other) => other !== index && shape === shapes[index]));
+}

@@ -1,0 +1,33 @@
+/** What the check of a file takes, and what it says. */
+import type { ExportVerification, VerifyOptions } from "../../endpoint/verify.js";
+import type { Ed25519Jwk } from "../../rules/types.js";
+import type { SuppliedFile } from "./files.js";
+import type { Explanation } from "./wording.js";
+
+/** How to check a file. Only `key` and `files` can change the report, so the page and the commands agree on every file. */
+export interface CheckOptions extends Omit<VerifyOptions, "excerpt"> {
+  /**
+   * The Registry's key, from a source that you trust: a JWK, its JSON text, its thumbprint URI or its fingerprint. Without it,
+   * the key in the file is used, and the best verdict is `intact`. A file without a header needs the whole key.
+   */
+  readonly key?: Ed25519Jwk | string | undefined;
+  /** Files to compare with those that the posts name. The report warns of a named file that is not among them, and of the reverse. */
+  readonly files?: readonly SuppliedFile[] | undefined;
+}
+
+/** The result of {@link checkExport}. */
+export interface Report extends Explanation {
+  /**
+   * - `verified`: the file fully supports every finding. Only this is shown in green.
+   * - `partial`: the signatures are valid, but at least one finding warns.
+   * - `intact`: the file is valid under its own key. Anybody can make such a file, with any names.
+   * - `failed`: the file is not valid, or could not be checked.
+   */
+  readonly verdict: "verified" | "partial" | "intact" | "failed";
+  /** Whether the check failed only because neither the file nor the caller supplied a whole key. */
+  readonly needsKey: boolean;
+  /** The fingerprint of the key that the file names, or else of the given key. */
+  readonly fingerprint: string | undefined;
+  /** The result of `verify`; `undefined` if there was no key to run it with. */
+  readonly result: ExportVerification | undefined;
+}

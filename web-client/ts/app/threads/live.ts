@@ -1,0 +1,98 @@
+/** A value that follows the store, in the form that React's `useSyncExternalStore` and other frameworks' stores take. */
+import { tagOf } from "../../rules/util/kinds.js";
+import { bindMembers } from "../../rules/util/proxy.js";
+import { Rerun } from "../../rules/util/rerun.js";
+
+/** A value that is kept current while it has a subscriber. */
+export interface Live<T> {
+  /** Returns the latest snapshot. It is the same object until something in it changes, and so is each of its parts. */
+  get(): T;
+  /** Calls `listener` after each new snapshot. Returns the function that stops it. */
+  subscribe(listener: () => void): () => void;
+  /** Reads the store now, and resolves with the snapshot. It needs no subscriber. */
+  load(): Promise<T>;
+}
+
+/** The field by which an item of a list is found again after it has moved. */
+function identityOf(item: unknown): unknown {
+  const { key, address, id } = Object(item) as Record<string, unknown>;
+  return id ?? key ?? address;
+}
+
+/**
+ * Returns a value equal to `next`, in which every unchanged array and plain object is the one from `previous`.
+ *
+ * @internal
+ */
+export function keepUnchanged<T>(previous: unknown, next: T): T {
+  const isArray = Array.isArray(next);
+  if (previous === next || tagOf(previous) !== tagOf(next) || !(isArray || tagOf(next) === "Object")) return next;
+  const [before, fields] = [Object.entries(previous as object), Object.entries(next as object)];
+  const nameOf = ([name, value]: [string, unknown]): unknown => (isArray ? identityOf(value) : undefined) ?? name;
+  const earlier = new Map(before.map((field) => [nameOf(field), field[1]]));
+  const kept = fields.map((field) => [field[0], keepUnchanged(earlier.get(nameOf(field)), field[1])] as const);
+  const equals = (other: typeof fields): boolean =>
+    other.length === kept.length &&
+    kept.every(([name, value], at) => other[at]?.[0] === name && other[at]?.[1] === value);
+  if (equals(before)) return previous as T;
+  if (equals(fields)) return next;
+  return (isArray ? kept.map(([, value]) => value) : Object.fromEntries(kept)) as T;
+}
+
+/**
+ * Implements {@link Live}. `watch` runs when the first subscriber comes, and returns what to run when the last one leaves. If `read`
+ * fails, the snapshot stays, and only `load` reports the error.
+ *
+ * @internal
+ */
+export class LiveValue<T> implements Live<T> {
+  #value: T;
+  readonly #reads: Rerun<T>;
+  readonly #watch: (refresh: () => void) => () => void;
+  readonly #listeners = new Set<() => void>();
+  #stopWatching: (() => void) | undefined;
+
+  constructor(initial: T, read: () => Promise<T>, watch: (refresh: () => void) => () => void) {
+    bindMembers(this);
+    this.#value = initial;
+    this.#watch = watch;
+    this.#reads = new Rerun(async () => this.#take(await read()));
+  }
+
+  get isWatched(): boolean {
+    return this.#listeners.size > 0;
+  }
+
+  get(): T {
+    return this.#value;
+  }
+
+  subscribe(listener: () => void): () => void {
+    const own = (): void => listener();
+    this.#listeners.add(own);
+    if (this.#stopWatching === undefined) {
+      const refresh = (): void => void this.load().catch(() => undefined);
+      this.#stopWatching = this.#watch(refresh);
+      refresh();
+    }
+    return () => {
+      if (!this.#listeners.delete(own) || this.isWatched) return;
+      this.#stopWatching?.();
+      this.#stopWatching = undefined;
+    };
+  }
+
+  load(): Promise<T> {
+    return this.#reads.run();
+  }
+
+  #take(next: T): T {
+    const previous = this.#value;
+    this.#value = keepUnchanged(previous, next);
+    if (this.#value !== previous) {
+      // Each on its own, so that a listener's error is reported and stops no other.
+      for (const listener of this.#listeners) queueMicrotask(() => this.#listeners.has(listener) && listener());
+    }
+    return this.#value;
+  }
+}

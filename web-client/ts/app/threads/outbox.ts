@@ -1,0 +1,254 @@
+/**
+ * Stores each message as a note, and deletes the note when every conversation has its post. Start at `#deliver`.
+ *
+ * No lock is needed. Any tab may deliver any message, because all make the same posts, in the same order, with `sendOnce`.
+ */
+import type { StoreChange } from "../../rules/events.js";
+import { isUser } from "../../rules/users/principal.js";
+import { type Endpoint, record, startTimer } from "../../endpoint/index.js";
+import { SendError, type SendErrorCode } from "../../rules/errors.js";
+import type { Address, AgentAddress, Content } from "../../rules/types.js";
+import { Rerun } from "../../rules/util/rerun.js";
+import { isGroup } from "../../rules/threads/address.js";
+import { copyOf, type Outgoing, postFor } from "../../rules/threads/outgoing.js";
+import type { People } from "./people.js";
+import type { ThreadAddress } from "../../rules/threads/types.js";
+
+/** A key continues with a time, so the notes are listed in the order of their sends. */
+const PREFIX = "threads/out/";
+
+/** The key for `sendOnce` of a message's post, in each of its conversations. */
+const postKey = (id: string): string => `threads/${id}`;
+
+/** How many messages may wait. One thread cannot take the room of all. */
+export const WAITING_MAX = { inThread: 256, inAll: 4_096 };
+
+/** The pause before the next attempt doubles between these. */
+const RETRY_MS = { min: 1_000, max: 60_000 };
+/** With more waiting threads, the longest pause grows, so that their lookups stay within the Registry's limits. */
+const THREADS_AT_FULL_PACE = 10;
+
+/** Waiting does not help against these. */
+const REFUSALS: readonly SendErrorCode[] = [
+  "invalid-address",
+  "unknown-agent",
+  "membership-invalid",
+  "blocked",
+  "device-retired",
+  "content-invalid",
+  "idempotency-conflict",
+  "certification-unavailable",
+];
+
+/** What came of one post. `full` means that its conversation has too many unfinished posts. */
+type Outcome = "recorded" | "full" | SendError;
+
+/** The messages of one thread leave one after the other. */
+interface Lane {
+  readonly attempts: Rerun<void>;
+  pauseMs: number;
+  cancelRetry?: (() => void) | undefined;
+}
+
+export class Outbox {
+  readonly #endpoint: Endpoint;
+  readonly #people: People;
+  readonly #closed: AbortSignal;
+  readonly #reads = new Rerun(() => this.#read());
+  readonly #lanes = new Map<ThreadAddress, Lane>();
+  /** The messages whose `send` is still waiting in this tab. It reports a refusal, which then needs no row. */
+  readonly #callers = new Map<string, (refusal: SendError) => void>();
+  #notes = new Map<string, Outgoing>();
+  #stale: Set<string> | "all" = "all";
+  #lastTime = 0;
+
+  constructor(endpoint: Endpoint, people: People, closed: AbortSignal) {
+    this.#endpoint = endpoint;
+    this.#people = people;
+    this.#closed = closed;
+    closed.addEventListener("abort", () => {
+      for (const lane of this.#lanes.values()) lane.cancelRetry?.();
+    });
+  }
+
+  take(change: StoreChange): void {
+    if (change.kind === "unknown") {
+      this.#stale = "all";
+      this.resume();
+    } else if (change.kind === "note" && change.key.startsWith(PREFIX)) {
+      if (this.#stale !== "all") this.#stale.add(change.key);
+      // The tab that wrote the note delivers it, unless that tab dies first.
+      this.#eachWaiting((thread) => this.#retryLater(thread));
+    }
+  }
+
+  /** Attempts every waiting message now. */
+  resume(): void {
+    this.#eachWaiting((thread) => void this.#laneOf(thread).attempts.run());
+  }
+
+  /** Returns the stored messages, oldest first. */
+  async read(): Promise<Outgoing[]> {
+    return (await this.#reads.run()).map(([, outgoing]) => outgoing);
+  }
+
+  /** Stores a message. `attempt` then tries to deliver it, and throws a refusal. Calls must not overlap. */
+  async add(outgoing: Outgoing): Promise<{ attempt(): Promise<void> }> {
+    const { id, thread } = outgoing;
+    const notes = await this.#reads.run();
+    const inThread = notes.filter(([, other]) => other.thread === thread).length;
+    if (inThread >= WAITING_MAX.inThread || notes.length >= WAITING_MAX.inAll)
+      throw new SendError("certification-unavailable", "too many messages are waiting", { retryable: true });
+    // The clock may have been set back since the last one.
+    const stored = Number.parseInt(notes.at(-1)?.[0].slice(PREFIX.length) ?? "0");
+    this.#lastTime = Math.max(Date.now(), this.#lastTime + 1, stored + 1);
+    await this.#endpoint.notes.put(`${PREFIX}${String(this.#lastTime).padStart(16, "0")}/${id}`, outgoing);
+    return { attempt: () => this.#attemptFirst(outgoing) };
+  }
+
+  async discard(isMeant: (outgoing: Outgoing) => boolean): Promise<void> {
+    for (const [key, outgoing] of await this.#reads.run())
+      if (isMeant(outgoing)) await this.#endpoint.notes.delete(key);
+  }
+
+  async #attemptFirst({ id, thread }: Outgoing): Promise<void> {
+    let refusal: SendError | undefined;
+    const attempt = this.#laneOf(thread).attempts.run();
+    if (this.#endpoint.state.connection.state === "offline") return;
+    this.#callers.set(id, (error) => (refusal = error));
+    await attempt;
+    this.#callers.delete(id);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  async #read(): Promise<[string, Outgoing][]> {
+    const { notes } = this.#endpoint;
+    const stale = this.#stale;
+    this.#stale = new Set();
+    try {
+      if (stale === "all") this.#notes = new Map(await notes.list<Outgoing>(PREFIX));
+      for (const key of stale === "all" ? [] : stale) {
+        const outgoing = await notes.get<Outgoing>(key);
+        if (outgoing === undefined) this.#notes.delete(key);
+        else this.#notes.set(key, outgoing);
+      }
+    } catch (thrown) {
+      this.#stale = "all";
+      throw thrown;
+    }
+    return [...this.#notes].sort(([one], [other]) => (one < other ? -1 : 1));
+  }
+
+  #eachWaiting(act: (thread: ThreadAddress) => void): void {
+    this.read().then(
+      (all) => new Set(all.flatMap(({ thread, refusal }) => (refusal ? [] : [thread]))).forEach(act),
+      // The store has failed, which ends the endpoint.
+      () => undefined,
+    );
+  }
+
+  #laneOf(thread: ThreadAddress): Lane {
+    const lane: Lane = this.#lanes.get(thread) ?? {
+      attempts: new Rerun(() => this.#attempt(thread, lane)),
+      pauseMs: 0,
+    };
+    this.#lanes.set(thread, lane);
+    return lane;
+  }
+
+  #retryLater(thread: ThreadAddress): void {
+    const lane = this.#laneOf(thread);
+    if (lane.cancelRetry !== undefined || this.#closed.aborted) return;
+    const waiting = [...this.#lanes.values()].filter(({ pauseMs }) => pauseMs > 0).length;
+    const longest = RETRY_MS.max * Math.max(1, waiting / THREADS_AT_FULL_PACE);
+    lane.pauseMs = Math.min(Math.max(2 * lane.pauseMs, RETRY_MS.min), longest);
+    lane.cancelRetry = startTimer(() => {
+      lane.cancelRetry = undefined;
+      void lane.attempts.run();
+    }, lane.pauseMs);
+  }
+
+  /** Delivers a thread's messages up to the first that must wait. Never throws. */
+  async #attempt(thread: ThreadAddress, lane: Lane): Promise<void> {
+    // After a pause, the stored list of devices is the reason for waiting, so it must not be used again.
+    const maxAgeMs = lane.pauseMs > RETRY_MS.min ? Math.min(lane.pauseMs / 2, RETRY_MS.max) : undefined;
+    try {
+      for (const [key, outgoing] of await this.#reads.run()) {
+        if (outgoing.thread !== thread) continue;
+        if (!(await this.#deliver(key, outgoing, maxAgeMs))) return this.#retryLater(thread);
+      }
+      lane.cancelRetry?.();
+      Object.assign(lane, { pauseMs: 0, cancelRetry: undefined });
+    } catch {
+      // The network, the login or the store is missing. The endpoint reports that, and the message stays.
+      this.#retryLater(thread);
+    }
+  }
+
+  /** Returns `false` if the message must wait. */
+  async #deliver(key: string, outgoing: Outgoing, maxAgeMs: number | undefined): Promise<boolean> {
+    const { id, thread } = outgoing;
+    // Another tab's attempt may have overtaken the caller's.
+    if (outgoing.refusal !== undefined) {
+      if (this.#callers.has(id))
+        await this.#refuse(key, id, new SendError(outgoing.refusal.code, outgoing.refusal.message));
+      return true;
+    }
+    const { own } = this.#people;
+    const devices = isUser(thread) ? await this.#people.recipientsOf(thread, maxAgeMs) : undefined;
+    if (devices?.length === 0) return false;
+    const owns = own === undefined || own === thread || isGroup(thread) ? [] : await this.#people.recipientsOf(own);
+    const chosen = await this.#choose(key, [...(devices ?? []), ...owns]);
+    if (chosen === undefined) return true;
+
+    const receivers = devices?.filter((device) => chosen.includes(device)) ?? [thread as Address];
+    const outcomes = await Promise.all(receivers.map((to) => this.#record(to, id, postFor(outgoing, to))));
+    const gone = chosen.filter((device) => !receivers.includes(device) && !owns.includes(device));
+    if (outcomes.includes("recorded") || (await this.#wasRecorded(gone, id))) {
+      // A copy that cannot be made is left out: the receiver has the message.
+      const others = owns.filter((device) => chosen.includes(device) && device !== thread);
+      await Promise.all(others.map((to) => this.#record(to, id, copyOf(outgoing))));
+      await this.#endpoint.notes.delete(key);
+      return true;
+    }
+    const [refusal] = outcomes;
+    if (typeof refusal === "object" && !outcomes.includes("full")) {
+      await this.#refuse(key, id, refusal);
+      return true;
+    }
+    // Nobody has the message, so the next attempt may choose other devices.
+    await this.#endpoint.notes.update<Outgoing>(key, (stored) => stored && { ...stored, devices: undefined });
+    return false;
+  }
+
+  /** Whether an attempt before a crash reached one of these devices, which get no posts any more. */
+  async #wasRecorded(devices: readonly AgentAddress[], id: string): Promise<boolean> {
+    const posts = await Promise.all(devices.map((device) => this.#endpoint.findSent(device, postKey(id))));
+    return posts.some((post) => post !== undefined);
+  }
+
+  /** Returns the devices that the first attempt found; `undefined` if the message is gone. */
+  async #choose(key: string, devices: readonly AgentAddress[]): Promise<readonly AgentAddress[] | undefined> {
+    const fix = (stored: Outgoing | undefined) => stored && { ...stored, devices: stored.devices ?? devices };
+    const { notes } = this.#endpoint;
+    const stored = await (devices.length === 0 ? notes.get<Outgoing>(key) : notes.update(key, fix));
+    return stored && (stored.devices ?? []);
+  }
+
+  async #refuse(key: string, id: string, error: SendError): Promise<void> {
+    const tell = this.#callers.get(id);
+    const refusal = { code: error.code, message: error.message };
+    await this.#endpoint.notes.update<Outgoing>(key, (stored) => (tell ? undefined : stored && { ...stored, refusal }));
+    tell?.(error);
+  }
+
+  async #record(to: Address, id: string, content: Content): Promise<Outcome> {
+    try {
+      await record(this.#endpoint, to, postKey(id), content, this.#closed);
+      return "recorded";
+    } catch (thrown) {
+      if (!(thrown instanceof SendError && REFUSALS.includes(thrown.code))) throw thrown;
+      return thrown.retryable ? "full" : thrown;
+    }
+  }
+}

@@ -1,0 +1,63 @@
+/** What threads ask about users and their devices. `../users.ts` has the rules, and this file keeps its answers in memory. */
+import { isUser } from "../../rules/users/principal.js";
+import type { Endpoint } from "../../endpoint/index.js";
+import type { Address, AgentAddress, Post, UserAddress } from "../../rules/types.js";
+import { acceptDevice, checkAuthor, listDevices, recipientsOf, userOf, watchDevices } from "../users/devices.js";
+import type { AuthorCheck, Device } from "../../rules/users/device_list.js";
+import { verdictOn } from "../users/authors.js";
+import { Directory } from "../users/directory.js";
+import { looksLikeDevice } from "../users/registry.js";
+import { Answers } from "./answers.js";
+import type { Party } from "../../rules/threads/types.js";
+
+export interface People {
+  readonly own: UserAddress | undefined;
+  /** An agent's user, or the agent if it has none. `undefined` while that is not known. */
+  partyOf(agent: AgentAddress): Promise<Party | undefined>;
+  /** The stored list; `undefined` while there is none. */
+  devicesOf(user: UserAddress): Promise<readonly Device[] | undefined>;
+  /** Asks the Registry in the background, unless that was done within a minute. */
+  lookUp(user: UserAddress): void;
+  /** Throws if it is not known. */
+  recipientsOf(user: UserAddress, maxAgeMs?: number): Promise<readonly AgentAddress[]>;
+  /** Tells whether a received post counts. */
+  judge(conversation: Address, post: Post & { readonly position?: number }): Promise<AuthorCheck>;
+  accept(device: AgentAddress): Promise<void>;
+}
+
+/** Calls `onChange` when an answer may have changed. */
+export function peopleOf(endpoint: Endpoint, onChange: () => void): People {
+  const answers = new Answers(onChange);
+  const about = (user: UserAddress, ...question: unknown[]): string => [JSON.stringify(user), ...question].join(" ");
+  watchDevices(endpoint, (user) => {
+    answers.forget(about(user));
+    onChange();
+  });
+  void endpoint.closed.then(() => answers.close());
+  const devicesOf = (user: UserAddress) =>
+    answers.get(about(user), () => listDevices(endpoint, user, { maxAgeMs: Infinity }));
+  const partyOf = async (agent: AgentAddress) =>
+    looksLikeDevice(agent) ? answers.get(agent, async () => (await userOf(endpoint, agent)) ?? agent) : agent;
+
+  return {
+    own: endpoint.user,
+    devicesOf,
+    partyOf,
+    // A failure leaves the stored list as it is.
+    lookUp: (user) => void listDevices(endpoint, user).catch(() => undefined),
+    recipientsOf: (user, maxAgeMs) => recipientsOf(endpoint, user, maxAgeMs === undefined ? {} : { maxAgeMs }),
+    accept: (device) => acceptDevice(endpoint, device),
+
+    async judge(conversation, { author, hash, position }) {
+      const user = await partyOf(author);
+      // While a device's user is not known, the device may be a new one.
+      if (user === undefined) return Directory.of(endpoint).asks ? "unaccepted" : "ok";
+      if (!isUser(user)) return "ok";
+      const check = () => checkAuthor(endpoint, conversation, { author, position });
+      const verdict = await answers.get(about(user, hash, position), check);
+      if (verdict !== undefined) return verdict;
+      // Until the Registry has answered, the stored list decides.
+      return verdictOn((await devicesOf(user))?.find(({ agent }) => agent === author));
+    },
+  };
+}

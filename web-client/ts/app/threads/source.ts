@@ -1,0 +1,238 @@
+/**
+ * Reads from an endpoint the facts that `rows.ts` arranges, and tells when they may have changed. The list and all threads of one
+ * endpoint share one `Source`. Start at `read`.
+ *
+ * An event only causes a read, and is never applied to a snapshot. So a tab that missed events is right again after the next one.
+ */
+import { isUser } from "../../rules/users/principal.js";
+import type { Endpoint } from "../../endpoint/index.js";
+import type { EndpointEvent, PostEvent } from "../../rules/events.js";
+import type { Address, AgentAddress, HistoryEntry } from "../../rules/types.js";
+import type { AuthorCheck, Device } from "../../rules/users/device_list.js";
+import { Rerun } from "../../rules/util/rerun.js";
+import { canonical, isGroup, othersIn } from "../../rules/threads/address.js";
+import { Outbox } from "./outbox.js";
+import { addressesIn, type Channel, Overview } from "../../rules/threads/overview.js";
+import type { People } from "./people.js";
+import { arrange, isSilent, postsOf, readingOf, type Strand } from "../../rules/threads/rows.js";
+import { Tail } from "./tail.js";
+import type { Party, Row, ThreadAddress } from "../../rules/threads/types.js";
+import { type Unacknowledged, Unread, type UnreadPosts } from "./unread.js";
+
+/** How many posts are read at first, and at each `loadOlder`, from a conversation with another device of the own user. */
+const COPIES_PAGE = 200;
+
+/** These change no thread. */
+const IRRELEVANT: readonly EndpointEvent["kind"][] = ["storage", "push", "limit", "refusal", "key-change"];
+
+/** What all threads have in common, at one moment. */
+export interface Moment {
+  readonly overview: Overview;
+  /** Read after `overview`, so it has every delivery of the posts that `overview` counts, and perhaps later ones. */
+  readonly unread: UnreadPosts;
+  /** The deliveries up to this sequence were read before `overview`, so it counts their posts. */
+  readonly countedSequence: number;
+  readonly copies: readonly Strand[];
+}
+
+/** One thread at one moment. */
+export interface Reading {
+  readonly rows: Row[];
+  readonly hasOlder: boolean;
+  readonly unread: number;
+  readonly devices: readonly Device[];
+  /** The deliveries of the rows, and of the posts before them. */
+  readonly deliveries: readonly Unacknowledged[];
+}
+
+export class Source {
+  readonly endpoint: Endpoint;
+  readonly people: People;
+  readonly outbox: Outbox;
+  readonly unread: Unread;
+  readonly #closed = new AbortController();
+  readonly #listeners = new Set<() => void>();
+  readonly #moments = new Rerun(() => this.#readMoment());
+  readonly #copies = new Map<Address, Tail>();
+  #olderCopies = 0;
+  #countedSequence = -1;
+
+  /** `peopleOf` gets the function to call when a user's devices have changed. */
+  constructor(endpoint: Endpoint, peopleOf: (onChange: () => void) => People) {
+    this.endpoint = endpoint;
+    this.people = peopleOf(() => {
+      this.outbox.resume();
+      this.changed();
+    });
+    this.outbox = new Outbox(endpoint, this.people, this.#closed.signal);
+    this.unread = new Unread(endpoint);
+    endpoint.onChange((change) => {
+      this.outbox.take(change);
+      this.unread.take(change);
+      if (change.kind !== "note" || change.key.startsWith("threads/")) this.changed();
+    });
+    this.outbox.resume();
+    void this.#follow();
+  }
+
+  get isClosed(): boolean {
+    return this.#closed.signal.aborted;
+  }
+
+  watch(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  changed(): void {
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Makes the next moment have older copies. */
+  loadOlderCopies(): void {
+    this.#olderCopies = COPIES_PAGE;
+  }
+
+  moment(): Promise<Moment> {
+    return this.#moments.run();
+  }
+
+  /** The threads in which another device of the own user has written. Each costs a lookup, so a stolen device must name none. */
+  async copiedThreads({ copies }: Moment): Promise<ThreadAddress[]> {
+    const own = this.endpoint.address;
+    const verdicts = await this.#judge(copies);
+    const counted = copies.flatMap(postsOf).filter((post) => !verdicts.has(post));
+    const named = counted.map(({ content }) => readingOf(content).context?.copyOf);
+    return [...new Set(named)].flatMap((address) => {
+      const thread = canonical(address, own);
+      return thread === undefined || isGroup(thread) ? [] : [thread];
+    });
+  }
+
+  /** Reads one thread. `entriesOf` returns the part of a conversation's history that is shown. */
+  async read(
+    thread: ThreadAddress,
+    moment: Moment,
+    entriesOf: (channel: Channel) => Promise<readonly HistoryEntry[]>,
+  ): Promise<Reading> {
+    const { overview, countedSequence } = moment;
+    const { endpoint, people } = this;
+    const strands: Strand[] = [];
+    for (const channel of overview.channelsOf(thread)) strands.push({ ...channel, entries: await entriesOf(channel) });
+    const hasCopies = !isGroup(thread) && thread !== people.own;
+    const copies = hasCopies ? moment.copies : [];
+    const users = new Set([thread, people.own ?? thread].filter(isUser));
+    const lists = isGroup(thread) ? [] : await Promise.all([...users].map((user) => people.devicesOf(user)));
+    const devices = lists.flatMap((list) => list ?? []);
+
+    const { seen } = moment.unread;
+    const deliveries = moment.unread.deliveries.filter(({ address }) =>
+      strands.some((strand) => strand.address === address && !strand.isOwnDevice),
+    );
+    const notices = strands.flatMap(postsOf).filter((post) => "stage" in post && post.author !== endpoint.address);
+    const unread = new Set([...deliveries, ...notices].flatMap(({ hash }) => (seen.has(hash) ? [] : [hash])));
+    const verdicts = await this.#judge([...strands, ...copies]);
+
+    const { rows, hasOlder } = arrange({
+      thread,
+      own: endpoint.address,
+      ownUser: people.own,
+      now: endpoint.now(),
+      strands,
+      copies,
+      outgoing: overview.outgoingOf(thread),
+      devices,
+      partyOf: (agent) => overview.partyOf(agent),
+      verdictOf: (post) => verdicts.get(post) ?? "ok",
+      isUnread: (hash) => unread.has(hash),
+    });
+
+    const held = new Set([...verdicts].flatMap(([{ author }, verdict]) => (verdict === "unaccepted" ? [author] : [])));
+    const loaded = new Set(strands.flatMap(postsOf).map(({ hash }) => hash));
+    const counted = deliveries.filter(
+      ({ author, hash, sequence }) => !held.has(author) && (loaded.has(hash) || sequence <= countedSequence),
+    );
+    const isFromOthers = (author: AgentAddress) => !held.has(author) && overview.partyOf(author) !== people.own;
+    const messages = [
+      ...counted.filter((one) => !one.isSilent),
+      ...notices.filter(({ content }) => !isSilent(content)),
+    ];
+    const hashes = messages.flatMap(({ hash, author }) => (unread.has(hash) && isFromOthers(author) ? [hash] : []));
+    return { rows, hasOlder, devices, unread: new Set(hashes).size, deliveries: counted };
+  }
+
+  /** Returns the posts that are not "ok". If one post of a device is, then so are its earlier ones. */
+  async #judge(strands: readonly Strand[]) {
+    const verdicts = new Map<HistoryEntry | PostEvent, AuthorCheck>();
+    for (const strand of strands) {
+      const cleared = new Set<string>();
+      for (const post of postsOf(strand).reverse()) {
+        // The last certified post is checked even after a notice, because only its check is stored for later.
+        const run = `${post.author} ${"position" in post}`;
+        if (cleared.has(run) || post.author === this.endpoint.address) continue;
+        const verdict = await this.people.judge(strand.address, post);
+        if (verdict === "ok") cleared.add(run);
+        else verdicts.set(post, verdict);
+      }
+    }
+    return verdicts;
+  }
+
+  async #readMoment(): Promise<Moment> {
+    const { endpoint } = this;
+    const countedSequence = Math.max(
+      this.#countedSequence,
+      (await this.unread.read()).deliveries.at(-1)?.sequence ?? -1,
+    );
+    this.#countedSequence = countedSequence;
+    const outgoing = await this.outbox.read();
+    const { state } = endpoint;
+    const [conversations, requests, contacts] = await Promise.all([
+      endpoint.conversations(),
+      endpoint.requests(),
+      endpoint.contacts(),
+    ]);
+    const inventory = { outgoing, state, conversations, requests, contacts };
+    const blocked = contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : []));
+    const parties = await this.#partiesIn([...addressesIn(inventory), ...blocked]);
+    const overview = new Overview(inventory, endpoint.address, this.people.own, parties);
+    const copies = await this.#readCopies(overview);
+    const unread = await this.unread.read();
+    const isCopy = ({ claimsCopy, address }: Unacknowledged) =>
+      claimsCopy && copies.some((own) => own.address === address);
+    // If this fails, the next moment tries again.
+    this.unread
+      .acknowledge(unread.deliveries.filter((delivery) => unread.seen.has(delivery.hash) || isCopy(delivery)))
+      .catch(() => undefined);
+    return { overview, unread, countedSequence, copies };
+  }
+
+  async #partiesIn(addresses: readonly Address[]): Promise<Map<AgentAddress, Party>> {
+    const parties = new Map<AgentAddress, Party>();
+    for (const agent of new Set(addresses.flatMap((address) => othersIn(address, this.endpoint.address)))) {
+      const party = await this.people.partyOf(agent);
+      if (party !== undefined) parties.set(agent, party);
+    }
+    return parties;
+  }
+
+  async #readCopies(overview: Overview): Promise<Strand[]> {
+    const [older, strands] = [this.#olderCopies, [] as Strand[]];
+    this.#olderCopies = 0;
+    for (const channel of overview.ownChannels()) {
+      const tail = this.#copies.get(channel.address) ?? new Tail(this.endpoint, channel.address);
+      this.#copies.set(channel.address, tail);
+      const start = (tail.start ?? channel.posts - COPIES_PAGE) - older;
+      strands.push({ ...channel, entries: await tail.read(start, channel.posts) });
+    }
+    return strands;
+  }
+
+  async #follow(): Promise<void> {
+    for await (const event of this.endpoint.events()) {
+      if (event.kind === "connection" && event.state === "online") this.outbox.resume();
+      if (!IRRELEVANT.includes(event.kind)) this.changed();
+    }
+    this.#closed.abort();
+  }
+}

@@ -1,0 +1,228 @@
+/** One open thread: how much of it is loaded, and what its reader does. `types.ts` documents the methods. */
+import { isUser } from "../../rules/users/principal.js";
+import { contentText } from "../../rules/content/text.js";
+import { FileError, SendError } from "../../rules/errors.js";
+import type { Address, AgentAddress, Content } from "../../rules/types.js";
+import { toBase64url } from "../../rules/util/base64url.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { isBlob, isError } from "../../rules/util/kinds.js";
+import { optionCheck } from "../../rules/util/options.js";
+import { bindMembers } from "../../rules/util/proxy.js";
+import { isGroup } from "../../rules/threads/address.js";
+import { LiveValue } from "./live.js";
+import { outgoingOf, parseContent } from "../../rules/threads/outgoing.js";
+import type { Channel, Overview } from "../../rules/threads/overview.js";
+import { ownKey } from "../../rules/threads/rows.js";
+import type { Reading, Source } from "./source.js";
+import { LOADING } from "../../rules/threads/state.js";
+import { Tail } from "./tail.js";
+import type { Party, Row, ThreadAddress, ThreadRequest, ThreadState } from "../../rules/threads/types.js";
+import type { Thread, ThreadSendOptions } from "./types.js";
+
+/** How many posts are read from each conversation, at first and at each `loadOlder`. */
+const PAGE = 50;
+/** `loadOlder` reads on while it finds only posts without a row, but not for ever. */
+const PAGES_AT_ONCE_MAX = 10;
+/** The engine's limit for one conversation. */
+const UNFINISHED_MAX = 1_024;
+
+const checkSend = /* @__PURE__ */ optionCheck<ThreadSendOptions>(
+  { files: true, replyTo: true, shown: true, signal: true, onProgress: true },
+  (message) => new SendError("invalid-options", message),
+);
+
+/** @internal */
+export class OpenThread implements Thread {
+  readonly address: ThreadAddress;
+  readonly #source: Source;
+  readonly #live: LiveValue<ThreadState>;
+  readonly #tails = new Map<Address, Tail>();
+  /** The first message of each waiting request; `undefined` while it is fetched. */
+  readonly #previews = new Map<Address, string | undefined>();
+  /** How many older posts the next read adds. */
+  #older = 0;
+  #reading: Reading | undefined;
+  /** The rows that the app has taken last. */
+  #shown: readonly Row[] = [];
+  /** Settles when the latest message is stored. A message waits for the upload of the one before it. */
+  #stored: Promise<unknown> = Promise.resolve();
+
+  constructor(source: Source, address: ThreadAddress) {
+    bindMembers(this);
+    this.address = address;
+    this.#source = source;
+    this.#live = new LiveValue(
+      LOADING,
+      () => this.#read().catch((thrown: unknown) => this.#failed(thrown)),
+      (refresh) => {
+        // The reader should learn of a new device without having to write first.
+        for (const user of [address, source.people.own]) if (user && isUser(user)) source.people.lookUp(user);
+        return source.watch(refresh);
+      },
+    );
+  }
+
+  get isWatched(): boolean {
+    return this.#live.isWatched;
+  }
+
+  get(): ThreadState {
+    const state = this.#live.get();
+    this.#shown = state.rows;
+    return state;
+  }
+
+  subscribe(listener: () => void): () => void {
+    return this.#live.subscribe(listener);
+  }
+
+  async load(): Promise<ThreadState> {
+    await this.#live.load();
+    return this.get();
+  }
+
+  async send(content: string | Content, options: ThreadSendOptions = {}): Promise<void> {
+    checkSend(options);
+    const { replyTo, shown = this.#shown, signal, onProgress } = options;
+    if (isBlob(options.files)) throw new FileError("invalid-options", "`files` is a list, such as `[file]`");
+    const { endpoint, outbox, people } = this.#source;
+    if (endpoint.state.connection.isRetired) throw new SendError("device-retired", "this device is retired");
+    const files = Array.from(options.files ?? []);
+    const parts = content === "" && files.length > 0 ? [] : parseContent(content);
+    const id = toBase64url(crypto.getRandomValues(new Uint8Array(16)));
+    const draft = { id, thread: this.address, at: endpoint.now(), shown, replyTo };
+    const hasCopies = people.own !== undefined && !isGroup(this.address);
+    const storing = this.#stored.then(async () => {
+      const attached = await Promise.all(files.map((file) => endpoint.attach(file, { signal, onProgress })));
+      signal?.throwIfAborted();
+      return outbox.add(outgoingOf({ ...draft, content: [...parts, ...attached] }, endpoint.address, hasCopies));
+    });
+    this.#stored = storing.catch(() => undefined);
+    await (await storing).attempt();
+  }
+
+  async markRead(shown: readonly Row[] = this.#shown): Promise<void> {
+    // `onClick={markRead}` passes an event.
+    const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }) => hash));
+    if (this.#reading === undefined || read.size === 0) return;
+    const { rows, deliveries } = this.#reading;
+    const unseen = new Set(rows.flatMap(({ hash }) => (read.has(hash) ? [] : [hash])));
+    const notices = rows.filter(({ hash, isUnread, entry }) => isUnread && entry === undefined && read.has(hash));
+    await this.#source.unread.see(notices.flatMap(({ hash }) => hash ?? []));
+    await this.#source.unread.acknowledge(deliveries.filter(({ hash }) => !unseen.has(hash)));
+  }
+
+  async loadOlder(): Promise<void> {
+    let state = await this.#live.load();
+    const oldest = state.rows[0]?.key;
+    for (let page = 0; page < PAGES_AT_ONCE_MAX && state.hasOlder && state.rows[0]?.key === oldest; page++) {
+      this.#older = PAGE;
+      if (!isGroup(this.address)) this.#source.loadOlderCopies();
+      state = await this.#live.load();
+    }
+  }
+
+  async discard({ key }: Row): Promise<void> {
+    await this.#source.outbox.discard(({ id }) => ownKey(id) === key);
+  }
+
+  async accept(): Promise<void> {
+    const { overview } = await this.#source.moment();
+    const asked = overview.channelsOf(this.address).flatMap(({ address, request }) => (request ? [address] : []));
+    const waiting = [...asked, ...overview.fullIn(this.address)];
+    // Accepting one device of a user accepts them all.
+    const addresses = waiting.length > 0 ? waiting : [await this.#someAddress(overview)];
+    for (const address of new Set(addresses)) await this.#source.endpoint.accept(address);
+  }
+
+  acceptDevice(device: AgentAddress): Promise<void> {
+    return this.#source.people.accept(device);
+  }
+
+  async block(): Promise<void> {
+    const { overview } = await this.#source.moment();
+    const address = await this.#someAddress(overview);
+    const agent = isGroup(address) ? overview.channelsOf(address)[0]?.request?.from : address;
+    if (agent === undefined) throw new SendError("invalid-address", "block a member of a group with `Endpoint.block`");
+    await this.#source.endpoint.block(agent);
+  }
+
+  /** The thread's conversation, or one device of its user. */
+  async #someAddress(overview: Overview): Promise<Address> {
+    const { address } = this;
+    if (!isUser(address)) return address;
+    const device =
+      overview.channelsOf(address)[0]?.address ?? (await this.#source.people.devicesOf(address))?.[0]?.agent;
+    if (device === undefined) throw new SendError("invalid-address", "this user has never opened the app");
+    return device;
+  }
+
+  async #read(): Promise<ThreadState> {
+    const { address } = this;
+    const older = this.#older;
+    this.#older = 0;
+    const moment = await this.#source.moment();
+    const { overview } = moment;
+    const reading = await this.#source.read(address, moment, (channel) => this.#entriesOf(channel, older));
+    this.#reading = reading;
+    const { rows, hasOlder, unread, devices } = reading;
+    const channels = overview.channelsOf(address);
+    const inUse = devices.filter(({ state }) => state !== "retired");
+    const isFull = (agent: AgentAddress) =>
+      channels.some((channel) => channel.address === agent && channel.unfinished >= UNFINISHED_MAX);
+    return {
+      isLoading: false,
+      error: undefined,
+      rows,
+      hasOlder,
+      unread,
+      waitingFor: this.#waitingFor(overview, reading),
+      leftOut: inUse.map(({ agent }) => agent).filter(isFull),
+      heldDevices: inUse.flatMap(({ agent, isAccepted }) => (isAccepted ? [] : [agent])),
+      request: this.#requestOf(overview),
+      isFull: overview.fullIn(address).length > 0,
+      isBlocked: overview.isBlocked(address),
+    };
+  }
+
+  #failed(thrown: unknown): ThreadState {
+    const state = this.#live.get();
+    if (this.#source.isClosed && !state.isLoading) return state;
+    return { ...state, isLoading: false, error: isError(thrown) ? thrown : new Error(describeError(thrown)) };
+  }
+
+  #entriesOf({ address, posts }: Channel, older: number) {
+    const tail = this.#tails.get(address) ?? new Tail(this.#source.endpoint, address);
+    this.#tails.set(address, tail);
+    return tail.read((tail.start ?? posts - PAGE) - older, posts);
+  }
+
+  #waitingFor(overview: Overview, { rows, devices }: Reading): Party[] {
+    const { address } = this;
+    if (!isUser(address)) return overview.absentFrom(address);
+    // A device that is never opened again stalls its conversation for ever. That matters only if no other device has signed.
+    const open = rows.filter(({ author, kind, status }) => {
+      return author === this.#source.endpoint.address && kind === "post" && (status === "waiting" || status === "sent");
+    });
+    const hasDevice = devices.some(({ user, state }) => user === address && state === "active");
+    const isStalled = open.some(({ conversation }) => conversation && overview.absentFrom(conversation).length > 0);
+    return isStalled || (open.length > 0 && !hasDevice) ? [address] : [];
+  }
+
+  #requestOf(overview: Overview): ThreadRequest | undefined {
+    const request = overview.channelsOf(this.address).find((channel) => channel.request)?.request;
+    if (request === undefined) return undefined;
+    const { address, from, isWaiting } = request;
+    if (isWaiting && !this.#previews.has(address)) {
+      this.#previews.set(address, undefined);
+      const show = (content: Content | null): void => {
+        // Without one, the next read asks again.
+        if (content === null) return void this.#previews.delete(address);
+        this.#previews.set(address, contentText(content));
+        this.#source.changed();
+      };
+      request.preview().then(show, () => show(null));
+    }
+    return { from: overview.partyOf(from), isWaiting, preview: isWaiting ? this.#previews.get(address) : undefined };
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * Knows which posts are unread. A certified post is unread until its delivery is acknowledged.
+ *
+ * A notice has no delivery yet. So the hashes of the notices that were read are kept in a note, and their deliveries are
+ * acknowledged when they come.
+ */
+import type { StoreChange } from "../../rules/events.js";
+import type { Endpoint } from "../../endpoint/index.js";
+import { AcknowledgeError } from "../../rules/errors.js";
+import type { Address, AgentAddress } from "../../rules/types.js";
+import { Rerun } from "../../rules/util/rerun.js";
+import { isSilent, readingOf } from "../../rules/threads/rows.js";
+
+const SEEN = "threads/seen";
+const SEEN_MAX = 2_048;
+/** The newest hashes are always kept: such a post may just have been certified, and its delivery not be read yet. */
+const SEEN_KEPT = 32;
+
+/** A delivery without its content. */
+export interface Unacknowledged {
+  readonly id: string;
+  readonly sequence: number;
+  readonly address: Address;
+  readonly author: AgentAddress;
+  readonly hash: string;
+  readonly isSilent: boolean;
+  readonly claimsCopy: boolean;
+  acknowledge(): Promise<void>;
+}
+
+export interface UnreadPosts {
+  /** Oldest first. */
+  readonly deliveries: readonly Unacknowledged[];
+  /** The hashes of the posts that were read before they were certified. */
+  readonly seen: ReadonlySet<string>;
+}
+
+export class Unread {
+  readonly #endpoint: Endpoint;
+  readonly #deliveries = new Map<string, Unacknowledged>();
+  readonly #reads = new Rerun(() => this.#read());
+  #seen: ReadonlySet<string> = new Set();
+  #nextSequence = 0;
+  #stale: "nothing" | "seen" | "all" = "all";
+
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
+  }
+
+  take(change: StoreChange): void {
+    if (change.kind === "acknowledgment") this.#deliveries.delete(change.id);
+    else if (change.kind === "unknown") this.#stale = "all";
+    else if (change.kind === "note" && change.key === SEEN && this.#stale === "nothing") this.#stale = "seen";
+  }
+
+  read(): Promise<UnreadPosts> {
+    return this.#reads.run();
+  }
+
+  /** Acknowledges deliveries one by one, because a tab may have only so many requests open. */
+  async acknowledge(deliveries: readonly Unacknowledged[]): Promise<void> {
+    for (const { id, acknowledge } of deliveries) {
+      if (!this.#deliveries.has(id)) continue;
+      await acknowledge().catch((thrown: unknown) => {
+        // Another tab came first.
+        if (!(thrown instanceof AcknowledgeError && thrown.code === "unknown-delivery")) throw thrown;
+      });
+      this.#deliveries.delete(id);
+    }
+  }
+
+  /** Marks posts as read that may not be certified yet. */
+  async see(hashes: readonly string[]): Promise<void> {
+    if (hashes.length === 0) return;
+    await this.#endpoint.notes.update<string[]>(SEEN, (seen = []) => {
+      const open = new Set([...this.#endpoint.state.posts, ...this.#deliveries.values()].map(({ hash }) => hash));
+      const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);
+      return [...new Set([...needed, ...hashes])].slice(-SEEN_MAX);
+    });
+  }
+
+  async #read(): Promise<UnreadPosts> {
+    const stale = this.#stale;
+    this.#stale = "nothing";
+    try {
+      if (stale !== "nothing") this.#seen = new Set(await this.#endpoint.notes.get<string[]>(SEEN));
+    } catch (thrown) {
+      this.#stale = "all";
+      throw thrown;
+    }
+    if (stale === "all") {
+      this.#deliveries.clear();
+      this.#nextSequence = 0;
+    }
+    for await (const { id, sequence, message, acknowledge } of this.#endpoint.inbox({ from: this.#nextSequence })) {
+      const { address, author, hash, content } = message;
+      const kind = { isSilent: isSilent(content), claimsCopy: readingOf(content).context?.copyOf !== undefined };
+      this.#deliveries.set(id, { id, sequence, address, author, hash, acknowledge, ...kind });
+      this.#nextSequence = sequence + 1;
+    }
+    return { deliveries: [...this.#deliveries.values()], seen: this.#seen };
+  }
+}

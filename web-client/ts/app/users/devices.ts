@@ -1,0 +1,187 @@
+/**
+ * Users and their devices. A user has one agent, a *device*, for each browser. `docs/login.md` is the guide.
+ *
+ * Every function throws {@link UserError}, the signal's reason, or the errors of `Endpoint.notes`.
+ */
+import { isAgent, userIdOf } from "../../rules/users/principal.js";
+import type { Endpoint } from "../../endpoint/index.js";
+import { UserError } from "../../rules/errors.js";
+import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
+import type { AuthorCheck, Device } from "../../rules/users/device_list.js";
+import { type AuthoredPost, checkPost } from "./authors.js";
+import { Directory, userOfKey } from "./directory.js";
+import { looksLikeDevice } from "./registry.js";
+import { abortable } from "../../rules/util/abort.js";
+import { optionCheck } from "../../rules/util/options.js";
+
+/** How to cancel a call. */
+export interface CancelOptions {
+  /** Stops waiting for the result. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** How fresh an answer must be. */
+export interface LookupOptions extends CancelOptions {
+  /**
+   * The age in milliseconds up to which a stored answer is used: 60,000 by default. If the Registry does not answer, an older one is
+   * used too. With 0, the Registry is asked now, and the call fails without its answer.
+   */
+  readonly maxAgeMs?: number;
+}
+
+const MAX_AGE_MS_DEFAULT = 60_000;
+
+const refuse = (message: string) => new UserError("invalid-options", message);
+const checkCancel = optionCheck<CancelOptions>({ signal: true }, refuse);
+const checkLookup = optionCheck<LookupOptions>({ maxAgeMs: true, signal: true }, refuse);
+
+function maxAgeOf(options: LookupOptions): number {
+  checkLookup(options);
+  const { maxAgeMs = MAX_AGE_MS_DEFAULT, signal } = options;
+  if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0)) throw refuse("`maxAgeMs` is not a number of at least 0");
+  signal?.throwIfAborted();
+  return maxAgeMs;
+}
+
+function checkUser(user: UserAddress | undefined): asserts user is UserAddress {
+  if (user === undefined) throw new UserError("no-user", "this endpoint was opened with a `name`, and has no user");
+  if (userIdOf(user) === undefined)
+    throw new UserError("invalid-address", "a user's address is `user:` and an id of 1 to 256 bytes");
+}
+
+function checkAgent(agent: AgentAddress): void {
+  if (!isAgent(agent)) throw new UserError("invalid-address", "an agent's address is `agent:NAME`");
+}
+
+/**
+ * Lists a user's devices, oldest first; by default those of the endpoint's own user. A user who has never opened the app has none.
+ * The Registry lists at most 100 retired devices, and 100 others.
+ *
+ * @example
+ * ```ts
+ * for (const device of await listDevices(endpoint)) {
+ *   if (device.agent !== endpoint.address) await retireDevice(endpoint, device.agent);
+ * }
+ * ```
+ */
+export async function listDevices(
+  endpoint: Endpoint,
+  user?: UserAddress,
+  options: LookupOptions = {},
+): Promise<readonly Device[]> {
+  const maxAgeMs = maxAgeOf(options);
+  user ??= endpoint.user;
+  checkUser(user);
+  return (await abortable(Directory.of(endpoint).devices(user, maxAgeMs), options.signal)).devices;
+}
+
+/** Returns the devices that a post for a user goes to: the active and accepted ones, without this one. Their cards are verified. */
+export async function recipientsOf(
+  endpoint: Endpoint,
+  user: UserAddress,
+  options: LookupOptions = {},
+): Promise<readonly AgentAddress[]> {
+  maxAgeOf(options);
+  // `listDevices` would take a missing user for the own one.
+  checkUser(user ?? "user:");
+  const agents = (await listDevices(endpoint, user, options))
+    .filter(({ agent, state, isAccepted }) => state === "active" && isAccepted && agent !== endpoint.address)
+    .map(({ agent }) => agent);
+  const directory = Directory.of(endpoint);
+  await abortable(Promise.all(agents.map((agent) => directory.requireDeviceOf(user, agent))), options.signal);
+  return agents;
+}
+
+/** Returns the user of a device, or `undefined` for any other agent. Only the first call for a device needs the network. */
+export async function userOf(
+  endpoint: Endpoint,
+  agent: AgentAddress,
+  options: CancelOptions = {},
+): Promise<UserAddress | undefined> {
+  checkCancel(options);
+  checkAgent(agent);
+  if (agent === endpoint.address) return endpoint.user;
+  return abortable(Directory.of(endpoint).userOf(agent), options.signal);
+}
+
+/** Describes one device. Returns `undefined` for any other agent. Before you act on a device's word, pass `maxAgeMs: 0`. */
+export async function deviceOf(
+  endpoint: Endpoint,
+  agent: AgentAddress,
+  options: LookupOptions = {},
+): Promise<Device | undefined> {
+  const [maxAgeMs, { signal }] = [maxAgeOf(options), options];
+  const user = await userOf(endpoint, agent, { signal });
+  if (user === undefined) return undefined;
+  const { devices } = await abortable(Directory.of(endpoint).devices(user, maxAgeMs, agent), signal);
+  return devices.find((device) => device.agent === agent);
+}
+
+/**
+ * Tells whether a received post counts. Threads call this for every post. `conversation` is the address that the endpoint reports.
+ *
+ * A certified post that was once `ok` after a lookup stays so, as do its author's earlier posts. If the Registry does not answer,
+ * the result follows what is stored and may change later; only with `maxAgeMs: 0` does the call fail.
+ */
+export async function checkAuthor(
+  endpoint: Endpoint,
+  conversation: Address,
+  post: AuthoredPost,
+  options: LookupOptions = {},
+): Promise<AuthorCheck> {
+  const maxAgeMs = maxAgeOf(options);
+  checkAgent(post?.author);
+  if (post.author === endpoint.address || !looksLikeDevice(post.author)) return "ok";
+  return abortable(checkPost(Directory.of(endpoint), endpoint.notes, conversation, post, maxAgeMs), options.signal);
+}
+
+/**
+ * Ends a device of the endpoint's own user for good; by default this one. Safe to repeat. The device keeps its history until
+ * `Endpoint.reset` is called there.
+ */
+export async function retireDevice(
+  endpoint: Endpoint,
+  agent?: AgentAddress,
+  options: CancelOptions = {},
+): Promise<void> {
+  checkCancel(options);
+  if (agent === undefined) agent = endpoint.address;
+  checkAgent(agent);
+  const { user } = endpoint;
+  checkUser(user);
+  if (!looksLikeDevice(agent)) throw new UserError("not-own-device", `${agent} is no device`);
+  await Directory.of(endpoint).retire(user, agent, options.signal);
+}
+
+/** Lets a new device get posts, and its posts count, in an endpoint with `newDevices: "ask"`. The choice is stored. */
+export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Promise<void> {
+  const user = await userOf(endpoint, agent);
+  if (user === undefined) throw new UserError("unknown-agent", `${agent} is no device`);
+  await Directory.of(endpoint).accept(user, agent);
+}
+
+/**
+ * Calls `listener` when a user's stored devices may have changed, in any tab. It causes no lookup. Returns a function that stops it.
+ */
+export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) => void): () => void {
+  const directory = Directory.of(endpoint);
+  // Each lookup writes its time. Reporting that would make a listener that looks the user up call itself for ever.
+  const reported = new Map<UserAddress, string>();
+  let isWatching = true;
+  const review = async (user: UserAddress): Promise<void> => {
+    // Reading fails only when the endpoint has ended.
+    const devices = await directory.stored(user).then(JSON.stringify, () => undefined);
+    if (!isWatching || devices === undefined || reported.get(user) === devices) return;
+    reported.set(user, devices);
+    listener(user);
+  };
+  const stop = endpoint.onChange(async (change) => {
+    const changed = change.kind === "note" ? userOfKey(change.key) : undefined;
+    if (changed !== undefined) await review(changed);
+    if (change.kind === "unknown") for (const user of await directory.users().catch(() => [])) await review(user);
+  });
+  return () => {
+    isWatching = false;
+    stop();
+  };
+}

@@ -1,0 +1,188 @@
+/** Looks users up for one endpoint, and keeps the answers in its notes. Start at `Directory.devices`. */
+import { type Endpoint, type Internals, internals, type Notes, startTimer } from "../../endpoint/index.js";
+import { idOf, isUserId, principalOf, userKey } from "../../rules/users/principal.js";
+import { SendError, UserError } from "../../rules/errors.js";
+import type { AgentAddress, UserAddress } from "../../rules/types.js";
+import { abortable, following } from "../../rules/util/abort.js";
+import { unwrap } from "../../rules/util/proxy.js";
+import { type Device, type DeviceList, devicesOf, withAccepted, withAnswer } from "../../rules/users/device_list.js";
+import { type Answer, looksLikeDevice, lookUpUser, retire } from "./registry.js";
+
+/** The longest wait for an answer, including the waits at a rate limit. */
+const LOOKUP_MS_MAX = 10_000;
+/** For this long after a failed lookup, stored answers are used without a new attempt. A thread checks many posts at once. */
+const PAUSE_AFTER_FAILURE_MS = 10_000;
+
+const LIST = "users/list/";
+/** A user id may contain any character, and a note's key may not. */
+const listKey = (user: UserAddress): string => LIST + encodeURIComponent(idOf(user));
+
+/** The user whose list a note is, or `undefined` for any other note. */
+export const userOfKey = (key: string): UserAddress | undefined =>
+  key.startsWith(LIST) ? `user:${decodeURIComponent(key.slice(LIST.length))}` : undefined;
+
+/** Some devices, and whether the answer was as young as the caller wanted. */
+export interface Found {
+  readonly devices: readonly Device[];
+  readonly isFresh: boolean;
+}
+
+const directories = new WeakMap<Endpoint, Directory>();
+
+export class Directory {
+  readonly #notes: Notes;
+  readonly #address: AgentAddress;
+  readonly #parts: Internals;
+  readonly #closed = new AbortController();
+  /** The questions that are under way. */
+  readonly #asking = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
+  #failedAt = -Infinity;
+
+  private constructor(endpoint: Endpoint, parts: Internals) {
+    this.#notes = endpoint.notes;
+    this.#address = endpoint.address;
+    this.#parts = parts;
+    void endpoint.closed.then(() => this.#closed.abort());
+  }
+
+  /** @throws {@link UserError} `invalid-options` if `given` is no endpoint. */
+  static of(given: Endpoint): Directory {
+    const endpoint = unwrap(given);
+    const parts = internals.get(endpoint);
+    if (parts === undefined) throw new UserError("invalid-options", "the first argument is not an endpoint");
+    const directory = directories.get(endpoint) ?? new Directory(endpoint, parts);
+    directories.set(endpoint, directory);
+    return directory;
+  }
+
+  /** Whether new devices wait for the app. */
+  get asks(): boolean {
+    return this.#parts.asksAboutNewDevices;
+  }
+
+  /**
+   * Returns a user's devices, from the notes if they are younger than `maxAgeMs` and include `wanted`. After a failed lookup an
+   * older answer will do, unless `maxAgeMs` is 0.
+   */
+  async devices(user: UserAddress, maxAgeMs: number, wanted?: AgentAddress): Promise<Found> {
+    const stored = await this.#notes.get<DeviceList>(listKey(user));
+    const found = (list: DeviceList, isFresh: boolean) => ({ devices: devicesOf(list, user, this.asks), isFresh });
+    // A fresh answer must not be older than this call, so it cannot be shared.
+    if (maxAgeMs === 0) return found(await this.#refresh(user, wanted), true);
+    const isComplete = stored !== undefined && (!wanted || stored.devices.some(({ agent }) => agent === wanted));
+    if (isComplete && Math.abs(Date.now() - stored.askedAt) < maxAgeMs) return found(stored, true);
+    if (isComplete && Math.abs(Date.now() - this.#failedAt) < PAUSE_AFTER_FAILURE_MS) return found(stored, false);
+    try {
+      const by = isComplete || wanted === undefined ? user : wanted;
+      const list = await this.#shared(by, () => this.#refresh(user, wanted));
+      // The shared question may have been about another device, of more than the Registry lists at once.
+      const lacks = wanted !== undefined && !list.devices.some(({ agent }) => agent === wanted);
+      return found(lacks ? await this.#refresh(user, wanted) : list, true);
+    } catch (thrown) {
+      if (isComplete && thrown instanceof UserError) return found(stored, false);
+      throw thrown;
+    }
+  }
+
+  /** Returns the user whose id matches an agent's signed card, or `undefined` if the agent is no device. */
+  async userOf(agent: AgentAddress): Promise<UserAddress | undefined> {
+    if (!looksLikeDevice(agent)) return undefined;
+    const stored = await this.#notes.get<UserAddress>(userKey(agent));
+    if (stored !== undefined) return stored;
+    const principal = await this.#principal(agent);
+    if (principal === "") return undefined;
+    const askedAt = Date.now();
+    const { userId, devices } = await this.#ask(agent);
+    if (!isUserId(userId) || (await principalOf(userId)) !== principal) throw untrusted(agent);
+    await this.#store(`user:${userId}`, devices, askedAt);
+    return this.#notes.putIfAbsent<UserAddress>(userKey(agent), `user:${userId}`);
+  }
+
+  /** Throws unless a listed agent's signed card names this user. */
+  async requireDeviceOf(user: UserAddress, agent: AgentAddress): Promise<void> {
+    if ((await this.#notes.get(userKey(agent))) === user) return;
+    if ((await this.#principal(agent)) !== (await principalOf(idOf(user)))) throw untrusted(agent);
+    await this.#notes.put(userKey(agent), user);
+  }
+
+  async accept(user: UserAddress, agent: AgentAddress): Promise<void> {
+    await this.devices(user, Infinity, agent);
+    await this.#notes.update<DeviceList>(listKey(user), (list) => list && withAccepted(list, agent));
+  }
+
+  async retire(user: UserAddress, agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
+    await retire(this.#parts.connection, agent, signal);
+    // The device is retired even if this fails. The next lookup then brings the list up to date.
+    await abortable(
+      this.#refresh(user, agent).catch(() => undefined),
+      signal,
+    );
+  }
+
+  /** A user's stored devices, without a lookup. */
+  async stored(user: UserAddress): Promise<DeviceList["devices"] | undefined> {
+    return (await this.#notes.get<DeviceList>(listKey(user)))?.devices;
+  }
+
+  /** The users that have a stored list. */
+  async users(): Promise<UserAddress[]> {
+    return (await this.#notes.list(LIST)).flatMap(([key]) => userOfKey(key) ?? []);
+  }
+
+  /** Asks the Registry. A question by agent is answered with that device, however many its user has. */
+  async #refresh(user: UserAddress, wanted: AgentAddress | undefined): Promise<DeviceList> {
+    const askedAt = Date.now();
+    const { userId, devices } = await this.#ask(wanted ?? user);
+    if (devices.length > 0 && `user:${userId}` !== user) throw untrusted(wanted ?? "a device");
+    if (wanted !== undefined && !devices.some(({ agent }) => agent === wanted)) throw untrusted(wanted);
+    return this.#store(user, devices, askedAt);
+  }
+
+  async #store(user: UserAddress, devices: Answer["devices"], askedAt: number): Promise<DeviceList> {
+    const list = await this.#notes.update<DeviceList>(listKey(user), (before) =>
+      withAnswer(before, devices, askedAt, Date.now()),
+    );
+    // The endpoint learns that it is retired from a refused call, and an idle one makes none.
+    if (devices.some(({ agent, state }) => agent === this.#address && state === "retired"))
+      await this.#parts.client.request("userId", [this.#address]).catch(() => undefined);
+    return list as DeviceList;
+  }
+
+  async #ask(by: UserAddress | AgentAddress): Promise<Answer> {
+    const deadline = following(this.#closed.signal);
+    const cancel = startTimer(() => deadline.abort(new Error("no answer in time")), LOOKUP_MS_MAX);
+    try {
+      return await lookUpUser(this.#parts.connection, by, deadline.signal);
+    } catch (thrown) {
+      this.#failedAt = Date.now();
+      throw thrown;
+    } finally {
+      cancel();
+      deadline.abort();
+    }
+  }
+
+  /** Runs `ask`, unless the same question is under way. */
+  #shared(by: UserAddress | AgentAddress, ask: () => Promise<DeviceList>): Promise<DeviceList> {
+    const asking = this.#asking.get(by) ?? ask().finally(() => this.#asking.delete(by));
+    this.#asking.set(by, asking);
+    return asking;
+  }
+
+  /** The principal in an agent's verified card; empty if the agent is no device. */
+  async #principal(agent: AgentAddress): Promise<string> {
+    const principal = await this.#parts.client.request("principal", [agent]).catch((cause: unknown) => {
+      if (!(cause instanceof SendError)) throw cause;
+      const { code, message, retryable } = cause;
+      if (code === "unauthenticated" || code === "credential-failed" || code === "network-unavailable")
+        throw new UserError(code, message, { cause, retryable });
+      throw code === "certification-unavailable" ? new UserError("registry-untrusted", message, { cause }) : cause;
+    });
+    if (principal === undefined) throw new UserError("unknown-agent", `there is no ${agent}`);
+    return principal;
+  }
+}
+
+function untrusted(agent: string): UserError {
+  return new UserError("registry-untrusted", `the Registry's answer does not match the signed card of ${agent}`);
+}

@@ -1,0 +1,51 @@
+/**
+ * The backend client: publishes, queries and subscribes to envelopes, without WebAssembly or a store. It runs in
+ * windows, workers and Node.
+ *
+ * @packageDocumentation
+ */
+export { Backend, type CallOptions, type ConnectOptions } from "./endpoint/backend/backend.js";
+export { Query, type QueryOptions } from "./endpoint/backend/query.js";
+export { type SubscribeOptions, Subscription } from "./endpoint/backend/subscription.js";
+export { topics } from "./endpoint/backend/topics.js";
+export type {
+  CommitLogEntry,
+  Configuration,
+  Ed25519Signature,
+  Envelope,
+  EnvelopeMeta,
+  GroupMessage,
+  Identifier,
+  IdentifierKind,
+  IdentityAction,
+  IdentityUpdate,
+  KeyPackage,
+  Limits,
+  MemberIdentifier,
+  SealedCommitLogEntry,
+  Settlement,
+  Signature,
+  StoredEnvelope,
+  Topic,
+  TopicCursor,
+  TopicInput,
+  Topics,
+  WalletSignature,
+  WalletVerdict,
+  Welcome,
+  WelcomePointer,
+  WelcomePointerWrapperAlgorithm,
+  WelcomeWrapperAlgorithm,
+} from "./endpoint/backend/types.js";
+export type { AsyncReader } from "./rules/util/async_reader.js";
+export {
+  BackendError,
+  type BackendErrorCode,
+  ConclaveError,
+  type ConclaveErrorOptions,
+  PublishError,
+  type PublishErrorReason,
+} from "./rules/errors.js";
+export type { Credential } from "./endpoint/transport/credential.js";
+export type { HttpOptions } from "./endpoint/transport/http_options.js";
+export type { Statistics } from "./endpoint/transport/statistics.js";

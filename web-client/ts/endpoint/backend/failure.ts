@@ -1,0 +1,80 @@
+/** Turns a failed call into a typed error with advice for the caller (API-224, API-284). */
+import { BackendError, type BackendErrorCode, PublishError, type PublishErrorReason } from "../../rules/errors.js";
+import { detailOf } from "../transport/details.js";
+import { isRetryable } from "../transport/retry.js";
+import { type CallFailure, type Code, describe, type End } from "../transport/status.js";
+import * as tables from "./tables.js";
+
+/** The advice when the status did not come from the deployment, whatever its code. */
+const NO_ANSWER_ADVICE =
+  "Try again later. Check the address, and any proxy or login in front of the deployment, if this lasts.";
+
+/** Advice for the caller, for the codes that have any. */
+const ADVICE: Partial<Record<Code, string>> = {
+  "invalid-argument": "The same request fails again: change it.",
+  "out-of-range": "Ask for less at once.",
+  unimplemented: "The deployment does not serve this call.",
+  unauthenticated: "Connect with a credential that the deployment accepts.",
+  "permission-denied": "Ask for a credential that allows this.",
+  unavailable: "Try again later.",
+  "deadline-exceeded": "Try again later.",
+  "resource-exhausted": "Try again later.",
+  unknown: "Check the address of the deployment.",
+};
+
+const PUBLISH_ADVICE: Partial<Record<Code, string>> = {
+  aborted:
+    "The identity history has moved: read the inbox's identity topic, build the update anew on it, and publish that.",
+  "out-of-range":
+    "The same publish must not be sent again, and it may be stored: `settle` reads what became of each envelope.",
+  unavailable: "It may be stored: publish the same envelopes again, or read what became of them by `settle`.",
+  "deadline-exceeded": "It may be stored: publish the same envelopes again, or read what became of them by `settle`.",
+};
+
+/** The typed error for a call that failed. */
+export function backendError(method: string, failure: CallFailure): BackendError {
+  const { end } = failure;
+  const advice = end.isFromServer ? ADVICE[end.code] : end.lacksToken ? "Nothing was sent." : NO_ANSWER_ADVICE;
+  return new BackendError(codeOf(end), messageOf(method, end, advice), {
+    retryable: isRetryable(end),
+    cause: end.cause,
+  });
+}
+
+/** The typed error for a publish that failed. */
+export function publishError(failure: CallFailure): PublishError {
+  const { end } = failure;
+  const refusal = end.code === "invalid-argument" ? refusalOf(end) : undefined;
+  const advice = end.isFromServer ? (PUBLISH_ADVICE[end.code] ?? ADVICE[end.code]) : PUBLISH_ADVICE.unavailable;
+  return new PublishError(codeOf(end), messageOf("Publish", end, advice), {
+    // No other status proves that nothing was stored (API-224).
+    isRefused: end.isFromServer && (end.code === "invalid-argument" || end.code === "aborted"),
+    reason: refusal?.reason,
+    index: refusal?.index,
+    retryable: isRetryable(end),
+    cause: end.cause,
+  });
+}
+
+function codeOf({ code }: End): BackendErrorCode {
+  return code === "ok" ? "internal" : code;
+}
+
+function messageOf(method: string, end: End, advice: string | undefined): string {
+  return `${method} failed (${describe(end).replace(/\.$/, "")})${advice === undefined ? "" : `. ${advice}`}`;
+}
+
+interface Refusal {
+  readonly reason: PublishErrorReason;
+  readonly index?: number;
+}
+
+/** Returns the `PublishError` in a status's details, if there is one and it decodes. */
+function refusalOf(end: End): Refusal | undefined {
+  const read = detailOf<{ reason: PublishErrorReason | number; index?: number }>(
+    end,
+    "xmtp.backend.v1.PublishError",
+    tables.publishError,
+  );
+  return read && { ...read, reason: typeof read.reason === "number" ? "unspecified" : read.reason };
+}

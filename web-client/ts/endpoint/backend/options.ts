@@ -1,0 +1,25 @@
+/** The option names of `Backend`'s functions, as `../api/options.ts` has those of `Endpoint`. */
+import { BackendError, PublishError } from "../../rules/errors.js";
+import { optionCheck } from "../../rules/util/options.js";
+import type { Backend, CallOptions, ConnectOptions } from "./backend.js";
+import type { QueryOptions } from "./query.js";
+import type { SubscribeOptions } from "./subscription.js";
+
+const refuse = (message: string) => new BackendError("invalid-argument", message);
+
+/** @internal */
+export const checkOptions = {
+  connect: optionCheck<ConnectOptions>(
+    { url: true, credential: true, credentials: true, headers: true, fetch: true, timeoutMs: true, signal: true },
+    refuse,
+  ),
+  publish: optionCheck<CallOptions>(
+    { signal: true },
+    (message) => new PublishError("invalid-argument", message, { isRefused: true }),
+  ),
+  call: optionCheck<CallOptions>({ signal: true }, refuse),
+  settle: optionCheck<NonNullable<Parameters<Backend["settle"]>[1]>>({ after: true, signal: true }, refuse),
+  newest: optionCheck<NonNullable<Parameters<Backend["newest"]>[1]>>({ metadataOnly: true, signal: true }, refuse),
+  query: optionCheck<QueryOptions>({ limit: true, pageSize: true, signal: true }, refuse),
+  subscribe: optionCheck<SubscribeOptions>({ onRetry: true, signal: true }, refuse),
+};

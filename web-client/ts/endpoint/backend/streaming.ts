@@ -1,0 +1,141 @@
+/** Reads topics from one stream: Subscribe over a WebSocket, or SubscribeStatic over a response body (Backend API, section 5). */
+import { CallFailure, localEnd } from "../transport/status.js";
+import { REOPEN, SILENCE_DEFAULT_MS, type Stream } from "../transport/stream.js";
+import { startTimer } from "../time/timer.js";
+import type { Attempt } from "./attempt.js";
+import * as tables from "./tables.js";
+import type { StoredEnvelope, Topic, TopicCursor } from "./types.js";
+import { decode, encode } from "../transport/wire.js";
+
+export const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
+const SUBSCRIBE_STATIC = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
+/** A stream is given up after this many missing keepalives. */
+const KEEPALIVES_MISSED_MAX = 3;
+/** Milliseconds to wait for the first frame of a body. A proxy that buffers whole responses never sends it. */
+const BODY_START_MS = 5_000;
+
+/** Milliseconds of silence allowed until a socket's first update is answered. A proxy may pass on only the server's messages. */
+const FIRST_ANSWER_MS = 20_000;
+
+/** A stream's transport: a WebSocket or a response body. */
+export type StreamKind = "socket" | "body";
+
+type Frame =
+  | { kind: "started"; keepaliveIntervalMs: number; targets?: Target[] }
+  | { kind: "applied"; id: bigint; targets: Target[] }
+  | { kind: "messages"; envelopes: StoredEnvelope[] }
+  | { kind: "ping" | "pong"; nonce: bigint }
+  | { kind: "keepalive" };
+
+interface Target {
+  topic: Topic;
+  through: bigint;
+}
+
+/** The kinds of stream that may get through and can carry all topics, best first. */
+export function usableStreams({ connection, interest, limits }: Attempt): StreamKind[] {
+  if (interest.size > limits.maxStreamTopics) return [];
+  if (interest.size > limits.maxStaticTopics) return connection.isDuplexBlocked ? [] : ["socket"];
+  return connection.canDuplex ? ["socket", "body"] : ["body"];
+}
+
+/** Whether a stream gets through now. Opens each usable kind in turn and waits for its first frame. */
+export async function canStream(attempt: Attempt): Promise<boolean> {
+  for (const kind of usableStreams(attempt)) {
+    if (attempt.signal.aborted) break;
+    const stream = open(attempt, kind, attempt.interest.positions().slice(0, 1));
+    const first = await stream.next();
+    stream.close();
+    if ("message" in first || first.end === REOPEN) return true;
+  }
+  return false;
+}
+
+/** Reads one stream until it ends. */
+export async function readStream(attempt: Attempt, kind: StreamKind): Promise<void> {
+  const { interest, signal } = attempt;
+  const isSocket = kind === "socket";
+  if (isSocket) interest.begin();
+  const stream = open(attempt, kind, isSocket ? [] : interest.registerAll());
+  // A body's topics are fixed by its request.
+  const update = isSocket ? updateSender(attempt, stream) : () => void (interest.hasUnread && attempt.restart());
+  attempt.onChange = update;
+  update();
+  const probe = isSocket ? encode(tables.subscribeRequest, { kind: "ping", nonce: 1n }) : undefined;
+  let silenceMs = SILENCE_DEFAULT_MS;
+  for (let isFirst = true; ; isFirst = false) {
+    await attempt.room();
+    const arrival = await stream.next();
+    if (signal.aborted) return;
+    if ("end" in arrival) {
+      if (arrival.end === REOPEN) return;
+      throw new CallFailure(arrival.end);
+    }
+    const frame = decode(isSocket ? tables.subscribeResponse : tables.subscribeStaticResponse, arrival.message) as
+      | Frame
+      | undefined;
+    if (isFirst && frame?.kind !== "started")
+      throw new CallFailure(localEnd("internal", "the stream did not begin with Started"));
+    switch (frame?.kind) {
+      case "started": {
+        silenceMs = frame.keepaliveIntervalMs * KEEPALIVES_MISSED_MAX || SILENCE_DEFAULT_MS;
+        stream.expect(isSocket ? Math.min(silenceMs, FIRST_ANSWER_MS) : silenceMs, probe);
+        await attempt.confirm(stream.calls?.routerInstance);
+        interest.setTargets(frame.targets ?? []);
+        attempt.deliver([], 0);
+        break;
+      }
+      case "applied":
+        attempt.answered();
+        stream.expect(silenceMs, probe);
+        interest.applied(frame.id, frame.targets);
+        attempt.deliver([], 0);
+        update();
+        break;
+      case "messages":
+        attempt.deliver(frame.envelopes, arrival.message.length);
+        break;
+      case "ping":
+        stream.send(encode(tables.subscribeRequest, { kind: "pong", nonce: frame.nonce }));
+        break;
+      case "pong":
+        stream.probeAnswered();
+        break;
+      default:
+    }
+  }
+}
+
+/** Opens a stream that closes with the attempt. Only a body uses `topics`; a socket learns its topics from updates. */
+function open({ connection, signal }: Attempt, kind: StreamKind, topics: readonly TopicCursor[]): Stream {
+  const stream =
+    kind === "socket"
+      ? connection.openDuplex(SUBSCRIBE)
+      : connection.open(SUBSCRIBE_STATIC, encode(tables.subscribeStaticRequest, { topics }));
+  if (kind === "body") stream.expect(BODY_START_MS);
+  signal.addEventListener("abort", () => stream.close());
+  return stream;
+}
+
+/** Returns a function that schedules an update with all changes to the topics, within the deployment's rate (API-258). */
+function updateSender(attempt: Attempt, stream: Stream): () => void {
+  const { interest, limits, signal } = attempt;
+  let sent = 0;
+  let isScheduled = false;
+  const send = () => {
+    isScheduled = false;
+    if (signal.aborted) return;
+    if (interest.size > limits.maxStreamTopics) return attempt.restart();
+    const update = interest.nextUpdate(limits.maxUpdateAdds, limits.maxUpdateRemoves);
+    if (update === undefined) return;
+    sent += 1;
+    stream.send(encode(tables.subscribeRequest, { kind: "update", ...update }));
+  };
+  return () => {
+    if (isScheduled) return;
+    isScheduled = true;
+    // Avoid a timer where the rate allows it: hidden pages run timers late.
+    if (sent < limits.maxUpdateBurst / 2) queueMicrotask(send);
+    else startTimer(send, Math.ceil(1_000 / limits.maxUpdateFramesPerSecond));
+  };
+}

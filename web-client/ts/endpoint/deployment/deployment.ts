@@ -1,0 +1,151 @@
+/**
+ * Finds out which deployment answers at an address. Its identifier selects the store. Its Registry's key shows whether the store
+ * really belongs to it. See `docs/decisions/0016-store-openings.md`.
+ */
+import { callOnce } from "../backend/calls.js";
+import { GET_CONFIGURATION } from "../backend/rpcs.js";
+import { OpenError } from "../../rules/errors.js";
+import type { PlatformHost } from "../host/host.js";
+import { baseAddress } from "../transport/address.js";
+import { type CallOptions, Connection } from "../transport/connection.js";
+import type { Credential } from "../transport/credential.js";
+import type { HttpOptions } from "../transport/http_options.js";
+import { credentialCodeOf, isRetryable } from "../transport/retry.js";
+import { CallFailure, explain, unexpectedEnd } from "../transport/status.js";
+import { abortable } from "../../rules/util/abort.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+
+const GET_SIGNER = "/conclave.registry.v1.RegistryService/GetSigner";
+
+/** How long opening waits for an optional response before it continues offline. */
+export const OFFLINE_AFTER_MS = 2_000;
+
+/** An identifier has no whitespace (CONF-002), so the parts of a store's name can not run into each other. */
+const IDENTIFIER = /^\P{White_Space}{1,256}$/u;
+
+/** A connection to `url`. Throws the {@link OpenError} `invalid-options` for a wrong argument. */
+export function connectTo(url: string | URL, credential: Credential | undefined, http: HttpOptions): Connection {
+  try {
+    return new Connection(baseAddress(url), credential, http);
+  } catch (cause) {
+    throw new OpenError("invalid-options", describeError(cause), { cause });
+  }
+}
+
+/**
+ * Returns the identifier of the deployment at the connection's address. Falls back to the last identifier seen there.
+ *
+ * @throws {@link OpenError}, {@link StoreError}, or the signal's reason.
+ */
+export async function identify(host: PlatformHost, connection: Connection, signal?: AbortSignal): Promise<string> {
+  const known = await abortable(host.recallIdentifier(connection.url), signal);
+  if (known === undefined) return fetchIdentifier(connection, { signal });
+  return fetchIdentifier(connection, { signal, timeoutMs: OFFLINE_AFTER_MS }).catch(() => {
+    signal?.throwIfAborted();
+    return known;
+  });
+}
+
+/** The form in which a store records an address. Both names of this machine are one address. */
+export const storedAddress = (url: string): string =>
+  url.replace(/^(https?:\/\/)localhost(?=[:/]|$)/, (_, scheme: string) => `${scheme}127.0.0.1`);
+
+/** The store that `open` uses. */
+export interface StoreChoice {
+  readonly store: string;
+  /** The result of {@link askForRegistryKey}, if that call has begun. */
+  readonly registryKey?: Promise<string | undefined>;
+  /** Records which deployment the store belongs to. Call it when the store has opened. */
+  remember?(): Promise<unknown>;
+}
+
+/** Finds an agent's default store. Waits for the deployment's identifier only if the agent may exist already. */
+export async function chooseStore(
+  host: PlatformHost,
+  connection: Connection,
+  name: string,
+  signal?: AbortSignal,
+): Promise<StoreChoice> {
+  const { url } = connection;
+  const remember = async (key: string, identifier: string) => {
+    if ((await host.recallIdentifier(key)) !== identifier) await host.rememberIdentifier(key, identifier);
+    return identifier;
+  };
+  const first = await host.firstStore?.(url, name);
+  if (first !== undefined) {
+    // Without an answer, the next opening finds the store by its address.
+    const answer = fetchIdentifier(connection, { signal })
+      .then((identifier) => remember(url, identifier))
+      .catch(() => undefined);
+    return { store: first, remember: () => answer.then((identifier) => identifier && remember(first, identifier)) };
+  }
+  const registryKey = askForRegistryKey(connection);
+  // Opening may fail before it looks at the answer.
+  registryKey.catch(() => undefined);
+  const identifier = await identify(host, connection, signal);
+  const store = await host.defaultStore(identifier, url, name);
+  return {
+    store,
+    registryKey,
+    remember: () => remember(url, identifier).then(() => host.firstStore && remember(store, identifier)),
+  };
+}
+
+/** Like {@link identify}, without the fallback. */
+export async function fetchIdentifier(connection: Connection, options: CallOptions = {}): Promise<string> {
+  try {
+    const identifier = await askForIdentifier(connection, options);
+    if (!IDENTIFIER.test(identifier)) throw new TypeError("the answer has no valid identifier");
+    return identifier;
+  } catch (thrown) {
+    options.signal?.throwIfAborted();
+    throw openError(connection, thrown);
+  }
+}
+
+/**
+ * Returns the Registry's key at this tab's address, or `undefined` if it is unreachable: endpoints can open offline.
+ *
+ * @throws {@link OpenError} `unauthenticated`.
+ */
+export async function askForRegistryKey(connection: Connection): Promise<string | undefined> {
+  // Unlike `timeoutMs`, a signal also limits the wait for a credential.
+  const deadline = new AbortController();
+  const timer = setTimeout(() => deadline.abort(), OFFLINE_AFTER_MS);
+  try {
+    return await askForText(connection, GET_SIGNER, { signal: deadline.signal });
+  } catch (thrown) {
+    const error = openError(connection, thrown);
+    if (error.code === "unauthenticated") throw error;
+    return undefined;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** Returns the identifier that the deployment publishes. Throws a {@link CallFailure}. */
+export function askForIdentifier(connection: Connection, options: CallOptions = {}): Promise<string> {
+  return askForText(connection, GET_CONFIGURATION.path, { isPublic: true, ...options });
+}
+
+/** Calls an RPC with an empty request, and returns field 1 of the response. */
+async function askForText(connection: Connection, path: string, options: CallOptions): Promise<string> {
+  const answer = await callOnce(
+    connection,
+    { path, request: { fields: {} }, response: { fields: { text: [1, "string"] } } },
+    {},
+    options,
+  );
+  return (answer as { text: string }).text;
+}
+
+/** Converts the failure of a call during opening. */
+export function openError({ url }: Connection, cause: unknown): OpenError {
+  const end = unexpectedEnd(cause);
+  const [code, reason] = [credentialCodeOf(end), explain(end)];
+  const retryable = cause instanceof CallFailure && isRetryable(end);
+  if (code !== undefined) return new OpenError(code, `a call to ${url} failed: ${reason}`, { cause, retryable });
+  return retryable
+    ? new OpenError("network-unavailable", `the deployment at ${url} does not answer: ${reason}`, { cause, retryable })
+    : new OpenError("decode-failed", `${url} does not answer like a deployment: ${reason}`, { cause });
+}

@@ -1,0 +1,66 @@
+/** Finds out whose device an endpoint without a name is. The answer selects the store (decision 0066). */
+import { callOnce } from "../backend/calls.js";
+import { OpenError } from "../../rules/errors.js";
+import type { Connection } from "../transport/connection.js";
+import { CallFailure } from "../transport/status.js";
+import type { UserAddress } from "../../rules/types.js";
+import { following } from "../../rules/util/abort.js";
+import { startTimer } from "../time/timer.js";
+import { OFFLINE_AFTER_MS, openError } from "./deployment.js";
+import { principalOf, userIdOf } from "../../rules/users/principal.js";
+
+const GET_CALLER = {
+  path: "/conclave.registry.v1.RegistryService/GetCaller",
+  request: { fields: {} },
+  response: { fields: { userId: [1, "string", "optional"], hasUsers: [2, "bool"] } },
+} as const;
+
+/** The user of a device. */
+export interface Login {
+  readonly user: UserAddress;
+  /** It stands where other agents have their name: in the store's name, and between tabs. No name looks like it. */
+  readonly principalId: string;
+}
+
+/** @throws {@link OpenError} `invalid-options` */
+export async function loginOf(user: unknown): Promise<Login> {
+  const userId = userIdOf(user);
+  if (userId === undefined) throw new OpenError("invalid-options", "`user` is not `user:` and an id of 1 to 256 bytes");
+  return { user: `user:${userId}`, principalId: await principalOf(userId) };
+}
+
+/**
+ * Asks the deployment who is logged in. If it does not answer, only the app can know: the last user of this browser may have left.
+ *
+ * @throws {@link OpenError}, or the signal's reason.
+ */
+export async function findLogin(connection: Connection, user: unknown, signal?: AbortSignal): Promise<Login> {
+  if (user === undefined) return askForLogin(connection, signal);
+  const expected = await loginOf(user);
+  const deadline = following(signal);
+  const cancel = startTimer(() => deadline.abort(), OFFLINE_AFTER_MS);
+  const found = await askForLogin(connection, deadline.signal)
+    .catch((thrown: unknown) => {
+      signal?.throwIfAborted();
+      if (thrown instanceof OpenError && (thrown.code === "unauthenticated" || thrown.code === "no-user")) throw thrown;
+      return expected;
+    })
+    .finally(() => {
+      cancel();
+      deadline.abort();
+    });
+  if (found.user !== expected.user) throw new OpenError("unauthenticated", "another user than `user` is logged in");
+  return expected;
+}
+
+async function askForLogin(connection: Connection, signal: AbortSignal | undefined): Promise<Login> {
+  const { userId, hasUsers } = (await callOnce(connection, GET_CALLER, {}, { signal }).catch((thrown: unknown) => {
+    signal?.throwIfAborted();
+    // A deployment of an earlier release.
+    if (thrown instanceof CallFailure && thrown.end.isFromServer && thrown.end.code === "unimplemented") return {};
+    throw openError(connection, thrown);
+  })) as { userId?: string; hasUsers?: boolean };
+  if (userId !== undefined) return loginOf(`user:${userId}`);
+  const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";
+  throw new OpenError("no-user", `there is no \`name\`, and ${reason}`);
+}

@@ -1,0 +1,179 @@
+/** The options of `Endpoint.open`, and the check of their names. */
+import { OpenError } from "../../rules/errors.js";
+import type { AgentAddress, ConversationRequest, Ed25519Jwk, OpeningProgress, UserAddress } from "../../rules/types.js";
+import { type Names, optionCheck } from "../../rules/util/options.js";
+import type { WasmSource } from "../module/source.js";
+import type { CONNECTION, Connection } from "../transport/connection.js";
+import type { Credential } from "../transport/credential.js";
+import type { HttpOptions } from "../transport/http_options.js";
+
+/** An object with a shareable connection, as returned by `Backend.connect`. */
+export interface SharedConnection {
+  readonly [CONNECTION]: Connection;
+}
+
+/** Selects an endpoint's deployment, by `url` or by a connected `backend`. */
+export type DeploymentOptions =
+  | (HttpOptions & {
+      /** The deployment's address, such as `https://conclave.example`. In a page it may be relative, such as `/conclave`. */
+      readonly url: string | URL;
+      /**
+       * A bearer token, or a function that returns one, if the deployment requires authentication. The function is
+       * called before the first call, and again when the token is rejected.
+       */
+      readonly credential?: Credential;
+      readonly backend?: never;
+    })
+  | {
+      /** A connected backend. The endpoint shares its address, credential and statistics. */
+      readonly backend: SharedConnection;
+      readonly url?: never;
+      readonly credential?: never;
+      readonly credentials?: never;
+      readonly headers?: never;
+      readonly fetch?: never;
+    };
+
+/** How to open an endpoint. */
+export type OpenOptions = DeploymentOptions & EndpointOptions;
+
+/** The options of `Endpoint.arrive`: those of `Endpoint.open`. The file gives the name, and the default for `url`. */
+export type ArriveOptions = Partial<DeploymentOptions> & Omit<EndpointOptions, "name" | "user">;
+
+/** The options of `Endpoint.open`, apart from those that select the deployment. */
+export interface EndpointOptions extends RequestOptions {
+  /**
+   * The agent's name. It is registered at first use and belongs to this store's key from then on.
+   *
+   * Leave it out in an app with a login. The agent is then a device of the user who is logged in, and the Registry names it.
+   */
+  readonly name?: string;
+  /** Without `name`: the user whom the app expects. Another login is refused, and a device that exists also opens offline. */
+  readonly user?: UserAddress | undefined;
+  /**
+   * With `"ask"`, threads and approvals leave out a user's later devices until `acceptDevice` of `@conclave/client/app` is
+   * called. The default is `"accept"`.
+   */
+  readonly newDevices?: "accept" | "ask";
+  /**
+   * The Registry's expected key, as an object or as JSON text, or its fingerprint, or its thumbprint URI
+   * (`urn:ietf:params:oauth:jwk-thumbprint:sha-256:…`). Any other key is rejected. By default, the first key seen is pinned.
+   * This stays the Registry's first key after a rotation.
+   */
+  readonly registryKey?: string | Ed25519Jwk;
+  /**
+   * Lets an existing agent use `url` although it was never opened there. The store then remembers the address. Pass it only if you
+   * know that the address is the deployment's: any server can claim to be, and could then make calls in the agent's name.
+   */
+  readonly confirmAddress?: boolean;
+  /** The one-time token for this name, or the deployment's shared admission token, if the operator requires one. */
+  readonly admissionToken?: string;
+  /**
+   * In Node, Bun and Deno: the store's file. `~` is the home folder. By default the file is in the user's state folder. Never
+   * use a copy of it.
+   *
+   * With `":memory:"` no file is written. The key then ends with the process, and its name stays taken.
+   */
+  readonly store?: string | URL;
+  /** The store's name, in IndexedDB or in the state folder. By default, the deployment and the agent's name or user select the store. */
+  readonly storageName?: string;
+  /**
+   * Whether the tabs, workers or processes that open the same store share one endpoint. The default is `true`. With
+   * `false`, opening a store that is open elsewhere fails with `store-locked`.
+   */
+  readonly share?: boolean;
+  /**
+   * Where the endpoint runs. By default a page starts a dedicated worker, to stay responsive. It runs the endpoint itself if
+   * the worker cannot start, or if you pass `backend`, `fetch` or `share: false`.
+   *
+   * - `false`: in the calling page or worker.
+   * - `"dedicated"`: a worker for this endpoint. Opening fails if it cannot start.
+   * - `"shared"`: one worker for all pages of the origin. Falls back to `"dedicated"` without shared workers, and in
+   *   Safari, whose shared workers cannot store the agent's key.
+   * - A function that starts your own worker, if your bundler or security policy needs that. The worker must import
+   *   `@conclave/client/worker`. It is terminated when the endpoint closes or the page is suspended, and started again on resuming.
+   * - Such a worker that already runs. It is never terminated, so it keeps the store from other tabs while its page is frozen or in
+   *   the back/forward cache. Prefer the function.
+   */
+  readonly worker?: false | "shared" | "dedicated" | Worker | SharedWorker | (() => Worker | SharedWorker);
+  /** Cancels opening. Has no effect once the endpoint is open. */
+  readonly signal?: AbortSignal;
+  /** Called with the progress of opening, which takes a while for a long history. */
+  readonly onOpening?: (progress: OpeningProgress) => void;
+  /**
+   * Where the wasm module is, when the bundler does not keep `conclave_web_client_bg.wasm` beside this module. Outside a
+   * browser, a string may be a path.
+   */
+  readonly wasm?: WasmSource;
+}
+
+/** The options of `Endpoint.open` that decide whose posts are read, and whom the agent wakes. */
+export interface RequestOptions {
+  /**
+   * Which requests are admitted without a call of `Endpoint.accept`. An admitted agent remains a stranger, with a stranger's limits.
+   *
+   * - `"all"`, the default: every request, while strangers have room in the store.
+   * - `"none"`: every request waits.
+   * - A function: admits a request by returning `true`. Otherwise, or if it throws, the request waits. It runs where `open` was
+   *   called, for at most 8 requests at once. It is asked again about waiting requests when the store is reopened.
+   *
+   * Give all tabs of one agent the same value: `"all"` applies whenever a tab with that value owns the store.
+   */
+  readonly accept?: "all" | "none" | ((request: ConversationRequest) => boolean | Promise<boolean>);
+  /** Agents that become known, unless they are blocked. They are looked up in the background, and may register later. */
+  readonly known?: readonly AgentAddress[];
+  /**
+   * The bytes of the store that other agents' posts may take. The defaults are 64 MiB for each `known` agent, 4 MiB for each
+   * `stranger`, and 64 MiB for `allStrangers` together. The last grows by an eighth of its value each day. Strangers' first posts
+   * that are not finished may take as much again.
+   */
+  readonly shareBytes?: { readonly known?: number; readonly stranger?: number; readonly allStrangers?: number };
+  /**
+   * Set this in a program that closes when it is idle, and that a webhook wakes. It then wakes other such programs only with
+   * news, or they would wake each other for ever. It must stay open until `settled({ quietMs: 10_000 })` resolves, and call
+   * `nudge` once a day.
+   */
+  readonly sleeps?: boolean;
+}
+
+/** The part of the options that the engine needs; `src/endpoint/requests.rs` reads it. */
+export interface Policy {
+  readonly admitsAll: boolean;
+  readonly knownBytes: number | undefined;
+  readonly strangerBytes: number | undefined;
+  readonly allStrangersBytes: number | undefined;
+  readonly sleeps: boolean;
+}
+
+const OPEN: Names<OpenOptions> = {
+  name: true,
+  user: true,
+  newDevices: true,
+  url: true,
+  backend: true,
+  credential: true,
+  credentials: true,
+  headers: true,
+  fetch: true,
+  registryKey: true,
+  confirmAddress: true,
+  admissionToken: true,
+  store: true,
+  storageName: true,
+  share: true,
+  worker: true,
+  signal: true,
+  onOpening: true,
+  wasm: true,
+  accept: true,
+  known: true,
+  shareBytes: true,
+  sleeps: true,
+};
+
+/**
+ * Refuses an unknown option. `arrive` and the functions that select a store use it too, so that they can be given the options of `open`.
+ *
+ * @internal
+ */
+export const checkOpenOptions = optionCheck<OpenOptions>(OPEN, (message) => new OpenError("invalid-options", message));

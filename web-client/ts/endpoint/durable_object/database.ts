@@ -1,0 +1,110 @@
+/**
+ * A database in a Durable Object's SQLite. Several can share one object, beside the app's own tables.
+ *
+ * A commit does not wait for the disk. The runtime holds back everything that the object sends until its earlier writes are durable.
+ */
+import { StoreError } from "../../rules/errors.js";
+import type { Change, Database, Decide, Lookup } from "../host/host.js";
+import { createTable, quoted, readTable, type RunSql, writeTable } from "../host/sql_tables.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { tagOf } from "../../rules/util/kinds.js";
+import type { ObjectStorage } from "./storage.js";
+
+/** An object cannot set SQLite's `user_version`, so this is stored as a value. */
+type Layout = Pick<Database, "version" | "tables">;
+
+const layoutKey = (name: string): string => `conclave.database.${name}`;
+
+export class ObjectDatabase implements Database {
+  readonly version: number;
+  readonly tables: readonly string[];
+  readonly #storage: ObjectStorage;
+  readonly #name: string;
+  #isClosed = false;
+
+  private constructor(storage: ObjectStorage, name: string, { version, tables }: Layout) {
+    this.#storage = storage;
+    this.#name = name;
+    this.version = version;
+    this.tables = tables;
+  }
+
+  /** See `Databases.existing`. */
+  static existing(storage: ObjectStorage, name: string): ObjectDatabase | undefined {
+    const layout = typed(() => storage.kv.get<Layout>(layoutKey(name)));
+    return layout && new ObjectDatabase(storage, name, layout);
+  }
+
+  /** See `Databases.upgrade`. */
+  static upgrade(storage: ObjectStorage, name: string, wanted: Layout, changes: readonly Change[]): ObjectDatabase {
+    const before = ObjectDatabase.existing(storage, name);
+    if (before !== undefined && before.version >= wanted.version)
+      throw new StoreError("closed", `the database "${name}" was upgraded meanwhile: open it again`);
+    const layout = { version: wanted.version, tables: [...new Set([...(before?.tables ?? []), ...wanted.tables])] };
+    const database = new ObjectDatabase(storage, name, layout);
+    database.#commit(changes, () => {
+      // Without row ids, a write changes one billed row and not two.
+      for (const table of wanted.tables) database.#run(`${createTable(database.#own(table))} WITHOUT ROWID`);
+      storage.kv.put(layoutKey(name), layout);
+    });
+    return database;
+  }
+
+  async transact(
+    _isWrite: boolean,
+    _tables: readonly string[],
+    lookups: readonly Lookup[],
+    decide: Decide,
+  ): Promise<void> {
+    if (this.#isClosed) throw new StoreError("closed", "the store is closed");
+    // Nothing is awaited, so no other code runs between the reads and the writes.
+    const answers = typed(() => lookups.map(([table, ...rest]) => readTable(this.#run, [this.#own(table), ...rest])));
+    const changes = decide(answers) ?? [];
+    if (changes.length > 0) this.#commit(changes);
+  }
+
+  /** Deletes the database. */
+  remove(): void {
+    this.#commit([], () => {
+      for (const table of this.tables) this.#run(`DROP TABLE ${quoted(this.#own(table))}`);
+      this.#storage.kv.delete(layoutKey(this.#name));
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #commit(changes: readonly Change[], prepare?: () => void): void {
+    typed(() =>
+      this.#storage.transactionSync(() => {
+        prepare?.();
+        for (const [table, ...rest] of changes) writeTable(this.#run, [this.#own(table), ...rest]);
+      }),
+    );
+  }
+
+  #own(table: string): string {
+    return `conclave/${this.#name}/${table}`;
+  }
+
+  readonly #run: RunSql = (statement, ...values) => {
+    const rows = this.#storage.sql.exec(statement, ...values).toArray();
+    for (const row of rows)
+      for (const [column, value] of Object.entries(row))
+        if (tagOf(value) === "ArrayBuffer") row[column] = new Uint8Array(value as ArrayBuffer);
+    return rows;
+  };
+}
+
+function typed<T>(work: () => T): T {
+  try {
+    return work();
+  } catch (cause) {
+    if (cause instanceof StoreError) throw cause;
+    const problem = describeError(cause);
+    if (problem.includes("SQLITE_FULL"))
+      throw new StoreError("quota-exceeded", "the object's storage is full", { cause, retryable: true });
+    throw new StoreError("persistence", `the object's storage failed: ${problem}`, { cause });
+  }
+}

@@ -1,0 +1,611 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import { type ArriveOptions, checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
+import { deploymentClock } from "./posts/clock.js";
+import { exportConversation, type ExportedHistory, type ExportOptions, timestampOf } from "./history/ending.js";
+import { History, type HistoryOptions, Snapshots } from "./history/history.js";
+import { type InboxOptions, readInbox } from "./posts/inbox.js";
+import { Messages, type MessagesOptions } from "./posts/messages.js";
+import { moveAgent, unpackAgent } from "./opening/moving.js";
+import { type Notes, notesOf } from "./notes.js";
+import type { EndpointEvent, EndpointState, StoreChange } from "../rules/events.js";
+import { openEndpoint } from "./opening/opening.js";
+import { checkOptions } from "./options.js";
+import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
+import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./push.js";
+import type {
+  Address,
+  AgentAddress,
+  AsJson,
+  Contact,
+  Content,
+  ContentPart,
+  Conversation,
+  ConversationRequest,
+  Delivery,
+  Ed25519Jwk,
+  SendOptions,
+  SentPost,
+  UserAddress,
+} from "../rules/types.js";
+import { requestOf } from "./opening/requests.js";
+import { findSent, type KeyedPost, send, sendOnce } from "./posts/sending.js";
+import { settled, type SettledOptions } from "./posts/settled.js";
+import { SelectedStore, type StoreInspection, type StoreOptions } from "./opening/store.js";
+import { watchForWaking } from "./opening/waking.js";
+import type { FilePart } from "../rules/content/read.js";
+import { type ConclaveError, SendError } from "../rules/errors.js";
+import { type AttachOptions, type DownloadOptions, Files } from "./files/files.js";
+import { browser } from "./host/browser.js";
+import type { Host } from "./host/host.js";
+import { isPlatform } from "./host/select.js";
+import type { AgentPage } from "./owner/directory.js";
+import type { EndpointSettings } from "./owner/local_endpoint.js";
+import type { EndpointClient } from "./tabs/endpoint_client.js";
+import { LiveState } from "./owner/live_state.js";
+import type { Connection } from "./transport/connection.js";
+import { type Statistics, summary } from "./transport/statistics.js";
+import type { AsyncReader } from "../rules/util/async_reader.js";
+import { Broadcast } from "../rules/util/broadcast.js";
+import { bindMembers } from "../rules/util/proxy.js";
+
+/** How long `close` waits for the outbox. */
+const DRAIN_MS = 3_000;
+
+/**
+ * One agent, its store and its connection.
+ *
+ * @example
+ * ```ts
+ * const alice = await Endpoint.open({ url: "https://conclave.example", name: "alice" });
+ * await alice.send("agent:bob", "hello"); // certified when it resolves
+ * for await (const { message, acknowledge } of alice.messages({ takeOver: true })) {
+ *   console.log(message.sender, message.content);
+ *   await acknowledge();
+ * }
+ * ```
+ */
+export class Endpoint {
+  /** The local agent's name. */
+  readonly name: string;
+  /** The local agent's address, for others to send to. */
+  readonly address: AgentAddress;
+  /** The user whose device this agent is; `undefined` if it was opened with a `name`. */
+  readonly user: UserAddress | undefined;
+  /** The absolute path of the store's file; `undefined` in a browser, and for a store in memory. */
+  readonly storeFile: string | undefined;
+  /**
+   * Resolves when the endpoint has ended: with `undefined` after `close`, otherwise with the failure that ended it.
+   * Later calls reject with the class, code and message of that failure.
+   */
+  readonly closed: Promise<ConclaveError | undefined>;
+  /** Returns the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock. */
+  readonly now: () => number;
+  /** Small values that are stored with the agent, and that all its tabs share. */
+  readonly notes: Notes;
+
+  readonly #client: EndpointClient;
+  readonly #host: Host;
+  readonly #settings: EndpointSettings;
+  readonly #files: Files;
+  readonly #live = new LiveState();
+  readonly #events = new Broadcast<EndpointEvent>();
+  readonly #listeners = new Set<(change: StoreChange) => void>();
+  readonly #snapshots = new Snapshots();
+
+  private constructor(host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) {
+    bindMembers(this);
+    const { name } = settings;
+    this.#host = host;
+    this.#settings = settings;
+    this.name = name;
+    this.address = `agent:${name}`;
+    this.user = settings.user;
+    this.storeFile = host.pathOf?.(settings.store);
+    this.closed = client.closed;
+    this.now = deploymentClock(client);
+    this.notes = notesOf(client);
+    this.#client = client;
+    this.#files = new Files(host, settings.store, client, connection);
+    const stopWatching = client.watch((events) => {
+      // Copied, so that a reader who changes an event can not change what other tabs get.
+      for (const event of structuredClone(events)) {
+        if (event.kind === "begin") this.#tell({ kind: "unknown" });
+        if (event.kind === "change") this.#tell(event.change);
+        else for (const change of this.#live.take(event)) this.#events.publish(change);
+      }
+    });
+    // Ignore errors: the endpoint may have ended in the meantime.
+    const wake = () => void client.request("wake", []).catch(() => undefined);
+    const stopWaking = isPlatform(host) ? watchForWaking(wake) : undefined;
+    void client.closed.then(() => {
+      stopWaking?.();
+      stopWatching();
+      this.#events.end();
+    });
+  }
+
+  /**
+   * Opens the agent's store, registers the name if this store has not done so, and connects. Without a `name`, the agent is a
+   * device of the user who is logged in: each browser gets its own, and so does each user of one browser.
+   *
+   * The store belongs to the deployment's identifier, so every address of a deployment opens the same agent. A second address needs
+   * `confirmAddress` once. At an address that was used before, the endpoint also opens offline and connects when it can.
+   *
+   * @throws {@link OpenError}, {@link StoreError}, or the signal's reason.
+   */
+  static async open(options: OpenOptions): Promise<Endpoint> {
+    checkOpenOptions(options);
+    return openEndpoint(options, (...parts) => new Endpoint(...parts));
+  }
+
+  /**
+   * Creates a store from the file of {@link Endpoint.move}, and opens the agent with its history and its unsent posts.
+   *
+   * **Use the file once, then delete it. It is not a backup:** a second arrival would not know what the first has signed.
+   *
+   * If the store was created but opening fails, for example with `unauthenticated`, continue with {@link Endpoint.open}.
+   *
+   * @throws {@link MoveError}, {@link OpenError}, {@link StoreError}, or the signal's reason.
+   */
+  static async arrive(file: Blob | BufferSource, passphrase: string, options: ArriveOptions = {}): Promise<Endpoint> {
+    checkOpenOptions(options);
+    return Endpoint.open(await unpackAgent(file, passphrase, options));
+  }
+
+  /**
+   * Makes the file of a moved agent again, after a failed download, a crash or a forgotten passphrase. Use it only if the agent
+   * has not arrived anywhere. After it has, delete the old store with {@link Endpoint.reset}.
+   *
+   * @throws {@link MoveError} or {@link StoreError}
+   */
+  static async moveFile(options: StoreOptions, passphrase: string): Promise<Blob> {
+    return new SelectedStore(options).moveFile(passphrase);
+  }
+
+  /**
+   * Reports what opening this store would do. It writes and creates nothing, and works while another page has the store
+   * open.
+   *
+   * @throws {@link StoreError}
+   */
+  static async inspect(options: StoreOptions): Promise<StoreInspection> {
+    return new SelectedStore(options).inspect();
+  }
+
+  /**
+   * Restores a store's backup after `migration-failed`, so that the release that wrote it can open it again. Fails with
+   * `store-rolled-back` if an endpoint has already run on the migrated store, because the record of later signatures
+   * would be lost.
+   *
+   * @throws {@link StoreError}
+   */
+  static async restore(options: StoreOptions): Promise<void> {
+    return new SelectedStore(options).restore();
+  }
+
+  /**
+   * Deletes a store, including the agent's key, its history and its unsent posts. The name stays registered to the
+   * deleted key, so open under another name, unless the deployment has lost its data too.
+   *
+   * @throws {@link StoreError}, or {@link OpenError} if the store is selected by `url` and the deployment does not answer.
+   */
+  static async reset(options: StoreOptions): Promise<void> {
+    return new SelectedStore(options).reset();
+  }
+
+  /**
+   * Sends a post to an agent or a group. Resolves when the post is certified: signed and stored by a quorum of the
+   * members, including this agent. A string is sent as one text part.
+   *
+   * Posts to one conversation are certified in the order of the calls, even if the caller does not wait in between. The members can
+   * read a post before that, from its stage `sent` on. To leave without waiting for them, see {@link Endpoint.settled}.
+   *
+   * Sending makes **every member** known, each with a share of the store, so check the members before you answer a stranger's group.
+   * After a {@link ShareEvent}, your own posts to that conversation also wait for {@link Endpoint.accept}.
+   *
+   * @throws {@link SendError}, {@link StoreError}, or the signal's reason. A post that was recorded before the signal
+   * aborted is still sent.
+   */
+  async send<Parts extends Content<unknown>>(
+    to: Address,
+    content: string | Content | (Parts & AsJson<Parts>),
+    options: SendOptions = {},
+  ): Promise<SentPost> {
+    checkOptions.send(options);
+    return send(this.#client, to, content, options);
+  }
+
+  /**
+   * Like {@link Endpoint.send}, but safe to repeat: all calls with one `key` in one conversation make one post, from any tab and
+   * after any restart. Each resolves with that post. A key has 1 to 256 bytes, and never leaves this agent's store.
+   *
+   * @throws the errors of `send`. The code is `idempotency-conflict` if the key has a post with another content.
+   */
+  async sendOnce<Parts extends Content<unknown>>(
+    to: Address,
+    key: string,
+    content: string | Content | (Parts & AsJson<Parts>),
+    options: SendOptions = {},
+  ): Promise<SentPost> {
+    checkOptions.send(options);
+    return sendOnce(this.#client, to, key, content, options);
+  }
+
+  /**
+   * Returns the post that {@link Endpoint.sendOnce} has recorded under `key`, or `undefined`. Needs no network.
+   *
+   * @throws {@link SendError} for an invalid address or key, or {@link HistoryError}.
+   */
+  findSent(to: Address, key: string): Promise<KeyedPost | undefined> {
+    return findSent(this.#client, to, key);
+  }
+
+  /**
+   * Encrypts a file of up to 25 MiB and uploads it. Resolves, when the deployment has it, with a part for {@link Endpoint.send}.
+   * The part contains the key, so whoever gets the post or an export of it can read the file.
+   *
+   * @example
+   * ```ts
+   * await alice.send("agent:bob", [{ type: "text", text: "The contract" }, await alice.attach(file)]);
+   * ```
+   *
+   * @throws {@link FileError}, or the signal's reason.
+   */
+  async attach(file: Blob, options: AttachOptions = {}): Promise<ContentPart> {
+    checkOptions.attach(options);
+    return this.#files.attach(file, options);
+  }
+
+  /**
+   * Downloads one of {@link readFiles}, checks its hashes and decrypts it. A file that this store has kept needs no network.
+   * The result has the author's type only if that type runs no script, and `application/octet-stream` otherwise.
+   *
+   * @throws {@link FileError}, or the signal's reason.
+   */
+  async download(file: FilePart, options: DownloadOptions = {}): Promise<Blob> {
+    checkOptions.download(options);
+    return this.#files.download(file, options);
+  }
+
+  /**
+   * Iterates over other members' messages: first the unacknowledged ones, then new ones as they are certified. Only one
+   * iteration gets them at a time, in all tabs; see {@link MessagesOptions.takeOver}. After it ends or `signal` aborts, the
+   * next iteration starts at the oldest unacknowledged message.
+   *
+   * Iterating throws {@link ListenError}.
+   */
+  messages(options: MessagesOptions = {}): AsyncReader<Delivery> {
+    checkOptions.messages(options);
+    return new Messages(this.#client, options);
+  }
+
+  /**
+   * Iterates over the unacknowledged messages, oldest first. Unlike {@link messages}, any number of readers can do so at once, also
+   * in other tabs or processes, and each sees every message. Use it to count messages, or to wake whoever handles them.
+   *
+   * Iterating throws {@link HistoryError}, also when the endpoint is closed.
+   */
+  inbox(options: InboxOptions = {}): AsyncIterableIterator<Delivery> {
+    checkOptions.inbox(options);
+    return readInbox(this.#client, options);
+  }
+
+  /**
+   * Iterates over the names that the Registry lists, in no useful order.
+   *
+   * Iterating throws the {@link SendError} `network-unavailable`, or the signal's reason.
+   */
+  async *agents(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<AgentAddress> {
+    checkOptions.agents(options);
+    for (let after: string | undefined = ""; after !== undefined; ) {
+      const page: AgentPage = await this.#client.request("agents", [after], options.signal);
+      yield* page.agents;
+      after = page.next;
+    }
+  }
+
+  /**
+   * Reads a conversation's certified posts, oldest first, from this agent's own store. `await` returns one page, and
+   * `for await` yields every post. Both read a snapshot that excludes later posts. Each post's row, hashes and
+   * signatures are verified, as at start-up.
+   *
+   * A conversation that has not begun has an empty history.
+   *
+   * Nothing is read until you await or iterate. Reading throws {@link HistoryError}; a `corrupt` error names the
+   * invalid row.
+   */
+  history(address: Address, options: HistoryOptions = {}): History {
+    checkOptions.history(options);
+    return new History(this.#client, this.#snapshots, address, options);
+  }
+
+  /**
+   * Releases a continuation's snapshot, which invalidates all its continuations. Calling this is optional: beyond
+   * {@link HISTORY_SNAPSHOTS_MAX} snapshots, the least recently used is released automatically.
+   */
+  releaseHistory(continuation: string): void {
+    this.#snapshots.release(continuation);
+  }
+
+  /**
+   * Returns the proof of a certified post: its record core, the members' complete signatures and durability votes, and
+   * a file that anybody with the Registry's key can verify.
+   *
+   * @throws {@link HistoryError}
+   */
+  async proof(address: Address, postId: string, options: ProofOptions = {}): Promise<PostProof> {
+    checkOptions.proof(options);
+    return readProof(this.#client, address, postId, options);
+  }
+
+  /**
+   * Exports a conversation's certified history as a file that `verify` can check anywhere. This agent signs where the
+   * history ends, and the Registry dates the file's hash. With `confirm`, the other members sign the end too.
+   *
+   * It also works offline. The result's `missing` then lists what the file lacks.
+   *
+   * @example
+   * ```ts
+   * const link = document.createElement("a");
+   * link.href = URL.createObjectURL(await endpoint.export("agent:bob", { confirm: true }));
+   * link.download = "bob.jsonl";
+   * link.click();
+   * ```
+   *
+   * @throws {@link HistoryError}, or the signal's reason.
+   */
+  async export(address: Address, options: ExportOptions = {}): Promise<ExportedHistory> {
+    checkOptions.export(options);
+    return exportConversation(this.#client, this, address, options);
+  }
+
+  /**
+   * Returns the line in which the Registry dates a file, for a receipt.
+   *
+   * @internal
+   */
+  timestamp(file: Blob): Promise<string> {
+    return timestampOf(this.#client, file);
+  }
+
+  /**
+   * Whether the Registry knows an agent. Use it to check a name before a post is written. Nothing is sent to that agent.
+   *
+   * @throws {@link SendError} if a send would fail at the same lookup, for example with `invalid-address` or
+   * `network-unavailable`. {@link HistoryError} if the endpoint is closed. Or the signal's reason.
+   */
+  async isRegistered(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<boolean> {
+    checkOptions.isRegistered(options);
+    options.signal?.throwIfAborted();
+    if (typeof agent !== "string") throw new SendError("invalid-address", "an address is a string");
+    return this.#client.request("isRegistered", [agent], options.signal);
+  }
+
+  /**
+   * Returns 60 digits, in groups of five, that both agents see if they have each other's real keys. Compare them in person or
+   * on a call. Until then, you trust the Registry to have given you the right key. Nothing is sent to the other agent.
+   *
+   * @throws the errors of {@link isRegistered}, and the {@link SendError} `unknown-agent`.
+   */
+  async safetyNumber(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<string> {
+    checkOptions.safetyNumber(options);
+    if (typeof agent !== "string") throw new SendError("invalid-address", "an address is a string");
+    return this.#client.request("safetyNumber", [this.address, agent], options.signal);
+  }
+
+  /** Returns the key of the Registry that this agent trusts. Use it to verify the agent's exports. */
+  async registryKey(): Promise<Ed25519Jwk> {
+    return this.#client.request("registryKey", []);
+  }
+
+  /**
+   * The conversations this agent is a member of, by address.
+   *
+   * @throws {@link HistoryError}
+   */
+  async conversations(): Promise<readonly Conversation[]> {
+    return this.#client.request("conversations", []);
+  }
+
+  /**
+   * Lists the conversations that strangers began, and that this agent has neither accepted nor posted to.
+   *
+   * @example
+   * ```ts
+   * for (const request of await alice.requests()) {
+   *   if (confirm(`Talk to ${request.from}?`)) await alice.accept(request.address);
+   *   else await alice.block(request.from);
+   * }
+   * ```
+   *
+   * @throws {@link HistoryError}
+   */
+  async requests(): Promise<readonly ConversationRequest[]> {
+    return (await this.#client.request("requests", [])).map((request) => requestOf(this.#client, request));
+  }
+
+  /**
+   * Reads a conversation and makes all its members known. A member whose share of the store is used up gets another share. An agent's
+   * address needs no request, and accepting it lifts a block. Resolves when the choice is stored.
+   *
+   * @throws {@link SendError} if a send would fail at the same lookup, for example with `unknown-agent`.
+   */
+  async accept(address: Address): Promise<void> {
+    await this.#client.request("choose", ["accept", String(address)]);
+  }
+
+  /**
+   * Stops reading an agent's invitations and direct posts, and joins no new group with it. The agent is not told. Groups that have
+   * begun continue, and its posts there arrive with the `standing` `blocked`. Resolves when the choice is stored. A block of a device,
+   * like its acceptance, holds for all devices of its user.
+   *
+   * @throws {@link SendError}, like {@link Endpoint.accept}.
+   */
+  async block(agent: AgentAddress): Promise<void> {
+    await this.#client.request("choose", ["block", String(agent)]);
+  }
+
+  /**
+   * Makes a blocked agent known. The direct posts that it sent in the meantime arrive.
+   *
+   * @throws {@link SendError}, like {@link Endpoint.accept}.
+   */
+  async unblock(agent: AgentAddress): Promise<void> {
+    await this.#client.request("choose", ["unblock", String(agent)]);
+  }
+
+  /**
+   * Lists the known and the blocked agents.
+   *
+   * @throws {@link HistoryError}
+   */
+  async contacts(): Promise<readonly Contact[]> {
+    return this.#client.request("contacts", []);
+  }
+
+  /**
+   * Asks the deployment to wake this agent while it is closed: a person by Web Push, or a program by a webhook. An agent has one
+   * target, and a new one replaces it. Resolves when the subscriptions are current.
+   *
+   * The choice is stored. From then on, the subscriptions follow the contacts and blocks, and every opening renews them. Repeating
+   * the call is cheap, and repairs a browser's subscription that has ended. {@link EndpointState.push} reports later failures.
+   *
+   * @example
+   * ```ts
+   * const registration = await navigator.serviceWorker.ready;
+   * await alice.enablePush({ registration, title: "New message", navigate: "/" });
+   * ```
+   *
+   * @throws {@link PushError} or {@link StoreError}. {@link HistoryError} if the endpoint is closed.
+   */
+  async enablePush(target: BrowserTarget | WebhookTarget, options: PushOptions = {}): Promise<void> {
+    checkOptions.enablePush(options);
+    return enablePush(this.#client, target, options);
+  }
+
+  /**
+   * Ends the pushes. Resolves when the deployment has deleted the target and its subscriptions. If it cannot be reached, the
+   * endpoint goes on trying, also after it is opened again.
+   *
+   * @throws the errors of {@link Endpoint.enablePush}.
+   */
+  async disablePush(): Promise<void> {
+    await this.#client.request("choosePush", ["null"]);
+  }
+
+  /**
+   * Iterates over status events for display: the connection, waiting conversations, each post's progress, and storage.
+   * The first events describe the current state. Any number of readers can iterate at once.
+   *
+   * @example
+   * ```ts
+   * for await (const event of alice.events()) {
+   *   if (event.kind === "connection") light.dataset.state = event.state;
+   *   if (event.kind === "recovery" && event.waits?.paused) ask(event.waits.missing);
+   * }
+   * ```
+   */
+  events(options: { readonly signal?: AbortSignal } = {}): AsyncReader<EndpointEvent> {
+    checkOptions.events(options);
+    return this.#events.subscribe(this.#live.current(), options.signal);
+  }
+
+  /** Calls `listener` after any tab has written a note, acknowledged a message or changed a contact. Returns the function that stops it. */
+  onChange(listener: (change: StoreChange) => void): () => void {
+    const own = (change: StoreChange): void => listener(change);
+    this.#listeners.add(own);
+    return () => void this.#listeners.delete(own);
+  }
+
+  /** Each listener runs on its own, so that one which throws stops neither the others nor the events. */
+  #tell(change: StoreChange): void {
+    for (const listener of this.#listeners) queueMicrotask(() => this.#listeners.has(listener) && listener(change));
+  }
+
+  /** The current state: the events that {@link Endpoint.events} starts with, as one object. */
+  get state(): EndpointState {
+    return this.#live.state();
+  }
+
+  /**
+   * Resolves when this agent may leave: every topic is read to its end, nothing waits to be sent, and no envelope came for `quietMs`.
+   * `state.posts` then has every post that the others have sent. It does not wait for absent members, so posts may be uncertified.
+   * In a conversation that is recovering, they are still `recorded`.
+   *
+   * It waits for as long as the deployment cannot be reached, so pass a signal. Strangers can delay it by at most 10 seconds.
+   *
+   * @example
+   * ```ts
+   * alice.send("agent:bob", "Call me when you land").catch(() => undefined);
+   * await alice.settled({ signal: AbortSignal.timeout(20_000) });
+   * await alice.close(); // Bob reads the post at his next visit
+   * ```
+   *
+   * @throws {@link HistoryError} for an invalid option or if the endpoint closes, or the signal's reason.
+   */
+  async settled(options: SettledOptions = {}): Promise<void> {
+    checkOptions.settled(options);
+    return settled(this.#client, options);
+  }
+
+  /**
+   * Wakes the programs in each conversation that waits for a member; people are not notified. A program that `sleeps` calls this
+   * once a day, because a webhook can be lost. Resolves when the nudges are queued, so call {@link Endpoint.settled} before closing.
+   *
+   * @throws {@link HistoryError} if the endpoint is closed.
+   */
+  async nudge(): Promise<void> {
+    await this.#client.request("nudge", []);
+  }
+
+  /**
+   * Returns the number of calls of each backend RPC over this endpoint's connection. Includes calls by the agent's
+   * other tabs, and by the `Backend` that the endpoint was opened with.
+   */
+  async statistics(): Promise<Statistics> {
+    return this.#client.request("statistics", []);
+  }
+
+  /** Returns the {@link statistics} as human-readable text. The format may change. */
+  async statisticsSummary(): Promise<string> {
+    return summary(await this.statistics());
+  }
+
+  /** Sets every count of the {@link statistics} to 0, for everyone who shares the connection. */
+  async clearStatistics(): Promise<void> {
+    await this.#client.request("clearStatistics", []);
+  }
+
+  /**
+   * Ends the agent in this store for good, in every tab, and returns it as an encrypted file for {@link Endpoint.arrive}. The
+   * passphrase needs at least 12 characters. {@link closed} resolves with the {@link StoreError} `moved`.
+   *
+   * The store keeps its data until {@link Endpoint.reset}, so {@link Endpoint.moveFile} can replace a lost file.
+   *
+   * **An agent cannot be backed up.** A copy that is used beside the original, or after it, could sign two different posts for
+   * one position. To keep a readable copy of a history, use {@link Endpoint.export}.
+   *
+   * @throws {@link MoveError} or {@link StoreError}. {@link HistoryError} if the endpoint is closed.
+   */
+  async move(passphrase: string): Promise<Blob> {
+    return moveAgent(this.#host, this.#settings, this.#client, passphrase);
+  }
+
+  /**
+   * Disconnects and releases the store. Recorded posts are kept, and resume when the agent is opened again.
+   *
+   * Outside a browser, an open endpoint keeps the process alive, and closing first sends what is queued, for up to 3 seconds.
+   */
+  async close(): Promise<void> {
+    // A script closes as soon as its post is certified here. The other members may still lack its vote.
+    if (this.#host !== browser && this.state.role === "owner") {
+      await this.#client.request("drain", [], AbortSignal.timeout(DRAIN_MS)).catch(() => undefined);
+    }
+    await this.#client.close();
+  }
+
+  /** Closes the endpoint at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * Attaches and downloads files (decision 0064). Start at `Files.attach`.
+ *
+ * The calling tab encrypts and transfers, so no file crosses between tabs. Only `CreateUpload` goes through the store's owner,
+ * which has the agent's proof.
+ */
+import { FILE_BYTES_MAX, type FilePart, isMediaType, readFiles } from "../../rules/content/read.js";
+import { FileError } from "../../rules/errors.js";
+import { browser } from "../host/browser.js";
+import type { Host } from "../host/host.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { Connection } from "../transport/connection.js";
+import type { ContentPart } from "../../rules/types.js";
+import { abortable, following } from "../../rules/util/abort.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { isBlob } from "../../rules/util/kinds.js";
+import { type Bytes, decrypt, encrypt, newKey, sha256, TAG_BYTES } from "../../rules/content/cipher.js";
+import { FileHttp, type Transfer } from "./http.js";
+import { KeptFiles } from "./kept.js";
+import { Turns } from "./turns.js";
+
+/** How far an upload or a download has come. After a retry, `bytes` begins again at 0. */
+export interface FileProgress {
+  readonly bytes: number;
+  /** The size of the file, in bytes. The last report has as many `bytes`. */
+  readonly total: number;
+}
+
+/** How to download a file. */
+export interface DownloadOptions {
+  /** Ends the transfer. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called as bytes move. If it throws, the transfer fails with that error. */
+  readonly onProgress?: ((progress: FileProgress) => void) | undefined;
+}
+
+/** How to attach a file. */
+export interface AttachOptions extends DownloadOptions {
+  /** The name that the members see, of 1 to 255 characters. By default the name of a `File`, or else `file`. */
+  readonly name?: string | undefined;
+}
+
+/** More would only share the same link and take more memory, and the deployment would refuse some. */
+const TRANSFERS_AT_ONCE = 4;
+
+const UNKNOWN_TYPE = "application/octet-stream";
+
+/** The types that run no script when a `blob:` address is opened. That would happen in the app's origin, which holds the agent's key. */
+const PASSIVE_TYPE =
+  /^(?:image\/(?:avif|gif|jpeg|png|webp)|(?:audio|video)\/(?:aac|flac|mp4|mpeg|ogg|quicktime|wav|webm)|text\/plain|application\/pdf)$/;
+
+const partOf = ({ name, type, size, sha256, digest, key }: FilePart): ContentPart => ({
+  type: "data",
+  value: { conclave: "file", name, type, size, sha256, digest, key },
+});
+
+/**
+ * One tab's transfers for one agent.
+ *
+ * @internal
+ */
+export class Files {
+  readonly #client: EndpointClient;
+  readonly #http: FileHttp;
+  readonly #kept: KeptFiles;
+  readonly #turns = new Turns(TRANSFERS_AT_ONCE);
+  /** Aborts when the endpoint has ended. */
+  readonly #lifetime = new AbortController();
+
+  constructor(host: Host, store: string, client: EndpointClient, connection: Connection) {
+    this.#client = client;
+    this.#http = new FileHttp(connection.url, connection.http, host === browser);
+    this.#kept = new KeptFiles(host, store);
+    void client.closed.then((failure) =>
+      this.#lifetime.abort(failure ?? new FileError("closed", "the endpoint is closed")),
+    );
+  }
+
+  /** See `Endpoint.attach`. */
+  async attach(blob: Blob, options: AttachOptions): Promise<ContentPart> {
+    if (!isBlob(blob)) throw new FileError("invalid-options", "the file is not a `Blob`: use `new Blob([bytes])`");
+    const { name, type } = labelOf(blob, options.name);
+    const { size } = blob;
+    if (size > FILE_BYTES_MAX)
+      throw new FileError("too-large", `the file has ${size} bytes, and may have ${FILE_BYTES_MAX}`);
+    return this.#transfer(size, options, async (transfer) => {
+      const [key, plain] = [newKey(), await bytesOf(blob)];
+      const sealed = await encrypt(key, plain);
+      const [plainHash, digest] = await Promise.all([sha256(plain), sha256(sealed)]);
+      const part = partOf({ name, type, size: plain.length, sha256: plainHash, digest, key });
+      if (readFiles([part]).length === 0)
+        throw new FileError("invalid-options", "`name` is not well-formed text of 1 to 255 characters");
+      const allow = () => this.#client.request("createUpload", [digest, sealed.length], transfer.signal);
+      await this.#http.put(digest, sealed, allow, transfer);
+      await this.#kept.write(digest, sealed, transfer.signal);
+      return part;
+    });
+  }
+
+  /** See `Endpoint.download`. */
+  async download(given: FilePart, options: DownloadOptions): Promise<Blob> {
+    const [file] = readFiles([partOf(Object(given) as FilePart)]);
+    if (file === undefined) throw new FileError("invalid-options", "the file is not one that `readFiles` returns");
+    return this.#transfer(file.size, options, async (transfer) => {
+      const { digest, size, key, type } = file;
+      const ifIntact = async (bytes: Bytes | undefined) =>
+        bytes?.length === size + TAG_BYTES && (await sha256(bytes)) === digest ? bytes : undefined;
+      const kept = await ifIntact(await this.#kept.read(digest, size + TAG_BYTES));
+      const sealed = kept ?? (await ifIntact(await this.#http.get(digest, size + TAG_BYTES, transfer)));
+      if (sealed === undefined) throw new FileError("changed", "the deployment serves other bytes than the post names");
+      const plain = await decrypt(key, sealed);
+      // One ciphertext can be valid under two keys. Only the hash shows that all members get the same file.
+      if (plain === undefined || (await sha256(plain)) !== file.sha256)
+        throw new FileError("invalid-file", "the author has uploaded another file than the post describes");
+      if (kept === undefined) await this.#kept.write(digest, sealed, transfer.signal);
+      return new Blob([plain], { type: PASSIVE_TYPE.test(type) ? type : UNKNOWN_TYPE });
+    });
+  }
+
+  /** Runs a transfer until it ends, its caller gives up, or the endpoint closes. */
+  async #transfer<T>(total: number, options: DownloadOptions, run: (transfer: Transfer) => Promise<T>): Promise<T> {
+    const { onProgress } = options;
+    if (onProgress !== undefined && typeof onProgress !== "function")
+      throw new FileError("invalid-options", "`onProgress` is not a function");
+    const running = following(options.signal, this.#lifetime.signal);
+    const { signal } = running;
+    const onBytes = (bytes: number): void => {
+      try {
+        // The whole size is reported only when the transfer has succeeded.
+        if (bytes < total) onProgress?.({ bytes, total });
+      } catch (thrown) {
+        running.abort(thrown);
+      }
+    };
+    try {
+      const result = await abortable(
+        this.#turns.run(signal, () => run({ signal, onBytes })),
+        signal,
+      );
+      onProgress?.({ bytes: total, total });
+      return result;
+    } finally {
+      running.abort();
+    }
+  }
+}
+
+/** The name and the type that a post gives a file. */
+export function labelOf(blob: Blob, name = (blob as Partial<File>).name || "file"): Pick<FilePart, "name" | "type"> {
+  return { name, type: blob.type.split(";", 1).find(isMediaType) ?? UNKNOWN_TYPE };
+}
+
+/**
+ * @throws {@link FileError} `unreadable`
+ * @internal
+ */
+export async function bytesOf(blob: Blob): Promise<Bytes> {
+  try {
+    return new Uint8Array(await blob.arrayBuffer());
+  } catch (cause) {
+    throw new FileError("unreadable", `the file cannot be read: ${describeError(cause)}`, { cause });
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * Uploads and downloads ciphertexts at `/files/<digest>` of this agent's own deployment. Start at `FileHttp`.
+ *
+ * No address comes from a post or from a response, so nobody can make the client call another server. A request has no token and no
+ * proof (ATCH-027), but it has the options that take it past a proxy.
+ */
+import { FileError } from "../../rules/errors.js";
+import type { HttpSettings } from "../transport/http_options.js";
+import { patientFetch } from "../transport/patient_fetch.js";
+import { delayAfter, waitOut } from "../transport/retry.js";
+import { abortable, following } from "../../rules/util/abort.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { startTimer } from "../time/timer.js";
+import type { Bytes } from "../../rules/content/cipher.js";
+
+const ATTEMPTS_MAX = 3;
+/** How long a transfer may make no progress (ATCH-070). */
+const SILENCE_MS = 60_000;
+/** An upload may go on unseen, in buffers or in `fetch`. It gets the time that its bytes take at this speed. */
+const UNSEEN_BYTES_PER_MS = 32;
+/** An upload that is a stream reports its progress in steps of this size. */
+const CHUNK_BYTES = 64 << 10;
+
+type Fields = Readonly<Record<string, string>>;
+
+/** One upload or download. */
+export interface Transfer {
+  readonly signal: AbortSignal;
+  /** Gets the bytes that have moved in this attempt. */
+  readonly onBytes: (bytes: number) => void;
+}
+
+interface Answer {
+  readonly status: number;
+  readonly retryAfter: string | null;
+}
+
+const answerOf = ({ status, headers }: Response): Answer => ({ status, retryAfter: headers.get("retry-after") });
+
+export class FileHttp {
+  readonly #url: string;
+  readonly #http: HttpSettings;
+  readonly #isBrowser: boolean;
+
+  constructor(url: string, http: HttpSettings, isBrowser: boolean) {
+    this.#url = url;
+    this.#http = http;
+    this.#isBrowser = isBrowser;
+  }
+
+  /**
+   * Resolves when the deployment serves the ciphertext. `allow` returns the headers for one attempt.
+   *
+   * @throws {@link FileError}, the errors of `allow`, or the signal's reason.
+   */
+  put(digest: string, sealed: Bytes, allow: () => Promise<Fields>, transfer: Transfer): Promise<void> {
+    return retrying(transfer.signal, async () => {
+      const headers = await allow();
+      const silenceMs = SILENCE_MS + sealed.length / UNSEEN_BYTES_PER_MS;
+      const answer = await this.#watched(transfer, silenceMs, (watched) =>
+        this.#send(digest, headers, sealed, watched),
+      );
+      // 412 means that an earlier attempt has stored it (ATCH-025).
+      if (answer.status !== 201 && answer.status !== 412) throw refusal(answer, "upload");
+    });
+  }
+
+  /**
+   * Returns the bytes that the deployment serves, but reads no more than `length` (ATCH-056).
+   *
+   * @throws {@link FileError}, or the signal's reason.
+   */
+  get(digest: string, length: number, transfer: Transfer): Promise<Bytes> {
+    const read = async ({ signal, onBytes }: Transfer): Promise<Bytes> => {
+      const response = await this.#fetch(digest, { signal });
+      if (response.status !== 200) throw refusal(answerOf(response), "download");
+      const [bytes, reader] = [new Uint8Array(length), response.body?.getReader()];
+      for (let filled = 0; ; onBytes(filled)) {
+        const chunk = (await reader?.read())?.value;
+        if (chunk === undefined) return bytes.subarray(0, filled);
+        if (filled + chunk.length > length)
+          throw new FileError("changed", "the deployment serves more bytes than the post says");
+        bytes.set(chunk, filled);
+        filled += chunk.length;
+      }
+    };
+    return retrying(transfer.signal, () => this.#watched(transfer, SILENCE_MS, read));
+  }
+
+  /** Runs one request, and ends it after `silenceMs` without progress. */
+  async #watched<T>(transfer: Transfer, silenceMs: number, run: (watched: Transfer) => Promise<T>): Promise<T> {
+    const request = following(transfer.signal);
+    const arm = () => startTimer(() => request.abort(new Error("no byte has moved for too long")), silenceMs);
+    let disarm = arm();
+    const onBytes = (bytes: number): void => {
+      if (request.signal.aborted) return;
+      disarm();
+      disarm = arm();
+      transfer.onBytes(bytes);
+    };
+    try {
+      return await abortable(run({ signal: request.signal, onBytes }), request.signal);
+    } catch (cause) {
+      transfer.signal.throwIfAborted();
+      if (cause instanceof FileError) throw cause;
+      const reason = describeError(cause, Object.values(this.#http.headers ?? {}));
+      throw new FileError("network-unavailable", `the file was not transferred: ${reason}`, { retryable: true });
+    } finally {
+      disarm();
+      // Frees the connection of a body that was not read.
+      request.abort();
+    }
+  }
+
+  /** `fetch` reports no progress of an upload. A stream shows it, but browsers send one only over HTTP/2. */
+  async #send(digest: string, headers: Fields, sealed: Bytes, transfer: Transfer): Promise<Answer> {
+    const { fetch, headers: own, credentials } = this.#http;
+    // `XMLHttpRequest` cannot leave out cookies, and would take the caller's headers along a redirect.
+    if (this.#isBrowser && "XMLHttpRequest" in globalThis && (fetch ?? own) === undefined && credentials !== "omit")
+      return putByXhr(`${this.#url}/files/${digest}`, headers, sealed, credentials === "include", transfer);
+    const body =
+      this.#isBrowser || fetch !== undefined ? { body: sealed } : { body: streamOf(sealed, transfer), duplex: "half" };
+    return answerOf(await this.#fetch(digest, { method: "PUT", signal: transfer.signal, ...body }, headers));
+  }
+
+  #fetch(digest: string, init: RequestInit, headers?: Fields): Promise<Response> {
+    // Browsers refuse a `fetch` that is called as a method of another object.
+    const { fetch: send = patientFetch, credentials, headers: own } = this.#http;
+    const common = { headers: { ...own, ...headers }, credentials, redirect: "manual" } as const;
+    return send(`${this.#url}/files/${digest}`, { ...init, ...common });
+  }
+}
+
+async function retrying<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+  for (let failures = 1; ; failures += 1) {
+    try {
+      return await attempt();
+    } catch (thrown) {
+      const isPassing = thrown instanceof FileError && thrown.code === "network-unavailable";
+      if (!isPassing || failures === ATTEMPTS_MAX) throw thrown;
+      await waitOut(delayAfter(failures), signal);
+      signal.throwIfAborted();
+    }
+  }
+}
+
+function streamOf(bytes: Bytes, { onBytes }: Transfer): ReadableStream<Uint8Array> {
+  let sent = 0;
+  return new ReadableStream({
+    pull(output) {
+      if (sent >= bytes.length) return output.close();
+      onBytes(sent);
+      output.enqueue(bytes.slice(sent, (sent += CHUNK_BYTES)));
+    },
+  });
+}
+
+function putByXhr(url: string, headers: Fields, body: Bytes, withCredentials: boolean, transfer: Transfer) {
+  return new Promise<Answer>((resolve, reject) => {
+    transfer.signal.throwIfAborted();
+    const request = new XMLHttpRequest();
+    request.open("PUT", url);
+    request.withCredentials = withCredentials;
+    for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
+    request.upload.onprogress = ({ loaded }) => transfer.onBytes(loaded);
+    request.onload = () => resolve({ status: request.status, retryAfter: request.getResponseHeader("retry-after") });
+    request.onerror = request.onabort = () => reject(new Error("the connection failed"));
+    transfer.signal.addEventListener("abort", () => request.abort());
+    request.send(body);
+  });
+}
+
+function refusal({ status, retryAfter }: Answer, what: "upload" | "download"): FileError {
+  const refused = `the ${what} was refused with HTTP status ${status}`;
+  if (what === "download" && (status === 404 || status === 410))
+    return new FileError("not-found", "the deployment does not have this file: it has expired, or was never uploaded");
+  if (status === 501) return new FileError("files-disabled", "this deployment stores no files");
+  if (status === 413) return new FileError("too-large", `${refused}: a proxy limits the size of requests`);
+  if (status === 401 || status === 403) return new FileError("unauthenticated", refused);
+  if (status !== 429) return new FileError("network-unavailable", refused, { retryable: true });
+  return new FileError("rate-limited", `${refused}; retry in ${Number(retryAfter) || 1} s`, { retryable: true });
+}

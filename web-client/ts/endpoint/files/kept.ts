@@ -1,0 +1,108 @@
+/**
+ * Keeps the ciphertexts that an agent has attached or downloaded, in a database beside its store. They need no network then, and
+ * outlast the deployment's retention. Their keys are only in the posts.
+ *
+ * This is a cache: every tab uses it without a lock, its reader checks the digest, and no failure here fails a transfer.
+ */
+import { StoreError } from "../../rules/errors.js";
+import type { Change, Database, Host, Lookup, Row } from "../host/host.js";
+import type { Bytes } from "../../rules/content/cipher.js";
+
+/** Beyond either limit, the files that were used least recently are deleted. */
+export const KEPT_MAX = { bytes: 256 << 20, files: 1_000 };
+
+const TABLE = "files";
+/** A Durable Object refuses a row of 2 MB. */
+const ROW_BYTES = 1 << 20;
+const INDEX: Lookup = [TABLE, "at", ["index"], 1];
+
+/** The index lists these, the least recently used first. */
+type Entry = readonly [digest: string, bytes: number];
+
+/** The name of the database of a store's files. */
+export const keptDatabase = (store: string): string => `${store} files`;
+
+const rowNumbers = (bytes: number): number[] => [...Array(Math.ceil(bytes / ROW_BYTES)).keys()];
+
+const readIndex = ([row]: readonly Row[] = []): Entry[] =>
+  row === undefined ? [] : (JSON.parse(new TextDecoder().decode(row[1] as Bytes)) as Entry[]);
+
+const writeIndex = (entries: readonly Entry[]): Change => [
+  TABLE,
+  INDEX[2],
+  new TextEncoder().encode(JSON.stringify(entries)),
+];
+
+export class KeptFiles {
+  readonly #host: Host;
+  readonly #store: string;
+  readonly #max: typeof KEPT_MAX;
+  /** SQLite refuses a connection's write after that of another. So this tab uses one connection at a time. */
+  #previous: Promise<unknown> = Promise.resolve();
+
+  constructor(host: Host, store: string, max = KEPT_MAX) {
+    this.#host = host;
+    this.#store = store;
+    this.#max = max;
+  }
+
+  /** Returns the bytes that were kept under `digest`, if they have this length. */
+  async read(digest: string, length: number): Promise<Bytes | undefined> {
+    let found: Bytes | undefined;
+    const rows: Lookup = [TABLE, "below", [digest], rowNumbers(length).length];
+    await this.#use(false, (database) =>
+      database.transact(true, [TABLE], [INDEX, rows], ([index, pieces = []]) => {
+        const entries = readIndex(index);
+        const entry = entries.find(([kept, bytes]) => kept === digest && bytes === length);
+        if (entry === undefined) return [];
+        found = new Uint8Array(length);
+        for (const [number, [, piece]] of pieces.entries()) found.set(piece as Bytes, number * ROW_BYTES);
+        return entry === entries.at(-1) ? [] : [writeIndex([...entries.filter((other) => other !== entry), entry])];
+      }),
+    );
+    return found;
+  }
+
+  /** Keeps a ciphertext, unless the signal has aborted by its turn. */
+  async write(digest: string, sealed: Bytes, signal: AbortSignal): Promise<void> {
+    const { usage, quota } = await this.#host.usage(this.#store).catch(() => ({ usage: null, quota: null }));
+    // The store shares this quota, and cannot work without room.
+    if ((usage ?? 0) + sealed.length > (quota ?? Infinity) / 2) return;
+    const decide = ([index]: readonly (readonly Row[])[]): Change[] => {
+      const entries = [...readIndex(index).filter(([kept]) => kept !== digest), [digest, sealed.length] as const];
+      const changes = rowNumbers(sealed.length).map(
+        // A view would make IndexedDB store its whole buffer.
+        (number): Change => [TABLE, [digest, number], sealed.slice(number * ROW_BYTES, (number + 1) * ROW_BYTES)],
+      );
+      let total = entries.reduce((sum, [, bytes]) => sum + bytes, 0);
+      while (total > this.#max.bytes || entries.length > this.#max.files) {
+        const [oldest, bytes] = entries.shift() as Entry;
+        changes.push(...rowNumbers(bytes).map((number): Change => [TABLE, [oldest, number]]));
+        total -= bytes;
+      }
+      return [...changes, writeIndex(entries)];
+    };
+    await this.#use(true, (database) => database.transact(true, [TABLE], [INDEX], decide), signal);
+  }
+
+  #use(creates: boolean, work: (database: Database) => Promise<void>, signal?: AbortSignal): Promise<unknown> {
+    const name = keptDatabase(this.#store);
+    const run = async (): Promise<void> => {
+      // The endpoint may have closed, and its store may have been deleted since.
+      if (signal?.aborted === true) return;
+      let database = await this.#host.existing(name);
+      if (database?.tables.includes(TABLE) !== true) {
+        database?.close();
+        database = creates ? await this.#host.upgrade(name, 1, [TABLE], () => []) : undefined;
+      }
+      if (database !== undefined) await work(database).finally(() => database.close());
+    };
+    this.#previous = this.#previous
+      .then(run)
+      .catch(async (thrown: unknown) => {
+        if (thrown instanceof StoreError && thrown.code === "corrupt") await this.#host.remove(name);
+      })
+      .catch(() => undefined);
+    return this.#previous;
+  }
+}

@@ -1,0 +1,176 @@
+/** Exports a history with the lines that say where it ends and when it existed. Start at `exportConversation`. */
+import { HistoryError } from "../../rules/errors.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { Address, AgentAddress } from "../../rules/types.js";
+import { abortable } from "../../rules/util/abort.js";
+import { toBase64url } from "../../rules/util/base64url.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { startTimer } from "../time/timer.js";
+import {
+  addressOf,
+  type HeadLine,
+  type Members,
+  readDescriptor,
+  type TimestampLine,
+} from "../../rules/evidence/certified.js";
+import { exportHistory, readLines, type SnapshotEnd } from "./history.js";
+import { type Exporter, usersOf } from "./member_users.js";
+
+/** How to export a conversation. */
+export interface ExportOptions {
+  /** Asks all other members, or these, to sign where their history ends. Their endpoints answer if they are online. */
+  readonly confirm?: boolean | readonly AgentAddress[];
+  /** Asks the Registry to sign the file's hash with its clock. The default is `true`. */
+  readonly timestamp?: boolean;
+  /** `false` writes the bare history and asks nobody. A reader cannot notice a cut in such a file. */
+  readonly ending?: boolean;
+  /** Milliseconds to wait for the members: 0 to 3,600,000, by default 10,000. The Registry gets 10 seconds of its own. */
+  readonly within?: number;
+  /** Cancels the export. */
+  readonly signal?: AbortSignal;
+}
+
+/** An exported file, and who vouches for it. */
+export interface ExportedHistory extends Blob {
+  /** The other members whose confirmation is in the file. */
+  readonly confirmedBy: readonly AgentAddress[];
+  /** The Registry's time: RFC 3339, in UTC. `undefined` if the file has no timestamp. */
+  readonly timestamp: string | undefined;
+  /** One sentence for each thing that was asked for and is not in the file. The file verifies without them. */
+  readonly missing: readonly string[];
+}
+
+/** `src/endpoint/ending.rs` is the other side. */
+export interface SignedHeads extends SnapshotEnd {
+  readonly ending: string;
+  readonly confirmations: readonly string[];
+  /** The ids of members that signed a record which this agent does not have. */
+  readonly differing: readonly string[];
+}
+
+const WITHIN_MS_MAX = 3_600_000;
+const TIMESTAMP_WAIT_MS = 10_000;
+/** The pause between looks at the answers grows with the time waited, between these bounds. So does the pause between requests. */
+const POLL_MS = { min: 20, max: 1_000 };
+/** A member answers once a second at most. */
+const ASK_MS = { min: 1_200, max: 30_000 };
+
+const parseHead = (line: string): HeadLine => JSON.parse(line) as HeadLine;
+const bounded = (value: number, { min, max }: typeof POLL_MS): number => Math.min(Math.max(value, min), max);
+
+/** @internal */
+export async function exportConversation(
+  client: EndpointClient,
+  own: Exporter & { readonly address: AgentAddress },
+  address: Address,
+  options: ExportOptions,
+): Promise<ExportedHistory> {
+  const { confirm = false, timestamp = true, ending = true, within = 10_000, signal } = options;
+  if (typeof address !== "string") throw new HistoryError("invalid-address", "an address is a string");
+  if (!(within >= 0 && within <= WITHIN_MS_MAX))
+    throw new HistoryError("invalid-options", `\`within\` is not from 0 to ${WITHIN_MS_MAX} milliseconds`);
+  if (!ending) {
+    if (confirm || options.timestamp)
+      throw new HistoryError("invalid-options", "`confirm` and `timestamp` need an ending");
+    return Object.assign(await exportHistory(client, address, signal), {
+      confirmedBy: [],
+      timestamp: undefined,
+      missing: [],
+    });
+  }
+  const { descriptor, end } = await readLines(client, address, { start: { position: 0 } }, 1, signal);
+  const { conversationId, members } = readDescriptor(descriptor);
+  const asked = membersToAsk(members, own.address, confirm);
+  // Posts that are certified meanwhile need no confirmation, or a busy conversation could never be exported.
+  const lacking = ({ confirmations }: Pick<SignedHeads, "confirmations">) => {
+    const current = confirmations.map(parseHead).filter(({ records }) => records >= end[0]);
+    return asked.filter(({ agentId }) => !current.some(({ member }) => member === agentId));
+  };
+  const { users, missing: unnamed } = await usersOf(client, members.values(), own, signal);
+  const heads = await gatherHeads(
+    client,
+    conversationId,
+    (answers) => lacking(answers).reduce((bits, { bit }) => bits + bit, 0),
+    within,
+    signal,
+  );
+  const confirmedBy = heads.confirmations.map((line) => addressOf(members, parseHead(line).member));
+  const missing = lacking(heads).map(({ agent, agentId }) => {
+    if (heads.differing.includes(agentId)) return `${agent} names a last post that this agent does not have.`;
+    return confirmedBy.includes(agent)
+      ? `${agent} confirmed only an earlier post.`
+      : `${agent} did not confirm in time.`;
+  });
+
+  missing.push(...unnamed);
+
+  const history = await exportHistory(client, address, signal, heads);
+  const { x: registryKey, rotations = "" } = await client.request("registryKey", [], signal);
+  const fileOf = (timestamped: boolean, ...more: string[]): Blob => {
+    // Without users, the checkers of earlier releases can read the file.
+    const format = users.length > 0 ? { users, version: 4 } : { version: 3 };
+    const header = JSON.stringify({ kind: "export_header", registryKey, rotations, timestamped, ...format });
+    return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], {
+      type: history.type,
+    });
+  };
+  try {
+    if (timestamp) {
+      const line = await abortable(timestampOf(client, fileOf(true)), signal);
+      return Object.assign(fileOf(true, line), {
+        confirmedBy,
+        timestamp: (JSON.parse(line) as TimestampLine).time,
+        missing,
+      });
+    }
+  } catch (error) {
+    signal?.throwIfAborted();
+    missing.push(`The Registry gave no timestamp (${describeError(error)}).`);
+  }
+  return Object.assign(fileOf(false), { confirmedBy, timestamp: undefined, missing });
+}
+
+/**
+ * Returns the line in which the Registry dates a file's hash.
+ *
+ * @internal
+ */
+export async function timestampOf(client: EndpointClient, file: Blob): Promise<string> {
+  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer()));
+  return client.request("timestamp", [toBase64url(hash)], AbortSignal.timeout(TIMESTAMP_WAIT_MS));
+}
+
+function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | readonly AgentAddress[]) {
+  const all = [...members.values()].map((member, place) => ({ ...member, bit: 2 ** place }));
+  const names = all.map(({ agent }) => agent);
+  const wanted = confirm === true ? names : confirm || [];
+  if (!Array.isArray(wanted) || !wanted.every((agent) => names.includes(agent))) {
+    throw new HistoryError("invalid-options", "`confirm` is not a boolean or a list of members such as `agent:bob`");
+  }
+  return all.filter(({ agent }) => agent !== own && wanted.includes(agent));
+}
+
+/** Asks until `toAsk` has no member's bit set, or the time is up. The caller keeps this state, so it survives a change of the owning tab. */
+async function gatherHeads(
+  client: EndpointClient,
+  conversationId: string,
+  toAsk: (answers: Pick<SignedHeads, "confirmations">) => number,
+  withinMs: number,
+  signal: AbortSignal | undefined,
+): Promise<SignedHeads> {
+  const [sinceMs, started] = [Date.now(), performance.now()];
+  for (let places = toAsk({ confirmations: [] }), askAtMs = 0; ; ) {
+    const waitedMs = performance.now() - started;
+    const isDue = waitedMs >= askAtMs;
+    if (isDue) askAtMs = waitedMs + bounded(waitedMs, ASK_MS);
+    const heads = await client.request("signHead", [conversationId, isDue ? places : 0, sinceMs], signal);
+    places = toAsk(heads);
+    if (places === 0 || waitedMs >= withinMs) return heads;
+    await abortable(
+      new Promise<void>((resolve) =>
+        startTimer(resolve, Math.min(bounded(waitedMs / 8, POLL_MS), withinMs - waitedMs)),
+      ),
+      signal,
+    );
+  }
+}

@@ -1,0 +1,301 @@
+/** Reads a conversation from the agent's own store: by pages of one snapshot, post by post, or as an export. */
+import { HistoryError } from "../../rules/errors.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { Address, HistoryEntry } from "../../rules/types.js";
+import { bindMembers } from "../../rules/util/proxy.js";
+import {
+  type CertifiedRecord,
+  type CompletedReanchor,
+  entryOf,
+  readDescriptor,
+} from "../../rules/evidence/certified.js";
+
+/** The default number of posts per page. */
+export const HISTORY_PAGE_DEFAULT = 50;
+
+/** The maximum number of posts per page. */
+export const HISTORY_PAGE_MAX = 1_000;
+
+/** The maximum number of snapshots kept for continuations. Beyond it, the least recently used is released. */
+export const HISTORY_SNAPSHOTS_MAX = 64;
+
+/** How to read a history. */
+export interface HistoryOptions {
+  /** Begin after the post with this record hash, or after this many posts. By default at the first post. */
+  readonly after?: string | number;
+  /** The `next` value of the previous page, to continue in the same snapshot. Cannot be combined with `after`. */
+  readonly continuation?: string;
+  /** Maximum posts per page: 1 to {@link HISTORY_PAGE_MAX}. The default is {@link HISTORY_PAGE_DEFAULT}. */
+  readonly limit?: number;
+  /** Cancels the read. */
+  readonly signal?: AbortSignal;
+}
+
+/** A page of a conversation's posts, in order. */
+export interface HistoryPage {
+  /** The posts; each was read from the store and verified for this page. */
+  readonly entries: readonly HistoryEntry[];
+  /** How many posts the snapshot has: those that were certified when the first page was read. */
+  readonly total: number;
+  /** The `continuation` for the next page; `undefined` on the last page. It can be used more than once. */
+  readonly next: string | undefined;
+}
+
+/** A position in a history: the number of posts and of re-anchors before it. */
+type Place = readonly [records: number, reanchors: number];
+
+/** Which page to read. `src/endpoint/history.rs` is the other side. */
+interface PageQuery {
+  readonly start: { place: Place } | { position: number } | { after: string } | { post: string };
+  readonly author?: string | undefined;
+  readonly end?: Place;
+  readonly head?: string | null;
+}
+
+/** The header line of a page from the wasm module. */
+interface PageHead {
+  readonly end: Place;
+  readonly head: string | null;
+  readonly from: Place;
+  readonly next: Place;
+}
+
+/** The lines of a page: the members, then records and re-anchors. */
+export interface Lines extends PageHead {
+  readonly descriptor: string;
+  readonly items: readonly string[];
+}
+
+/** The end of a history at its first read. A history only grows, so no data has to be copied. */
+export interface SnapshotEnd {
+  readonly end: Place;
+  readonly head: string | null;
+}
+
+interface Snapshot extends SnapshotEnd {
+  readonly address: Address;
+}
+
+/**
+ * Requests a page of lines from the store's owner, which verifies them as at start-up.
+ *
+ * @internal
+ */
+export async function readLines(
+  client: EndpointClient,
+  address: Address,
+  query: PageQuery,
+  limit: number,
+  signal: AbortSignal | undefined,
+): Promise<Lines> {
+  signal?.throwIfAborted();
+  const [first = "", descriptor = "", ...items] = (
+    await client.request("history", [address, JSON.stringify({ ...query, limit })], signal)
+  ).split("\n");
+  return { ...(JSON.parse(first) as PageHead), descriptor, items };
+}
+
+/** Builds the query for a position in a snapshot. */
+function within({ end, head }: SnapshotEnd, place: Place): PageQuery {
+  return { start: { place }, end, head };
+}
+
+/**
+ * Builds the query for the next page.
+ *
+ * @throws {@link HistoryError} `corrupt` if this page is empty: reading would not advance, and missing posts would go
+ * unnoticed.
+ */
+function following(snapshot: Snapshot, { next, items }: Lines): PageQuery {
+  if (items.length === 0)
+    throw new HistoryError("corrupt", `the store gives nothing after ${next[0]} of ${snapshot.end[0]} posts`);
+  return within(snapshot, next);
+}
+
+/** Whether a position is at or past the end of a snapshot. */
+function isEnd({ end }: Snapshot, [records, reanchors]: Place): boolean {
+  return records >= end[0] && reanchors >= end[1];
+}
+
+/** The snapshots that an endpoint's continuations refer to. */
+export class Snapshots {
+  readonly #held = new Map<string, Snapshot>();
+
+  /** Encodes a snapshot id and a position as a continuation. */
+  continuation(id: string, place: Place): string {
+    return `${id}.${place.join(".")}`;
+  }
+
+  hold(snapshot: Snapshot): string {
+    const id = crypto.randomUUID();
+    this.#held.set(id, snapshot);
+    if (this.#held.size > HISTORY_SNAPSHOTS_MAX) {
+      const [oldest] = this.#held.keys();
+      if (oldest !== undefined) this.#held.delete(oldest);
+    }
+    return id;
+  }
+
+  /** @throws {@link HistoryError} `invalid-continuation` if it was released or is for another conversation. */
+  resume(continuation: string, address: Address): { id: string; snapshot: Snapshot; place: Place } {
+    const [id = "", records, reanchors] = typeof continuation === "string" ? continuation.split(".") : [];
+    const snapshot = this.#held.get(id);
+    const place = [Number(records), Number(reanchors)] as const;
+    if (snapshot?.address !== address || !place.every(isCount)) {
+      throw new HistoryError(
+        "invalid-continuation",
+        "the continuation was released, or is not of this history; read its first page again",
+      );
+    }
+    // Mark the snapshot as most recently used.
+    this.#held.delete(id);
+    this.#held.set(id, snapshot);
+    return { id, snapshot, place };
+  }
+
+  release(continuation: string): void {
+    this.#held.delete(String(continuation).split(".", 1)[0] ?? "");
+  }
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+/**
+ * A read of a conversation's history. Await it to get the first page, or iterate it to get every post, loaded page by
+ * page. It reads one snapshot, so posts certified in the meantime appear only in the next read.
+ *
+ * @example
+ * ```ts
+ * for await (const post of endpoint.history("agent:bob")) console.log(post.author, post.content);
+ *
+ * let page = await endpoint.history("agent:bob", { limit: 20 });
+ * while (page.next !== undefined) page = await endpoint.history("agent:bob", { continuation: page.next, limit: 20 });
+ * ```
+ */
+export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry> {
+  readonly [Symbol.toStringTag] = "History";
+  readonly #client: EndpointClient;
+  readonly #snapshots: Snapshots;
+  readonly #address: Address;
+  readonly #options: HistoryOptions;
+  #first: Promise<HistoryPage> | undefined;
+
+  /**
+   * Use `Endpoint.history` instead.
+   *
+   * @internal
+   */
+  constructor(client: EndpointClient, snapshots: Snapshots, address: Address, options: HistoryOptions) {
+    bindMembers(this);
+    this.#client = client;
+    this.#snapshots = snapshots;
+    this.#address = address;
+    this.#options = { ...options };
+  }
+
+  then<A = HistoryPage, B = never>(
+    onPage?: ((page: HistoryPage) => A | PromiseLike<A>) | null,
+    onError?: ((reason: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.#first ??= this.#page(this.#options);
+    return this.#first.then(onPage, onError);
+  }
+
+  catch<B = never>(onError?: ((reason: unknown) => B | PromiseLike<B>) | null): Promise<HistoryPage | B> {
+    return this.then(undefined, onError);
+  }
+
+  finally(onEnd?: (() => void) | null): Promise<HistoryPage> {
+    return this.then().finally(onEnd);
+  }
+
+  /** Yields every post of the snapshot. Releases the snapshot when the loop ends or is left early. */
+  async *[Symbol.asyncIterator](): AsyncGenerator<HistoryEntry, undefined, undefined> {
+    const { after: _, ...again } = this.#options;
+    let page = await this.#page(this.#options);
+    const { next: first } = page;
+    try {
+      for (;;) {
+        yield* page.entries;
+        if (page.next === undefined) return undefined;
+        page = await this.#page({ ...again, continuation: page.next });
+      }
+    } finally {
+      if (first !== undefined && this.#options.continuation === undefined) this.#snapshots.release(first);
+    }
+  }
+
+  async #page({ after, continuation, limit = HISTORY_PAGE_DEFAULT, signal }: HistoryOptions): Promise<HistoryPage> {
+    const address = this.#address;
+    if (typeof address !== "string") throw new HistoryError("invalid-address", "an address is a string");
+    if (!isCount(limit) || limit < 1 || limit > HISTORY_PAGE_MAX) {
+      throw new HistoryError("invalid-options", `\`limit\` is not a whole number from 1 to ${HISTORY_PAGE_MAX}`);
+    }
+    if (after !== undefined && (continuation !== undefined || (typeof after !== "string" && !isCount(after)))) {
+      throw new HistoryError(
+        "invalid-options",
+        "`after` is a record hash or a number of posts, without `continuation`",
+      );
+    }
+    const resumed = continuation === undefined ? undefined : this.#snapshots.resume(continuation, address);
+    let query: PageQuery =
+      resumed !== undefined
+        ? within(resumed.snapshot, resumed.place)
+        : { start: typeof after === "string" ? { after } : { position: after ?? 0 } };
+    const entries: HistoryEntry[] = [];
+    for (;;) {
+      const lines = await readLines(this.#client, address, query, limit - entries.length, signal).catch(
+        (thrown: unknown) => {
+          // A read by position names no post, so only the conversation can be missing.
+          if (!("position" in query.start && thrown instanceof HistoryError && thrown.code === "not-found"))
+            throw thrown;
+        },
+      );
+      if (lines === undefined) return { entries, total: 0, next: undefined };
+      const { end, head, from, next, descriptor, items } = lines;
+      const snapshot = resumed?.snapshot ?? { address, end, head };
+      const { members } = readDescriptor(descriptor);
+      let [position] = from;
+      for (const line of items) {
+        const item = JSON.parse(line) as CertifiedRecord | CompletedReanchor;
+        if (item.kind === "certified_record") entries.push(entryOf(item, position++, members));
+      }
+      // Do not offer another page if only re-anchors remain.
+      if (next[0] >= end[0]) return { entries, total: end[0], next: undefined };
+      if (entries.length >= limit) {
+        const id = resumed?.id ?? this.#snapshots.hold(snapshot);
+        return { entries, total: end[0], next: this.#snapshots.continuation(id, next) };
+      }
+      query = following(snapshot, lines);
+    }
+  }
+}
+
+/** The number of items that an export requests at a time. The store's owner may return fewer. */
+const EXPORT_PAGE = 200;
+
+/**
+ * Exports a bare history, by default all of it. Builds the file from blobs, which the browser may keep out of memory.
+ *
+ * @internal
+ */
+export async function exportHistory(
+  client: EndpointClient,
+  address: Address,
+  signal: AbortSignal | undefined,
+  upTo?: SnapshotEnd,
+): Promise<Blob> {
+  const parts: Blob[] = [];
+  let query: PageQuery = upTo === undefined ? { start: { position: 0 } } : within(upTo, [0, 0]);
+  for (;;) {
+    const page = await readLines(client, address, query, EXPORT_PAGE, signal);
+    const { end, head, next, descriptor, items } = page;
+    const lines = parts.length === 0 ? [descriptor, ...items] : items;
+    parts.push(new Blob(lines.map((line) => `${line}\n`)));
+    const snapshot = { address, end, head };
+    if (isEnd(snapshot, next)) return new Blob(parts, { type: "application/jsonl" });
+    query = following(snapshot, page);
+  }
+}

@@ -1,0 +1,39 @@
+/** Finds the user ids for an export's header. A device's card has only the hash of its user's id. */
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { UserAddress } from "../../rules/types.js";
+import { abortable } from "../../rules/util/abort.js";
+import type { Member } from "../../rules/evidence/certified.js";
+import { isDevice, isDeviceOf, userIdOf, userKey } from "../../rules/users/principal.js";
+
+const LOOKUP_WAIT_MS = 10_000;
+
+/** The agent that exports. */
+export interface Exporter {
+  readonly user: UserAddress | undefined;
+  readonly notes: { get(key: string): Promise<unknown> };
+}
+
+/** Returns the ids, each once, and a sentence for each device whose user could not be found. */
+export async function usersOf(
+  client: EndpointClient,
+  members: Iterable<Member>,
+  own: Exporter,
+  signal: AbortSignal | undefined,
+): Promise<{ users: string[]; missing: string[] }> {
+  const find = async (member: Member): Promise<string | undefined> => {
+    for (const user of [own.user, await own.notes.get(userKey(member.agent))]) {
+      const userId = userIdOf(user);
+      if (userId !== undefined && (await isDeviceOf(member, userId))) return userId;
+    }
+    const userId = await client.request("userId", [member.agent], AbortSignal.timeout(LOOKUP_WAIT_MS)).catch(() => "");
+    return (await isDeviceOf(member, userId)) ? userId : undefined;
+  };
+  const devices = [...members].filter(isDevice);
+  const found = await abortable(Promise.all(devices.map(find)), signal);
+  return {
+    users: [...new Set(found.filter((userId) => userId !== undefined))],
+    missing: devices.flatMap(({ agent }, index) =>
+      found[index] ? [] : `The Registry did not name the user of ${agent}.`,
+    ),
+  };
+}

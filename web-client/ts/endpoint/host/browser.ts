@@ -1,0 +1,103 @@
+/** The host in a page or a worker: IndexedDB, Web Locks and broadcast channels. */
+import type { StoreError } from "../../rules/errors.js";
+import { hold, onReleased, storeLockName, withStoreLock } from "./lock.js";
+import { onSuspend } from "./page_lifecycle.js";
+import { requireStorage } from "./environment.js";
+import type { PlatformHost } from "./host.js";
+import { abandon, open, remove } from "./indexed_db.js";
+import { seedVault } from "./keys/seed_vault.js";
+import { singleRow, withDatabase } from "./rows.js";
+
+/** In IndexedDB, because workers have no `localStorage`. */
+const identifierAt = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
+
+/** A frame that may not store can get an unspecific error. Taking the lock then reports the real problem. */
+function ignoreUnspecific(error: StoreError): undefined {
+  if (error.code === "indexeddb-unavailable") throw error;
+}
+
+const exists = (name: string) => withDatabase(open(name), async () => true).catch(ignoreUnspecific);
+
+/** `deployment` is an identifier or an address. Neither has a space. */
+const storeName = (deployment: string, agent: string) => `conclave ${deployment} ${agent}`;
+
+/** The default stores of an agent name, with their keys and backups. `undefined` if the browser does not list databases. */
+async function databasesOf(agent: string): Promise<string[] | undefined> {
+  const all = await indexedDB.databases?.().catch(() => undefined);
+  return all
+    ?.map(({ name = "" }) => name)
+    .filter((name) => name.startsWith("conclave ") && name.split(" ")[2] === agent);
+}
+
+export const browser: PlatformHost = {
+  require: requireStorage,
+  existing: open,
+  upgrade: open,
+  remove,
+  withLock: withStoreLock,
+  vault: (store) => seedVault(browser, store),
+  namedStore: (storageName) => storageName,
+
+  async defaultStore(identifier, url, name) {
+    const [current, byAddress] = [storeName(identifier, name), storeName(url, name)];
+    for (const store of (await databasesOf(name)) ?? [byAddress]) {
+      if (store.endsWith(` ${name}`) && (await browser.recallIdentifier(store)) === identifier) return store;
+    }
+    // A first store whose identifier was never remembered. Ignoring it would create a second agent.
+    const isUnclaimed =
+      !(await exists(current)) &&
+      (await exists(byAddress)) &&
+      (await browser.recallIdentifier(byAddress)) === undefined;
+    return isUnclaimed ? byAddress : current;
+  },
+
+  async firstStore(url, name) {
+    if ((await databasesOf(name))?.length !== 0) return undefined;
+    const store = storeName(url, name);
+    // A deleted store of this name may have belonged to another deployment.
+    if ((await browser.recallIdentifier(store)) !== undefined) await identifierAt(store).write(undefined);
+    return store;
+  },
+
+  async recallIdentifier(url) {
+    const identifier = await identifierAt(url).read().catch(ignoreUnspecific);
+    return typeof identifier === "string" ? identifier : undefined;
+  },
+
+  async rememberIdentifier(url, identifier) {
+    await identifierAt(url)
+      .write(identifier)
+      .catch(() => undefined);
+  },
+
+  peers(store) {
+    // The store and each tab have a lock and a channel of the same name.
+    const nameOf = (tab?: string): string =>
+      tab === undefined ? storeLockName(store) : `conclave-tab/${store}/${tab}`;
+    return {
+      channel(tab, onMessage) {
+        const channel = new BroadcastChannel(nameOf(tab));
+        channel.onmessage = ({ data }) => onMessage(data);
+        return channel;
+      },
+      async own(signal) {
+        const release = await hold(nameOf(), signal);
+        const stopWatching = onSuspend(() => abandon(store));
+        return () => {
+          stopWatching();
+          release();
+        };
+      },
+      enter: (tab, signal) => hold(nameOf(tab), signal),
+      onLeft: (tab, signal, callback) => onReleased(nameOf(tab), signal, callback),
+      // A query is answered after all earlier releases have taken effect.
+      flush: () => navigator.locks.query(),
+    };
+  },
+
+  async usage() {
+    const storage = navigator.storage as StorageManager | undefined;
+    const [estimate, persisted] = await Promise.all([storage?.estimate?.(), storage?.persisted?.()]);
+    return { persisted: persisted ?? null, usage: estimate?.usage ?? null, quota: estimate?.quota ?? null };
+  },
+};

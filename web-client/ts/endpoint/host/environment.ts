@@ -1,0 +1,23 @@
+/** Checks that an agent can be stored here, before a missing API shows as a `TypeError` somewhere deeper. */
+import { StoreError } from "../../rules/errors.js";
+
+/** @throws {@link StoreError} `indexeddb-unavailable` or `locks-unavailable`. Both are final. */
+export function requireStorage(): void {
+  let hasIndexedDb: boolean;
+  try {
+    hasIndexedDb = Boolean(globalThis.indexedDB);
+  } catch (cause) {
+    throw new StoreError("indexeddb-unavailable", "the browser does not let this page use IndexedDB", { cause });
+  }
+  if (!hasIndexedDb) {
+    throw new StoreError(
+      "indexeddb-unavailable",
+      "there is no IndexedDB here to store the agent: use `Endpoint` in a browser, or bundle it with the `node` condition for Node, Bun or Deno",
+    );
+  }
+  if (!globalThis.navigator?.locks) {
+    const why =
+      globalThis.isSecureContext === false ? "serve the page over https or from localhost" : "use a newer browser";
+    throw new StoreError("locks-unavailable", `there are no Web Locks here: ${why}`);
+  }
+}

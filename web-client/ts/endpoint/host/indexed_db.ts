@@ -1,0 +1,204 @@
+/**
+ * Databases in IndexedDB.
+ *
+ * No promise wrapper is used. One callback reads the results, decides and writes, so a transaction cannot end in between.
+ */
+import { StoreError, type StoreErrorCode } from "../../rules/errors.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { isError } from "../../rules/util/kinds.js";
+import type { Change, Database, Decide, Key, Lookup, Row } from "./host.js";
+
+/** How long an upgrade waits for other pages to close the database. This package closes it immediately. */
+const BLOCKED_WAIT_MS = 5_000;
+
+const CODES: Readonly<Record<string, StoreErrorCode>> = {
+  QuotaExceededError: "quota-exceeded",
+  // Thrown in private windows and when storage is blocked.
+  SecurityError: "indexeddb-unavailable",
+  NotAllowedError: "indexeddb-unavailable",
+  // The connection was closed, or the database upgraded, between two of our steps.
+  InvalidStateError: "closed",
+  VersionError: "closed",
+};
+
+/** The open connections, each with a function that aborts its transactions and closes it. */
+const connections = new Map<IDBDatabase, () => void>();
+
+/**
+ * Ends this context's use of a store's databases before it returns. An open transaction of a suspended page would block the next
+ * owner, and an open connection would let the old endpoint write again when the page resumes.
+ */
+export function abandon(store: string): void {
+  for (const [{ name }, interrupt] of connections) if (`${name} `.startsWith(`${store} `)) interrupt();
+}
+
+/** Whether the browser can put `value` into IndexedDB from this context. Stores nothing. */
+export function canStore(value: unknown): Promise<boolean> {
+  return new Promise((resolve) => {
+    const request = indexedDB.open("conclave-probe");
+    request.onupgradeneeded = () => {
+      try {
+        request.result.createObjectStore("probe").put(value, 0);
+      } catch {
+        resolve(false);
+      }
+      abort(request.transaction as IDBTransaction);
+    };
+    request.onsuccess = request.onerror = (event) => {
+      event.preventDefault();
+      resolve(true);
+    };
+  });
+}
+
+/** `Databases.upgrade`, and with only a name `Databases.existing`. */
+export function open(
+  name: string,
+  version?: number,
+  tables: readonly string[] = [],
+  decide?: Decide,
+): Promise<Database | undefined> {
+  return new Promise<Database | undefined>((resolve, reject) => {
+    const request = indexedDB.open(name, version);
+    let failed: () => void = () => reject(request.error);
+    request.onupgradeneeded = () => {
+      const [database, transaction] = [request.result, request.transaction as IDBTransaction];
+      try {
+        const changes = decide?.([]);
+        if (changes !== undefined) {
+          for (const table of tables) if (!database.objectStoreNames.contains(table)) database.createObjectStore(table);
+          failed = () => reject(transaction.error ?? request.error);
+          return write(transaction, changes);
+        }
+        failed = () => resolve(undefined);
+      } catch (thrown) {
+        failed = () => reject(thrown);
+      }
+      abort(transaction);
+    };
+    let wait: ReturnType<typeof setTimeout> | undefined;
+    request.onblocked = () => {
+      wait ??= setTimeout(() => {
+        // IndexedDB cannot cancel the request.
+        request.onsuccess = () => request.result.close();
+        reject(
+          new StoreError(
+            "upgrade-blocked",
+            "another page keeps this store open in an older release: close it and try again",
+          ),
+        );
+      }, BLOCKED_WAIT_MS);
+    };
+    request.onsuccess = () => {
+      clearTimeout(wait);
+      resolve(wrap(request.result));
+    };
+    request.onerror = (event) => {
+      // Otherwise Firefox reports a failed opening as an uncaught error.
+      event.preventDefault();
+      failed();
+    };
+  }).catch(throwTyped);
+}
+
+/** See `Host.remove`. */
+export function remove(name: string): Promise<void> {
+  return new Promise<void>((resolve, reject) => {
+    const request = indexedDB.deleteDatabase(name);
+    request.onsuccess = () => resolve();
+    request.onerror = () => reject(request.error);
+  }).catch(throwTyped);
+}
+
+function wrap(database: IDBDatabase): Database {
+  const running = new Map<IDBTransaction, (reason: unknown) => void>();
+  const close = (): void => {
+    connections.delete(database);
+    database.close();
+  };
+  connections.set(database, () => {
+    close();
+    for (const [transaction, reject] of running) {
+      // Too late for a transaction that is committing. As after a crash, its writes then stay and nothing follows them.
+      abort(transaction);
+      reject(new StoreError("closed", "the page was suspended"));
+    }
+  });
+  database.onclose = () => {
+    close();
+    wrapped.onLost?.("the browser closed the database");
+  };
+  database.onversionchange = () => {
+    close();
+    wrapped.onLost?.("another page upgrades or deletes the database");
+  };
+  const transact: Database["transact"] = (isWrite, tables, lookups, decide) =>
+    new Promise<void>((resolve, reject) => {
+      const transaction = database.transaction(
+        [...tables],
+        isWrite ? "readwrite" : "readonly",
+        isWrite ? { durability: "strict" } : {},
+      );
+      running.set(transaction, reject);
+      for (const end of ["complete", "abort"]) transaction.addEventListener(end, () => running.delete(transaction));
+      transaction.oncomplete = () => resolve();
+      transaction.onabort = () =>
+        reject(transaction.error ?? new StoreError("closed", "the transaction was aborted: the database is closing"));
+      const reads = lookups.map((lookup) => read(transaction, lookup));
+      const finish = (): void => {
+        try {
+          write(transaction, decide(reads.map(({ rows }) => rows())) ?? []);
+        } catch (thrown) {
+          transaction.onabort = () => reject(thrown);
+          abort(transaction);
+        }
+      };
+      // A transaction's requests finish in order, so all results are there after the last.
+      const last = reads.at(-1)?.request;
+      if (last === undefined) finish();
+      else last.onsuccess = finish;
+    }).catch(throwTyped);
+  const wrapped: Database = {
+    version: database.version,
+    tables: [...database.objectStoreNames],
+    transact,
+    close,
+  };
+  return wrapped;
+}
+
+function read(transaction: IDBTransaction, [table, kind, key, limit]: Lookup): { request: IDBRequest; rows(): Row[] } {
+  const store = transaction.objectStore(table);
+  if (kind === "at") {
+    const request = store.get(key as IDBValidKey);
+    return { request, rows: () => (request.result === undefined ? [] : [[key, request.result]]) };
+  }
+  // An array sorts after every number and string, so it serves as an upper bound.
+  const range =
+    kind === "below" ? IDBKeyRange.bound(key, [...key, []], false, true) : IDBKeyRange.bound(key, [[]], true, true);
+  const [values, keys] = [store.getAll(range, limit), store.getAllKeys(range, limit)];
+  const pair = (found: readonly unknown[]): Row[] => keys.result.map((rowKey, index) => [rowKey as Key, found[index]]);
+  return { request: keys, rows: () => pair(values.result) };
+}
+
+function write(transaction: IDBTransaction, changes: readonly Change[]): void {
+  for (const [table, key, value] of changes) {
+    const store = transaction.objectStore(table);
+    if (key === undefined) store.clear();
+    else if (value === undefined) store.delete(key as IDBValidKey);
+    else store.put(value, key as IDBValidKey);
+  }
+}
+
+function abort(transaction: IDBTransaction): void {
+  try {
+    transaction.abort();
+  } catch {
+    // It has already aborted or committed.
+  }
+}
+
+function throwTyped(cause: unknown): never {
+  if (cause instanceof StoreError) throw cause;
+  throw new StoreError((isError(cause) && CODES[cause.name]) || "persistence", describeError(cause), { cause });
+}

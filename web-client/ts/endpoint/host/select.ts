@@ -1,0 +1,68 @@
+/** Chooses the host of a store. */
+import { OpenError } from "../../rules/errors.js";
+import { isUrl } from "../../rules/util/kinds.js";
+import { browser } from "./browser.js";
+import type { Databases, FileHost, Host, PlatformHost } from "./host.js";
+
+/**
+ * The key of an option that passes a {@link Host}, such as a Durable Object's. That host has one store, named `agent`. An opening
+ * on it shares nothing with any other opening but the compiled module.
+ */
+export const HOST = Symbol("host");
+
+/** A constant of the process. A passed host never reads it. */
+let files: FileHost | undefined;
+
+/** Called by the package's entry for Node, Bun and Deno. */
+export function enableFiles(host: FileHost): void {
+  files = host;
+}
+
+/** Whether this is the host of the page or process, and not a passed one. */
+export const isPlatform = (host: Host): host is PlatformHost => "defaultStore" in host;
+
+/** The platform's host that has the store or database with this name. */
+export const hostOf = (name: string): Host =>
+  files?.isFile(name) === true ? files : files?.isInMemory(name) === true ? files.memory : browser;
+
+/** The databases of all the platform's hosts, for the wasm instance that they share. */
+export const databases: Databases = {
+  existing: (name) => hostOf(name).existing(name),
+  upgrade: (name, ...rest) => hostOf(name).upgrade(name, ...rest),
+};
+
+/**
+ * Returns the host that the options select, and the store if they name one.
+ *
+ * @throws {@link OpenError} `invalid-options`, or {@link StoreError} if no agent can be stored here.
+ */
+export function selectHost({
+  store,
+  storageName,
+  [HOST]: passed,
+}: {
+  readonly store?: unknown;
+  readonly storageName?: unknown;
+  readonly [HOST]?: Host;
+}): [Host, string] | [PlatformHost, undefined] {
+  if (passed !== undefined) {
+    if ((store ?? storageName) === undefined) return [passed, "agent"];
+    throw new OpenError("invalid-options", "there is only one store here: leave out `store` and `storageName`");
+  }
+  if (store === undefined) {
+    // An Electron window has both. Its pages keep using IndexedDB.
+    const host = files === undefined || ("document" in globalThis && "indexedDB" in globalThis) ? browser : files;
+    host.require();
+    return typeof storageName === "string" ? [host, host.namedStore(storageName)] : [host, undefined];
+  }
+  if (files === undefined)
+    throw new OpenError(
+      "invalid-options",
+      "`store` names a file, which needs Node, Bun or Deno: use `storageName` in a browser",
+    );
+  if (storageName !== undefined) throw new OpenError("invalid-options", "pass either `store` or `storageName`");
+  const isPath = isUrl(store) ? store.protocol === "file:" : typeof store === "string" && store !== "";
+  if (!isPath) throw new OpenError("invalid-options", "`store` is neither a path nor a `file:` URL");
+  files.require();
+  return store === ":memory:" ? [files.memory, undefined] : [files, files.storeAt(store as string | URL)];
+}

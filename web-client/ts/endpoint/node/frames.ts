@@ -1,0 +1,64 @@
+/**
+ * Sends values over a local socket, one line of JSON each. Node, Bun and Deno have no common format for structured clones.
+ *
+ * JSON lacks `undefined`, bytes and errors. So these, and arrays, travel as an array whose first element names the type.
+ */
+import { Buffer } from "node:buffer";
+import type { Socket } from "node:net";
+import { isBytes, isError } from "../../rules/util/kinds.js";
+
+/** The limit for one frame, and for the bytes that wait for a peer that does not read. Beyond it, the socket is closed. */
+const BYTES_MAX = 256 << 20;
+
+const LINE_FEED = 0x0a;
+
+export function writeFrame(socket: Socket, value: unknown): void {
+  if (socket.writableLength > BYTES_MAX) socket.destroy();
+  else if (socket.writable) socket.write(`${JSON.stringify(pack(value))}\n`);
+}
+
+/** Calls `onFrame` with each value. Closes the socket at the first malformed frame. */
+export function readFrames(socket: Socket, onFrame: (value: unknown) => void): void {
+  let pieces: Buffer[] = [];
+  let length = 0;
+  // Every error is followed by `close`.
+  socket.on("error", () => undefined);
+  socket.on("data", (chunk: Buffer) => {
+    let rest = chunk;
+    for (let end = rest.indexOf(LINE_FEED); end >= 0 && !socket.destroyed; end = rest.indexOf(LINE_FEED)) {
+      let value: unknown;
+      try {
+        value = unpack(JSON.parse(Buffer.concat([...pieces, rest.subarray(0, end)]).toString()));
+      } catch {
+        return void socket.destroy();
+      }
+      [pieces, length, rest] = [[], 0, rest.subarray(end + 1)];
+      onFrame(value);
+    }
+    pieces.push(rest);
+    length += rest.length;
+    if (length > BYTES_MAX) socket.destroy();
+  });
+}
+
+function pack(value: unknown): unknown {
+  if (value === undefined) return ["undefined"];
+  if (isError(value)) return ["error", value.message];
+  if (isBytes(value)) return ["bytes", Buffer.from(value).toString("base64")];
+  return Array.isArray(value) ? ["array", value.map(pack)] : mapMembers(value, pack);
+}
+
+function unpack(value: unknown): unknown {
+  if (!Array.isArray(value)) return mapMembers(value, unpack);
+  const [type, content] = value as unknown[];
+  if (type === "undefined") return undefined;
+  if (type === "error") return new Error(String(content));
+  if (type === "bytes") return new Uint8Array(Buffer.from(String(content), "base64"));
+  if (type === "array" && Array.isArray(content)) return content.map(unpack);
+  throw new TypeError("unknown type");
+}
+
+function mapMembers(value: unknown, map: (member: unknown) => unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, map(member)]));
+}

@@ -1,0 +1,74 @@
+/** Makes sure that a SQLite file can keep a key: no other user reads it, and none of its parts is lost with a container. */
+import fs from "node:fs";
+import path from "node:path";
+import process from "node:process";
+import { StoreError } from "../../rules/errors.js";
+
+/** The endings of a database's files. */
+export const ENDINGS = ["", "-wal", "-shm"];
+
+const OWNER_ONLY = 0o600;
+const OTHERS = 0o077;
+
+/**
+ * Creates the file and its folders for this user only, unless it exists. SQLite would let everybody read it.
+ *
+ * @throws an error of the file system, or {@link StoreError} `store-unwritable` for a mount point.
+ */
+export function preparePrivately(file: string): void {
+  // Never open an existing file with `fs`. Closing it would release this process's SQLite locks on it.
+  if (fs.existsSync(file)) refuseMountPoint(file);
+  else {
+    fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
+    try {
+      fs.writeFileSync(file, "", { flag: "wx", mode: OWNER_ONLY });
+    } catch (thrown) {
+      if ((thrown as NodeJS.ErrnoException).code !== "EEXIST") throw thrown;
+    }
+  }
+  // SQLite would silently open it for reading only.
+  fs.accessSync(file, fs.constants.R_OK | fs.constants.W_OK);
+}
+
+/**
+ * Removes an empty database, so that a new one starts in new files. A change of its mode would not stop a user who owns the
+ * file, or who has opened it. The caller holds the store's lock.
+ */
+export function removeIfEmpty(file: string): void {
+  const found = fs.statSync(file, { throwIfNoEntry: false });
+  if (found !== undefined && found.size > 0) return;
+  refuseMountPoint(file);
+  for (const ending of ENDINGS) fs.rmSync(file + ending, { force: true });
+}
+
+/** Takes other users' rights from a database that a copy or an archive has left readable. */
+export function closeToOthers(file: string): void {
+  for (const part of ENDINGS.map((ending) => file + ending)) {
+    try {
+      if ((fs.statSync(part).mode & OTHERS) !== 0) fs.chmodSync(part, OWNER_ONLY);
+    } catch {
+      // The part is missing, or the disk or its owner allows no change. The agent is more useful than the refusal.
+    }
+  }
+}
+
+/** The latest writes and the lock are in files beside the store. A container would lose the first, and not share the second. */
+function refuseMountPoint(file: string): void {
+  if (!mountPoints().includes(file)) return;
+  throw new StoreError(
+    "store-unwritable",
+    `${file} is a mount point, but a store also needs the files beside it: mount its folder instead, and name a file in that folder`,
+  );
+}
+
+/** Device numbers cannot tell: a bind mount may keep its folder's number, and a file in an overlay may not. See proc(5). */
+function mountPoints(): string[] {
+  try {
+    const lines = process.platform === "linux" ? fs.readFileSync("/proc/self/mountinfo", "utf8").split("\n") : [];
+    const unescape = (_: string, octal: string): string => String.fromCharCode(Number.parseInt(octal, 8));
+    return lines.map((line) => (line.split(" ")[4] ?? "").replace(/\\([0-7]{3})/g, unescape));
+  } catch {
+    // A sandbox may hide the list.
+    return [];
+  }
+}

@@ -1,0 +1,154 @@
+/** Checks the options of `Endpoint.open`, finds the store, and joins or becomes its owner. */
+import { loadCore } from "../module/core.js";
+import { OpenError } from "../../rules/errors.js";
+import { browser } from "../host/browser.js";
+import type { Host } from "../host/host.js";
+import { isPlatform, selectHost } from "../host/select.js";
+import type { EndpointSettings } from "../owner/local_endpoint.js";
+import { tabOptions } from "../tabs/tab_options.js";
+import { parseExpectedKey } from "../../rules/evidence/fingerprint.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+import { TabClient } from "../tabs/tab_client.js";
+import { Connection, CONNECTION } from "../transport/connection.js";
+import type { OpenOptions } from "../deployment/open_options.js";
+import { abortable } from "../../rules/util/abort.js";
+import { unwrap } from "../../rules/util/proxy.js";
+import { workerStarter } from "./worker_choice.js";
+import {
+  askForRegistryKey,
+  chooseStore,
+  connectTo,
+  type StoreChoice,
+  storedAddress,
+} from "../deployment/deployment.js";
+import { internals } from "./internals.js";
+import { findLogin } from "../deployment/login.js";
+import { encodeRegistryKey } from "../../rules/evidence/registry_key.js";
+import { applyRequestOptions, parsePolicy } from "./requests.js";
+
+/** Asks the Registry to make the name of a new device. */
+const NEW_DEVICE = "u-new";
+
+/** See `Endpoint.open`. `create` runs as soon as the store has an owner, so that the endpoint misses no event. */
+export async function openEndpoint<T extends object>(
+  options: OpenOptions,
+  create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
+): Promise<T> {
+  if (typeof options !== "object" || options === null) throw new OpenError("invalid-options", "there are no options");
+  const { credential } = options;
+  if (typeof credential !== "function") return join(options, create);
+  // The function's error would reach the caller only as text, through the wasm module and perhaps a worker.
+  let cause: unknown;
+  const watched = async (): Promise<string> => {
+    try {
+      return await credential();
+    } catch (thrown) {
+      throw (cause = thrown);
+    }
+  };
+  return join({ ...options, credential: watched } as OpenOptions, create).catch((thrown: unknown) => {
+    if (!(thrown instanceof OpenError && thrown.code === "credential-failed")) throw thrown;
+    throw new OpenError(thrown.code, thrown.message, { cause, retryable: true });
+  });
+}
+
+async function join<T extends object>(
+  options: OpenOptions,
+  create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
+): Promise<T> {
+  const { name, user, newDevices = "accept", admissionToken, storageName, share, signal, wasm } = options;
+  let hasRegistered = false;
+  const onOpening: OpenOptions["onOpening"] = (progress) => {
+    hasRegistered ||= progress.phase === "registering";
+    options.onOpening?.(progress);
+  };
+  const connection = connectionOf(options);
+  const { url } = connection;
+  const registryKey = encodeRegistryKey(options.registryKey);
+  const policy = parsePolicy(options);
+  for (const [option, value] of Object.entries({ name, admissionToken, storageName })) {
+    if (typeof value !== "string" && value !== undefined) {
+      throw new OpenError("invalid-options", `\`${option}\` is not a string`);
+    }
+  }
+  if (name !== undefined && user !== undefined) throw new OpenError("invalid-options", "pass either `name` or `user`");
+  if (newDevices !== "accept" && newDevices !== "ask")
+    throw new OpenError("invalid-options", '`newDevices` is not "accept" or "ask"');
+  signal?.throwIfAborted();
+  const [host, named] = selectHost(options);
+  if (host !== browser && options.worker)
+    throw new OpenError(
+      "invalid-options",
+      "`worker` is for browsers: here, open the endpoint in a worker thread of your own",
+    );
+  // Not awaited, because some browsers prompt the user.
+  void requestPersistence();
+  const startWorker = host === browser ? workerStarter({ ...options, onOpening }) : undefined;
+  // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
+  if (startWorker === undefined && isPlatform(host)) loadCore(wasm).catch(() => undefined);
+  const login = name === undefined ? await findLogin(connection, user, signal) : undefined;
+  const owner = login?.principalId ?? String(name);
+  const choice: StoreChoice =
+    named === undefined ? await abortable(chooseStore(host, connection, owner, signal), signal) : { store: named };
+  const { store } = choice;
+  const settings: EndpointSettings = {
+    url,
+    name: name ?? NEW_DEVICE,
+    ...login,
+    registryKey,
+    fingerprint: registryKey && (await parseExpectedKey(registryKey)).fingerprint,
+    address: storedAddress(url),
+    confirmAddress: options.confirmAddress === true,
+    admissionToken,
+    store,
+    isShared: share !== false,
+    policy,
+    wasm,
+  };
+  onOpening({ phase: "waiting-for-store" });
+  const client = await TabClient.open(
+    { ...tabOptions(host, settings, connection, onOpening), startWorker: startWorker?.(settings) },
+    signal,
+  );
+  try {
+    const registered = name ?? (await client.request("name", [], signal));
+    const endpoint = create(host, { ...settings, name: registered }, client, connection);
+    internals.set(endpoint, { client, connection, asksAboutNewDevices: newDevices === "ask" });
+    // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
+    const key = hasRegistered
+      ? undefined
+      : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
+    if (key !== undefined) await client.request("checkRegistryKey", [key], signal);
+    // The owner answers in order, so `state` is complete after this response.
+    await client.request("admitAddress", [settings.address, settings.confirmAddress], signal);
+    await choice.remember?.();
+    applyRequestOptions(client, options);
+    return endpoint;
+  } catch (thrown) {
+    await client.close();
+    throw thrown;
+  }
+}
+
+/** Returns the connection of the `backend` option, or creates a new connection. */
+export function connectionOf({ url, backend, credential, credentials, headers, fetch }: OpenOptions): Connection {
+  if (backend !== undefined) {
+    for (const [option, value] of Object.entries({ url, credential, credentials, headers, fetch })) {
+      if (value !== undefined)
+        throw new OpenError("invalid-options", `with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`);
+    }
+    const shared = unwrap(backend)?.[CONNECTION];
+    if (shared instanceof Connection) return shared;
+    throw new OpenError("invalid-options", "`backend` is not what `Backend.connect` gave");
+  }
+  return connectTo(url ?? "", credential, { credentials, headers, fetch });
+}
+
+/** Asks the browser not to evict this origin's storage. The browser may decline, and workers cannot ask. */
+async function requestPersistence(): Promise<boolean> {
+  try {
+    return await navigator.storage.persist();
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,125 @@
+/** Works on a store without opening an endpoint. The static methods of `Endpoint` call {@link Store}, and document each step. */
+import { checkOpenOptions, type EndpointOptions } from "../deployment/open_options.js";
+import { throwFromCore } from "../module/core_errors.js";
+import { OpenError } from "../../rules/errors.js";
+import { keptDatabase } from "../files/kept.js";
+import type { Host } from "../host/host.js";
+import { checkPassphrase, packStore } from "../host/keys/move.js";
+import { readValues } from "../host/keys/tables.js";
+import { selectHost } from "../host/select.js";
+import { loadStoreCore } from "../host/store_core.js";
+import { baseAddress } from "../transport/address.js";
+import type { Credential } from "../transport/credential.js";
+import type { HttpOptions } from "../transport/http_options.js";
+import { connectTo, fetchIdentifier, identify, storedAddress } from "../deployment/deployment.js";
+import { findLogin, loginOf } from "../deployment/login.js";
+
+/**
+ * Selects a store: by `url` and `name`, by `url` and `user`, by `storageName`, or by its file. With only `url`, it is the store of
+ * the user who is logged in. A store in memory needs both `store` and `url`.
+ */
+export type StoreOptions = Pick<EndpointOptions, "wasm" | "confirmAddress"> &
+  (
+    | (HttpOptions &
+        Pick<EndpointOptions, "name" | "user"> & {
+          readonly url: string | URL;
+          readonly credential?: Credential;
+          readonly storageName?: undefined;
+        })
+    | { readonly storageName: string }
+    | { readonly store: string | URL }
+  );
+
+/** What opening a store would do. */
+export type StoreInspection =
+  /** Create the store, because it does not exist. */
+  | "create"
+  /** Open it as it is. */
+  | "reopen"
+  /** Back it up and migrate it to this release's layout. */
+  | "migrate"
+  /** Fail with this code and leave the store unchanged. */
+  | "newer-schema"
+  | "pre-reset"
+  | "incompatible"
+  | "moved"
+  | "store-evicted"
+  | "store-rolled-back";
+
+/** One agent's store, which need not exist. */
+export interface Store {
+  /** Reports what opening would do. Writes nothing, and takes no lock. */
+  inspect(): Promise<StoreInspection>;
+  /** Puts back the backup from before a failed migration. */
+  restore(): Promise<void>;
+  /** Deletes the store, its backup, its kept files and its key. */
+  reset(): Promise<void>;
+  /** Makes the file of an agent that has moved. */
+  moveFile(passphrase: string): Promise<Blob>;
+}
+
+/** The store that a caller's options select. Each method finds it anew, which may need a call to the deployment. */
+export class SelectedStore implements Store {
+  readonly #options: StoreOptions;
+
+  constructor(options: StoreOptions) {
+    checkOpenOptions(options);
+    this.#options = options;
+  }
+
+  async inspect(): Promise<StoreInspection> {
+    const [host, name] = await this.#find(identify);
+    const module = await loadStoreCore(host, this.#options.wasm);
+    return module.inspect(name).catch(throwFromCore);
+  }
+
+  async restore(): Promise<void> {
+    const [host, name] = await this.#find(identify);
+    const module = await loadStoreCore(host, this.#options.wasm);
+    await host.withLock(name, () => module.restore(name).catch(throwFromCore));
+  }
+
+  async reset(): Promise<void> {
+    // A remembered identifier may be that of an earlier deployment at this address, and deleting its key cannot be undone.
+    const [host, name] = await this.#find((_, connection) => fetchIdentifier(connection));
+    await this.#requireKnownAddress(host, name);
+    await host.withLock(name, async () => {
+      await host.remove(keptDatabase(name));
+      await host.remove(name);
+      await host.remove(`${name} backup`);
+      await host.vault(name).destroy();
+    });
+  }
+
+  async moveFile(passphrase: string): Promise<Blob> {
+    checkPassphrase(passphrase);
+    return packStore(...(await this.#find(identify)), passphrase);
+  }
+
+  /** A server that repeats another deployment's identifier must not select that deployment's store for deletion. */
+  async #requireKnownAddress(host: Host, store: string): Promise<void> {
+    const { url, confirmAddress } = this.#options as { url: string | URL; confirmAddress?: boolean };
+    if (confirmAddress === true || selectHost(this.#options)[1] !== undefined) return;
+    // `src/endpoint/addresses.rs` writes this row. A damaged store must remain deletable.
+    const [row] = (await readValues(host, store, "local", [["addresses"]]).catch(() => undefined)) ?? [];
+    const [known, address] = [row && new TextDecoder().decode(row).split("\n"), storedAddress(baseAddress(url))];
+    if (known === undefined || known.includes(address)) return;
+    throw new OpenError(
+      "address-unconfirmed",
+      `this agent was opened at ${known.at(-1)}, and never at ${address}. To delete it anyway, pass \`confirmAddress: true\``,
+    );
+  }
+
+  /** The store's host, and its name there. `identifierOf` is called only if the options select the store by `url`. */
+  async #find(identifierOf: typeof identify): Promise<[Host, string]> {
+    const [host, named] = selectHost(this.#options);
+    if (named !== undefined) return [host, named];
+    const { url, name, user, credential, ...http } = this.#options as Extract<StoreOptions, { url: unknown }>;
+    if (url === undefined || (name !== undefined && (typeof name !== "string" || user !== undefined)))
+      throw new OpenError("invalid-options", "pass a `storageName`, or a `url` with at most one of `name` and `user`");
+    const connection = connectTo(url, name === undefined ? credential : undefined, http);
+    // A given user need not be logged in: an app may delete the store after signing out.
+    const owner = name ?? (await (user === undefined ? findLogin(connection, user) : loginOf(user))).principalId;
+    return [host, await host.defaultStore(await identifierOf(host, connection), connection.url, owner)];
+  }
+}

@@ -1,0 +1,77 @@
+/** Decides whether an endpoint runs in a worker, and in which one. */
+import { startDedicated, startShared } from "../../worker_starters.js";
+import { compileCore } from "../module/core.js";
+import { OpenError, StoreError } from "../../rules/errors.js";
+import type { EndpointSettings } from "../owner/local_endpoint.js";
+import type { TabOptions } from "../tabs/tab_client.js";
+import { runInWorker, watchEarly, type WorkerChoice } from "../tabs/worker_host.js";
+import { parseHttpOptions } from "../transport/http_options.js";
+import type { OpenOptions } from "../deployment/open_options.js";
+import { isUrl } from "../../rules/util/kinds.js";
+
+type WorkerStarter = (settings: EndpointSettings) => TabOptions["startWorker"];
+
+/** Returns a factory for `startWorker`, or `undefined` if the endpoint should run in this context. */
+export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
+  const { worker, credential, onOpening, wasm } = options;
+  if (worker === undefined) return defaultStarter(options);
+  if (worker === false) return undefined;
+  const isOwn =
+    typeof worker === "function" ||
+    (typeof worker === "object" && worker !== null && ("postMessage" in worker || "port" in worker));
+  if (worker !== "shared" && worker !== "dedicated" && !isOwn)
+    throw new OpenError("invalid-options", "`worker` is none of its values");
+  const conflict = conflictWithWorker(options);
+  if (conflict !== undefined) throw new OpenError("invalid-options", conflict);
+  // Some contexts, such as certain workers, cannot start a worker. The endpoint then runs here.
+  if (!isOwn && typeof Worker === "undefined") return undefined;
+  const address = isUrl(wasm) || typeof wasm === "string" ? new URL(String(wasm), location.href).href : wasm;
+  const choice = isOwn
+    ? worker
+    : worker === "shared" && typeof SharedWorker === "function"
+      ? startShared
+      : startDedicated;
+  const http = parseHttpOptions(options);
+  watchEarly(choice);
+  return (settings) => (signal) => {
+    const runIn = (chosen: WorkerChoice) =>
+      runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, signal);
+    return runIn(choice).catch((thrown: unknown) => {
+      // WebKit's shared workers cannot store the agent's key.
+      const cannotStore = thrown instanceof StoreError && thrown.code === "indexeddb-unavailable";
+      if (choice === startShared && cannotStore) return runIn(startDedicated);
+      throw thrown;
+    });
+  };
+}
+
+/**
+ * Uses a dedicated worker if a page can start one. The page compiles the module and posts it. So all its endpoints share one
+ * download, and the page can take over without the network.
+ */
+function defaultStarter(options: OpenOptions): WorkerStarter | undefined {
+  if (!("document" in globalThis) || typeof Worker === "undefined" || conflictWithWorker(options) !== undefined)
+    return undefined;
+  const http = parseHttpOptions(options);
+  // Start the download now. A failure is reported when the module is needed.
+  compileCore(options.wasm).catch(() => undefined);
+  return (settings) => async (signal) => {
+    try {
+      const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });
+      return await runInWorker(startDedicated, withModule, options.credential, http, options.onOpening, signal);
+    } catch (thrown) {
+      // The worker did not start, or cannot receive the module. If that was not the cause, the page gets the same error.
+      if (thrown instanceof OpenError && (thrown.code === "module-unavailable" || thrown.code === "invalid-options"))
+        return undefined;
+      throw thrown;
+    }
+  };
+}
+
+/** Explains which option rules out a worker, if one does. */
+function conflictWithWorker({ backend, fetch, share }: OpenOptions): string | undefined {
+  if (backend !== undefined) return "a worker has a connection of its own: give it `url` and not `backend`";
+  if (fetch !== undefined)
+    return "`fetch` cannot be passed to a worker: use `headers` and `credentials`, or replace `fetch` in a worker of your own";
+  return share === false ? "an endpoint in a worker is always shared: leave out `share`" : undefined;
+}

@@ -1,0 +1,48 @@
+/**
+ * The option names of `Endpoint`'s functions. Each function runs its check before anything else.
+ *
+ * A new option does not compile until it is listed here. A new function without a check fails `tests/clients/mistaken_options.test.mjs`.
+ */
+import type { Endpoint } from "./endpoint.js";
+import { FileError, HistoryError, ListenError, PushError, SendError } from "../rules/errors.js";
+import type { AttachOptions, DownloadOptions } from "./files/files.js";
+import type { SendOptions } from "../rules/types.js";
+import { optionCheck } from "../rules/util/options.js";
+import type { ExportOptions } from "./history/ending.js";
+import type { HistoryOptions } from "./history/history.js";
+import type { InboxOptions } from "./posts/inbox.js";
+import type { ProofOptions } from "./history/proof.js";
+import type { PushOptions } from "./push.js";
+import type { SettledOptions } from "./posts/settled.js";
+
+/** The options of a method that declares them in its signature, as its parameter number `Index`. */
+type OptionsOf<Method extends (...args: never[]) => unknown, Index extends number> = NonNullable<
+  Parameters<Method>[Index]
+>;
+
+const ofSend = (message: string) => new SendError("invalid-options", message);
+const ofListen = (message: string) => new ListenError("invalid-options", message);
+const ofPush = (message: string) => new PushError("invalid-options", message);
+const ofFile = (message: string) => new FileError("invalid-options", message);
+const ofHistory = (message: string) => new HistoryError("invalid-options", message);
+
+/** @internal */
+export const checkOptions = {
+  send: optionCheck<SendOptions>({ signal: true }, ofSend),
+  attach: optionCheck<AttachOptions>({ name: true, signal: true, onProgress: true }, ofFile),
+  download: optionCheck<DownloadOptions>({ signal: true, onProgress: true }, ofFile),
+  agents: optionCheck<OptionsOf<Endpoint["agents"], 0>>({ signal: true }, ofSend),
+  isRegistered: optionCheck<OptionsOf<Endpoint["isRegistered"], 1>>({ signal: true }, ofSend),
+  safetyNumber: optionCheck<OptionsOf<Endpoint["safetyNumber"], 1>>({ signal: true }, ofSend),
+  messages: optionCheck<OptionsOf<Endpoint["messages"], 0>>({ takeOver: true, signal: true }, ofListen),
+  events: optionCheck<OptionsOf<Endpoint["events"], 0>>({ signal: true }, ofListen),
+  settled: optionCheck<SettledOptions>({ quietMs: true, signal: true }, ofHistory),
+  inbox: optionCheck<InboxOptions>({ from: true, follow: true, signal: true }, ofHistory),
+  history: optionCheck<HistoryOptions>({ after: true, continuation: true, limit: true, signal: true }, ofHistory),
+  enablePush: optionCheck<PushOptions>({ requests: true }, ofPush),
+  proof: optionCheck<ProofOptions>({ author: true, signal: true }, ofHistory),
+  export: optionCheck<ExportOptions>(
+    { confirm: true, timestamp: true, ending: true, within: true, signal: true },
+    ofHistory,
+  ),
+};

@@ -1,0 +1,116 @@
+/**
+ * The connection as the wasm module uses it; `src/transport/call.rs` is the other side. A call never throws: a failure is a plain
+ * object. Bytes from the module are copied before a method returns, because its memory can move.
+ */
+import { askForIdentifier } from "../deployment/deployment.js";
+import { callOnce, type Rpc } from "../backend/calls.js";
+import { GET_CONFIGURATION } from "../backend/rpcs.js";
+import { SUBSCRIBE } from "../backend/streaming.js";
+import type { LimitEvent } from "../../rules/events.js";
+import { ProofSource, type Sign } from "../transport/agent_proof.js";
+import type { Answer, Connection } from "../transport/connection.js";
+import { limitDelayOf } from "../transport/details.js";
+import { isCredentialRefused, isRefusal, isRetryable } from "../transport/retry.js";
+import { CallFailure, type End, localEnd } from "../transport/status.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { type EarlyAnswers, Feed, type FeedEvent, GET_INSTANCE } from "./feed.js";
+import { LimitWaits } from "./limit_waits.js";
+
+/** A call that failed. */
+export interface Failed {
+  /** `ErrorKind` in `src/transport/call.rs`. */
+  readonly kind:
+    | "retryable"
+    | "rate-limited"
+    | "refusal"
+    | "credential-refused"
+    | "credential-failed"
+    | "failed-precondition"
+    | "fault";
+  readonly text: string;
+  readonly routerInstance: string | undefined;
+}
+
+/** A call under way. */
+export interface Call {
+  readonly outcome: Promise<Answer | Failed>;
+  cancel(): void;
+}
+
+/** The transport that is passed to the wasm module. */
+export class CoreTransport {
+  /** Its calls carry the agent's proof. */
+  readonly connection: Connection;
+  readonly #proofs = new ProofSource(() => this.#identifier());
+  /** Aborts when the deployment says that the agent is a retired device. */
+  readonly retired = this.#proofs.retired;
+  readonly #early: EarlyAnswers = new Map();
+  #earlyConfiguration: Promise<unknown> | undefined;
+  readonly #closed = new AbortController();
+  readonly #limitWaits: LimitWaits;
+
+  constructor(connection: Connection, onLimit: (event: LimitEvent) => void = () => undefined) {
+    this.#limitWaits = new LimitWaits(onLimit);
+    this.connection = connection.forAgent(this.#proofs);
+  }
+
+  /** Begins everything that the feed and the first proof need. None of it needs the agent, which may still be registering. */
+  connect_early(): void {
+    const { signal } = this.#closed;
+    const ask = (rpc: Rpc, isPublic: boolean) =>
+      callOnce(this.connection, rpc, {}, { isPublic, signal }).catch(() => undefined);
+    this.#earlyConfiguration = ask(GET_CONFIGURATION, true);
+    this.#early.set(GET_CONFIGURATION, this.#earlyConfiguration).set(GET_INSTANCE, ask(GET_INSTANCE, false));
+    this.connection.prepareDuplex(SUBSCRIBE, signal);
+  }
+
+  /** Cancels what {@link connect_early} began. */
+  readonly close = (): void => this.#closed.abort();
+
+  prove_with(sign: Sign): void {
+    this.#proofs.sign = sign;
+  }
+
+  proof_refused(): Promise<void> {
+    return this.#proofs.nextRefusal();
+  }
+
+  start_call(path: string, message: Uint8Array, expectedRouterInstance: string | undefined): Call {
+    const abort = new AbortController();
+    const onLimit = (category: string, delayMs: number) => this.#limitWaits.begin(abort, category, delayMs);
+    const outcome = this.connection
+      .unary(path, message, { expectedRouterInstance, onLimit, signal: abort.signal })
+      .catch(failed);
+    void outcome.then(() => this.#limitWaits.end(abort));
+    return { outcome, cancel: () => abort.abort() };
+  }
+
+  open_feed(listener: (event: FeedEvent) => void): Feed {
+    return new Feed(this.connection, listener, this.#early);
+  }
+
+  reconnect_now(): void {
+    this.connection.reconnectNow();
+  }
+
+  async #identifier(): Promise<string> {
+    const early = this.#earlyConfiguration as Promise<{ identifier: string } | undefined> | undefined;
+    this.#earlyConfiguration = undefined;
+    return (await early)?.identifier ?? askForIdentifier(this.connection, { signal: this.#closed.signal });
+  }
+}
+
+function failed(thrown: unknown): Failed {
+  const { end, message, routerInstance } =
+    thrown instanceof CallFailure ? thrown : new CallFailure(localEnd("cancelled", describeError(thrown)));
+  return { kind: kindOf(end), text: message, routerInstance };
+}
+
+function kindOf(end: End): Failed["kind"] {
+  if (end.lacksToken) return "credential-failed";
+  if (limitDelayOf(end) !== undefined) return "rate-limited";
+  if (isRetryable(end)) return "retryable";
+  if (isCredentialRefused(end)) return "credential-refused";
+  if (isRefusal(end)) return "refusal";
+  return end.code === "failed-precondition" ? end.code : "fault";
+}

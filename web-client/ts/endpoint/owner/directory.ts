@@ -1,0 +1,64 @@
+/** Lists the Registry's agents. The cards are not verified here: a send looks the name up, and verifies and pins its card. */
+import { type GeneralJws, payloadOf } from "../../rules/evidence/certified.js";
+import { callOnce } from "../backend/calls.js";
+import { SendError } from "../../rules/errors.js";
+import type { Connection } from "../transport/connection.js";
+import { credentialCodeOf } from "../transport/retry.js";
+import { explain, unexpectedEnd } from "../transport/status.js";
+import type { AgentAddress } from "../../rules/types.js";
+
+const LIST = {
+  path: "/conclave.registry.v1.RegistryService/List",
+  request: { fields: { after: [1, "string", "optional"] } },
+  response: { fields: { cards: [1, "string", "repeated"], hasMore: [2, "bool"] } },
+} as const;
+
+const LOOKUP_USER = {
+  path: "/conclave.registry.v1.RegistryService/LookupUser",
+  request: { fields: { agentName: [3, "string"] } },
+  response: { fields: { userId: [1, "string"] } },
+} as const;
+
+/** Returns the unverified id of a device's user; an empty text for any other agent. */
+export async function askForUserId(
+  connection: Connection,
+  agent: string,
+  signal: AbortSignal | undefined,
+): Promise<string> {
+  const answer = await callOnce(connection, LOOKUP_USER, { agentName: agent.slice("agent:".length) }, { signal });
+  return (answer as { userId: string }).userId;
+}
+
+export interface AgentPage {
+  readonly agents: readonly AgentAddress[];
+  /** Where the next page begins; `undefined` on the last page. */
+  readonly next: string | undefined;
+}
+
+/** `after` is empty for the first page. */
+export async function listAgents(
+  connection: Connection,
+  after: string,
+  signal: AbortSignal | undefined,
+): Promise<AgentPage> {
+  try {
+    const page = (await callOnce(connection, LIST, after === "" ? {} : { after }, { signal })) as {
+      cards: string[];
+      hasMore: boolean;
+    };
+    const cards = page.cards.map(
+      (card) => payloadOf(JSON.parse(card) as GeneralJws) as { agentId: string; agentName: string },
+    );
+    return {
+      agents: cards.map(({ agentName }) => `agent:${agentName}` as const),
+      next: page.hasMore ? cards.at(-1)?.agentId : undefined,
+    };
+  } catch (cause) {
+    const end = unexpectedEnd(cause);
+    const code = credentialCodeOf(end) ?? "network-unavailable";
+    throw new SendError(code, `the agents can not be listed: ${explain(end)}`, {
+      cause,
+      retryable: code !== "unauthenticated",
+    });
+  }
+}

@@ -1,0 +1,106 @@
+/** Receives the wasm module's callbacks, which `src/observer.rs` declares, and passes its events to the tabs. */
+import type { ConnectionEvent, EndpointEvent, StoreChange } from "../../rules/events.js";
+import { fromCore } from "../module/core_errors.js";
+import type { ConclaveError } from "../../rules/errors.js";
+import type { Host } from "../host/host.js";
+import { KnownKeys } from "../host/keys/known_keys.js";
+import type { Watcher } from "./messages.js";
+import { LiveState } from "./live_state.js";
+import type { AgentAddress, OpeningProgress } from "../../rules/types.js";
+import type { OpenOptions } from "../deployment/open_options.js";
+import { Broadcast } from "../../rules/util/broadcast.js";
+import { Deferred } from "../../rules/util/deferred.js";
+import { nextTask } from "../time/pause.js";
+import { StorageUse } from "./storage_use.js";
+import type { Check, CheckerPool } from "./stored_records/pool.js";
+
+/** Keeps the latest event of each subject, and passes every event to the watchers. */
+export class EventHub {
+  readonly watchers = new Set<Watcher>();
+  readonly ended = new Deferred<ConclaveError | undefined>();
+  readonly live = new LiveState();
+  readonly storage: StorageUse;
+  /** Wakes the requests that wait for a delivery. */
+  readonly deliveries = new Broadcast<true>();
+  readonly keys = new KnownKeys();
+  readonly nextTask = nextTask;
+  readonly startCheckers: () => Promise<boolean>;
+  readonly checkRecords: Check;
+  readonly opening: (progress: OpeningProgress) => void;
+  /** Set by the part that follows the topics with push subscriptions. */
+  topicsChanged: () => void = () => undefined;
+  #connection: ConnectionEvent | undefined;
+
+  constructor(host: Host, store: string, onOpening: OpenOptions["onOpening"], pool: CheckerPool) {
+    this.startCheckers = () => pool.start();
+    this.checkRecords = (batch) => pool.check(batch);
+    this.storage = new StorageUse(host, store, (event) => this.#emit(event));
+    this.opening = (progress) => onOpening?.(progress);
+    this.#emitConnection("connecting");
+    void this.storage.refresh();
+  }
+
+  progress(event: EndpointEvent): void {
+    this.#emit(event);
+    if (event.kind !== "post" || event.stage !== "certified") return;
+    for (const full of this.live.current()) {
+      if (full.kind === "member-full" && full.address === event.address) this.#emit({ ...full, isFull: false });
+    }
+  }
+
+  online(): void {
+    this.#emitConnection("online");
+  }
+
+  offline(detail: string, retryInMs: number): void {
+    this.#emitConnection("offline", detail, retryInMs);
+  }
+
+  retired(): void {
+    this.#emitConnection("offline", "this device is retired", undefined, { isRetired: true });
+  }
+
+  delivered(): void {
+    this.deliveries.publish(true);
+  }
+
+  changed(change: StoreChange): void {
+    for (const watcher of this.watchers) watcher([{ kind: "change", change }]);
+  }
+
+  stored(transitions: number): void {
+    this.storage.stored(transitions);
+  }
+
+  key(address: AgentAddress, thumbprint: string): void {
+    const change = this.keys.add(address, thumbprint);
+    if (change !== undefined) this.#emit(change);
+  }
+
+  closed(failure: unknown): void {
+    const error = fromCore(failure) as ConclaveError | undefined;
+    if (error !== undefined) this.storage.failed(error);
+    this.ended.resolve(error);
+    this.deliveries.end();
+  }
+
+  #emitConnection(
+    state: ConnectionEvent["state"],
+    detail: string | null = null,
+    retryInMs?: number,
+    more?: Pick<ConnectionEvent, "isRetired">,
+  ): void {
+    const now = Date.now();
+    const before = this.#connection;
+    if (before?.isRetired) return;
+    const since = before?.state === state ? before.since : now;
+    const nextAttemptAt = retryInMs === undefined ? null : now + retryInMs;
+    this.#connection = { kind: "connection", state, since, detail, nextAttemptAt, ...more };
+    this.#emit(this.#connection);
+  }
+
+  #emit(event: EndpointEvent): void {
+    const events = this.live.take(event);
+    for (const watcher of this.watchers) watcher(events);
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * Keeps the latest event for each subject. Finished subjects (a ready conversation, a certified post) are dropped, so
+ * memory use depends only on the work in progress. Does no I/O.
+ */
+import type { EndpointEvent, EndpointState, PostEvent } from "../../rules/events.js";
+
+const CONNECTING = { kind: "connection", state: "connecting", since: 0, detail: null, nextAttemptAt: null } as const;
+
+/** Returns the event's subject. An event replaces the previous event with the same subject. */
+function subject(event: EndpointEvent): string {
+  if (event.kind === "limit") return `limit ${event.category}`;
+  const { kind, address, author, postId } = event as Partial<PostEvent>;
+  return [kind, address, author, postId, event.kind === "member-full" ? event.member : ""].join(" ");
+}
+
+/** Whether the event's subject is finished and can be dropped. */
+function isAtRest(event: EndpointEvent): boolean {
+  return (
+    event.kind === "refusal" ||
+    (event.kind === "conversation" && event.state === "ready") ||
+    (event.kind === "limit" && event.retryAt === null) ||
+    (event.kind === "push" && event.state === "off") ||
+    (event.kind === "request" && !event.isWaiting) ||
+    (event.kind === "share" && event.usedUpBy === null) ||
+    (event.kind === "member-full" && !event.isFull) ||
+    (event.kind === "post" && event.stage === "certified") ||
+    ((event.kind === "recovery" || event.kind === "stall") && event.waits === null)
+  );
+}
+
+/** Returns the event that ends the wait which `event` reports, if it reports one. */
+function endOf(event: EndpointEvent): EndpointEvent[] {
+  if (event.kind === "recovery" || event.kind === "stall") return [{ ...event, waits: null }];
+  if (event.kind === "limit") return [{ ...event, retryAt: null }];
+  if (event.kind === "request") return [{ ...event, isWaiting: false }];
+  if (event.kind === "share") return [{ ...event, usedUpBy: null }];
+  return event.kind === "member-full" ? [{ ...event, isFull: false }] : [];
+}
+
+/** The first event that an endpoint sends to a new watcher. Any earlier events came from a previous owner. */
+export const BEGIN = { kind: "begin" } as const;
+
+export class LiveState {
+  readonly #latest = new Map<string, EndpointEvent>();
+
+  /** Applies an event and returns the events to pass on to readers. */
+  take(event: EndpointEvent | typeof BEGIN): readonly EndpointEvent[] {
+    if (event.kind === "begin") {
+      // The previous owner has gone. The new owner reports its own state.
+      const ended = this.current().flatMap(endOf);
+      const role = this.#of("role");
+      this.#latest.clear();
+      // The role belongs to this tab, so keep it.
+      for (const event of role) this.#latest.set(subject(event), event);
+      return ended;
+    }
+    if (isAtRest(event)) this.#latest.delete(subject(event));
+    else this.#latest.set(subject(event), event);
+    return [event];
+  }
+
+  /** Returns the events that a new reader gets first. */
+  current(): readonly EndpointEvent[] {
+    return [...this.#latest.values()];
+  }
+
+  /** Returns the current events as one object. */
+  state(): EndpointState {
+    return {
+      connection: this.#of("connection")[0] ?? CONNECTING,
+      role: this.#of("role")[0]?.role ?? "waiting",
+      storage: this.#of("storage")[0],
+      push: this.#of("push")[0],
+      keyChanges: this.#of("key-change"),
+      limits: this.#of("limit"),
+      conversations: this.#of("conversation"),
+      recoveries: this.#of("recovery"),
+      requests: this.#of("request"),
+      shares: this.#of("share", "member-full"),
+      stalls: this.#of("stall"),
+      posts: this.#of("post"),
+    };
+  }
+
+  #of<K extends EndpointEvent["kind"]>(...kinds: readonly K[]): Extract<EndpointEvent, { readonly kind: K }>[] {
+    const ofKind = (event: EndpointEvent): event is Extract<EndpointEvent, { readonly kind: K }> =>
+      (kinds as readonly string[]).includes(event.kind);
+    return this.current().filter(ofKind);
+  }
+}

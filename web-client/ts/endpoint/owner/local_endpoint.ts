@@ -1,0 +1,285 @@
+/**
+ * Runs an endpoint in this page or worker: opens the wasm module and passes the tabs' requests to it. Start at `OPERATIONS`.
+ */
+import type { WasmSource } from "../module/source.js";
+import type { Login } from "../deployment/login.js";
+import type { OpenOptions, Policy } from "../deployment/open_options.js";
+import type { Handle } from "../../conclave_web_client.js";
+import { fromCore } from "../module/core_errors.js";
+import { ConclaveError, OpenError, SendError } from "../../rules/errors.js";
+import type { Host } from "../host/host.js";
+import type { SeedVault } from "../host/keys/seed_vault.js";
+import { loadStoreCore } from "../host/store_core.js";
+import type { RawDelivery, Watcher } from "./messages.js";
+import { BEGIN } from "./live_state.js";
+import type { Connection } from "../transport/connection.js";
+import { abortable, following, whenAborted } from "../../rules/util/abort.js";
+import { CoreTransport } from "./core_transport.js";
+import { createUpload } from "./create_upload.js";
+import { askForUserId, listAgents } from "./directory.js";
+import { EventHub } from "./event_hub.js";
+import { withStoreNamed } from "./name_taken.js";
+import { listNotes, readNote, writeNote } from "./note_rows.js";
+import { reportOpened } from "./opened_reports.js";
+import { PushFollower } from "./push/follower.js";
+import type { Target } from "./push/recipient.js";
+import { untilSettled } from "./settled.js";
+import { CheckerPool, type StartThreads } from "./stored_records/pool.js";
+import { fetchTimestamp } from "./timestamp.js";
+
+/** How often a closing endpoint looks whether its outbox is empty. */
+const DRAIN_POLL_MS = 10;
+
+/** The checked options of an endpoint. They can be posted to a worker. */
+export interface EndpointSettings extends Partial<Login> {
+  readonly url: string;
+  /** For a device this is `u-new`, until the store has an owner. */
+  readonly name: string;
+  /** `url` as the store records it. */
+  readonly address: string;
+  readonly confirmAddress: boolean;
+  /** The result of `encodeRegistryKey`. */
+  readonly registryKey: string | undefined;
+  /** The fingerprint of that key. */
+  readonly fingerprint: string | undefined;
+  readonly admissionToken: string | undefined;
+  readonly store: string;
+  readonly isShared: boolean;
+  readonly policy: Policy;
+  readonly wasm: WasmSource | undefined;
+}
+
+/** The options that the wasm module reads. */
+export interface CoreOptions extends EndpointSettings {
+  readonly vault: SeedVault;
+}
+
+/** What an operation can use. */
+interface Context {
+  readonly handle: Handle;
+  readonly events: EventHub;
+  readonly connection: Connection;
+  readonly push: PushFollower;
+  readonly host: Host;
+  readonly store: string;
+  /** Aborts when the agent turns out to be a retired device. */
+  readonly retired: AbortSignal;
+  /** Aborts when the caller gives up. */
+  readonly signal: AbortSignal | undefined;
+}
+
+/**
+ * Defines an operation. `checks` has one function for each argument, which converts any value to the argument's type. Arguments
+ * may come from another tab, and the module's glue does not check their types.
+ */
+function operation<Args extends unknown[], Result>(
+  checks: { [Index in keyof Args]: (value: unknown) => Args[Index] },
+  run: (context: Context, ...args: Args) => Result,
+): (context: Context, args: Args) => Result {
+  return (context, args) => run(context, ...(checks.map((check, index) => check(args[index])) as Args));
+}
+
+const flag = (value: unknown): boolean => value === true;
+/** The module refuses any other text. */
+const choice = String as (value: unknown) => "accept" | "admit" | "know" | "block" | "unblock";
+
+/** Every request that a tab can make. A new method of `Endpoint` needs a line here, and usually a method of `Handle` in Rust. */
+const OPERATIONS = {
+  send: operation([String, String, String], (context, to, contentJson, postId) =>
+    send(context, to, contentJson, postId, undefined),
+  ),
+  sendOnce: operation([String, String, String, String], send),
+  findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
+  peek: operation([Number, flag], (context, from, waits) =>
+    waits ? awaitDelivery(context, from) : context.handle.peek(from),
+  ),
+  agents: operation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
+  userId: operation([String], ({ connection, signal }, agent) => askForUserId(connection, agent, signal)),
+  createUpload: operation([String, Number], ({ connection, signal }, digest, length) =>
+    createUpload(connection, digest, length, signal),
+  ),
+  drain: operation([], drain),
+  settled: operation([Number], async ({ handle, push, retired, signal }, quietMs) => {
+    // A retired device has nothing to wait for.
+    const quietFor = async (withStrangers: boolean) => (retired.aborted ? Infinity : handle.quiet_ms(withStrangers));
+    const quiet = () => untilSettled(quietFor, quietMs, signal);
+    await quiet();
+    if (retired.aborted) return;
+    // An envelope that comes before its topic has a subscription causes no push, so look again afterwards.
+    if (await push.flush()) await quiet();
+  }),
+  nudge: operation([], ({ handle }) => handle.nudge()),
+  subscribe: operation([], ({ handle }) => handle.subscribe()),
+  next: operation([Number], ({ handle }, subscription) => handle.next_delivery(subscription)),
+  unsubscribe: operation([Number], ({ handle }, subscription) => handle.unsubscribe(subscription)),
+  acknowledge: operation([String], async ({ handle, events }, id) => {
+    await handle.acknowledge(id);
+    events.changed({ kind: "acknowledgment", id });
+  }),
+  readNote: operation([String], ({ handle }, key) => readNote(handle.database(), key)),
+  listNotes: operation([String, String], ({ handle }, prefix, after) => listNotes(handle.database(), prefix, after)),
+  writeNote: operation([String, String, String], async ({ handle, events }, key, json, expected) => {
+    const values = await writeNote(handle.database(), [key, json], expected);
+    if (values[0] !== values[1]) events.changed({ kind: "note", key });
+    return values;
+  }),
+  history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
+  signHead: operation([String, Number, Number], ({ handle }, conversationId, placesToAsk, sinceMs) =>
+    handle.sign_head(conversationId, placesToAsk, sinceMs),
+  ),
+  timestamp: operation([String], ({ handle, connection, signal }, sha256) =>
+    fetchTimestamp(connection, sha256, (line) => handle.is_timestamp(line), signal),
+  ),
+  requests: operation([], ({ handle }) => handle.requests()),
+  contacts: operation([], ({ handle }) => handle.contacts()),
+  preview: operation([String], ({ handle }, address) => handle.preview(address)),
+  choose: operation([choice, String], async ({ handle, events }, chosen, address) => {
+    await handle.choose(chosen, address);
+    events.changed({ kind: "contacts" });
+  }),
+  conversations: operation([], ({ handle }) => handle.conversations()),
+  name: operation([], ({ handle }) => handle.name()),
+  isRegistered: operation([String], async ({ handle }, agent) => (await handle.principal(agent)) !== undefined),
+  principal: operation([String], ({ handle }, agent) => handle.principal(agent)),
+  registryKey: operation([], ({ handle }) => handle.registry_key()),
+  checkRegistryKey: operation([String], ({ handle }, keyJson) => handle.check_registry_key(keyJson)),
+  admitAddress: operation([String, flag], async ({ handle, push }, address, isConfirmed) => {
+    await handle.admit_address(address, isConfirmed);
+    // This is the last request of an opening, and `state` must be complete after it.
+    await push.loaded;
+  }),
+  pushServerKey: operation([], ({ push }) => push.serverKey()),
+  choosePush: operation([String], ({ push }, targetJson) => push.choose(JSON.parse(targetJson) as Target | null)),
+  safetyNumber: operation([String, String], ({ handle, events }, own, other) =>
+    handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),
+  ),
+  retire: operation([String], ({ handle }, url) => handle.retire(url)),
+  clockOffset: operation([], ({ connection }) => connection.clockOffsetMs),
+  statistics: operation([], ({ connection }) => connection.counters.get()),
+  clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
+  wake: operation([], ({ handle }) => handle.wake()),
+};
+
+export type Operation = keyof typeof OPERATIONS;
+export type ArgumentsOf<O extends Operation> = Parameters<(typeof OPERATIONS)[O]>[1];
+export type ResultOf<O extends Operation> = Awaited<ReturnType<(typeof OPERATIONS)[O]>>;
+
+/** Opens the store and starts the engine on it. The caller has the store's lock. */
+export async function openLocalEndpoint(
+  host: Host,
+  settings: EndpointSettings,
+  connection: Connection,
+  onOpening: OpenOptions["onOpening"],
+  startThreads: StartThreads | undefined,
+  signal: AbortSignal,
+): Promise<LocalEndpoint> {
+  const { name, principalId, store, wasm } = settings;
+  const module = await abortable(loadStoreCore(host, wasm), signal);
+  const pool = new CheckerPool(startThreads);
+  const events = new EventHub(host, store, onOpening, pool);
+  const transport = new CoreTransport(connection, (event) => events.progress(event));
+  // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
+  const opening = module.open({ ...settings, vault: host.vault(store) }, transport, events, whenAborted(signal));
+  opening.then(() => events.ended.promise).then(transport.close, transport.close);
+  const handle = await opening
+    .finally(() => pool.close())
+    .catch((thrown: unknown) => Promise.reject(withStoreNamed(fromCore(thrown), name, host, store)));
+  const push = new PushFollower(handle, transport.connection, events);
+  const { retired } = transport;
+  void whenAborted(retired).then(() => events.retired());
+  if (principalId !== undefined) {
+    const reporting = following(retired);
+    void events.ended.promise.then(() => reporting.abort());
+    void reportOpened(transport.connection, reporting.signal);
+  }
+  return new LocalEndpoint({ handle, events, push, connection: transport.connection, host, store, retired });
+}
+
+/** An endpoint that runs in this page or worker. */
+export class LocalEndpoint {
+  /** Resolves when the endpoint has ended, with the failure that ended it if there was one. */
+  readonly closed: Promise<ConclaveError | undefined>;
+  readonly #pending = new Set<Promise<unknown>>();
+  readonly #parts: Omit<Context, "signal">;
+
+  constructor(parts: Omit<Context, "signal">) {
+    this.closed = parts.events.ended.promise;
+    this.#parts = parts;
+  }
+
+  /** Runs a request of any tab. Rejects with a typed error, or with the signal's reason. */
+  request(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
+    const result = abortable(this.#dispatch(operation, args, signal), signal).catch((thrown: unknown) => {
+      const error = fromCore(thrown);
+      if (error instanceof ConclaveError) this.#parts.events.storage.failed(error);
+      throw error;
+    });
+    this.#pending.add(result);
+    const forget = (): void => void this.#pending.delete(result);
+    result.then(forget, forget);
+    return result;
+  }
+
+  /** Resolves when every request has settled. An endpoint that has ended settles them all. */
+  answered(): Promise<unknown> {
+    return Promise.allSettled(this.#pending);
+  }
+
+  /** Returns a function that stops watching. */
+  watch(watcher: Watcher): () => void {
+    watcher([BEGIN, ...this.#parts.events.live.current()]);
+    this.#parts.events.watchers.add(watcher);
+    return () => this.#parts.events.watchers.delete(watcher);
+  }
+
+  /** Resolves when the store is closed. */
+  async close(): Promise<void> {
+    await this.#parts.handle.close();
+    await this.closed;
+  }
+
+  async #dispatch(name: string, args: readonly unknown[], signal: AbortSignal | undefined): Promise<unknown> {
+    if (!Object.hasOwn(OPERATIONS, name)) {
+      throw new OpenError(
+        "incompatible-owner",
+        `the tab that owns this store runs a release without the operation ${name}`,
+      );
+    }
+    const run = OPERATIONS[name as Operation] as (context: Context, args: readonly unknown[]) => unknown;
+    return run({ ...this.#parts, signal }, args);
+  }
+}
+
+/** Fails as soon as the agent is known to be retired, because no post can be certified after that. */
+async function send(
+  { handle, retired, signal }: Context,
+  ...post: [string, string, string, string | undefined]
+): Promise<string> {
+  try {
+    retired.throwIfAborted();
+    return await abortable(handle.send(...post, signal), retired);
+  } catch (thrown) {
+    throw retired.aborted ? new SendError("device-retired", "this device is retired") : thrown;
+  }
+}
+
+/** Returns `undefined` if the signal aborts or the endpoint ends first. */
+async function awaitDelivery({ handle, events, signal }: Context, from: number): Promise<RawDelivery | undefined> {
+  for await (const _ of events.deliveries.subscribe([true], signal)) {
+    const delivery = handle.peek(from);
+    if (delivery !== undefined) return delivery;
+  }
+  return undefined;
+}
+
+/** Resolves when the outbox is empty and the push subscriptions are current, or when nothing can be sent. */
+async function drain({ handle, events, push, signal }: Context): Promise<void> {
+  while (
+    signal?.aborted !== true &&
+    events.live.state().connection.state !== "offline" &&
+    (await handle.unsent()) > 0
+  ) {
+    await new Promise((resolve) => setTimeout(resolve, DRAIN_POLL_MS));
+  }
+  if (events.live.state().connection.state !== "offline") await push.flush();
+}

@@ -1,0 +1,18 @@
+/** What the owner of a store hands to the tabs. */
+import type { EndpointEvent, StoreChange } from "../../rules/events.js";
+import type { Standing } from "../../rules/types.js";
+import type { BEGIN } from "./live_state.js";
+
+/** A delivery as the store has it. Only the tab that reads the message parses it. */
+export type RawDelivery = readonly [
+  token: string,
+  messageJson: string,
+  standing: Standing,
+  sequence: string,
+  hash: string,
+];
+
+/** Receives `BEGIN` and the current state, then every event and every change. */
+export type Watcher = (
+  events: readonly (EndpointEvent | typeof BEGIN | { readonly kind: "change"; readonly change: StoreChange })[],
+) => void;

@@ -1,0 +1,15 @@
+import { OpenError } from "../../rules/errors.js";
+import type { Host } from "../host/host.js";
+
+/** Adds the store to the error `name-taken`. The usual cause is that the agent was opened with another store before. */
+export function withStoreNamed(error: unknown, name: string, host: Host, store: string): unknown {
+  if (!(error instanceof OpenError && error.code === "name-taken")) return error;
+  const place = host.describe?.(store);
+  return new OpenError(
+    error.code,
+    place === undefined
+      ? `${error.message}. The store is "${store}"`
+      : `the name ${name} belongs to another key than the one in ${place}. If the name is yours, pass its file as \`store\`. ` +
+          "Otherwise choose another `name`, and another `store` if you gave one",
+  );
+}

@@ -1,0 +1,128 @@
+/** Keeps the push subscriptions current while an endpoint runs, and reports their state. Start at `#follow`. */
+import type { Rpc } from "../../backend/calls.js";
+import type { Handle } from "../../../conclave_web_client.js";
+import { PushError } from "../../../rules/errors.js";
+import type { PushStateEvent } from "../../../rules/events.js";
+import type { Connection } from "../../transport/connection.js";
+import { delayAfter, waitOut } from "../../transport/retry.js";
+import type { EventHub } from "../event_hub.js";
+import { callPush, GET_KEY, pushError } from "./calls.js";
+import { Recipient, RENEW_MS, type Target } from "./recipient.js";
+
+/** The least time between two updates in the background, so that a flood of invitations shares its calls and its writes. */
+const GAP_MS = 250;
+
+/** The longest delay before a failed update is tried again. */
+const RETRY_MS_MAX = 60_000;
+
+const OFF: PushStateEvent = { kind: "push", state: "off", code: null, detail: null };
+
+export class PushFollower {
+  /** Resolves when the stored state has been reported. Never rejects. */
+  readonly loaded: Promise<unknown>;
+  readonly #recipient: Promise<Recipient>;
+  readonly #connection: Connection;
+  readonly #events: EventHub;
+  readonly #closed = new AbortController();
+  /** Aborts when the topics may have changed. `undefined` until `#follow` runs. */
+  #changed: AbortController | undefined;
+  /** Settles when the recipient is free for the next action. */
+  #free: Promise<unknown>;
+  #reported = OFF;
+
+  constructor(handle: Handle, connection: Connection, events: EventHub) {
+    this.#connection = connection;
+    this.#events = events;
+    this.#recipient = handle.push_row().then((stored) => {
+      const recipient = new Recipient(stored, {
+        store: (row) => handle.set_push_row(row),
+        topics: (isProgram, wantsRequests) => handle.push_topics(isProgram, wantsRequests),
+        call: (rpc, value) => this.#call(rpc, value),
+        now: () => Date.now() + connection.clockOffsetMs,
+        onDropped: (error) => this.#report(true, error),
+      });
+      this.#report(recipient.isEnabled, recipient.problem);
+      if (stored !== undefined) void this.#follow();
+      return recipient;
+    });
+    // A row that cannot be read fails the calls for push, and nothing else.
+    this.loaded = this.#free = this.#recipient.catch(() => undefined);
+    events.topicsChanged = () => this.#changed?.abort();
+    void events.ended.promise.then(() => {
+      this.#closed.abort();
+      this.#changed?.abort();
+    });
+  }
+
+  /** Returns the key that a browser's subscription must be bound to. */
+  async serverKey(): Promise<Uint8Array> {
+    const answer = await this.#call(GET_KEY, {}).catch((thrown: unknown) => Promise.reject(pushError(thrown)));
+    return (answer as { key: Uint8Array }).key;
+  }
+
+  /** Enables pushes to `target`, or disables them. After a failure that may pass, the background goes on trying. */
+  async choose(target: Target | null): Promise<void> {
+    try {
+      const problem = await this.#update((recipient) =>
+        target === null ? recipient.disable() : recipient.enable(target),
+      );
+      if (problem !== undefined) throw problem;
+    } finally {
+      if (this.#changed === undefined) void this.#follow();
+      else this.#changed.abort();
+    }
+  }
+
+  /** Call it before the endpoint leaves. Resolves when the subscriptions are current or an attempt has failed: with `false` if push was never used. */
+  async flush(): Promise<boolean> {
+    await this.loaded;
+    if (this.#changed === undefined) return false;
+    await this.#update().catch(() => undefined);
+    return true;
+  }
+
+  async #follow(): Promise<void> {
+    const { signal } = this.#closed;
+    for (let failures = 0; !signal.aborted; ) {
+      const [changed, pause] = [(this.#changed = new AbortController()), this.#connection.nextPause()];
+      try {
+        await this.#update();
+        failures = 0;
+        await waitOut(RENEW_MS, changed.signal);
+        await waitOut(GAP_MS, signal);
+      } catch {
+        // `#update` has reported it.
+        failures += 1;
+        await pause(delayAfter(failures, RETRY_MS_MAX), signal);
+      }
+    }
+  }
+
+  /** Runs `change` and an update, after all earlier ones. */
+  #update(change?: (recipient: Recipient) => Promise<void>): Promise<PushError | undefined> {
+    const result = this.#free.then(async () => {
+      const recipient = await this.#recipient;
+      await change?.(recipient);
+      const problem = await recipient.update().catch((thrown: unknown) => {
+        if (thrown instanceof PushError) this.#report(true, thrown);
+        throw thrown;
+      });
+      this.#report(recipient.isEnabled, problem);
+      return problem;
+    });
+    this.#free = result.catch(() => undefined);
+    return result;
+  }
+
+  #report(isEnabled: boolean, problem: PushError | undefined): void {
+    const event: PushStateEvent = problem
+      ? { kind: "push", state: "failed", code: problem.code, detail: problem.message }
+      : { ...OFF, state: isEnabled ? "on" : "off" };
+    const isSame = event.state === this.#reported.state && event.detail === this.#reported.detail;
+    if (!isSame && !this.#closed.signal.aborted) this.#events.progress((this.#reported = event));
+  }
+
+  #call(rpc: Rpc, value: object): Promise<unknown> {
+    return callPush(this.#connection, this.#closed.signal, rpc, value);
+  }
+}

@@ -1,0 +1,30 @@
+/** Waits until the endpoint has nothing left to do; `src/endpoint/settled.rs` is the other side. */
+import { abortable } from "../../rules/util/abort.js";
+import { Deferred } from "../../rules/util/deferred.js";
+import { startTimer } from "../time/timer.js";
+
+/** Strangers delay the result by at most this many milliseconds. Otherwise anybody could keep a program awake for ever. */
+const STRANGERS_WAIT_MS = 10_000;
+
+/** The time between two looks at a busy endpoint, in milliseconds. It doubles from the first value to the second. */
+const POLL_MS = { first: 10, longest: 250 };
+
+/**
+ * Resolves when the endpoint has been idle for `quietMs`. `look` gives the milliseconds since the last envelope, or `undefined`
+ * while the endpoint is busy. Rejects with the signal's reason, or with the error of `look`.
+ */
+export async function untilSettled(
+  look: (withStrangers: boolean) => Promise<number | undefined>,
+  quietMs: number,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const strangersUntil = Date.now() + quietMs + STRANGERS_WAIT_MS;
+  for (let pollMs = POLL_MS.first; ; pollMs = Math.min(2 * pollMs, POLL_MS.longest)) {
+    const idleMs = await look(Date.now() < strangersUntil);
+    if (idleMs !== undefined && idleMs >= quietMs) return;
+    // Also short while the endpoint is idle: only a look notices that it has ended.
+    const due = new Deferred();
+    const cancel = startTimer(due.resolve, Math.min(idleMs === undefined ? pollMs : quietMs - idleMs, POLL_MS.longest));
+    await abortable(due.promise, signal).finally(cancel);
+  }
+}

@@ -1,0 +1,39 @@
+/** Reads unacknowledged messages without taking the endpoint's one subscription. */
+import { HistoryError } from "../../rules/errors.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { Delivery } from "../../rules/types.js";
+import { toDelivery } from "./messages.js";
+
+/** How to read the inbox. */
+export interface InboxOptions {
+  /** Skips deliveries with a lower `sequence`. */
+  readonly from?: number;
+  /** Waits for new messages after the last one. By default the iteration ends there. */
+  readonly follow?: boolean;
+  /** Ends the iteration. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * See `Endpoint.inbox`.
+ *
+ * @internal
+ */
+export async function* readInbox(
+  client: EndpointClient,
+  { from = 0, follow = false, signal }: InboxOptions,
+): AsyncIterableIterator<Delivery> {
+  if (!Number.isSafeInteger(from) || from < 0)
+    throw new HistoryError("invalid-options", "`from` is not the `sequence` of a delivery");
+  while (signal?.aborted !== true) {
+    const raw = await client.request("peek", [from, follow], signal).catch((thrown: unknown) => {
+      if (thrown !== signal?.reason) throw thrown;
+      return undefined;
+    });
+    if (raw !== undefined) {
+      const delivery = toDelivery(client, raw);
+      from = delivery.sequence + 1;
+      yield delivery;
+    } else if (!follow) return;
+  }
+}

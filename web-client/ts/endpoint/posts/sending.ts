@@ -1,0 +1,59 @@
+/** Checks a post, and hands it to the store's owner. Nothing is awaited before that, so posts keep the order of their calls. */
+import { SendError } from "../../rules/errors.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { Content, SendOptions, SentPost } from "../../rules/types.js";
+import { toBase64url } from "../../rules/util/base64url.js";
+import { encodeContent, LONE_SURROGATE } from "../../rules/content/encode.js";
+
+/** A post that this agent sent under a key. */
+export interface KeyedPost {
+  readonly postId: string;
+  /** Pass it to `sendOnce` again to wait for the post. */
+  readonly content: Content;
+  /** `false` while the post is still on its way. */
+  readonly isCertified: boolean;
+}
+
+/** @internal */
+export async function send(
+  client: EndpointClient,
+  to: unknown,
+  content: unknown,
+  options: SendOptions,
+): Promise<SentPost> {
+  return { postId: await client.request("send", postOf(to, content, options), options.signal) };
+}
+
+/** @internal */
+export async function sendOnce(
+  client: EndpointClient,
+  to: unknown,
+  key: unknown,
+  content: unknown,
+  options: SendOptions,
+): Promise<SentPost> {
+  return { postId: await client.request("sendOnce", [...postOf(to, content, options), keyOf(key)], options.signal) };
+}
+
+/** @internal */
+export async function findSent(client: EndpointClient, to: unknown, key: unknown): Promise<KeyedPost | undefined> {
+  return client.request("findSent", [addressOf(to), keyOf(key)]);
+}
+
+function postOf(to: unknown, content: unknown, { signal }: SendOptions): [to: string, json: string, postId: string] {
+  signal?.throwIfAborted();
+  const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
+  // Generate the id here, so that a request repeated to a new owner tab is still the same post.
+  return [addressOf(to), encodeContent(parts), `pst_${toBase64url(crypto.getRandomValues(new Uint8Array(32)))}`];
+}
+
+function addressOf(to: unknown): string {
+  if (typeof to !== "string") throw new SendError("invalid-address", "an address is a string");
+  return to;
+}
+
+/** The wasm module checks the length. It would get every lone surrogate as U+FFFD, so two different keys would become one. */
+function keyOf(key: unknown): string {
+  if (typeof key === "string" && !LONE_SURROGATE.test(key)) return key;
+  throw new SendError("invalid-key", "a key is a string of well-formed Unicode");
+}

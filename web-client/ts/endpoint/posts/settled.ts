@@ -1,0 +1,23 @@
+/** Checks the options of `Endpoint.settled`. The store's owner does the waiting, so the answer is the same in every tab. */
+import { HistoryError } from "../../rules/errors.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+
+const QUIET_MS_DEFAULT = 1_000;
+
+/** The options of `Endpoint.settled`. */
+export interface SettledOptions {
+  /** How many milliseconds must pass without an envelope. The default of 1,000 lets a member that is online answer. */
+  readonly quietMs?: number;
+  /** Stops the wait. */
+  readonly signal?: AbortSignal;
+}
+
+/** @internal */
+export async function settled(
+  client: EndpointClient,
+  { quietMs = QUIET_MS_DEFAULT, signal }: SettledOptions,
+): Promise<void> {
+  if (!Number.isFinite(quietMs) || quietMs < 0)
+    throw new HistoryError("invalid-options", "`quietMs` is not a number of milliseconds");
+  await client.request("settled", [quietMs], signal);
+}

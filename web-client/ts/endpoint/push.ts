@@ -1,0 +1,110 @@
+/** Checks a target for pushes, and subscribes a browser. It runs in the caller's context; `owner/push/` does the rest. */
+import { optionCheck } from "../rules/util/options.js";
+import { PushError } from "../rules/errors.js";
+import type { Target } from "./owner/push/recipient.js";
+import type { EndpointClient } from "./tabs/endpoint_client.js";
+import { toBase64url } from "../rules/util/base64url.js";
+import { describeError } from "../rules/util/foreign_error.js";
+import { isBytes, isError, isUrl } from "../rules/util/kinds.js";
+
+/** A person's browser. Its service worker must call `handlePush` from `@conclave/client/service-worker`. */
+export interface BrowserTarget {
+  /** The registration of that service worker. It serves one agent. */
+  readonly registration: ServiceWorkerRegistration;
+  /** The title of the notification that shows until the post is read, such as "New message". 1 to 256 bytes. */
+  readonly title: string;
+  /** The page that a click opens, in the registration's origin. It may be relative to its scope. */
+  readonly navigate: string | URL;
+}
+
+/** A program's webhook. It gets a POST without content for each envelope that needs the program. */
+export interface WebhookTarget {
+  /** An `https` address in a domain that the deployment's operator allows. */
+  readonly url: string | URL;
+  /** 16 to 64 random bytes that sign each request as in Standard Webhooks. Without them you cannot check a request. */
+  readonly signingKey?: Uint8Array;
+}
+
+/** How to enable push. */
+export interface PushOptions {
+  /**
+   * Also notifies a person of a stranger's request, at most once in 10 minutes. **Anybody can then wake that person.** The default
+   * is `false`. A webhook always gets requests.
+   */
+  readonly requests?: boolean;
+}
+
+const refuse = (message: string) => new PushError("invalid-options", message);
+const checkBrowserTarget = optionCheck<BrowserTarget>({ registration: true, title: true, navigate: true }, refuse);
+const checkWebhookTarget = optionCheck<WebhookTarget>({ url: true, signingKey: true }, refuse);
+
+/**
+ * See `Endpoint.enablePush`.
+ *
+ * @internal
+ */
+export async function enablePush(
+  client: EndpointClient,
+  target: BrowserTarget | WebhookTarget,
+  { requests = false }: PushOptions,
+): Promise<void> {
+  const enable = (checked: Target) => client.request("choosePush", [JSON.stringify(checked)]);
+  if (typeof requests !== "boolean") throw invalid("`requests` is not a boolean");
+  if (!("registration" in Object(target))) return enable(webhookOf(target as WebhookTarget));
+  checkBrowserTarget(target);
+  const { registration, title, navigate: relative } = target as BrowserTarget;
+  if (typeof registration?.scope !== "string") throw invalid("`registration` is not a ServiceWorkerRegistration");
+  if (typeof title !== "string") throw invalid("`title` is not a string");
+  const navigate = addressOf("navigate", relative, registration.scope);
+  if (!navigate.startsWith(addressOf("registration", "/", registration.scope)))
+    throw invalid("`navigate` is not in the service worker's origin");
+  if (!registration.pushManager)
+    throw new PushError(
+      "push-unavailable",
+      "this browser has no Web Push here. On iOS, add the app to the Home Screen",
+    );
+  const key = await client.request("pushServerKey", []);
+  const subscribe = async (isGone: boolean) =>
+    enable({ kind: "browser", ...(await subscriptionOf(registration, key, isGone)), title, navigate, requests });
+  await subscribe(false).catch((thrown: unknown) =>
+    thrown instanceof PushError && thrown.code === "target-gone" ? subscribe(true) : Promise.reject(thrown),
+  );
+}
+
+function webhookOf(target: WebhookTarget): Target {
+  checkWebhookTarget(target);
+  const { url, signingKey } = target ?? {};
+  if (signingKey !== undefined && !(isBytes(signingKey) && signingKey.length >= 16 && signingKey.length <= 64))
+    throw invalid("`signingKey` is not a Uint8Array of 16 to 64 bytes");
+  return { kind: "webhook", url: addressOf("url", url), signingKey: signingKey && toBase64url(signingKey) };
+}
+
+function addressOf(option: string, address: unknown, base?: string): string {
+  try {
+    if (typeof address === "string" || isUrl(address)) return new URL(String(address), base).href;
+  } catch {
+    // The error of `URL` would show the address, which may contain a secret.
+  }
+  throw invalid(`\`${option}\` is not an address`);
+}
+
+/** Returns the browser's subscription for the deployment's key. Replaces one that is gone, or that is bound to another key. */
+async function subscriptionOf({ pushManager }: ServiceWorkerRegistration, key: Uint8Array, isGone: boolean) {
+  try {
+    const old = await pushManager.getSubscription();
+    if (isGone || textOf(old?.options.applicationServerKey) !== toBase64url(key)) await old?.unsubscribe();
+    const made = await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: Uint8Array.from(key) });
+    return { url: made.endpoint, p256dh: textOf(made.getKey("p256dh")), auth: textOf(made.getKey("auth")) };
+  } catch (cause) {
+    if (isError(cause) && cause.name === "NotAllowedError")
+      throw new PushError("permission-denied", "the user has not allowed notifications", { cause });
+    throw new PushError("subscription-failed", `the browser can not subscribe: ${describeError(cause)}`, {
+      cause,
+      retryable: true,
+    });
+  }
+}
+
+const textOf = (bytes: ArrayBuffer | null | undefined): string => toBase64url(new Uint8Array(bytes ?? []));
+
+const invalid = (message: string): PushError => new PushError("invalid-options", message);

@@ -1,0 +1,33 @@
+/**
+ * The interface between `Endpoint` and the engine, which may run in another tab. Arguments, results and events are plain values
+ * that `postMessage` can copy.
+ */
+import type { RawDelivery, Watcher } from "../owner/messages.js";
+import type { ConclaveError } from "../../rules/errors.js";
+import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.js";
+
+/** This tab's access to an open endpoint. It rejects with typed errors. */
+export interface EndpointClient {
+  /** Resolves when the endpoint has ended, with the failure that ended it if there was one. */
+  readonly closed: Promise<ConclaveError | undefined>;
+  /** Runs one of the `OPERATIONS` of `owner/local_endpoint.ts`. Rejects with the signal's reason when the signal aborts. */
+  request<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>>;
+  /** Returns a function that stops watching. */
+  watch(watcher: Watcher): () => void;
+  /**
+   * The one subscription to deliveries. It is taken at the first read. For `takesOver`, see `MessagesOptions`.
+   *
+   * @throws {@link ListenError} `already-listening`
+   */
+  subscribe(takesOver: boolean): Subscription;
+  /** Resolves when this tab has released the store. */
+  close(): Promise<void>;
+}
+
+/** The subscription to deliveries. */
+export interface Subscription {
+  /** The next delivery; `undefined` after `cancel` or when the endpoint was closed. */
+  next(): Promise<RawDelivery | undefined>;
+  /** Frees the subscription for the next caller. */
+  cancel(): Promise<void>;
+}

@@ -1,0 +1,66 @@
+/**
+ * The unanswered requests of one tab, in the order of their calls. Every owner of the store receives them in that order.
+ *
+ * Nothing here awaits before it sends: promises that wait for the same event can resume in a different order than they began.
+ */
+import { abortable } from "../../rules/util/abort.js";
+import { Deferred } from "../../rules/util/deferred.js";
+import { IN_FLIGHT_MAX } from "./protocol.js";
+import { type Ended, tooManyRequests } from "./request_errors.js";
+import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
+
+interface Queued {
+  readonly operation: string;
+  readonly args: readonly unknown[];
+  readonly signal: AbortSignal | undefined;
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (reason: unknown) => void;
+  /** Resolves when the last owner that received the request has answered or is gone. */
+  attempt?: Promise<void>;
+}
+
+export class RequestQueue {
+  readonly #unanswered = new Set<Queued>();
+  #rpc: RpcClient | undefined;
+  #ended: Ended | undefined;
+
+  /** Sends a request to the owner, and again to each next owner until one answers. */
+  async request(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
+    signal?.throwIfAborted();
+    if (this.#ended !== undefined) throw this.#ended.errorFor(operation, false);
+    if (this.#unanswered.size >= IN_FLIGHT_MAX) throw tooManyRequests(operation);
+    const { promise: answer, resolve, reject } = new Deferred<unknown>();
+    const queued: Queued = { operation, args, signal, resolve, reject };
+    this.#unanswered.add(queued);
+    this.#send(queued);
+    return abortable(answer, signal).finally(() => this.#unanswered.delete(queued));
+  }
+
+  /** Sends every unanswered request to a new owner. */
+  connect(rpc: RpcClient): void {
+    this.#rpc = rpc;
+    for (const queued of [...this.#unanswered]) this.#send(queued);
+  }
+
+  /** Holds new requests back until the next {@link connect}. */
+  disconnect(): void {
+    this.#rpc = undefined;
+  }
+
+  /** Fails every unanswered and every later request. The `RpcClient` must be disconnected already. */
+  end(ended: Ended): void {
+    this.#ended = ended;
+    for (const { operation, attempt, reject } of this.#unanswered) {
+      // An answer that has just arrived wins: only the owner knows whether a post was stored.
+      void Promise.resolve(attempt).then(() => reject(ended.errorFor(operation, attempt !== undefined)));
+    }
+  }
+
+  #send(queued: Queued): void {
+    const { operation, args, signal, resolve, reject } = queued;
+    if (this.#rpc === undefined || signal?.aborted === true) return;
+    queued.attempt = this.#rpc.request(operation, args, signal).then(resolve, (thrown: unknown) => {
+      if (thrown !== DISCONNECTED) reject(thrown);
+    });
+  }
+}

@@ -1,0 +1,20 @@
+/** Connects a tab to the engine that it runs whenever it owns the store. */
+import type { OpenOptions } from "../deployment/open_options.js";
+import type { Host } from "../host/host.js";
+import { type EndpointSettings, openLocalEndpoint } from "../owner/local_endpoint.js";
+import type { StartThreads } from "../owner/stored_records/pool.js";
+import type { Connection } from "../transport/connection.js";
+import type { TabOptions } from "./tab_client.js";
+
+/** The options of a tab that runs the endpoint itself, and not in a worker. */
+export function tabOptions(
+  host: Host,
+  settings: EndpointSettings,
+  connection: Connection,
+  onOpening: OpenOptions["onOpening"],
+  startThreads?: StartThreads,
+): TabOptions {
+  const { name, principalId, fingerprint, store, isShared } = settings;
+  const run = (signal: AbortSignal) => openLocalEndpoint(host, settings, connection, onOpening, startThreads, signal);
+  return { host, store, agent: { name: principalId ?? name, registryKey: fingerprint }, isShared, run };
+}

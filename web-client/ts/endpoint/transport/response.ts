@@ -1,0 +1,79 @@
+/** Sends gRPC-Web requests on a WebSocket or with `fetch`, and reads their responses. */
+import { abortable } from "../../rules/util/abort.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { type Caller, fieldsOf } from "./credential.js";
+import { type Arrival, FrameReader, ROUTER_INSTANCE } from "./frames.js";
+import type { HttpSender } from "./http_sender.js";
+import type { SocketCalls } from "./socket_calls.js";
+import { CallFailure, type End, endOfHead, localEnd } from "./status.js";
+
+/** The header that restricts a publish to one Router instance. */
+const EXPECTED_ROUTER_INSTANCE = "conclave-expected-router-instance";
+
+export interface RequestOptions extends Caller {
+  readonly http: HttpSender;
+  /** Carries the call if it can. */
+  readonly socket?: SocketCalls | undefined;
+  /** Receives the deployment's time, in seconds since the Unix epoch. */
+  readonly onTime?: ((seconds: number) => void) | undefined;
+  /** How long the server may take, in milliseconds. */
+  readonly timeoutMs?: number | undefined;
+  readonly expectedRouterInstance?: string | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** A response whose headers have arrived. */
+export interface ResponseStream {
+  readonly routerInstance: string | undefined;
+  /** The messages, then the end. The body is read to its end, so that its connection is used again. */
+  readonly arrivals: AsyncGenerator<Arrival, undefined>;
+}
+
+/**
+ * Sends one framed message.
+ *
+ * @throws {@link CallFailure} when no response begins; the outcome of the call is then unknown.
+ */
+export async function request(
+  path: string,
+  body: Uint8Array<ArrayBuffer>,
+  options: RequestOptions,
+): Promise<ResponseStream> {
+  const { http, socket, onTime, timeoutMs, expectedRouterInstance, signal } = options;
+  const fields = fieldsOf(options);
+  if (timeoutMs !== undefined) fields["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;
+  if (expectedRouterInstance !== undefined) fields[EXPECTED_ROUTER_INSTANCE] = expectedRouterInstance;
+  const lost = (cause: unknown): End => {
+    const reason = describeError(cause, [options.token, options.proof, ...http.secrets]);
+    return localEnd("unavailable", `the deployment can not be reached: ${reason}`, cause);
+  };
+  try {
+    const answer = socket && (await abortable(socket.call(path, fields, body), signal));
+    // The caller's own `fetch` may ignore the signal.
+    const response = answer ?? (await abortable(http.send(path, fields, body, signal), signal));
+    const now = Number(response.headers.get("conclave-now"));
+    if (now > 0) onTime?.(now);
+    return { routerInstance: response.headers.get(ROUTER_INSTANCE) ?? undefined, arrivals: read(response, lost) };
+  } catch (cause) {
+    throw new CallFailure(lost(cause));
+  }
+}
+
+async function* read(response: Response, lost: (cause: unknown) => End): AsyncGenerator<Arrival, undefined> {
+  const end = endOfHead(response);
+  const frames = new FrameReader();
+  try {
+    const body = response.body?.getReader();
+    for (let piece = await body?.read(); piece?.done === false; piece = await body?.read()) {
+      if (end !== undefined) continue;
+      for (const arrival of frames.push(piece.value)) {
+        if ("message" in arrival) yield arrival;
+      }
+    }
+  } catch (cause) {
+    const known = end ?? frames.finish();
+    yield { end: known.isFromServer ? known : lost(cause) };
+    return;
+  }
+  yield { end: end ?? frames.finish() };
+}

@@ -1,0 +1,66 @@
+/** Decides which failures are retried, and after what delay (API-284), for calls, subscriptions and the wasm module. */
+import { startTimer } from "../time/timer.js";
+import type { Code, End } from "./status.js";
+
+/** The delay after a first failure, before jitter, in milliseconds. */
+export const FIRST_DELAY_MS = 100;
+/** The longest delay, before jitter, in milliseconds. */
+export const LONGEST_DELAY_MS = 5_000;
+
+const TRANSIENT: readonly Code[] = ["unavailable", "deadline-exceeded", "resource-exhausted", "cancelled"];
+const REFUSALS: readonly Code[] = [
+  "invalid-argument",
+  "out-of-range",
+  "unimplemented",
+  "unauthenticated",
+  "permission-denied",
+];
+
+/**
+ * Whether the same request may succeed soon. This is always so if the status did not come from the deployment: a proxy's 404
+ * says nothing about the request.
+ */
+export function isRetryable({ code, isFromServer }: End): boolean {
+  return !isFromServer || TRANSIENT.includes(code);
+}
+
+/**
+ * Whether the deployment itself has refused the request or its credential. Only this ends a subscription or an endpoint.
+ *
+ * Some failures, such as INTERNAL, are neither retryable nor a refusal. A call reports them to its caller. Background work has
+ * no caller to decide, so it backs off and tries again.
+ */
+export function isRefusal({ code, isFromServer }: End): boolean {
+  return isFromServer && REFUSALS.includes(code);
+}
+
+/** Whether the deployment itself has refused the credential. */
+export function isCredentialRefused({ code, isFromServer }: End): boolean {
+  return isFromServer && (code === "unauthenticated" || code === "permission-denied");
+}
+
+/** An endpoint's error code for a call that failed because of the credential; `undefined` for any other call. */
+export function credentialCodeOf(end: End): "credential-failed" | "unauthenticated" | undefined {
+  if (end.lacksToken) return "credential-failed";
+  return isCredentialRefused(end) ? "unauthenticated" : undefined;
+}
+
+/** Milliseconds to wait after `failures` failures in a row. 20% jitter keeps clients from retrying together. */
+export function delayAfter(failures: number, longestMs = LONGEST_DELAY_MS): number {
+  const delay = Math.min(FIRST_DELAY_MS * 2 ** (failures - 1), longestMs);
+  return delay * (0.8 + 0.4 * Math.random());
+}
+
+/** Waits for a rate limit. Only the signal ends the wait early: a page that wakes up has no more room than before. */
+export function waitOut(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve) => {
+    const stop = () => {
+      cancel();
+      signal?.removeEventListener("abort", stop);
+      resolve();
+    };
+    const cancel = startTimer(stop, delayMs);
+    if (signal?.aborted === true) stop();
+    else signal?.addEventListener("abort", stop);
+  });
+}

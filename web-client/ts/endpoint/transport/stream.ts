@@ -1,0 +1,194 @@
+/**
+ * Reads a stream's messages and final status over either transport, with a silence timeout and token renewal. Over a
+ * WebSocket it can also send.
+ */
+import { startTimer } from "../time/timer.js";
+import type { ProofSource } from "./agent_proof.js";
+import type { Caller, CredentialSource } from "./credential.js";
+import type { Arrival } from "./frames.js";
+import type { SocketCalls } from "./socket_calls.js";
+import { localEnd, unexpectedEnd } from "./status.js";
+
+/** How long a stream may be silent until the server has announced its keepalive interval. */
+export const SILENCE_DEFAULT_MS = 30_000;
+/** How long a stream may be silent until its probe is answered, in milliseconds. */
+const PROBE_ANSWER_MS = 5_000;
+/**
+ * The maximum number of bytes queued for the reader. WebSockets have no backpressure, so beyond this the stream fails,
+ * and its reader resumes from its last position.
+ */
+const WAITING_BYTES_MAX = 32 * 1024 * 1024;
+
+/** The end of a stream that has not failed: its reader should open another at once. */
+export const REOPEN = localEnd("unavailable", "the stream was closed to be opened again");
+
+/** A stream's transport: a WebSocket or a response body. */
+export interface Carrier {
+  readonly calls?: SocketCalls;
+  /** Signals that the reader is waiting for a message. */
+  pull(): void;
+  send(message: Uint8Array): void;
+  close(): void;
+}
+
+/** Starts a transport. It passes each arrival to `sink`, until the stream ends or is closed. */
+export type Carry = (caller: Caller, sink: (arrival: Arrival) => void) => Carrier;
+
+/** An open stream with one reader. */
+export class Stream {
+  readonly #credential: CredentialSource;
+  readonly #proofs: ProofSource | undefined;
+  readonly #carry: Carry;
+  readonly #onClosed: () => void;
+  readonly #arrived: Arrival[] = [];
+  #waitingBytes = 0;
+  #reader: ((arrival: Arrival) => void) | undefined;
+  #reading: Promise<Arrival> | undefined;
+  #carrier: Carrier | undefined;
+  /** Messages sent before the first reply, kept to be resent after a token renewal. */
+  #unconfirmed: Uint8Array[] | undefined = [];
+  #isRenewed = false;
+  #isClosed = false;
+  #cancelSilenceTimer: (() => void) | undefined;
+  #silenceMs = SILENCE_DEFAULT_MS;
+  #probe: Uint8Array | undefined;
+  #isProbing = false;
+
+  constructor(credential: CredentialSource, proofs: ProofSource | undefined, carry: Carry, onClosed: () => void) {
+    this.#credential = credential;
+    this.#proofs = proofs;
+    this.#carry = carry;
+    this.#onClosed = onClosed;
+    void this.#start();
+  }
+
+  /** The unary calls that share the stream's WebSocket. */
+  get calls(): SocketCalls | undefined {
+    return this.#carrier?.calls;
+  }
+
+  /** Returns the next message; after the end, always the final status. Concurrent calls get the same result. */
+  next(): Promise<Arrival> {
+    this.#reading ??= new Promise<Arrival>((resolve) => {
+      const arrival = this.#arrived[0];
+      if (arrival === undefined) {
+        this.#reader = resolve;
+        this.#restartSilenceTimer();
+        this.#carrier?.pull();
+        return;
+      }
+      if ("message" in arrival) {
+        this.#arrived.shift();
+        this.#waitingBytes -= arrival.message.length;
+      }
+      resolve(arrival);
+    }).finally(() => {
+      this.#reading = undefined;
+    });
+    return this.#reading;
+  }
+
+  /** Sends a message on a bidirectional stream. Queues it if the stream has not started yet. */
+  send(message: Uint8Array): void {
+    this.#unconfirmed?.push(message);
+    this.#carrier?.send(message);
+  }
+
+  /**
+   * Sets the timeout: the stream fails after `silenceMs` without a message. `probe` is a message that the server
+   * answers immediately.
+   */
+  expect(silenceMs: number, probe?: Uint8Array): void {
+    this.#silenceMs = silenceMs;
+    this.#probe = probe;
+    if (this.#reader !== undefined) this.#restartSilenceTimer();
+  }
+
+  /** Sends the probe and fails the stream unless it answers soon. Without a probe, reopens the stream. */
+  check(): void {
+    if (this.#isClosed || this.#isProbing || this.#unconfirmed !== undefined) return;
+    if (this.#probe === undefined) return this.reopen();
+    this.#isProbing = true;
+    this.send(this.#probe);
+    if (this.#reader !== undefined) this.#restartSilenceTimer();
+  }
+
+  /** The reader has read the probe's answer. No other message proves anything: it may have arrived before the network broke. */
+  probeAnswered(): void {
+    this.#isProbing = false;
+  }
+
+  /** Ends the stream with `REOPEN`, so that its reader opens another. */
+  reopen(): void {
+    this.#end({ end: REOPEN });
+  }
+
+  /** Ends the stream with the status `cancelled`. */
+  close(): void {
+    this.#end({ end: localEnd("cancelled", "the stream was closed") });
+  }
+
+  async #start(refused?: string): Promise<void> {
+    let caller: Caller;
+    try {
+      caller = { token: await this.#credential.token(refused), proof: await this.#proofs?.proof() };
+    } catch (thrown) {
+      return this.#end({ end: unexpectedEnd(thrown) });
+    }
+    if (this.#isClosed) return;
+    const carrier = this.#carry(caller, (arrival) => {
+      if (!this.#isClosed && this.#carrier === carrier) this.#take(arrival, caller.token);
+    });
+    this.#carrier = carrier;
+    for (const message of this.#unconfirmed ?? []) carrier.send(message);
+    if (this.#reader !== undefined) carrier.pull();
+  }
+
+  #take(arrival: Arrival, token: string | undefined): void {
+    if ("end" in arrival) {
+      const end = this.#proofs?.review(arrival.end) ?? arrival.end;
+      const isRefused = end.code === "unauthenticated";
+      if (!isRefused || this.#unconfirmed === undefined || this.#isRenewed || !this.#credential.isRenewable) {
+        return this.#end({ end });
+      }
+      this.#isRenewed = true;
+      this.#carrier?.close();
+      this.#carrier = undefined;
+      void this.#start(token);
+      return;
+    }
+    this.#unconfirmed = undefined;
+    if (this.#reader === undefined) {
+      this.#waitingBytes += arrival.message.length;
+      this.#arrived.push(arrival);
+      if (this.#waitingBytes > WAITING_BYTES_MAX) this.#fail("more has arrived than was read");
+    } else this.#resolveReader(arrival);
+  }
+
+  #fail(message: string): void {
+    this.#end({ end: localEnd("unavailable", message) });
+  }
+
+  #end(arrival: Arrival): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#carrier?.close();
+    this.#onClosed();
+    this.#arrived.push(arrival);
+    this.#resolveReader(arrival);
+  }
+
+  /** Resolves the pending `next` call, if there is one. */
+  #resolveReader(arrival: Arrival): void {
+    this.#cancelSilenceTimer?.();
+    const reader = this.#reader;
+    this.#reader = undefined;
+    reader?.(arrival);
+  }
+
+  #restartSilenceTimer(): void {
+    this.#cancelSilenceTimer?.();
+    const silenceMs = this.#isProbing ? PROBE_ANSWER_MS : this.#silenceMs;
+    this.#cancelSilenceTimer = startTimer(() => this.#fail("the stream gave no sign of life"), silenceMs);
+  }
+}

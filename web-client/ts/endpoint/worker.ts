@@ -1,0 +1,79 @@
+/** Runs endpoints in a worker, for the pages that post to it. `tabs/worker_host.ts` is the other side. */
+import { toCore } from "./module/core_errors.js";
+import { browser } from "./host/browser.js";
+import { requireKeyStorage } from "./host/keys/seed_vault.js";
+import { tabOptions } from "./tabs/tab_options.js";
+import { CHECKER_NAME, serveChecks, startCheckers } from "./owner/stored_records/workers.js";
+import { hold, onReleased, workerLockName } from "./host/lock.js";
+import { TabClient } from "./tabs/tab_client.js";
+import type { TokenAnswer, WorkerMessage, WorkerRequest } from "./tabs/worker_host.js";
+import { Connection } from "./transport/connection.js";
+
+const workerName = (globalThis as { name?: unknown }).name;
+const isSharedWorker = "onconnect" in globalThis;
+/** An app's own worker is never started again, because its script may do anything. */
+const startThreads = workerName === "conclave" ? startCheckers : undefined;
+
+/** Opens a `TabClient` for a page, until the page closes it or dies. */
+async function serve(port: MessagePort, { settings, credential, http, page }: WorkerRequest): Promise<void> {
+  const ending = new AbortController();
+  const post = (message: WorkerMessage): void => port.postMessage(message);
+  let resolveToken: (answer: Promise<string>) => void = () => undefined;
+  port.onmessage = ({ data }: MessageEvent<"close" | TokenAnswer>) => {
+    if (data === "close") ending.abort();
+    else resolveToken("token" in data ? Promise.resolve(data.token) : Promise.reject(new Error(data.failure)));
+  };
+  // One resolver is enough: the connection requests only one token at a time.
+  const requestToken = (): Promise<string> => {
+    post({ kind: "credential" });
+    return new Promise((resolve) => {
+      resolveToken = resolve;
+    });
+  };
+  onReleased(page, ending.signal, () => ending.abort());
+  // The page waits for this lock to detect that the worker is gone. Opening reports missing Web Locks.
+  await hold(workerLockName(page), ending.signal).then(
+    (release) => ending.signal.addEventListener("abort", release),
+    () => undefined,
+  );
+  post({ kind: "started" });
+  try {
+    // Find out now, and not only when this worker takes over from another tab.
+    if (isSharedWorker) await requireKeyStorage();
+    const connection = new Connection(settings.url, credential === null ? requestToken : credential, http);
+    const client = await TabClient.open(
+      tabOptions(browser, settings, connection, (progress) => post({ kind: "opening", progress }), startThreads),
+      ending.signal,
+    );
+    const leave = (): void => void client.close().catch(() => undefined);
+    ending.signal.addEventListener("abort", leave);
+    if (ending.signal.aborted) leave();
+    post({ kind: "ready" });
+    const failure = await client.closed;
+    if (failure !== undefined) post({ kind: "failed", failure: toCore(failure) });
+  } catch (thrown) {
+    if (!ending.signal.aborted) post({ kind: "failed", failure: toCore(thrown) });
+  }
+  post({ kind: "closed" });
+}
+
+/** Serves this package's messages. Ignores others, which a page may send to its own worker. */
+function listen(target: EventTarget): void {
+  target.addEventListener("message", (event) => {
+    const { data, ports } = event as MessageEvent<{ conclave?: WorkerRequest } | null>;
+    if (data?.conclave !== undefined && ports[0] !== undefined) void serve(ports[0], data.conclave);
+  });
+}
+
+if (isSharedWorker) {
+  globalThis.addEventListener("connect", (event) => {
+    const [port] = (event as MessageEvent).ports;
+    if (port === undefined) return;
+    listen(port);
+    port.start();
+  });
+} else if (!("document" in globalThis) && typeof addEventListener === "function") {
+  // Only in a worker: a page would accept messages from any window, and Node has no sender.
+  if (workerName === CHECKER_NAME) serveChecks();
+  else listen(globalThis);
+}

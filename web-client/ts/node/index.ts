@@ -1,8 +1,0 @@
-/** The package's entry in Node, Bun and Deno. It has the same exports as in a browser, and stores agents in files. */
-/// <reference types="node" />
-import { enableFiles } from "../host/select.js";
-import { files } from "./host.js";
-
-enableFiles(files);
-
-export * from "../index.js";

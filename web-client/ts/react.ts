@@ -1,0 +1,20 @@
+"use client";
+/**
+ * A provider and hooks for React 18 and later. They are safe in StrictMode, in hot reloads and on a server.
+ *
+ * @module react
+ */
+export type { Approval, ApprovalFile } from "./app/approvals/approval.js";
+export { ConclaveError } from "./rules/errors.js";
+export type * from "./rules/threads/types.js";
+export {
+  ConclaveProvider,
+  type ConclaveProviderProps,
+  type ConnectionState,
+  useConnection,
+  useEndpoint,
+} from "./app/react/provider.js";
+export { useApprovals } from "./app/react/use_approvals.js";
+export { useThread, type UseThreadOptions, useThreads } from "./app/react/use_threads.js";
+export { type DevicesState, type OwnDevice, useDevices } from "./app/react/use_devices.js";
+export type * from "./app/threads/types.js";

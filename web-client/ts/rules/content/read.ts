@@ -1,0 +1,247 @@
+/**
+ * Reads the data parts that Conclave's own programs write (decision 0045). Start at `readContent`.
+ *
+ * A part counts only in its exact form and place. Otherwise a post could carry words that one reader shows and another leaves out.
+ */
+import { type AnswerSchema, compile, isObject } from "./schema.js";
+import type { Content, ContentPart, JsonValue } from "../types.js";
+
+/** What an author says about its own post. Nobody else vouches for it. */
+export interface PostContext {
+  /** When the post was written, in milliseconds since the epoch. */
+  readonly at: number;
+  /** The `hash` of the last post of another member that the author was shown, certified or not; `null` if there was none. */
+  readonly after: string | null;
+  /** The `hash` of the post that this one answers. */
+  readonly replyTo?: string;
+  /** The same in all posts that a thread makes of one message, for several devices. Up to 64 letters, digits, `-` and `_`. */
+  readonly id?: string;
+  /** In a copy for another device of the author's user: the address of the thread that the message was written in. */
+  readonly copyOf?: string;
+}
+
+/** What a question asks for. Its words are the post's text. */
+export interface QuestionForm {
+  /** The form that the answer must have. */
+  readonly answers: AnswerSchema;
+  /** When the asking agent stops waiting: milliseconds since the epoch, by its clock. */
+  readonly deadline: number;
+  /** Lets the asker find its own question in the history. It means nothing to anybody else. */
+  readonly id?: string;
+  /** The asker's name for a question that outlasts a restart: 1 to 128 characters, none of them a control character. */
+  readonly key?: string;
+  /** The data that the question is about, such as the arguments of a tool. Show it with the text. */
+  readonly input?: JsonValue;
+}
+
+/** An answer or a refusal. `question` is the `hash` of the post with the question. */
+export type PostResponse =
+  | { readonly kind: "answer"; readonly question: string; readonly value: JsonValue }
+  | { readonly kind: "refusal"; readonly question: string; readonly reason: string };
+
+/** How a request for approval has ended. */
+export type ApprovalOutcome = "approved" | "rejected" | "expired";
+
+/** A post that only reports on an approval. `question` is the `hash` of the request in the same conversation. */
+export type PostNote =
+  /** A new device asks for its user's requests. */
+  | { readonly kind: "hello" }
+  /** The asker has seen a decision that is not certified yet. */
+  | { readonly kind: "received"; readonly question: string }
+  /** The asker's word on the end. `decision` is the `hash` of the decision that counted, or `null` if the request has expired. */
+  | {
+      readonly kind: "outcome";
+      readonly question: string;
+      readonly outcome: ApprovalOutcome;
+      readonly decision: string | null;
+    };
+
+/** The largest file, in bytes: 25 MiB. */
+export const FILE_BYTES_MAX = 26_214_400;
+
+/** A file that a post names. Pass it to `Endpoint.download`. */
+export interface FilePart {
+  /** The author's word, which may be any text. Show it with {@link markHidden}, and save under {@link safeFileName}. */
+  readonly name: string;
+  /** The media type, by the author's word. */
+  readonly type: string;
+  /** In bytes, at most {@link FILE_BYTES_MAX}. */
+  readonly size: number;
+  /** The SHA-256 of the file, in hexadecimal. */
+  readonly sha256: string;
+  /** The SHA-256 of the encrypted file, in hexadecimal. It is the file's name at the deployment. */
+  readonly digest: string;
+  /** The secret that decrypts the file. */
+  readonly key: string;
+}
+
+/** The meaning of a post's content. */
+export interface ContentReading {
+  /** The parts other than the context, the question's form, the response and the note. */
+  readonly body: Content;
+  /** The text parts, one line after the other. */
+  readonly text: string;
+  /** The values of the data parts in `body`, other than files. */
+  readonly data: readonly JsonValue[];
+  /** The files in `body`. */
+  readonly files: readonly FilePart[];
+  readonly context: PostContext | undefined;
+  /** Set if the post has one text, any files, a question's form, and nothing else but a context. */
+  readonly question: QuestionForm | undefined;
+  /** Set if the post has an answer or a refusal, and nothing else but a context. */
+  readonly response: PostResponse | undefined;
+  /** Set if the post has a note, and nothing else but a context. */
+  readonly note: PostNote | undefined;
+}
+
+/** The end of the year 9999. */
+const TIME_MS_MAX = 253_402_300_799_999;
+
+/** Whether a field's value is valid. An absent field has the value `undefined`. */
+type Field = (value: unknown, fields: Readonly<Record<string, unknown>>) => boolean;
+
+const isHash = (value: unknown) => typeof value === "string" && /^pit_[\w-]{43}$/.test(value);
+/** Whether a value is a time that a post can name, in milliseconds since the epoch. */
+export const isTime = (value: unknown): value is number =>
+  typeof value === "number" && value >= 0 && value <= TIME_MS_MAX;
+
+const matching =
+  (pattern: RegExp) =>
+  (value: unknown): boolean =>
+    typeof value === "string" && pattern.test(value);
+const isId: Field = (value) => value === undefined || matching(/^[\w-]{1,64}$/)(value);
+const isThread = /* @__PURE__ */ matching(/^(?:(?:agent|group):[a-z0-9,-]{1,1100}|user:\P{Cs}{1,256})$/u);
+const isSha256 = /* @__PURE__ */ matching(/^[0-9a-f]{64}$/);
+
+/** Whether a value is a media type in lower case, without parameters (RFC 6838, section 4.2). */
+export const isMediaType = /* @__PURE__ */ matching(
+  /^[a-z0-9][a-z0-9!#$&^_.+-]{0,126}\/[a-z0-9][a-z0-9!#$&^_.+-]{0,126}$/,
+);
+
+function isSchema(value: unknown): boolean {
+  try {
+    compile(value);
+    return isObject(value);
+  } catch {
+    return false;
+  }
+}
+
+/** Whether a value can be the key of a question. */
+export const isKey = /* @__PURE__ */ matching(/^[^\p{Cc}\p{Cs}]{1,128}$/u);
+
+/** The fields of one kind of part, other than `conclave`. Each kind is a constant of its own, so that a bundler drops the unused ones. */
+type Form = Readonly<Record<string, Field>>;
+
+const CONTEXT: Form = {
+  at: isTime,
+  after: (value) => value === null || isHash(value),
+  replyTo: (value) => value === undefined || isHash(value),
+  id: isId,
+  copyOf: (value) => value === undefined || isThread(value),
+};
+const QUESTION: Form = {
+  answers: isSchema,
+  deadline: isTime,
+  id: isId,
+  key: (value) => value === undefined || isKey(value),
+  input: () => true,
+};
+const RESPONSES: Record<PostResponse["kind"], Form> = {
+  answer: { question: isHash, value: (value) => value !== undefined },
+  refusal: { question: isHash, reason: (value) => typeof value === "string" },
+};
+const NOTES: Record<PostNote["kind"], Form> = {
+  hello: {},
+  received: { question: isHash },
+  outcome: {
+    question: isHash,
+    outcome: (value) => value === "approved" || value === "rejected" || value === "expired",
+    decision: (value, { outcome }) => (outcome === "expired" ? value === null : isHash(value)),
+  },
+};
+const FILE: Form = {
+  name: /* @__PURE__ */ matching(/^\P{Cs}{1,255}$/u),
+  type: isMediaType,
+  size: (value) => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= FILE_BYTES_MAX,
+  sha256: isSha256,
+  digest: isSha256,
+  // 32 bytes, in the one way to write them.
+  key: /* @__PURE__ */ matching(/^[\w-]{42}[AEIMQUYcgkosw048]$/),
+};
+
+/** Returns the fields of a part of this kind; `undefined` if the part is anything else. */
+function parse<Fields>(part: ContentPart | undefined, kind: string, form: Form): Fields | undefined {
+  if (part?.type !== "data" || !isObject(part.value)) return undefined;
+  const { conclave, ...fields } = part.value;
+  const isExact =
+    conclave === kind &&
+    Object.keys(fields).every((name) => Object.hasOwn(form, name)) &&
+    Object.entries(form).every(([name, isValid]) => isValid(fields[name], fields));
+  return isExact ? (fields as Fields) : undefined;
+}
+
+/** Returns the kind and the fields of the only part, if it has one of these forms. */
+function parseOnly<Part>(parts: Content, forms: Record<string, Form>): Part | undefined {
+  for (const [kind, form] of parts.length === 1 ? Object.entries(forms) : []) {
+    const fields = parse<object>(parts[0], kind, form);
+    if (fields !== undefined) return { kind, ...fields } as Part;
+  }
+  return undefined;
+}
+
+function parseQuestion([first, ...others]: Content): QuestionForm | undefined {
+  const last = others.pop();
+  return first?.type === "text" && others.every(readFile) ? parse(last, "question", QUESTION) : undefined;
+}
+
+/** Returns the context in a post's last part, if that part is one. */
+export function readContext(content: Content): PostContext | undefined {
+  return parse<PostContext>(content.at(-1), "context", CONTEXT);
+}
+
+/** Returns the file that a part names, if it names one. */
+export const readFile = (part: ContentPart): FilePart | undefined => parse<FilePart>(part, "file", FILE);
+
+/**
+ * Returns the files that a post names, in its order. Nothing is downloaded.
+ *
+ * @example
+ * ```ts
+ * for (const file of readFiles(message.content)) console.log(markHidden(file.name), file.size);
+ * ```
+ */
+export function readFiles(content: Content): FilePart[] {
+  return content.flatMap((part) => readFile(part) ?? []);
+}
+
+/**
+ * Reads the text, the data, the files, the context, and the question, response or note out of a post's content. A part that is not valid stays in
+ * `body`. The strings are as they were signed: use {@link contentText} or {@link markHidden} to show them.
+ *
+ * @example
+ * ```ts
+ * const { text, context } = readContent(message.content);
+ * console.log(markHidden(text), context ? new Date(context.at) : "without a time");
+ * ```
+ */
+export function readContent(content: Content): ContentReading {
+  const context = readContext(content);
+  const rest = context === undefined ? content : content.slice(0, -1);
+  // A copy is only shown. It asks and answers nothing.
+  const meant = context?.copyOf === undefined ? rest : [];
+  const question = parseQuestion(meant);
+  const response = parseOnly<PostResponse>(meant, RESPONSES);
+  const note = parseOnly<PostNote>(meant, NOTES);
+  const body = (question ?? response ?? note) === undefined ? rest : rest.slice(0, -1);
+  return {
+    body,
+    text: body.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\n"),
+    data: body.flatMap((part) => (part.type === "data" && readFile(part) === undefined ? [part.value] : [])),
+    files: readFiles(body),
+    context,
+    question,
+    response,
+    note,
+  };
+}

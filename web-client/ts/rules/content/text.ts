@@ -1,0 +1,78 @@
+/** Puts a post's content into words for a person. The report, the demo and the commands all show these. */
+import type { AnswerSchema } from "./schema.js";
+import type { Content } from "../types.js";
+import { markedJson, markHidden } from "./hidden.js";
+import { type ContentReading, type FilePart, type PostNote, type PostResponse, readContent, readFile } from "./read.js";
+
+/** One part of a post, ready to show. Its hidden characters are marked. */
+export interface ShownPart {
+  /** `data` is JSON. `sentence` stands for a question's form, an answer, a refusal or a note, and `file` for a file. */
+  readonly kind: "text" | "data" | "sentence" | "file";
+  readonly text: string;
+}
+
+const SIMPLE_FORMS = new Map([
+  ['{"type":"boolean"}', "yes or no"],
+  ['{"type":"string"}', "a text"],
+  ['{"type":"number"}', "a number"],
+  ['{"type":"integer"}', "a whole number"],
+]);
+
+/** Formats a time as "21 October 2026, 12:00:00 UTC", so that readers in all time zones see the same. */
+export function timeText(time: string | number): string {
+  const date = new Date(time);
+  return `${date.toLocaleDateString("en-GB", { dateStyle: "long", timeZone: "UTC" })}, ${date.toISOString().slice(11, 19)} UTC`;
+}
+
+function formText(answers: AnswerSchema, deadline: number): string {
+  const choices = Object.keys(answers).length === 1 ? answers["enum"] : undefined;
+  const until = `until ${timeText(deadline)}`;
+  if (Array.isArray(choices))
+    return `Asks, ${until}, for one of: ${choices.map((choice) => markedJson(choice)).join(", ")}`;
+  const simple = SIMPLE_FORMS.get(JSON.stringify(answers));
+  if (simple !== undefined) return `Asks for ${simple}, ${until}.`;
+  // A schema has room for words of its own, and many apps show only the question's text.
+  return `Asks, ${until}, for this form, which the other side may not have been shown: ${markedJson(answers)}`;
+}
+
+function responseText(response: PostResponse): string {
+  if (response.kind === "refusal") return `Refuses to answer: ${markedJson(response.reason)}`;
+  const { value } = response;
+  return `Answers: ${typeof value === "boolean" ? (value ? "yes" : "no") : markedJson(value)}`;
+}
+
+function noteText(note: PostNote): string {
+  if (note.kind === "hello") return "Reports a new device.";
+  return note.kind === "received" ? "Reports a decision as received." : `Reports the request as ${note.outcome}.`;
+}
+
+/** The size comes first: a download checks it, and a name could imitate whatever follows it. The key is a secret, and is left out. */
+function fileText({ name, type, size }: FilePart): string {
+  return `Attaches a file of ${size.toLocaleString("en")} bytes, said to be ${type} and named ${markedJson(name)}`;
+}
+
+/** Returns everything in a post but its context, in the author's order. */
+export function shownParts({ body, question, response, note }: ContentReading): ShownPart[] {
+  const parts = body.map((part): ShownPart => {
+    if (part.type === "text") return { kind: "text", text: markHidden(part.text) };
+    const file = readFile(part);
+    return file ? { kind: "file", text: fileText(file) } : { kind: "data", text: markedJson(part.value) };
+  });
+  if (question?.input !== undefined) parts.push({ kind: "data", text: markedJson(question.input) });
+  const sentence = question
+    ? formText(question.answers, question.deadline)
+    : response
+      ? responseText(response)
+      : note && noteText(note);
+  return sentence === undefined ? parts : [...parts, { kind: "sentence", text: sentence }];
+}
+
+/**
+ * Returns a post's content as plain text for a person, one part after the other. Questions, answers and files become sentences, other data
+ * becomes JSON, hidden characters are marked, and the context is left out.
+ */
+export function contentText(content: Content): string {
+  const texts = shownParts(readContent(content)).map(({ text }) => text);
+  // Blank parts can add up to a gap that none of them has.
+  return markHidden(texts.join("\n"));
+}

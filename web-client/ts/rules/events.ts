@@ -1,0 +1,274 @@
+/** Status events of an open endpoint. They are meant for display; application logic should not depend on them. */
+import type { PushErrorCode } from "./errors.js";
+import type { Address, AgentAddress, ConversationState, Post } from "./types.js";
+
+/**
+ * A status change, distinguished by `kind`. Each event has the full state of its subject (the connection, the storage,
+ * one conversation, one post) and replaces the previous event for it. A new reader gets the current state first.
+ */
+export type EndpointEvent =
+  | ConnectionEvent
+  | ConversationEvent
+  | KeyChangeEvent
+  | LimitEvent
+  | PushStateEvent
+  | RecoveryEvent
+  | RefusalEvent
+  | RequestEvent
+  | ShareEvent
+  | MemberFullEvent
+  | PostEvent
+  | StallEvent
+  | StorageUseEvent
+  | RoleEvent;
+
+/** The state of the connection to the deployment. */
+export interface ConnectionEvent {
+  readonly kind: "connection";
+  readonly state: "connecting" | "online" | "offline";
+  /** When this state began, in milliseconds since the epoch. */
+  readonly since: number;
+  /** A human-readable reason for being offline; otherwise `null`. */
+  readonly detail: string | null;
+  /**
+   * The time of the next automatic retry, in milliseconds since the epoch; `null` unless offline, and for a retired device. The endpoint also
+   * retries immediately when the browser comes online or the page becomes visible.
+   */
+  readonly nextAttemptAt: number | null;
+  /** Present if the agent is a retired device. It is then offline for good, and its history stays readable. */
+  readonly isRetired?: true;
+}
+
+/** A conversation became known, or changed its state. */
+export interface ConversationEvent {
+  readonly kind: "conversation";
+  readonly address: Address;
+  readonly state: ConversationState;
+  /** A human-readable reason why the conversation is unavailable; `null` when it is ready. */
+  readonly detail: string | null;
+}
+
+/**
+ * A name has shown another key than before. An honest Registry never gives a name a second key, so one of them belongs to an
+ * impostor. Warn the user. The event comes before the first message under the new key, and again at every opening.
+ */
+export interface KeyChangeEvent {
+  readonly kind: "key-change";
+  readonly address: AgentAddress;
+  /** The thumbprint URIs of all keys that this name has shown: at least two. */
+  readonly keys: readonly string[];
+}
+
+/** The deployment refuses this agent's calls at a rate limit or a budget. The endpoint waits and retries, and loses no post. */
+export interface LimitEvent {
+  readonly kind: "limit";
+  /** The limit's name in `docs/limits.md`, such as `storage` or `transfer`; `unknown` if the deployment names none. */
+  readonly category: string;
+  /** When the deployment will have room, in milliseconds since the epoch; `null` when no call waits for this limit any more. */
+  readonly retryAt: number | null;
+}
+
+/** Whether the deployment wakes this agent while it is closed; see `Endpoint.enablePush`. */
+export interface PushStateEvent {
+  readonly kind: "push";
+  /** `failed` lasts until a retry succeeds. After a code that is final, it lasts until the app enables or disables push. */
+  readonly state: "on" | "off" | "failed";
+  /** Why it has failed; otherwise `null`. */
+  readonly code: PushErrorCode | null;
+  /** The same in words for people. */
+  readonly detail: string | null;
+}
+
+/** The progress of a conversation's recovery, during which it accepts no posts. */
+export interface RecoveryEvent {
+  readonly kind: "recovery";
+  readonly address: Address;
+  /** `null` when it has recovered. */
+  readonly waits: RecoveryWait | null;
+}
+
+/** The current phase of a recovery, and its progress. */
+export interface RecoveryWait {
+  readonly phase: /** Waiting for enough other members to report any history that this agent lacks. */
+    | "catch-up"
+    /** Waiting for all other members, because one of them may know that this recovery already finished. */
+    | "every-member"
+    /** Waiting for enough votes to continue under the deployment's new Router instance. */
+    | "reanchor"
+    /** Waiting for enough members to confirm an interrupted post, which is finished first. */
+    | "staged-successor";
+  /** How many members have answered or voted, including this agent if it votes. */
+  readonly heard: number;
+  /** How many answers or votes are required. */
+  readonly needed: number;
+  /** The members that have not responded. Not all of them may be needed. */
+  readonly missing: readonly AgentAddress[];
+  /** The number of automatic retries left. */
+  readonly retriesLeft: number;
+  /** Automatic retries have stopped. Recovery resumes when a member returns, a post is sent, or on reconnect. */
+  readonly paused: boolean;
+  /** A human-readable reason for the recovery. */
+  readonly detail: string;
+}
+
+/**
+ * This agent refused a forged or invalid message, or dropped a notice that differs from its post, and the history is unchanged. Whoever sent it has the conversation's secret. The
+ * event names nobody, because a forger can claim any name. It is not kept in {@link EndpointState}.
+ */
+export interface RefusalEvent {
+  readonly kind: "refusal";
+  readonly address: Address;
+  /** The backend's id of the envelope, in decimal digits. It is the same for every member. */
+  readonly sequenceId: string;
+  /** A human-readable reason. */
+  readonly detail: string;
+}
+
+/** A stranger's conversation began or ceased to wait for `Endpoint.accept`. A request that is admitted at once has no event. */
+export interface RequestEvent {
+  readonly kind: "request";
+  readonly address: Address;
+  /** The agent that asks. */
+  readonly from: AgentAddress;
+  /** Every member, the local agent included, in canonical order. */
+  readonly members: readonly AgentAddress[];
+  /** `false` when the request was accepted, admitted or blocked, or was dropped for a newer one. */
+  readonly isWaiting: boolean;
+}
+
+/** This agent stopped reading a conversation because a share of its store is used up. `Endpoint.accept` grants another share. */
+export interface ShareEvent {
+  readonly kind: "share";
+  readonly address: Address;
+  /** The agent that has no room left; `null` when the conversation is read again. */
+  readonly usedUpBy: AgentAddress | null;
+}
+
+/** The other side of a {@link ShareEvent}: a member has stopped reading until its owner grants more room. */
+export interface MemberFullEvent {
+  readonly kind: "member-full";
+  readonly address: Address;
+  readonly member: AgentAddress;
+  /** `false` when the conversation has certified another post. */
+  readonly isFull: boolean;
+}
+
+/** The stage that a post has reached. A stage can be skipped. Before `certified`, show the post but do not act on it. */
+export type PostStage =
+  /** Recorded in the author's store. */
+  | "recorded"
+  /**
+   * The backend has its notice, so the members can read it and the author may leave. Another member's post has only its author's
+   * word at this stage: it may change, or never be certified.
+   */
+  | "sent"
+  /** Its proposal is on its way to every member, or was received. */
+  | "proposed"
+  /** Enough members signed it, and this agent stored it. */
+  | "stored"
+  /** Enough members have confirmed that they stored it. This is the last stage. */
+  | "certified";
+
+/** A post's progress, as this agent sees it. */
+export interface PostEvent extends Post {
+  readonly kind: "post";
+  readonly address: Address;
+  readonly stage: PostStage;
+  /** The members whose signatures this agent has. */
+  readonly signedBy: readonly AgentAddress[];
+  /** The members that have confirmed storing the post. */
+  readonly storedBy: readonly AgentAddress[];
+  /** How many signatures certify the post. */
+  readonly signaturesNeeded: number;
+  /** How many votes certify its storage. */
+  readonly votesNeeded: number;
+}
+
+/** A conversation has stalled or resumed. A stall is reported after half a minute of waiting. */
+export interface StallEvent {
+  readonly kind: "stall";
+  readonly address: Address;
+  /** `null` when the conversation has resumed. */
+  readonly waits: StallWait | null;
+}
+
+/** What a stalled conversation needs. Members cannot be replaced, so the user may want to contact them. */
+export interface StallWait {
+  readonly for: /** Signatures for the next post. */
+    | "signatures"
+    /** Votes that the post is stored. */
+    | "votes"
+    /** Answers about the history that this agent has missed. */
+    | "answers"
+    /** Votes to continue under the deployment's new Router instance. */
+    | "reanchor-votes"
+    /** The proposal of a post that a member has sent before this agent wrote its own. */
+    | "proposal";
+  /** The members that have not responded. Not all of them may be needed. */
+  readonly missing: readonly AgentAddress[];
+  /** Whether this agent has a post queued behind another member's post. */
+  readonly behindAnother: boolean;
+}
+
+/** This origin's storage use and quota, read from the browser from time to time. */
+export interface StorageUseEvent {
+  readonly kind: "storage";
+  /** Whether the storage is safe from eviction; `null` if unknown. An evicted agent needs a new name. */
+  readonly persisted: boolean | null;
+  /** The approximate number of bytes used by the whole origin; `null` if unknown. */
+  readonly usage: number | null;
+  /** The approximate number of bytes that the origin may use; `null` if unknown. */
+  readonly quota: number | null;
+  /**
+   * `high` at 80% of the quota or more. `full` after a rejected write: the operation has failed, or the endpoint has
+   * ended with the `StoreError` `quota-exceeded`. Earlier data is safe, and nothing was sent without being stored.
+   */
+  readonly pressure: "none" | "high" | "full";
+}
+
+/** This tab's role among the tabs that share a store. */
+export interface RoleEvent {
+  readonly kind: "role";
+  /**
+   * - `owner`: the endpoint runs in this tab.
+   * - `attached`: it runs in another tab or worker, which handles this tab's calls.
+   * - `waiting`: the owner has gone or is handing over. Calls wait for the next owner.
+   */
+  readonly role: "owner" | "attached" | "waiting";
+}
+
+/** The endpoint's current state: the events that a new reader would get first, as one object. */
+export interface EndpointState {
+  readonly connection: ConnectionEvent;
+  readonly role: RoleEvent["role"];
+  /** `undefined` until the browser has answered. */
+  readonly storage: StorageUseEvent | undefined;
+  /** `undefined` while push is off. */
+  readonly push: PushStateEvent | undefined;
+  /** The names that have shown more than one key. */
+  readonly keyChanges: readonly KeyChangeEvent[];
+  /** The deployment's limits that calls wait for. */
+  readonly limits: readonly LimitEvent[];
+  /** The conversations that are currently unavailable. */
+  readonly conversations: readonly ConversationEvent[];
+  /** The recovery progress of those conversations. */
+  readonly recoveries: readonly RecoveryEvent[];
+  /** The requests that wait for `Endpoint.accept`. */
+  readonly requests: readonly RequestEvent[];
+  /** The conversations that are not read because a share is used up, here or at another member. */
+  readonly shares: readonly (ShareEvent | MemberFullEvent)[];
+  /** The stalled conversations. */
+  readonly stalls: readonly StallEvent[];
+  /** The posts that are not certified yet, of this agent and of others, in the order in which this agent met them. */
+  readonly posts: readonly PostEvent[];
+}
+
+/** A write to the store that has no {@link EndpointEvent}. */
+export type StoreChange =
+  | { readonly kind: "note"; readonly key: string }
+  /** `id` is that of the {@link Delivery}. */
+  | { readonly kind: "acknowledgment"; readonly id: string }
+  /** An agent was accepted, admitted, blocked or unblocked. */
+  | { readonly kind: "contacts" }
+  /** The store has a new owner, and changes may have been missed. Read everything again. */
+  | { readonly kind: "unknown" };

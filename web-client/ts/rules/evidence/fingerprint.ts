@@ -1,0 +1,61 @@
+/** Finds the Registry key that a file names, and gives keys a form that people can compare. */
+import { keyJson, parseJwk } from "./registry_key.js";
+import { VerifyError } from "../errors.js";
+import type { Ed25519Jwk } from "../types.js";
+import { fromBase64url } from "../util/base64url.js";
+
+/** A forger needs about 2^128 tries to match a given fingerprint. */
+const FINGERPRINT_BYTES = 16;
+
+const grouped = (hex: string): string => hex.toUpperCase().replace(/.{4}(?!$)/g, "$& ");
+
+function shorten(thumbprint: Uint8Array): string {
+  return grouped(
+    Array.from(thumbprint.subarray(0, FINGERPRINT_BYTES), (byte) => byte.toString(16).padStart(2, "0")).join(""),
+  );
+}
+
+/**
+ * Returns the start of a key's RFC 7638 thumbprint, as eight groups of four hexadecimal digits. A key rotation does not change it.
+ *
+ * @throws {@link VerifyError} `crypto-unavailable` in a page on plain http.
+ */
+export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
+  if (globalThis.crypto?.subtle === undefined)
+    throw new VerifyError(
+      "crypto-unavailable",
+      "there is no Web Crypto here: serve the page over https or from localhost",
+    );
+  return shorten(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(keyJson(key)))));
+}
+
+/** Returns the unverified key in the start of a file; `undefined` for an export without a header. */
+export function keyInFile(start: string): Ed25519Jwk | undefined | "not-an-export" {
+  const x = /^\{"kind":"export_header","registryKey":"([\w-]{43})"/.exec(start)?.[1];
+  if (x !== undefined) return { crv: "Ed25519", kty: "OKP", x };
+  return start.startsWith('{"conversationId":"cnv_') ? undefined : "not-an-export";
+}
+
+/**
+ * Whether a text is meant as a key, a thumbprint URI or a fingerprint. A command must never open such a text as a file: a forger
+ * can send a file that is named after the real fingerprint.
+ */
+export function isKeyText(text: string): boolean {
+  return /^\s*(\{|urn:|[\da-f\s:-]{32,}$)/i.test(text);
+}
+
+/** Parses a key in any form that a person may have been given. */
+export async function parseExpectedKey(given: Ed25519Jwk | string): Promise<{ fingerprint: string; key?: Ed25519Jwk }> {
+  const text = typeof given === "string" ? given.trim() : JSON.stringify(given);
+  const digits = text.replace(/[\s:-]/g, "");
+  if (/^[\da-f]{32}$/i.test(digits)) return { fingerprint: grouped(digits) };
+  const thumbprint = /^urn:ietf:params:oauth:jwk-thumbprint:sha-256:([\w-]{43})$/.exec(text)?.[1];
+  if (thumbprint !== undefined) return { fingerprint: shorten(fromBase64url(thumbprint)) };
+  const key = parseJwk(text);
+  if (key === undefined)
+    throw new VerifyError(
+      "invalid-options",
+      "the key is not a JWK, a thumbprint URI, or a fingerprint of 32 characters",
+    );
+  return { fingerprint: await fingerprintOf(key), key };
+}

@@ -1,0 +1,106 @@
+/** What a thread shows. */
+import type { FilePart } from "../content/read.js";
+import type { PostEvent } from "../events.js";
+import type { Address, AgentAddress, Content, HistoryEntry, UserAddress } from "../types.js";
+
+/** `agent:NAME`, `group:NAME,NAME`, or `user:ID` for all devices of a user. */
+export type ThreadAddress = Address | UserAddress;
+
+/** Who takes part in a thread: a user, or an agent that belongs to no user. */
+export type Party = AgentAddress | UserAddress;
+
+/** How far a row has come. Show it at every status, but act only on a `certified` one. */
+export type RowStatus =
+  /** Stored here. It leaves when the deployment can be reached and the receiver has a device. */
+  | "waiting"
+  /** The members can read it. It has only its author's word, and may never be certified. */
+  | "sent"
+  /** Signed and stored by a quorum. In a thread with a user, one of that user's devices is enough. */
+  | "certified"
+  /** Refused after it had waited. {@link Thread.discard} removes it. */
+  | "failed";
+
+/** One line of a thread: a message, or the news that somebody has a new device. */
+export interface Row {
+  /** Unique in its thread, and the same from `waiting` to `certified`. Use it as a list's key. */
+  readonly key: string;
+  readonly kind: "post" | "new-device";
+  /** The author's user, or the author if it has none. A user id can be any text: show it with {@link client!markHidden markHidden}. */
+  readonly from: Party;
+  /** The agent that signed the post, or the new device. */
+  readonly author: AgentAddress;
+  /** Whether this agent or another device of its user wrote it. */
+  readonly mine: boolean;
+  /** When it was written, by its author's word, in milliseconds since the epoch. `undefined` if the author gives no credible time. */
+  readonly at: number | undefined;
+  /** Everything but the files, ready to show. Questions and answers are sentences, other data is JSON, and hidden characters are marked. */
+  readonly text: string;
+  /** Pass one to `Endpoint.download`. */
+  readonly files: readonly FilePart[];
+  /** The content as it was signed. Empty for a new device. */
+  readonly content: Content;
+  /** A copy from another device of the own user stays `sent`: this device has no proof that the receiver got it. */
+  readonly status: RowStatus;
+  /** Why a `failed` row was refused. */
+  readonly error: string | undefined;
+  readonly isUnread: boolean;
+  /** The author is a retired device, and the post arrived after the device was last seen in use. Warn the reader. */
+  readonly isRetired: boolean;
+  /** A step of an approval or of another question: its request, decision or outcome. A page that shows approvals can leave it out. */
+  readonly isApproval: boolean;
+  /** The conversation that has the post, for `Endpoint.proof`. It is `undefined`, like `hash` and `postId`, until one has it. */
+  readonly conversation: Address | undefined;
+  readonly hash: string | undefined;
+  readonly postId: string | undefined;
+  /** The signatures and votes so far, until the post is certified. */
+  readonly progress: PostEvent | undefined;
+  /** The post in the history, once it is certified. */
+  readonly entry: HistoryEntry | undefined;
+}
+
+/** A thread in the list of {@link threads}. */
+export interface ThreadSummary {
+  readonly address: ThreadAddress;
+  /** The others in the thread. */
+  readonly members: readonly Party[];
+  /** The newest message. */
+  readonly last: Row | undefined;
+  /** How many of the others' messages are not marked as read. */
+  readonly unread: number;
+  /** A stranger began the thread, and this agent has neither accepted nor answered it. */
+  readonly isRequest: boolean;
+}
+
+/** A stranger's wish to talk. Answer it with {@link Thread.accept}, {@link Thread.block} or a message. */
+export interface ThreadRequest {
+  readonly from: Party;
+  /** `true` if the thread is not read until it is accepted. See the option `accept` of `Endpoint.open`. */
+  readonly isWaiting: boolean;
+  /** While it waits: the text of the first message, ready to show, once that is fetched. It is not certified. */
+  readonly preview: string | undefined;
+}
+
+/** What a thread shows. */
+export interface ThreadState {
+  /** `true` until the store has been read once. */
+  readonly isLoading: boolean;
+  /** Why the last read failed. The other fields are then those of the read before. */
+  readonly error: Error | undefined;
+  /** Oldest first. Each conversation keeps the order of its history, followed by its uncertified posts. */
+  readonly rows: readonly Row[];
+  /** Whether {@link Thread.loadOlder} may find more rows. */
+  readonly hasOlder: boolean;
+  /** How many of the others' messages are not marked as read, also among the older ones. */
+  readonly unread: number;
+  /** Who must open the app before the thread can go on: absent members, or a user without a device. */
+  readonly waitingFor: readonly Party[];
+  /** The user's devices that get no new messages, because each has 1,024 that it has not certified. */
+  readonly leftOut: readonly AgentAddress[];
+  /** With `newDevices: "ask"`: the devices that get nothing, and whose posts are hidden, until {@link Thread.acceptDevice}. */
+  readonly heldDevices: readonly AgentAddress[];
+  readonly request: ThreadRequest | undefined;
+  /** A member has used up its share of the store. The thread is not read until {@link Thread.accept}. */
+  readonly isFull: boolean;
+  /** The other side is blocked, so the list leaves this thread out. {@link Thread.accept} ends that. */
+  readonly isBlocked: boolean;
+}

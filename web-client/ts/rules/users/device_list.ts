@@ -1,0 +1,86 @@
+/** What one store knows about one user's devices, and how a new answer of the Registry changes that. Does no I/O. */
+import type { AgentAddress, UserAddress } from "../types.js";
+
+/** One agent of a user. Times are the Registry's, in milliseconds since the epoch. */
+export interface Device {
+  readonly agent: AgentAddress;
+  readonly user: UserAddress;
+  /**
+   * - `active`: one of the five that were opened last, within 30 days. New posts go to these.
+   * - `idle`: it becomes active when it is opened again.
+   * - `retired`: ended for good by its user or by the operator.
+   */
+  readonly state: "active" | "idle" | "retired";
+  readonly registeredAt: number;
+  /** When it last reported that it is open. The Registry tells this only to the device's own user. */
+  readonly openedAt?: number;
+  /** Absent unless the device is retired. */
+  readonly retiredAt?: number;
+  /** Whether it appeared after this store had first seen devices of its user. Show that to the people in the thread. */
+  readonly isNew: boolean;
+  /** `false` for a new device that waits for {@link app!acceptDevice acceptDevice}, which happens only with `newDevices: "ask"`. */
+  readonly isAccepted: boolean;
+}
+
+/** A device as the Registry lists it. */
+export type Listed = Omit<Device, "user" | "isNew" | "isAccepted">;
+
+/** A user's stored note. */
+export interface DeviceList {
+  /** When the question was sent, on the local clock. */
+  readonly askedAt: number;
+  /** Whether any answer has had a device. It stays set, or an empty answer would let the next devices pass as the first. */
+  readonly hasBegun: boolean;
+  /** Oldest first. */
+  readonly devices: readonly (Listed & { readonly standing: "first" | "new" | "accepted" })[];
+}
+
+/** Returns the list after an answer to a question that was sent at `askedAt`. */
+export function withAnswer(
+  before: DeviceList | undefined,
+  answer: readonly Listed[],
+  askedAt: number,
+  now: number,
+): DeviceList {
+  // A slow answer must not replace a later one. A time in the future means that the clock was set back.
+  const isOutdated = before !== undefined && askedAt < before.askedAt && before.askedAt <= now;
+  const known = new Map(before?.devices.map((device) => [device.agent, device]));
+  const devices = new Map(isOutdated ? known : []);
+  for (const listed of answer) {
+    const old = known.get(listed.agent);
+    // Retiring is final, even if the Registry is restored from an older backup.
+    const keepsOld = old !== undefined && (old.state === "retired" || (isOutdated && listed.state !== "retired"));
+    const standing = old?.standing ?? (before?.hasBegun ? "new" : "first");
+    devices.set(listed.agent, keepsOld ? old : { ...listed, standing });
+  }
+  return {
+    askedAt: isOutdated ? before.askedAt : askedAt,
+    hasBegun: before?.hasBegun === true || answer.length > 0,
+    devices: [...devices.values()].sort((a, b) => a.registeredAt - b.registeredAt || (a.agent < b.agent ? -1 : 1)),
+  };
+}
+
+/** Returns the list after the app has accepted a device. */
+export function withAccepted(list: DeviceList, agent: AgentAddress): DeviceList {
+  const devices = list.devices.map((device) =>
+    device.agent === agent && device.standing === "new" ? { ...device, standing: "accepted" as const } : device,
+  );
+  return { ...list, devices };
+}
+
+/** The devices as the app sees them. `asks` stands for `newDevices: "ask"`. */
+export function devicesOf(list: DeviceList, user: UserAddress, asks: boolean): Device[] {
+  return list.devices.map(({ standing, ...listed }) => ({
+    ...listed,
+    user,
+    isNew: standing !== "first",
+    isAccepted: !asks || standing !== "new",
+  }));
+}
+
+/**
+ * - `ok`: the post counts.
+ * - `retired`: its device was retired before this store first checked the post.
+ * - `unaccepted`: its device is new, and waits for {@link acceptDevice}.
+ */
+export type AuthorCheck = "ok" | "retired" | "unaccepted";
