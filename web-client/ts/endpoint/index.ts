@@ -1,28 +1,42 @@
-/** The door between `Endpoint` and the code for apps: `app/` imports nothing else from this folder, except `verify.ts`. */
-export { callOnce, type Rpc } from "./backend/calls.js";
-export {
-  checkOpenOptions,
-  type DeploymentOptions,
-  type EndpointOptions,
-  type OpenOptions,
-} from "./deployment/open_options.js";
-export { objectHost } from "./durable_object/host.js";
+/**
+ * The door between `Endpoint` and the code for apps: `app/` imports nothing else from this folder, except `verify.ts`. The package's
+ * declarations leave out what is marked as internal.
+ */
+export type { DeploymentOptions, EndpointOptions, OpenOptions } from "./deployment/open_options.js";
 export type { ObjectStorage } from "./durable_object/storage.js";
 export { Endpoint } from "./endpoint.js";
-export { type AttachOptions, bytesOf, type DownloadOptions, labelOf } from "./files/files.js";
+export type { AttachOptions, DownloadOptions } from "./files/files.js";
 export { HISTORY_PAGE_MAX } from "./history/history.js";
-export { browser } from "./host/browser.js";
-export { singleRow } from "./host/rows.js";
-export { HOST } from "./host/select.js";
 export type { Notes } from "./notes.js";
-export { type Internals, internals } from "./opening/internals.js";
 export type { StoreOptions } from "./opening/store.js";
-export { handedOut } from "./posts/handed_out.js";
 export type { KeyedPost } from "./posts/sending.js";
 export type { WebhookTarget } from "./push.js";
-export { record } from "./record.js";
 export { delay } from "./time/delay.js";
 export { startTimer } from "./time/timer.js";
+
+/** @internal */
+export { callOnce, type Rpc } from "./backend/calls.js";
+/** @internal */
+export { checkOpenOptions } from "./deployment/open_options.js";
+/** @internal */
+export { objectHost } from "./durable_object/host.js";
+/** @internal */
+export { bytesOf, labelOf } from "./files/files.js";
+/** @internal */
+export { browser } from "./host/browser.js";
+/** @internal */
+export { singleRow } from "./host/rows.js";
+/** @internal */
+export { HOST } from "./host/select.js";
+/** @internal */
+export { type Internals, internals } from "./opening/internals.js";
+/** @internal */
+export { handedOut } from "./posts/handed_out.js";
+/** @internal */
+export { record } from "./record.js";
+/** @internal */
 export { Connection } from "./transport/connection.js";
+/** @internal */
 export { credentialCodeOf } from "./transport/retry.js";
+/** @internal */
 export { explain, unexpectedEnd } from "./transport/status.js";

@@ -27,6 +27,7 @@ import { isArrayBuffer, isBlob, isBytes } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
 import { pause } from "./time/pause.js";
 
+/** @internal */
 export { loadCore } from "./module/core.js";
 export type { WasmSource };
 
